@@ -13,6 +13,7 @@ interface Release {
   readonly createNode: typeof createNode;
   readonly hosting: typeof hosting;
   readonly memoryLog: typeof memoryLog;
+  readonly tasks: typeof tasks;
 }
 
 async function startOldRoot(): Promise<Cluster> {
@@ -60,6 +61,34 @@ it("lets a worker that has lost its lease go on without an error under a root of
   await cluster.world.run(1_000);
   expect(warn.mock.calls.map(([warning]) => String(warning))).toEqual([]);
   expect(charge).toHaveBeenCalledOnce();
+});
+
+it("keeps own slots and fills in a handler's fields under a root of release 9c5d8c58, which cannot count a type", async () => {
+  const cluster = await startOldRoot();
+  const node = cluster.node("worker");
+  await cluster.settle(node.until("SYNCHRONIZED"));
+  const queue = tasks(node);
+  const film = task("film", operation<void, void>(), { retry: { maxAttempts: 7 } });
+  const seen: number[][] = [];
+  const run = film.handler(
+    ({ attemptsMax, createdAtMs }) => new Promise<void>(() => seen.push([attemptsMax, createdAtMs])),
+    { slots: 1 },
+  );
+  await cluster.settle(queue.work({ mail: () => {}, ...run }, { slots: 5 }));
+  for (const id of ["first", "second"]) await cluster.settle(queue.create(film, undefined, { id }));
+  await cluster.world.run(1_000);
+  expect(seen).toEqual([[7, (await cluster.settle(queue.explain("first"))).createdMs]]);
+  await expect(cluster.settle(queue.stats({ type: film }))).rejects.toMatchObject({ reason: "ROOT_TOO_OLD" });
+});
+
+it("sends a worker of release 9c5d8c58 only assignments that it can read", async () => {
+  const old = await loadPackedRelease<Release>("9c5d8c58");
+  const cluster = new Cluster();
+  const node = cluster.world.process("b", (here) => old.createNode({ path: "shop.b", ...here }));
+  await cluster.settle(node.until("SYNCHRONIZED"));
+  await cluster.settle(old.tasks(node).work({ echo: ({ input }) => input }));
+  const { result } = await cluster.settle(old.tasks(node).create({ type: "echo", input: "hello" }));
+  expect(await cluster.settle(result)).toBe("hello");
 });
 
 it("keeps enqueued tasks through a root and a host of release 9c5d8c58, and creates them once afterwards", async () => {

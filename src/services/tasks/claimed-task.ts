@@ -32,6 +32,10 @@ export interface RunningTask<Input = unknown> {
   readonly meta: Meta | null;
   /** 1 for the first; attempts that ended with their worker are not counted. */
   readonly attempt: number;
+  /** How many attempts the task has in all. If `attempt` equals it, a failure makes the task dead. */
+  readonly attemptsMax: number;
+  /** When the task was created, in milliseconds since 1970. It is the same in every attempt. */
+  readonly createdAtMs: number;
   /** The fencing token of this attempt: larger than that of all before, also of other tasks. */
   readonly token: number;
   /** Aborts when the task was cancelled or takes too long, when its worker's node ends, and when another worker may have it. */
@@ -93,6 +97,8 @@ export class Claim implements ClaimedTask {
   readonly id: string;
   readonly type: string;
   attempt: number;
+  attemptsMax: number;
+  createdAtMs: number;
   token: number;
   input: unknown;
   /** It reports a failure that was logged under an earlier lease. */
@@ -115,10 +121,12 @@ export class Claim implements ClaimedTask {
   #progress: ProgressReporter | null = null;
 
   constructor(port: ClaimPort) {
-    const { id, type, attempt, token, input } = port.assignment;
+    const { id, type, attempt, token, input, attemptsMax = 0, createdMs = 0 } = port.assignment;
     this.id = id;
     this.type = type;
     this.attempt = attempt;
+    this.attemptsMax = attemptsMax;
+    this.createdAtMs = createdMs;
     this.token = token;
     this.input = unpackValue(input);
     this.#port = port;
@@ -212,6 +220,7 @@ export class Claim implements ClaimedTask {
     try {
       if (!this.#hasEntered) return await this.giveBack().then(() => false);
       if (assignment.isLarge === true) this.input = await crew.board.read(this.id, "input");
+      if (assignment.createdMs === undefined) await this.#readDetails();
       if (assignment.isOffer === true) await line.propose({ type: "task.begin", token: this.token });
       return true;
     } catch (error) {
@@ -220,6 +229,13 @@ export class Claim implements ClaimedTask {
     await this.giveBack();
     this.#leave();
     return false;
+  }
+
+  /** An older root leaves them out of the assignment. */
+  async #readDetails(): Promise<void> {
+    const { task } = await this.#port.crew.board.ask<"task.described">({ type: "task.describe", id: this.id });
+    this.attemptsMax = task.attemptsMax;
+    this.createdAtMs = task.createdMs;
   }
 
   /** A helper must not wait for the task that it is to unblock. */
@@ -405,13 +421,15 @@ export class Claim implements ClaimedTask {
 
 /** Returns a handler's argument as a plain object, so that `{ ...task }` copies every field. */
 function runningTaskOf(claim: Claim): RunningTask {
-  const { id, type, input, meta, attempt, token, progress, blocked } = claim;
+  const { id, type, input, meta, attempt, attemptsMax, createdAtMs, token, progress, blocked } = claim;
   return {
     id,
     type,
     input,
     meta,
     attempt,
+    attemptsMax,
+    createdAtMs,
     token,
     progress,
     blocked,

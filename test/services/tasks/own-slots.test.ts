@@ -1,4 +1,4 @@
-/** Task types with slots of their own, and the counts of one type. */
+/** Task types with slots of their own, the counts of one type, and what a handler knows about its task. */
 import { expect, it } from "vitest";
 import { operation, startApp } from "../../../src/app.js";
 import { task, tasks } from "../../../src/services.js";
@@ -108,6 +108,22 @@ it("keeps a type's slots under startApp, and lets its handlers finish at a stop"
   finish.open();
   await stopped;
   expect(signals).toHaveLength(2);
+});
+
+it("tells each attempt, also after a redrive, how many there are and when the task was created", async () => {
+  const { cluster, queue } = await startStudio();
+  const seen: number[][] = [];
+  const bounce = mail.handler(({ attempt, attemptsMax, createdAtMs }) => {
+    seen.push([attempt, attemptsMax, createdAtMs]);
+    throw new Error("no such mailbox");
+  });
+  await cluster.settle(queue.work(bounce));
+  const { id } = await cluster.settle(queue.create({ type: "mail", delayMs: 500, retry: { maxAttempts: 2 } }));
+  await cluster.world.run(5_000);
+  await cluster.settle(queue.redrive(id));
+  await cluster.world.run(5_000);
+  const { createdMs } = await cluster.settle(queue.explain(id));
+  expect(seen).toEqual([1, 2, 1, 2].map((attempt) => [attempt, 2, createdMs]));
 });
 
 it.for([0, -1, 1.5, Number.NaN, Infinity, "2", null])("rejects slots: %s at once", (slots) => {
