@@ -3,6 +3,7 @@
  * With `--history` after the name, it writes those of the history to test/compat/frozen-history/NAME.
  * With `--handoffs`, it writes actors that wait for tasks and runs to test/compat/frozen-handoffs/NAME.
  * With `--transactions`, it writes waiting posts and signals to test/compat/frozen-transactions/NAME.
+ * With `--creations`, it writes a waiting creation of an actor to test/compat/frozen-creations/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -14,7 +15,7 @@ import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { ACTOR_FORMATS, dataFolder, type Origin } from "./stored-formats.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
-import { TRANSACTION_FORMATS } from "./stored-transactions.js";
+import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
 import { importWithoutStacks } from "./without-stacks.js";
 
 const [name = ""] = process.argv.slice(2);
@@ -23,13 +24,15 @@ if (!/^\w[\w.-]*$/.test(name)) throw new Error("usage: npx tsx test/compat/freez
 const FORMATS = {
   actors: ACTOR_FORMATS,
   backlog: BACKLOG_FORMATS,
+  creations: CREATION_FORMATS,
   history: HISTORY_FORMATS,
   handoffs: HANDOFF_FORMATS,
   transactions: TRANSACTION_FORMATS,
 };
 const samples =
-  (["backlog", "history", "handoffs", "transactions"] as const).find((each) => process.argv.includes(`--${each}`)) ??
-  "actors";
+  (["backlog", "creations", "history", "handoffs", "transactions"] as const).find((each) =>
+    process.argv.includes(`--${each}`),
+  ) ?? "actors";
 const frozen = fileURLToPath(new URL(`frozen-${samples}/${name}`, import.meta.url));
 await mkdir(frozen); // It fails if the name is taken: frozen data is never written again.
 const api = await importWithoutStacks(fileURLToPath(new URL("../..", import.meta.url)));

@@ -12,11 +12,12 @@ import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat 
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
-import { TRANSACTION_FORMATS } from "./stored-transactions.js";
+import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
 
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
 const FROZEN_ACTORS = fileURLToPath(new URL("frozen-actors", import.meta.url));
 const FROZEN_BACKLOG = fileURLToPath(new URL("frozen-backlog", import.meta.url));
+const FROZEN_CREATIONS = fileURLToPath(new URL("frozen-creations", import.meta.url));
 const FROZEN_HISTORY = fileURLToPath(new URL("frozen-history", import.meta.url));
 const FROZEN_HANDOFFS = fileURLToPath(new URL("frozen-handoffs", import.meta.url));
 const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
@@ -83,5 +84,11 @@ describe.for(Object.entries(HANDOFF_FORMATS))("actors that wait for tasks and ru
 describe.for(Object.entries(TRANSACTION_FORMATS))("posts and signals in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_TRANSACTIONS))("are applied from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_TRANSACTIONS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(CREATION_FORMATS))("creations of actors in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_CREATIONS))("are applied from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_CREATIONS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });

@@ -4,6 +4,7 @@ import { Client } from "pg";
 import { assign, createMachine } from "xstate";
 import type { ActorsOf } from "../../src/actors.js";
 import type { Workflows } from "../../src/workflows.js";
+import { eventually } from "../support/eventually.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import type { Release } from "./entry-points.js";
 import { loadDump, writeDump } from "./postgres-dumps.js";
@@ -11,7 +12,7 @@ import type { StoredFormat } from "./stored-formats.js";
 
 const EXACT = { at: new Date(1_700_000_000_000), bytes: new Uint8Array([0, 255]), text: "nul \0, mark \uFFFF" };
 const machine = createMachine({
-  context: { notes: [] as unknown[] },
+  context: ({ input }) => ({ notes: (input ?? []) as unknown[] }),
   on: { note: { actions: assign({ notes: ({ context, event }) => [...context.notes, event["note"]] }) } },
 });
 
@@ -66,5 +67,38 @@ export const TRANSACTION_FORMATS: Readonly<Record<string, StoredFormat>> = {
         await leaveWaiting(api, connectionString);
       }),
     check: async (api, folder) => asHost(api, await loadDump(folder), finish),
+  },
+};
+
+/** Commits the creation of an actor and a post to it, and then a post to the actor of `prepare`. */
+export async function leaveCreation(api: Release, storage: string): Promise<void> {
+  await using state = api.postgresActors({ connectionString: storage });
+  await using node = api.createNode({ path: "caller", transport: api.memoryTransport() });
+  const books = api.actors(node).of("book", { state });
+  const transaction = new Client({ connectionString: storage });
+  await using _ = { [Symbol.asyncDispose]: () => transaction.end() };
+  await transaction.connect();
+  await transaction.query("begin");
+  await books.create("b-2", [EXACT], { transaction, idempotencyKey: "created" });
+  await books.post("b-2", { type: "note", note: "last" }, { transaction, idempotencyKey: "last" });
+  await books.post("b-1", { type: "note", note: "other" }, { transaction, idempotencyKey: "other" });
+  await transaction.query("commit");
+}
+
+export async function finishCreation(books: ActorsOf): Promise<void> {
+  await eventually(async () => assert.deepEqual((await books.get("b-2"))?.context, { notes: [EXACT, "last"] }));
+  await eventually(async () => assert.deepEqual((await books.get("b-1"))?.context, { notes: ["other"] }));
+  assert.deepEqual(await books.deadLetters(), []);
+}
+
+/** The keys name the archives in frozen-creations. */
+export const CREATION_FORMATS: Readonly<Record<string, StoredFormat>> = {
+  postgres: {
+    write: (api, folder) =>
+      writeDump(folder, async (connectionString) => {
+        await asHost(api, connectionString, prepare);
+        await leaveCreation(api, connectionString);
+      }),
+    check: async (api, folder) => asHost(api, await loadDump(folder), finishCreation),
   },
 };
