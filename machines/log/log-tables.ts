@@ -18,6 +18,8 @@ const EMPTY: TableView = new SteadyMap();
 export class LogTables implements Tables {
   /** Counts all rows, if it is set while the tables are empty. */
   footprint: Footprint | null = null;
+  /** The index of the latest record that has deleted a value; 0 for none. */
+  deletionIndex = 0;
   readonly #tables = new Map<string, Table>();
   readonly #emptied = new Set<string>();
 
@@ -43,7 +45,7 @@ export class LogTables implements Tables {
     let table = this.#tables.get(name);
     if (table === undefined) this.#tables.set(name, (table = new SteadyMap()));
     this.footprint?.replace(key, table.get(key), value);
-    if (value === undefined) this.#delete(name, table, key);
+    if (value === undefined) this.#delete(name, table, key, index);
     else table.set(key, value, index);
   }
 
@@ -54,7 +56,8 @@ export class LogTables implements Tables {
     }
   }
 
-  #delete(name: string, table: Table, key: string): void {
+  #delete(name: string, table: Table, key: string, index: number): void {
+    this.deletionIndex = index;
     table.delete(key);
     if (table.size > 0 || this.#emptied.add(name).size <= EMPTIED_MAX) return;
     for (const each of this.#emptied) if (this.size(each) === 0) this.#tables.delete(each);
@@ -63,6 +66,7 @@ export class LogTables implements Tables {
 
   clear(): void {
     this.#tables.clear();
+    this.deletionIndex = 0;
     this.footprint?.clear();
   }
 }

@@ -37,6 +37,9 @@ export interface Memory {
   readonly pastBytesMax: number;
 }
 
+/** Workflows keep their runs below this prefix, as binary values. */
+export const WORKFLOWS_PREFIX = "ft/workflows/";
+
 const BEGIN: Progress = { revision: 0, oldest: 0, first: 1, last: 0, bytes: 0, pastBytes: 0 };
 
 export function progressOf(tables: Tables): Progress {
@@ -109,6 +112,7 @@ export class Ledger extends Draft<StoreNotice> {
     removeKey(this, key);
     this.delete("keys", key);
     this.set("deleted", key, this.#progress.last);
+    if (key.startsWith(WORKFLOWS_PREFIX)) this.#eraseRun(key);
   }
 
   /** Ends the decision: the host is told what has changed. */
@@ -148,6 +152,17 @@ export class Ledger extends Draft<StoreNotice> {
     this.#changes.push(version);
     this.#writtenBytes += bytes;
     return version;
+  }
+
+  /** Replaces a deleted run's past values by null: an idle store would keep them for ever. */
+  #eraseRun(key: string): void {
+    const bytes = bytesOfText(key);
+    let place = rowAt(this, this.#progress.last)?.previous;
+    for (let row = rowAt(this, place); row?.version.value instanceof Uint8Array; row = rowAt(this, place)) {
+      this.#progress.pastBytes -= row.bytes - bytes;
+      this.set("versions", String(place), { ...row, version: { ...row.version, value: null }, bytes } satisfies Row);
+      place = row.previous;
+    }
   }
 
   /** The key's version until now becomes one of the past. */

@@ -36,6 +36,7 @@ export class Holder {
   readonly holding: Holding<Outgoing>;
   readonly #port: HolderPort;
   #snapshot: SnapshotWriter | null = null;
+  #isSnapshotRequested = false;
   /** It has given the log back, or lost it. */
   #isOver = false;
   /** A part of it has not come back. */
@@ -83,6 +84,20 @@ export class Holder {
     for (const { content } of sent) this.#port.append(content.bytes);
   }
 
+  /** Begins a snapshot although none is due, unless one is being written. */
+  requestSnapshot(): void {
+    if (this.#snapshot !== null) return;
+    this.#isSnapshotRequested = true;
+    this.#goOn();
+  }
+
+  /** Writes a new snapshot without waiting for its parts to come back. One that is being written is finished first. */
+  writeWholeSnapshot(): void {
+    while (this.#snapshot !== null) this.#writePart(this.#snapshot);
+    this.#snapshot = this.#newSnapshot();
+    while (this.#snapshot !== null) this.#writePart(this.#snapshot);
+  }
+
   /** Gives the log back, after what was decided. */
   resign(send: (outgoing: Outgoing) => ResignRecord | null): void {
     this.#isOver = true;
@@ -109,7 +124,8 @@ export class Holder {
   /** Goes on with a snapshot, or begins one if it is time. */
   #goOn(): void {
     if (this.#isPartOpen || this.#isOver) return;
-    if (this.#snapshot === null && this.#port.snapshots.isDue) this.#snapshot = this.#newSnapshot();
+    const isDue = this.#isSnapshotRequested || this.#port.snapshots.isDue;
+    if (this.#snapshot === null && isDue) this.#snapshot = this.#newSnapshot();
     if (this.#snapshot !== null) this.#writePart(this.#snapshot);
   }
 
@@ -135,6 +151,7 @@ export class Holder {
   }
 
   #newSnapshot(): SnapshotWriter {
+    this.#isSnapshotRequested = false;
     if (!this.decisions.isEmpty) this.flush();
     const { tables, recordBytesMax } = this.#port;
     return new SnapshotWriter(tables.before(this.holding.nextIndex), recordBytesMax);

@@ -65,8 +65,13 @@ export interface OpenLog {
   append(record: Uint8Array): void;
   /** Calls back when the reader has got all that anybody had got before this call, unless it begins anew first. Writes nothing. */
   confirm?(confirmed: () => void): void;
-  /** Removes all records before the one of this sequence, which is the first from now on. */
-  truncate(sequence: number): void;
+  /**
+   * Removes all records before the one of this sequence, which is the first from now on. With `erases` they hold deleted
+   * values, and must leave the backend's files within hours.
+   */
+  truncate(sequence: number, erases?: boolean): void;
+  /** For how long a power loss can still lose a record that has come back, in milliseconds. @default 0 */
+  readonly syncMs?: number;
   /** Somebody knows of records that this reader has not got: has the log look whether it is still what was read. */
   check(): void;
   /**

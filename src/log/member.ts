@@ -7,6 +7,7 @@ import { LogDamagedError, LogTooNewError, TermOverError } from "../errors.js";
 import { Alarm } from "../time/alarm.js";
 import type { Clock, Random } from "../time/clock.js";
 import type { Decide } from "./decisions.js";
+import { Erasure } from "./erasure.js";
 import { footprintsOf } from "./footprints.js";
 import { Holder, type HolderPort, type Outgoing } from "./holder.js";
 import type { Author, Log, LogReader, OpenLog } from "./log.js";
@@ -39,6 +40,8 @@ export class Member implements LogReader {
   readonly #footprint = new Footprint();
   readonly #alarm: Alarm;
   readonly #log: OpenLog;
+  /** Null for a log that ends with its process, and so has no files. */
+  readonly #erasure: Erasure | null;
   #snapshots: SnapshotHistory;
   #holder: Holder | null = null;
   /** Of the last record that counts, where the engine vouches. */
@@ -59,6 +62,7 @@ export class Member implements LogReader {
     this.#candidate = new Candidate({ id, name: candidate, silenceMs, courtesyMs });
     this.#snapshots = this.#newHistory();
     this.#alarm = new Alarm({ clock, wake: (nowMs) => this.#wake(nowMs) });
+    this.#erasure = log.silenceMs === Infinity ? null : this.#newErasure();
     const footprints = footprintsOf(log);
     footprints?.add(this.#footprint);
     if (footprints !== undefined) this.#replica.tables.footprint = this.#footprint;
@@ -136,6 +140,7 @@ export class Member implements LogReader {
   resign(heir = ""): void {
     if (!this.isHolder) return;
     const nowMs = this.#options.clock.now();
+    this.#erasure?.beforeResigning();
     this.#holder?.resign((outgoing) => this.#candidate.resign(outgoing, heir, nowMs));
     this.#look();
   }
@@ -166,6 +171,7 @@ export class Member implements LogReader {
     if (reading.verdict === "odd") this.#log.check();
     if (reading.verdict === "counts") this.#author = author;
     if (reading.verdict === "counts") this.#counted(record, content, { sequence, bytes: bytes.length, reading });
+    if (reading.verdict === "counts" && !this.#isStale) this.#erasure?.read(!this.isCaughtUp);
     this.#look();
   }
 
@@ -203,6 +209,19 @@ export class Member implements LogReader {
     return new SnapshotHistory(this.#options.snapshotEvery, () => this.#log.bytesMax ?? Infinity);
   }
 
+  #newErasure(): Erasure {
+    const { log, clock } = this.#options;
+    const { tables } = this.#replica;
+    return new Erasure({
+      log,
+      clock,
+      tables,
+      open: () => this.#log,
+      snapshots: () => this.#snapshots,
+      holder: () => this.#holder,
+    });
+  }
+
   /** What was read lacks its beginning. Another copy of the log may have it. */
   #incomplete(): void {
     if (this.#log.incomplete === undefined) return this.failed(new LogDamagedError(this.#options.name));
@@ -230,7 +249,8 @@ export class Member implements LogReader {
     const { returned, lost } = reading;
     if (returned === null && content !== null) this.#replica.apply(content, this.place.index);
     const part = content?.snapshot ?? null;
-    const uselessBefore = this.#snapshots.read(part, { sequence, bytes, term: this.place.term });
+    const { index, term, wallMs } = this.place;
+    const uselessBefore = this.#snapshots.read(part, { sequence, index, wallMs, bytes, term });
     if (record.kind === "lead") this.#changeHolder(lost);
     if (returned === null) return;
     if (uselessBefore !== null) this.#log.truncate(uselessBefore); // L9
@@ -267,6 +287,7 @@ export class Member implements LogReader {
   /** It holds nothing any more, and knows nothing. */
   #forget(status: "notStarted" | "unknown"): void {
     const lost = this.#candidate.reset();
+    this.#erasure?.reset();
     this.#holder?.end(lost, status);
     this.#holder = null;
   }

@@ -108,6 +108,11 @@ export class OpenJetStreamLog implements OpenLog {
     connection.publish(this.#subject, record, { reply: this.#ackInbox }); // JS2
   }
 
+  /** A NATS server syncs its files every two minutes by default. */
+  get syncMs(): number {
+    return 150_000;
+  }
+
   truncate(before: number): void {
     const { last } = this.#reading;
     this.#truncation?.cancel();

@@ -2,7 +2,8 @@
  * When a snapshot is due, and how it is written: in parts, each a record of its own among the others, so that nothing waits
  * for it. All who read the log know which are complete, so that the next holder goes on from there.
  *
- * L9. Records are removed only before the last snapshot but one, after the last one has come back whole.
+ * L9. Records are removed only before the last snapshot but one, after the last one has come back whole. Only an erasure
+ *     removes those before the last one, once the backend has that on its disks.
  */
 import type { Change } from "../../machines/state/log-machine.js";
 import { encodePayload } from "../protocol/payload.js";
@@ -22,13 +23,16 @@ const SHARE_OF_LIMIT = 1 / 8;
 /** About what a backend stores with each record, such as its subject and checksum. */
 const STORED_OVERHEAD_BYTES = 128;
 
-interface Complete {
+export interface CompleteSnapshot {
   /** Of its first part. */
   readonly sequence: number;
+  readonly index: number;
+  /** Of its last part. */
+  readonly wallMs: number;
   readonly bytes: number;
 }
 
-interface Begun extends Complete {
+interface Begun extends CompleteSnapshot {
   bytes: number;
   readonly term: number;
 }
@@ -37,16 +41,31 @@ interface Begun extends Complete {
 export class SnapshotHistory {
   readonly #every: number;
   readonly #bytesMax: () => number;
-  #latest: Complete = { sequence: 0, bytes: 0 };
+  #latest: CompleteSnapshot = { sequence: 0, index: 0, wallMs: 0, bytes: 0 };
   #begun: Begun | null = null;
   /** What was written since the latest one began, without its own parts. */
   #records = 0;
   #bytes = 0;
+  /** What was written before snapshots that have begun since the latest complete one. */
+  #unfinishedBytes = 0;
 
   /** `every`: records from one to the next, at least. `bytesMax` returns the log's size limit. */
   constructor(every: number, bytesMax: () => number = () => Infinity) {
     this.#every = every;
     this.#bytesMax = bytesMax;
+  }
+
+  get latest(): CompleteSnapshot {
+    return this.#latest;
+  }
+
+  get isBegun(): boolean {
+    return this.#begun !== null;
+  }
+
+  /** At least about what the next snapshot takes. */
+  get bytes(): number {
+    return this.#latest.bytes + this.#bytes + this.#unfinishedBytes;
   }
 
   /** Writing snapshots takes at most as much as writing what they replace. */
@@ -58,26 +77,28 @@ export class SnapshotHistory {
   }
 
   /** A record that counts. Returns the sequence before which nothing is needed any more, or null. */
-  read(part: SnapshotPart | null, { sequence, bytes, term }: Begun): number | null {
+  read(part: SnapshotPart | null, { sequence, index, wallMs, bytes, term }: Begun): number | null {
     if (part === null) {
       this.#records++;
       this.#bytes += bytes;
     }
-    if (part?.step === "first") this.#begin({ sequence, bytes: 0, term });
+    if (part?.step === "first") this.#begin({ sequence, index, wallMs, bytes: 0, term });
     if (this.#begun?.term !== term) this.#begun = null;
     if (part === null || this.#begun === null) return null;
     this.#begun.bytes += bytes;
-    return part.step === "last" ? this.#complete(this.#begun) : null;
+    return part.step === "last" ? this.#complete({ ...this.#begun, wallMs }) : null;
   }
 
   #begin(begun: Begun): void {
     this.#begun = begun;
+    this.#unfinishedBytes += this.#bytes;
     this.#records = this.#bytes = 0;
   }
 
-  #complete(begun: Complete): number | null {
+  #complete(begun: CompleteSnapshot): number | null {
     const { sequence } = this.#latest;
     this.#latest = begun;
+    this.#unfinishedBytes = 0;
     this.#begun = null;
     return sequence === 0 ? null : sequence; // L9
   }

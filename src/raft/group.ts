@@ -110,6 +110,12 @@ export abstract class Group implements TurnTaker {
     this.#apply(ready);
   }
 
+  /** Makes the present state the snapshot, so that a checkpoint has nothing older. */
+  compact(): void {
+    this.#appliedBytes = 0;
+    this.raft.compact(this.state());
+  }
+
   #followLeader(): void {
     const ledTerm = this.raft.leader === null ? 0 : this.raft.term;
     if (ledTerm === this.#ledTerm) return;
@@ -139,10 +145,7 @@ export abstract class Group implements TurnTaker {
       this.#appliedBytes += entry.data.length;
       this.apply(entry);
     }
-    if (this.raft.isSnapshotDue || this.#appliedBytes >= WORTHWHILE_BYTES) {
-      this.#appliedBytes = 0;
-      this.raft.compact(this.state());
-    }
+    if (this.raft.isSnapshotDue || this.#appliedBytes >= WORTHWHILE_BYTES) this.compact();
     for (const read of reads) this.reads.answered(read);
     this.reads.applied(this.raft.log.applied);
   }

@@ -2,13 +2,15 @@
 import { membersOf, type Way } from "../../machines/raft/configuration.js";
 import type { Entry, Message } from "../../machines/raft/messages.js";
 import { Group, type GroupOptions, type GroupPort, type Proposed } from "./group.js";
-import { fieldOf } from "./proposals.js";
+import { fieldOf, payloadOf } from "./proposals.js";
 import type { RosterGroup } from "./roster-group.js";
 
 export interface LogGroupPort extends GroupPort {
   readonly rosterGroup: RosterGroup;
   /** There may be something new for the readers of this log. */
   deliver(log: string): void;
+  /** The write-ahead log holds commands that are to be erased. */
+  erased(): void;
 }
 
 /** One decision after the other costs no messages for the news of each commit. */
@@ -75,6 +77,8 @@ export class LogGroup extends Group {
     if (entry.type === "command") return void this.#commands.push(entry);
     this.wasShortened = true;
     const first = fieldOf(entry, "mark");
+    const removesAny = (this.#commands[0]?.index ?? first) < first;
+    if (removesAny && payloadOf(entry).length > 0) this.#port.erased();
     this.#commands = this.#commands.filter(({ index }) => index >= first);
   }
 
@@ -84,6 +88,8 @@ export class LogGroup extends Group {
 
   protected restore(state: readonly Entry[]): void {
     this.wasShortened = true;
+    // The entries that this member has missed may include an erasure.
+    if (this.#commands.length > 0) this.#port.erased();
     this.#commands = [...state] as Proposed[];
   }
 }

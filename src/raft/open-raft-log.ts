@@ -64,8 +64,9 @@ export class OpenRaftLog implements OpenLog {
     this.#withGroup((group) => group.read(() => queue.push(confirmed)));
   }
 
-  truncate(sequence: number): void {
-    this.#propose(proposalOf("snapshot", sequence));
+  /** A payload marks an erasure. Older releases ignore it. */
+  truncate(sequence: number, erases = false): void {
+    this.#propose(proposalOf("snapshot", sequence, erases ? Uint8Array.of(1) : undefined));
   }
 
   check(): void {

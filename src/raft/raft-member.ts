@@ -15,6 +15,7 @@ import type { ResolvedRaftOptions } from "./options.js";
 import { ROSTER, RosterGroup, type RosterPort } from "./roster-group.js";
 import type { Disk } from "./storage/disk.js";
 import { Wal, type WalPort } from "./storage/wal.js";
+import { WalErasure } from "./storage/wal-erasure.js";
 import type { Contents } from "./storage/wal-format.js";
 import { Turns } from "./turns.js";
 
@@ -34,6 +35,7 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
   rosterGroup!: RosterGroup;
   links!: Links;
   readonly #readers = new Map<string, Set<OpenRaftLog>>();
+  readonly #erasure: WalErasure;
   #end!: (error: RaftMemberError) => void;
   #error: RaftMemberError | null = null;
   #isRunning = false;
@@ -44,6 +46,11 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
     this.options = options;
     this.disk = disk;
     this.wal = new Wal(this);
+    this.#erasure = new WalErasure({
+      clock: options.clock,
+      length: () => this.wal.length,
+      rewrite: () => this.#rewrite(),
+    });
     const threw = (error: unknown): void => this.fail(failures.bug(options, error));
     this.turns = new Turns({ clock: options.clock, ended: () => this.#endTurn(), threw });
     this.ended = new Promise((resolve) => (this.#end = resolve));
@@ -85,6 +92,8 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
     if (this.#error !== null) return;
     // Whoever waits for its start is told by the error itself.
     const isExpected = error.reason === "closed" || (!this.#isRunning && this.watchers.size + this.#readers.size > 0);
+    if (this.#isRunning && error.reason === "closed") this.#erasure.flush();
+    this.#erasure.stop();
     if (this.#isRunning) this.links.close();
     this.#error = error;
     this.#isRunning = false;
@@ -184,6 +193,10 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
     for (const open of this.#readers.get(log) ?? []) open.deliver();
   }
 
+  erased(): void {
+    this.#erasure.request();
+  }
+
   learn(fact: RosterFact): void {
     if (fact.type === "wanted") this.reshape();
     else if (fact.type === "presence") this.#wakeLogs(fact.presence);
@@ -256,6 +269,11 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
       else this.links.send(group, message);
     }
     this.stir();
+  }
+
+  #rewrite(): void {
+    for (const group of this.logs.values()) group.compact();
+    this.wal.rewrite();
   }
 
   #endTurn(): void {

@@ -30,7 +30,8 @@ export class SeverableLog implements Log {
     });
     return {
       append: (record) => unlessSevered(() => opened.append(record)),
-      truncate: (sequence) => unlessSevered(() => opened.truncate(sequence)),
+      truncate: (sequence, erases) => unlessSevered(() => opened.truncate(sequence, erases)),
+      syncMs: opened.syncMs ?? 0,
       check: () => unlessSevered(() => opened.check()),
       reread: (reason) => unlessSevered(() => opened.reread(reason)),
       close: () => opened.close(),

@@ -30,6 +30,7 @@ export class Wal {
   #checkpointBytes = 0;
   #isSound = false;
   #isClosed = false;
+  #isRewriteWanted = false;
   #lastIdentity: Identity | null = null;
 
   constructor(port: WalPort) {
@@ -72,7 +73,14 @@ export class Wal {
 
   /** Begins a sync, unless one is under way. */
   flush(): void {
-    if (this.#syncing === null && this.#records.length > 0 && !this.#isClosed) this.#sync = this.#syncOnce();
+    const hasWork = this.#records.length > 0 || this.#isRewriteWanted;
+    if (this.#syncing === null && hasWork && !this.#isClosed) this.#sync = this.#syncOnce();
+  }
+
+  /** Replaces the file by a checkpoint, with the next sync or at `close`. */
+  rewrite(): void {
+    this.#isRewriteWanted = true;
+    this.flush();
   }
 
   /** An empty block at the end tells the next start that the one before it was not torn. */
@@ -80,6 +88,7 @@ export class Wal {
     this.#isClosed = true;
     await this.#sync;
     try {
+      if (this.#isSound && this.#isRewriteWanted) await this.#checkpoint(this.#port.contents());
       const identity = this.#lastIdentity;
       if (this.#isSound && identity !== null)
         await this.#port.disk.append(this.#block([encodeWalRecord({ type: "identity", identity })]));
@@ -117,8 +126,10 @@ export class Wal {
     const waiting = (this.#syncing = this.#waiting.splice(0));
     // Checkpoints take at most as much writing as what they replace.
     const isLong = this.#length - this.#checkpointBytes > Math.max(options.checkpointBytes, this.#checkpointBytes);
+    const isReplaced = isLong || this.#isRewriteWanted;
+    this.#isRewriteWanted = false;
     try {
-      await (isLong ? this.#checkpoint(this.#port.contents()) : disk.append(this.#block(records))); // RA15
+      await (isReplaced ? this.#checkpoint(this.#port.contents()) : disk.append(this.#block(records))); // RA15
     } catch (error) {
       this.#isSound = false;
       return this.#port.fail(failures.disk(options, error)); // RA16

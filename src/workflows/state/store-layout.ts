@@ -15,13 +15,14 @@
  * Those in formats 3 and 4, which the same releases can run, share `owned3/` and `due3/`.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
+import { WORKFLOWS_PREFIX } from "../../../machines/store/ledger.js";
 import type { StoreCompare, StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
 import { UNDO_PREFIX } from "../../../machines/workflows/given-up.js";
 import type { RunChange, RunSummary } from "../../../machines/workflows/records.js";
 import { StateManagerError } from "../../errors.js";
 import type { Commit } from "./state-manager.js";
 
-export const PREFIX = "ft/workflows/";
+export const PREFIX: string = WORKFLOWS_PREFIX;
 
 /** The version of this layout. A head without a mark has version 1. */
 const LAYOUT = 1;
