@@ -43,7 +43,7 @@ const APPLICATION_TOPICS: readonly Topic[] = [
   {
     title: "Applications",
     files: /^src\/(app\/|node\/signals)/,
-    main: "AppOptions AppWorkflows AppParts AppStopOnSignalsOptions",
+    main: "AppOptions AppWorkflows AppParts ConnectAppOptions AppStopOnSignalsOptions",
   },
   {
     title: "Durable actors",

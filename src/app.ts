@@ -5,9 +5,40 @@ export { fromWorkflow } from "./actors/handoffs/from-workflow.js";
 export { actorKind } from "./actors/kind/actor-kind.js";
 export { attemptOf } from "./actors/kind/attempt.js";
 export { sendToActor } from "./actors/kind/send-to-actor.js";
+export { connectApp } from "./app/connect/connect-app.js";
 export { sharedApp } from "./app/shared-app.js";
 export { stopOnSignals } from "./app/signals.js";
 export { startApp } from "./app/start-app.js";
+export {
+  ActorError,
+  CommandError,
+  DeadlockError,
+  DependencyError,
+  ExecutionError,
+  FractalTreeError,
+  HandoffValidationError,
+  IdConflictError,
+  InvalidOptionError,
+  InvalidPathError,
+  LeaseLostError,
+  LogDamagedError,
+  LogTooNewError,
+  LogUnavailableError,
+  NodeEndedError,
+  NodeNotStartedError,
+  NotHostedError,
+  OrchestrationError,
+  PayloadTooLargeError,
+  RequestRefusedError,
+  StaleTokenError,
+  StateManagerError,
+  TaskFailedError,
+  TaskRevokedError,
+  TransportUnavailableError,
+  UnsupportedPayloadError,
+  WaitTimeoutError,
+  WrongStateError,
+} from "./errors.js";
 export { healthHandler } from "./node/health.js";
 export { operation } from "./node/options/contract.js";
 export { HandlerError } from "./node/options/handler-error.js";
@@ -16,4 +47,5 @@ export { stepTimeMs } from "./user-context.js";
 export { payload, workflow } from "./workflows/declarations/builder.js";
 export { stepType } from "./workflows/declarations/step-type.js";
 export type { App } from "./app/api.js";
+export type { ConnectAppOptions, ConnectedApp } from "./app/connect/api.js";
 export type { AppOptions } from "./app/options.js";

@@ -46,7 +46,13 @@ export interface ClaimedSchema {
   readonly isNew: boolean;
 }
 
-interface Recorded extends ClaimedSchema, Omit<SchemaClaim, "isExplicit"> {}
+export interface RecordedClaim {
+  readonly name: string;
+  /** Null if no release that records it has started. */
+  readonly urlSchema: string | null;
+}
+
+interface Recorded extends ClaimedSchema, RecordedClaim {}
 
 /**
  * Records the claim if the schema has none. The write also proves that the database is not read-only.
@@ -63,11 +69,21 @@ export async function claimSchema(database: Database, claim: SchemaClaim): Promi
        'name', name, 'urlSchema', url_schema, 'database', current_database(), 'isNew', xmax = 0)::text as json`,
     [name, urlSchema, isExplicit],
   )) as [Recorded];
+  checkClaim(database.schema, claim, recorded);
+  return recorded;
+}
+
+/** `schema` is quoted. @throws InvalidOptionError if the schema belongs to another application or environment */
+export function checkClaim(
+  schema: string,
+  { name, urlSchema, isExplicit }: SchemaClaim,
+  recorded: RecordedClaim,
+): void {
   if (recorded.name !== name) {
-    const rule = `"${recorded.name}", the application that the schema ${database.schema} belongs to; or give another schema`;
+    const rule = `"${recorded.name}", the application that the schema ${schema} belongs to; or give another schema`;
     throw new InvalidOptionError("name", name, rule);
   }
-  if (recorded.urlSchema === urlSchema) return recorded;
+  if (isExplicit || recorded.urlSchema === null || recorded.urlSchema === urlSchema) return;
   const remedy = 'give "fractal_tree" to use that data, or another name to keep this environment apart';
   const problem = `because ${describeOtherEnvironment(urlSchema, recorded.urlSchema)}; ${remedy}`;
   throw new InvalidOptionError("schema", undefined, "given", problem);

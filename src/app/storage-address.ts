@@ -24,6 +24,7 @@ const RULE = 'a postgres:// URL, a pool of pg, "file:DIR", "jetstream" or "memor
 /** One connection listens, one is left for heartbeats, and the rest work. */
 const POOL_SIZE_MIN = 4;
 const URL_RULE = "a postgres:// URL";
+const DATABASE_RULE = "a postgres:// URL or a pool of pg";
 
 /** @throws InvalidOptionError */
 export function storageAddressOf(given: Given): StorageAddress {
@@ -40,6 +41,16 @@ export function storageAddressOf(given: Given): StorageAddress {
     throw new InvalidOptionError("nats", typeof nats, "left out with a storage that only one process can use");
   listenUrlOf(given);
   return address;
+}
+
+/** Reads `storage` for a caller that takes only PostgreSQL, and a pool of any size. @throws InvalidOptionError */
+export function databaseAddressOf(storage: unknown): Address {
+  if (isPool(storage, DATABASE_RULE)) return { pool: storage };
+  if (typeof storage !== "string") throw new InvalidOptionError("storage", printable(storage), DATABASE_RULE);
+  const named = parseStorage("storage", storage, DATABASE_RULE);
+  if (named.kind === "postgres") return { connectionString: named.connectionString };
+  const problem = "because only PostgreSQL takes work without a replica; use startApp with this storage";
+  throw new InvalidOptionError("storage", named.kind, DATABASE_RULE, problem);
 }
 
 /** Empty for a pool that was not made from a URL. */
@@ -59,16 +70,20 @@ function isNatsAddress(nats: unknown): boolean {
   return typeof nats === "string" ? nats !== "" : propertyOf(nats, "servers") !== undefined;
 }
 
+/** @throws InvalidOptionError for a client, which has the method `connect` too */
+function isPool(storage: unknown, rule: string): storage is SqlPool {
+  if (typeof propertyOf(storage, "connect") !== "function") return false;
+  if (propertyOf(storage, "connectionParameters") === undefined) return true;
+  throw new InvalidOptionError("storage", "object", rule, "got a Client of pg");
+}
+
 function checkPool(pool: SqlPool): SqlPool {
-  if (propertyOf(pool, "connectionParameters") !== undefined)
-    throw new InvalidOptionError("storage", "object", RULE, "got a Client of pg");
   if (sizeOf(pool) >= POOL_SIZE_MIN) return pool;
   throw new InvalidOptionError("storage", "object", `a pool with max >= ${POOL_SIZE_MIN}`, "got a smaller one");
 }
 
 function parse(storage: unknown): StorageAddress {
-  if (typeof propertyOf(storage, "connect") === "function")
-    return { kind: "postgres", database: { pool: checkPool(storage as SqlPool) } };
+  if (isPool(storage, RULE)) return { kind: "postgres", database: { pool: checkPool(storage) } };
   if (typeof storage !== "string") throw new InvalidOptionError("storage", printable(storage), RULE);
   const named = parseStorage("storage", storage, RULE);
   if (named.kind !== "postgres") return named;

@@ -38,7 +38,14 @@ export async function missingMigrations(session: SqlSession, s: string, ledger: 
     session,
     `select json_build_array(count(*), max(oldest_reader))::text as json from ${s}.${ledger.table}`,
   );
-  if (oldest <= known) return Math.max(0, known - version);
+  checkOldestReader(s, ledger, oldest);
+  return Math.max(0, known - version);
+}
+
+/** `oldest` is the greatest `oldest_reader` of the ledger's table. @throws StateManagerError */
+export function checkOldestReader(s: string, ledger: Ledger, oldest: number): void {
+  const known = ledger.migrations.length;
+  if (oldest <= known) return;
   throw new StateManagerError(
     `the schema ${s} was migrated by a newer release: it needs schema version ${oldest} or later, and this process knows ${known}`,
     "update fractal-tree",

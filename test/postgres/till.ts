@@ -4,8 +4,12 @@ import { actorKind } from "../../src/actors.js";
 import { type App, type AppOptions, startApp } from "../../src/app.js";
 
 const tillMachine = createMachine({
-  types: {} as { context: { sales: unknown[] }; events: { type: "sold"; sale: unknown; note?: string } },
-  context: { sales: [] },
+  types: {} as {
+    context: { sales: unknown[] };
+    input: Iterable<unknown> | undefined;
+    events: { type: "sold"; sale: unknown; note?: string };
+  },
+  context: ({ input = [] }) => ({ sales: [...input] }),
   on: { sold: { actions: assign({ sales: ({ context, event }) => [...context.sales, event.sale] }) } },
 });
 export const till = actorKind("till", tillMachine);

@@ -156,6 +156,56 @@ describe("post", () => {
   });
 });
 
+describe("an actor's create", () => {
+  it("takes effect with the commit, in order with the posts, and leaves an existing actor alone", async () => {
+    const tills = app.actors.of(till);
+    await tills.create("existing", ["old"]);
+    const [transaction, doomed] = [await begin(), await begin()];
+    await tills.create("doomed", ["new"], { transaction: doomed });
+    await tills.post("created", sold("early"), { transaction });
+    for (const id of ["created", "existing"]) {
+      const calls = [
+        tills.create(id, ["new"], { transaction }),
+        tills.post(id, sold(1), { transaction }),
+        tills.create(id, ["again"], { transaction }),
+        tills.post(id, sold(2), { transaction }),
+      ];
+      expect(await Promise.all(calls)).toEqual(calls.map(() => undefined));
+    }
+    expect(await tills.get("created")).toBeNull();
+    await doomed.query("rollback");
+    await transaction.query("commit");
+    await expect.poll(async () => (await tills.get("created"))?.context.sales).toEqual(["new", 1, 2]);
+    expect(await salesUpTo(app, "existing", 2)).toEqual(["old", 1, 2]);
+    expect(await tills.get("doomed")).toBeNull();
+    const letters = await tills.deadLetters();
+    expect(letters.filter(({ to }) => to.id === "created")).toMatchObject([{ event: sold("early") }]);
+  });
+
+  it("becomes a dead letter if its first step fails, and the id stays free", async () => {
+    const tills = app.actors.of(till);
+    const transaction = await begin();
+    await tills.create("broken", 7 as never, { transaction });
+    await tills.create("broken", ["second"], { transaction });
+    await transaction.query("commit");
+    await expect.poll(async () => (await tills.get("broken"))?.context.sales).toEqual(["second"]);
+    expect((await tills.deadLetters()).filter(({ to }) => to.id === "broken")).toMatchObject([
+      { event: { type: "create", input: 7 }, reason: expect.stringContaining("its creation failed") },
+    ]);
+  });
+
+  it("rejects bad input, and leaves the transaction usable", async () => {
+    const transaction = await begin();
+    const tills = app.actors.of("till");
+    await using inMemory = await startTills({ storage: "memory" });
+    await expect(inMemory.actors.of(till).create("a", [], { transaction })).rejects.toThrow("stored in PostgreSQL");
+    await expect(app.actors.of("typo").create("a", [], { transaction })).rejects.toThrow("check its name");
+    await expect(tills.create("a", sold, { transaction })).rejects.toMatchObject({ code: "ACTOR_NOT_STORABLE" });
+    await expect(tills.create("a", [], { transaction, timeoutMs: 1 } as never)).rejects.toThrow("timeoutMs");
+    expect((await transaction.query("select txid_current_if_assigned() as id")).rows).toEqual([{ id: null }]);
+  });
+});
+
 describe("signal", () => {
   it("is applied after the commit, and an open transaction does not lock its run", async () => {
     const id = await app.workflows.start("approval");

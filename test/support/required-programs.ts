@@ -48,6 +48,11 @@ const PROGRAMS = {
     variable: ["POSTGRES_BIN", "the folder that contains initdb"],
     search: searchPostgres,
   },
+  PgBouncer: {
+    debian: { name: "pgbouncer", programs: ["usr/sbin/pgbouncer"] },
+    homebrew: "pgbouncer",
+    search: () => onPath("pgbouncer"),
+  },
   Chromium: {
     debian: {
       name: "chromium",

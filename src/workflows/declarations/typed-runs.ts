@@ -23,13 +23,6 @@ export function typedRuns<Types extends WorkflowTypes>(
   definitionOf: () => WorkflowDefinition,
 ): TypedRuns<Types> {
   const { name } = declared.definition;
-  const withInput = async <Options extends object>(input: unknown, options: Options): Promise<Options & RunOptions> => {
-    const given = propertyOf(record("options", options), "variables");
-    if (given !== undefined)
-      throw new InvalidOptionError("variables", given, "left out: the input gives the variables");
-    // The input's type or schema decides which fields are required.
-    return { allowMissingVariables: true, ...options, variables: await variablesOf(declared, input) };
-  };
   const own = (state: WorkflowState): WorkflowState => {
     if (state.name === name) return state;
     throw new OrchestrationError(
@@ -42,20 +35,43 @@ export function typedRuns<Types extends WorkflowTypes>(
     output: await outputOf(declared.output, own(state)),
   });
   const runs: Record<keyof TypedRuns<Types>, unknown> = {
-    create: async (input: unknown, options = {}) => flows.create(definitionOf(), await withInput(input, options)),
-    start: async (input: unknown, options = {}) => flows.start(definitionOf(), await withInput(input, options)),
+    ...typedWrites(flows, declared, definitionOf),
+    create: async (input: unknown, options = {}) =>
+      flows.create(definitionOf(), await withInput(declared, input, options)),
     run: async (input: unknown, options = {}) =>
-      withOutput(await flows.run(definitionOf(), await withInput(input, options))),
+      withOutput(await flows.run(definitionOf(), await withInput(declared, input, options))),
     result: async (id: string, options?: WaitOptions) => withOutput(await flows.result(id, options)),
     get: async (id: string, options?: WaitOptions) => own(await flows.get(id, options)),
-    signal: async (id: string, signal: string, value?: unknown, options?: ChangeOptions) =>
-      flows.signal(id, signal, await validateArgument("value", declared.signals.get(signal) ?? null, value), options),
     updateStep: (id: string, stepId: string, update: StepUpdate) => flows.updateStep(id, stepId, update),
     cancel: (id: string, options?: CancelOptions & ChangeOptions) => flows.cancel(id, options),
     rerun: (id: string, options?: RerunOptions) => flows.rerun(id, options),
     failureOf: (error: unknown) => failureOf(name, error),
   };
   return runs as TypedRuns<Types>;
+}
+
+/** The calls of `typedRuns` that only write. */
+export function typedWrites<Types extends WorkflowTypes>(
+  flows: Pick<Workflows, "start" | "signal">,
+  declared: DeclaredWorkflow<Types>,
+  definitionOf: () => WorkflowDefinition,
+): Pick<TypedRuns<Types>, "start" | "signal"> {
+  return {
+    start: async (input, options = {}) => flows.start(definitionOf(), await withInput(declared, input, options)),
+    signal: async (id: string, signal: string, value?: unknown, options?: ChangeOptions) =>
+      flows.signal(id, signal, await validateArgument("value", declared.signals.get(signal) ?? null, value), options),
+  };
+}
+
+async function withInput<Options extends object>(
+  declared: DeclaredWorkflow,
+  input: unknown,
+  options: Options,
+): Promise<Options & RunOptions> {
+  const given = propertyOf(record("options", options), "variables");
+  if (given !== undefined) throw new InvalidOptionError("variables", given, "left out: the input gives the variables");
+  // The input's type or schema decides which fields are required.
+  return { allowMissingVariables: true, ...options, variables: await variablesOf(declared, input) };
 }
 
 /** Returns the variables of a run with this input. @throws InvalidOptionError */

@@ -11,15 +11,18 @@ import { checkVariables, toObject } from "../definition/definition-checks.js";
 import { boundedJson } from "../definition/json.js";
 import type { Attempt } from "../execution/attempt.js";
 import { wallMs } from "../execution/waiting.js";
-import type { DefinitionReader, SqlSession } from "../state/state-manager.js";
+import type { DefinitionReader, SqlSession, StateManager } from "../state/state-manager.js";
 import type { ResolvedOptions, RunOptions } from "./options.js";
 import { placed } from "./parking.js";
 import type { Operation } from "./run-writer.js";
 
-interface Creator {
-  readonly node: Endpoint;
-  readonly options: ResolvedOptions;
+interface Creator<State = StateManager> {
+  readonly node: Pick<Endpoint, "path" | "clock">;
+  readonly options: Pick<ResolvedOptions, "maxParallel" | "valueBytesMax"> & { readonly state: State };
 }
+
+type Creation = Required<Pick<Operation, "apply" | "create" | "writes">>;
+type WritingCreator = Creator<Pick<StateManager, "checkWrite" | "inTransaction">>;
 
 export interface NewRun extends RunOptions {
   readonly id: string;
@@ -36,11 +39,15 @@ const GENERATIONS_MAX = 32;
 const UNNAMED = "workflow";
 
 /** The operation changes nothing in a run that exists, except to start it. It is rejected for a run of another workflow. */
-export async function creation(
-  { node, options }: Creator,
+export function creation(creator: Creator, wish: NewRun): Promise<Creation> {
+  return creationFrom(creator.options.state, creator, wish);
+}
+
+async function creationFrom(
+  definitions: DefinitionReader,
+  { node, options }: WritingCreator,
   wish: NewRun,
-  definitions: DefinitionReader = options.state,
-): Promise<Required<Pick<Operation, "apply" | "create" | "writes">>> {
+): Promise<Creation> {
   const { id, parent, writes = [], allowMissingVariables = false } = wish;
   for (const write of writes) options.state.checkWrite(write);
   const variables = boundedJson("variables", wish.variables ?? {}, options.valueBytesMax);
@@ -71,7 +78,7 @@ export async function creation(
 }
 
 /** Writes a new run in the caller's transaction. It has no owner, and orchestrators find it once that has committed. */
-export async function createInTransaction(creator: Creator, wish: NewRun, writer: string): Promise<void> {
+export async function createInTransaction(creator: WritingCreator, wish: NewRun, writer: string): Promise<void> {
   const { transaction } = wish;
   const { state } = creator.options;
   if (state.inTransaction === undefined)
@@ -82,7 +89,7 @@ export async function createInTransaction(creator: Creator, wish: NewRun, writer
       "so use writes instead",
     );
   const scoped = await state.inTransaction(transaction as SqlSession);
-  const { create, apply, writes } = await creation(creator, wish, scoped);
+  const { create, apply, writes } = await creationFrom(scoped, creator, wish);
   const run = create();
   apply(run);
   advance(run);

@@ -69,6 +69,9 @@ export interface RunOptions {
 
 export type ResolvedOptions = Required<WorkflowsOptions>;
 
+/** They also apply in a process that only starts and signals runs. */
+export const RUN_DEFAULTS = { maxParallel: 10, valueBytesMax: 1_048_576 } as const;
+
 export const checkRetention = fields({ endedMs: duration, endedMax: count });
 
 const check = fields({
@@ -90,11 +93,11 @@ export function resolveOptions(node: Endpoint, options: WorkflowsOptions): Resol
   check("options", options);
   const { state = storeState(node), retention = state.retention, executors = {}, random = Math.random } = options;
   const {
-    maxParallel = 10,
+    maxParallel = RUN_DEFAULTS.maxParallel,
     runsMax = 1_000,
     drainMs = shutdownMsOf(node),
     interruptionsMax = 20,
-    valueBytesMax = 1_048_576,
+    valueBytesMax = RUN_DEFAULTS.valueBytesMax,
   } = options;
   const pollMaxMs = (state.leaseMs ?? Infinity) / 3;
   const {

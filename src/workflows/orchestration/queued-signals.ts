@@ -32,9 +32,14 @@ export interface SignalsPort {
   complain(error: unknown): void;
 }
 
+interface SignalSender {
+  readonly node: Pick<Endpoint, "clock">;
+  readonly state: Pick<StateManager, "signals" | "checkWrite">;
+}
+
 /** @throws InvalidOptionError, OrchestrationError if the run would reject the signal now */
 export async function queueSignal(
-  { node, state }: SignalsPort,
+  { node, state }: SignalSender,
   transaction: SqlSession,
   sent: Omit<QueuedSignal, "createdMs">,
   writes: readonly UserWrite[],

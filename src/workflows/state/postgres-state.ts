@@ -4,14 +4,12 @@
  */
 import type { WorkflowName } from "../../../machines/workflows/definition.js";
 import { HELD_PREFIX, type Plan, type RunChange, type RunSummary } from "../../../machines/workflows/records.js";
-import { InvalidOptionError } from "../../errors.js";
-import { propertyOf } from "../../mishaps.js";
 import { atLeast, delay, knownOptions } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
 import { isLockTimeout } from "../../postgres/errors.js";
 import { GENERATION } from "../../postgres/generation.js";
 import { GroupCommit } from "../../async/group-commit.js";
-import { joinTransaction, type TransactionNeeds } from "../../postgres/joined-transaction.js";
+import { joinTransaction } from "../../postgres/joined-transaction.js";
 import { queryJson } from "../../postgres/session.js";
 import { transact } from "../../postgres/user-transaction.js";
 import { PostgresDefinitions } from "./postgres-definitions.js";
@@ -21,12 +19,15 @@ import { PostgresSignals, SIGNAL_LEDGER } from "./postgres-signals.js";
 import {
   type CommitRow,
   commitStatement,
+  CONFLICT,
   listStatement,
   type LoadRow,
   loadStatement,
   makeWrites,
+  outcomeOf,
   storedRunOf,
 } from "./postgres-statements.js";
+import { checkWrite, CREATION_NEEDS, transactionState } from "./postgres-transaction.js";
 import {
   type Commit,
   type CommitOutcome,
@@ -92,10 +93,6 @@ const CREATION_LOCK_MS = 25;
 
 const isCreation = ({ change }: Commit): boolean => change.version === 1;
 
-const CREATION_NEEDS: TransactionNeeds = { tables: { workflow_states: "insert" }, ledger: WORKFLOW_LEDGER };
-
-const CONFLICT: CommitOutcome = { type: "conflict" };
-
 class StateInPostgres implements PostgresState {
   readonly retention = {};
   readonly leaseMs: number;
@@ -146,8 +143,7 @@ class StateInPostgres implements PostgresState {
   }
 
   checkWrite(write: UserWrite): void {
-    if (typeof write === "function" || typeof propertyOf(write, "text") === "string") return;
-    throw new InvalidOptionError("write", write, "{ text, values } or a function: the state is in PostgreSQL");
+    checkWrite(write);
   }
 
   commit(commit: Commit): Promise<CommitOutcome> {
@@ -157,19 +153,7 @@ class StateInPostgres implements PostgresState {
   async inTransaction(session: SqlSession): Promise<TransactionState> {
     const joined = await joinTransaction(this.#database, session, CREATION_NEEDS);
     await this.#database.openOn(joined);
-    const catalog = new PostgresDefinitions(this.#s, (statement, values) => queryJson(joined, statement, values));
-    return {
-      definitions: (name, which) => catalog.definitions(name, which),
-      deployed: (name) => catalog.deployed(name),
-      list: (query) => queryJson<RunSummary>(joined, ...listStatement(this.#s, query)),
-      commit: async (commit) => {
-        const [statement, values] = commitStatement(this.#s, [commit], commit.cursor);
-        const [row] = await joined.write<CommitRow>((isOpen) => `${statement} where ${isOpen}`, values);
-        const outcome = outcomeOf(row as CommitRow, 0);
-        if (outcome.type === "committed") await makeWrites(session, commit.writes);
-        return outcome;
-      },
-    };
+    return transactionState(this.#s, joined, session);
   }
 
   async load(id: string, { isForWrite = false }: ReadOptions = {}): Promise<StoredRun | null> {
@@ -357,10 +341,6 @@ const OVERLONG = `alive_until > clock_timestamp() + ${LEASE} + interval '1 s'`;
 
 function withoutLease({ id, types, hasRoom, workflows }: Peer): Peer {
   return { id, types, hasRoom, ...(workflows !== undefined && { workflows }) };
-}
-
-function outcomeOf([generation, won]: CommitRow, place: number): CommitOutcome {
-  return won?.[place] === true ? { type: "committed", cursor: generation } : CONFLICT;
 }
 
 /** Selects the runs that `versionsOf` lists, if they are still at those versions. */

@@ -1,12 +1,18 @@
 /** The statements whose texts or values depend on what is asked. `s` is the schema, quoted. */
 import type { Plan, RunChange, RunSummary, StepRecord } from "../../../machines/workflows/records.js";
 import { GENERATION } from "../../postgres/generation.js";
-import type { Commit, RunQuery, SqlSession, StoredRun, UserWrite } from "./state-manager.js";
+import type { Commit, CommitOutcome, RunQuery, SqlSession, StoredRun, UserWrite } from "./state-manager.js";
 
 type Statement = [text: string, values: unknown[]];
 
 /** The server's generation, and for each commit whether it was written; null if another generation was expected. */
 export type CommitRow = readonly [generation: string, won: readonly boolean[] | null];
+
+export const CONFLICT: CommitOutcome = { type: "conflict" };
+
+export function outcomeOf([generation, won]: CommitRow, place: number): CommitOutcome {
+  return won?.[place] === true ? { type: "committed", cursor: generation } : CONFLICT;
+}
 
 /**
  * Returns a `CommitRow`. With `expected`, it writes only in that generation of the server (WM2).
