@@ -1,14 +1,15 @@
-/** The application of the chaos run: accounts that send each event on to a ledger, purchases, tasks and workflows. */
+/** The application of the chaos run: accounts that send each event on and enqueue a receipt, purchases, tasks and workflows. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { actorKind, type App, type AppOptions, sendToActor } from "fractal-tree/app";
+import * as library from "fractal-tree/app";
+import { actorKind, type App, type AppOptions, operation, sendToActor, task } from "fractal-tree/app";
 import type { RunningTask } from "fractal-tree/services";
 import { resultOf, sequential, type StepContext } from "fractal-tree/workflows";
-import { assign, setup } from "xstate";
+import { assign, enqueueActions, setup } from "xstate";
 import type { ProcessJournal } from "../process-journal.js";
 import { Executions } from "./executions.js";
 import type { AppPlan, Release } from "./plan.js";
 import { dispatch, hold, payment, type Purchase, release, shipping, type WorkInput } from "./purchase.js";
-import { type AppEvent, STEPS } from "./records.js";
+import { type AppEvent, RECEIPT_SLOTS, receiptOf, STEPS } from "./records.js";
 
 export const ACTORS = Array.from({ length: 6 }, (_, place) => `a${place}`);
 export const EFFECTS_TABLE = "create table effects (run text, step text, execution text)";
@@ -17,6 +18,7 @@ export const COMMITS_TABLE = "create table commits (id text)";
 /** Long enough that most faults interrupt a handler. */
 const WORK_MAX_MS = 600;
 
+const RECEIPT_MS = 150;
 const UNDO_MAX_MS = 1_000;
 const OBSERVE_MS = 10_000;
 
@@ -25,6 +27,10 @@ export const TASK_TYPES = ["job", "mail", "reminder"] as const;
 export const TICK = "tick";
 
 const types = { context: {} as { ids: string[] }, events: {} as { type: "add"; actor: string; id: string } };
+
+const receipt = task("receipt", operation<WorkInput, string>());
+/** The replicas may run an earlier release. */
+const CAN_ENQUEUE = "enqueueTask" in library;
 
 export const ledger = actorKind(
   "ledger",
@@ -47,6 +53,10 @@ export const account = actorKind(
             ({ event }) => event.actor,
             ({ event }) => event,
           ),
+          enqueueActions(({ enqueue, event }) => {
+            const input = { work: receiptOf(event.id), behaviour: { forMs: RECEIPT_MS } };
+            if (CAN_ENQUEUE) enqueue(library.enqueueTask(receipt, input));
+          }),
         ],
       },
     },
@@ -72,6 +82,7 @@ export interface Host {
 export function hostedBy(host: Host, { valueBytesMax, everyMs }: Release): Partial<AppOptions> {
   const { id, plan, journal, purchase } = host;
   const executions = new Executions(id, journal);
+  if (CAN_ENQUEUE) journal.write({ type: "enqueues" });
   return {
     actors: [account, ledger, purchase],
     tasks: handlersOf(host, executions),
@@ -92,9 +103,10 @@ function handlersOf(host: Host, executions: Executions): NonNullable<AppOptions[
   };
   return {
     ...Object.fromEntries([...TASK_TYPES, TICK].map((type) => [type, handle])),
-    ...payment.handler(async (task) => {
-      const execution = await handle(task);
-      observe(host, task.input.work, host.app().tasks.result(task.id, { timeoutMs: OBSERVE_MS }));
+    ...receipt.handler(handle, { slots: RECEIPT_SLOTS }),
+    ...payment.handler(async (running) => {
+      const execution = await handle(running);
+      observe(host, running.input.work, host.app().tasks.result(running.id, { timeoutMs: OBSERVE_MS }));
       return execution;
     }),
   };

@@ -67,7 +67,9 @@ export function create(atMs: number, work: string, more: Partial<TaskSpec> = {},
   ];
 }
 
-type Details = Partial<Pick<RecordOf<"started">, "process" | "step" | "token"> & Pick<RecordOf<"ended">, "outcome">>;
+type Details = Partial<
+  Pick<RecordOf<"started">, "process" | "id" | "step" | "token"> & Pick<RecordOf<"ended">, "outcome">
+>;
 
 /** An execution whose name is `work@fromMs`. Its token grows with its start. */
 export function execute(fromMs: number, toMs: number, work: string, details: Details = {}): AppRecord[] {

@@ -10,6 +10,14 @@ export const STEPS = ["reserve", "charge", "ship"] as const;
 /** The task type that the operator pauses. */
 export const PAUSED_TYPE = "mail";
 
+/** The slots that each worker has for the tasks that accounts enqueue. */
+export const RECEIPT_SLOTS = 2;
+
+/** Returns the `work` of the task that an account enqueues for an event. */
+export function receiptOf(event: string): string {
+  return `receipt of ${event}`;
+}
+
 /** What a handler or an executor does. Times are on the clock of the journals. */
 export interface Behaviour {
   readonly forMs: number;
@@ -111,6 +119,8 @@ type CallerEvent =
   | { readonly type: "failed"; readonly what: string };
 
 type HostEvent =
+  /** The replica's accounts enqueue receipts. Those of a library without `enqueueTask` do not. */
+  | { readonly type: "enqueues" }
   /** A handler, or the executor of a purchase's `step`, has started. It returns `execution`, which is unique. */
   | {
       readonly type: "started";

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { judge, unexercisedIn } from "./judge.js";
 import { at, create, enter, execute, fault, leave, runWith, storedTask, visitOf, worker } from "./made-up-history.js";
 import { type Release, RELEASES } from "./plan.js";
-import type { AppRecord } from "./records.js";
+import { type AppRecord, receiptOf } from "./records.js";
 
 type Pair = readonly [message: string, history: (isBroken: boolean) => AppRecord[]];
 
@@ -22,8 +22,25 @@ function campaign(priority: number, createdMs: number): AppRecord[] {
   ]).flat();
 }
 
+/** An account has applied the event `e` by the first second. */
+function withEvent(records: readonly AppRecord[][]): AppRecord[] {
+  const calls = (["submitted", "acknowledged"] as const).map((type) => at(1_000, { type, work: "event", id: "e" }));
+  return runWith([at(1, { type: "enqueues" }), calls, ...records], { events: ["e"], notes: ["e"] });
+}
+
+const receipt = (fromMs: number, event = "e"): AppRecord[] => execute(fromMs, fromMs + 100, receiptOf(event));
+
 const PAIRS: Record<number, readonly Pair[]> = {
   1: [
+    ["no handler has finished receipt of e", (isBroken) => withEvent(isBroken ? [] : [receipt(1_100)])],
+    [
+      "receipt of f ran, but its step is not stored",
+      (isBroken) => withEvent([receipt(1_100), isBroken ? receipt(1_300, "f") : []]),
+    ],
+    [
+      "receipt of e was created twice",
+      (isBroken) => withEvent([receipt(1_100), execute(2_000, 2_100, receiptOf("e"), isBroken ? { id: "other" } : {})]),
+    ],
     [
       "t is gone, and no handler has finished it",
       (isBroken) => runWith([create(1_000, "t"), isBroken ? [] : execute(1_100, 1_200, "t")]),
@@ -126,6 +143,11 @@ const PAIRS: Record<number, readonly Pair[]> = {
     ],
   ],
   3: [
+    [
+      "r1 ran 3 receipts at once",
+      (isBroken) => withEvent([receipt(1_100), receipt(1_110, "f"), receipt(isBroken ? 1_120 : 1_205, "g")]),
+    ],
+    ["receipt of e waited while its own slots were idle", (isBroken) => withEvent([receipt(isBroken ? 9_000 : 1_100)])],
     [
       "t was due for 28999 calm ms beside an idle slot",
       (isBroken) => runWith([create(1_000, "t"), execute(isBroken ? 30_000 : 1_100, 30_100, "t")]),

@@ -4,6 +4,7 @@ import { groupBy } from "../check.js";
 import { broken, type Finding, held, undecided } from "../finding.js";
 import { type Execution, type History, indexBy, type Task } from "../history.js";
 import { PAUSED_TYPE, recordsOf } from "../records.js";
+import { checkOwnSlots, isReceipt } from "./receipts.js";
 
 const NAMES_A_BOUND = /\b(?:tasksMax|reserveMax|keysMax|windowSize|windowBytes)\b/;
 /** How many tasks of the other priority may start for each of its own that waits, and in addition. */
@@ -13,6 +14,7 @@ export function* dueWorkStarts(history: History): Iterable<Finding> {
   for (const stall of recordsOf([...history.records, ...(history.restore?.records ?? [])], "stalled"))
     yield broken("work after a fault", `the application stalled: ${stall.what}`, [stall]);
   yield* checkIdleSlots(history);
+  yield* checkOwnSlots(history, isolationSpans(history));
   for (const [campaign, tasks] of groupBy(history.tasks, (task) => task.campaign))
     if (campaign !== undefined) yield* tasks.flatMap((task) => checkTurns(history, task, tasks));
 }
@@ -58,9 +60,9 @@ export function pausesOf({ pauses }: History, { taskType }: Task): readonly Span
   return taskType === PAUSED_TYPE ? pauses : [];
 }
 
-/** Returns when the workers together had at most one free slot, which a task may be on its way to. */
+/** Returns when the workers together had at most one free shared slot, which a task may be on its way to. */
 function fullSpans(history: History): Span[] {
-  const handlers = history.executions.filter(({ start }) => start.step === undefined);
+  const handlers = history.executions.filter((each) => each.start.step === undefined && !isReceipt(each));
   return handlers.flatMap(({ span: [atMs] }): Span[] => {
     const running = handlers.filter(({ span }) => span[0] <= atMs && atMs < span[1]);
     const slots = history.plan.slots * history.workersIn([atMs, atMs + 1]).length;

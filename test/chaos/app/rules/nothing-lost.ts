@@ -3,6 +3,7 @@ import { checkAccounts, groupBy, missing } from "../check.js";
 import { broken, type Finding, held, unfinished } from "../finding.js";
 import type { History, Restore, Task } from "../history.js";
 import { idsOf, recordsOf, type Stored, WORK } from "../records.js";
+import { checkReceipts } from "./receipts.js";
 
 const UNFINISHED = new Set(["delayed", "limited", "waiting", "running"]);
 
@@ -15,6 +16,7 @@ export function* nothingLost(history: History): Iterable<Finding> {
     yield (/^(?:lost|doubled: the message)/.test(what) ? unfinished : broken)("events, runs and the lock", what);
   yield* WORK.flatMap((work) => idsOf(records, "acknowledged", work)).map(() => held("events, runs and the lock"));
   yield* checkTasks(history, stored);
+  yield* checkReceipts(history, stored.events);
   yield* checkBacklog(stored);
   if (restore !== null) yield* checkRestore(history, restore);
 }
