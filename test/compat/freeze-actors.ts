@@ -2,6 +2,7 @@
  * `npx tsx test/compat/freeze-actors.ts NAME`: writes samples of the build's actor formats to test/compat/frozen-actors/NAME.
  * With `--history` after the name, it writes those of the history to test/compat/frozen-history/NAME.
  * With `--handoffs`, it writes actors that wait for tasks and runs to test/compat/frozen-handoffs/NAME.
+ * With `--enqueues`, it writes the tasks of `enqueueTask` to test/compat/frozen-enqueues/NAME.
  * With `--transactions`, it writes waiting posts and signals to test/compat/frozen-transactions/NAME.
  * With `--creations`, it writes a waiting creation of an actor to test/compat/frozen-creations/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
@@ -12,6 +13,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { stopPostgres } from "./postgres-dumps.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
+import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
 import { ACTOR_FORMATS, dataFolder, type Origin } from "./stored-formats.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
@@ -25,12 +27,13 @@ const FORMATS = {
   actors: ACTOR_FORMATS,
   backlog: BACKLOG_FORMATS,
   creations: CREATION_FORMATS,
+  enqueues: ENQUEUE_FORMATS,
   history: HISTORY_FORMATS,
   handoffs: HANDOFF_FORMATS,
   transactions: TRANSACTION_FORMATS,
 };
 const samples =
-  (["backlog", "creations", "history", "handoffs", "transactions"] as const).find((each) =>
+  (["backlog", "creations", "enqueues", "history", "handoffs", "transactions"] as const).find((each) =>
     process.argv.includes(`--${each}`),
   ) ?? "actors";
 const frozen = fileURLToPath(new URL(`frozen-${samples}/${name}`, import.meta.url));
