@@ -10,6 +10,7 @@ import { measureIdle } from "./idle.js";
 import { measureRivals } from "./rivals.js";
 import { measureBareStart, measureStart } from "./start.js";
 import { measureTransport } from "./transports.js";
+import { measureYear } from "./year.js";
 
 type Part = (stage: Stage, measure: Measure) => Promise<void>;
 
@@ -45,6 +46,7 @@ const PARTS: Readonly<Record<string, Part>> = {
     ...STORAGES.map((storage) => guarded(storage, () => measureStart(stage, storage))),
     guarded("bare Node", () => measureBareStart(stage)),
   ]),
+  year: once((stage) => [guarded("testApp", () => measureYear(stage))]),
 };
 
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
@@ -79,6 +81,7 @@ export const app: Bench = {
     }),
     ...limitsOf(["root stalled", "standby stalled"], { "shards moved": 0, "tasks interrupted": 0 }),
     ...limitsOf(["idle"], { statements: 30, CPU: 1, connections: 8 }),
+    ...limitsOf(["testApp"], { "a year of 10 subscriptions": 5 }),
     ...limitsOf(STORAGES, { "first answer, beyond bare Node": 1_000 }),
   },
   chart: ["workflow steps", "tasks in bulk", "2 replicas, actor events", "2 replicas, tasks"],
