@@ -75,7 +75,7 @@ const APPLICATION_TOPICS: readonly Topic[] = [
   },
   SHARED,
   { title: "Dashboard and telemetry", files: /^src\/(dashboard|telemetry)\//, main: "DashboardOptions MetricsOptions" },
-  { title: "Testing", files: /^src\/testing\//, main: "ActorTestOptions SimulatedWorldOptions" },
+  { title: "Testing", files: /^src\/testing\//, main: "TestAppOptions ActorTestOptions SimulatedWorldOptions" },
 ];
 
 const TREE_TOPICS: readonly Topic[] = [
