@@ -131,9 +131,9 @@ export const LOG_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/log/snapshots.ts",
-        find: 'if (part?.step === "first") this.#begin({ sequence, bytes: 0, term });',
+        find: 'if (part?.step === "first") this.#begin({ sequence, index, wallMs, bytes: 0, term });',
         replace:
-          'if (part?.step === "first") {\n      this.#begin({ sequence, bytes: 0, term });\n      return sequence + 1;\n    }',
+          'if (part?.step === "first") {\n      this.#begin({ sequence, index, wallMs, bytes: 0, term });\n      return sequence + 1;\n    }',
       },
     ],
   },
