@@ -1,7 +1,7 @@
 /** How a replica makes its calls. A call that a fault rejects is repeated under the same id, as a user would. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { FractalTreeError } from "fractal-tree";
-import type { App } from "fractal-tree/app";
+import { type App, connectApp, type ConnectedApp } from "fractal-tree/app";
 import { Client } from "pg";
 import type { ProcessJournal } from "../process-journal.js";
 import { account, ACTORS, type Host } from "./application.js";
@@ -10,6 +10,8 @@ import type { Purchase } from "./purchase.js";
 import type { AppEvent } from "./records.js";
 
 const REPEAT_MS = 250;
+/** The share of writes on PostgreSQL that go through `connectApp`. */
+const CONNECTED = 0.3;
 /** The codes with which a fault may reject a call. */
 const TRANSIENT: ReadonlySet<string> = new Set([
   "ACTOR_KIND_UNKNOWN",
@@ -35,6 +37,7 @@ export class Caller {
   readonly storage: string;
   readonly #replica: string;
   readonly #inFlight = new Set<Promise<void>>();
+  #connecting: Promise<ConnectedApp> | undefined;
   #count = 0;
   #isRunning = true;
   #isAbandoned = false;
@@ -111,8 +114,15 @@ export class Caller {
     }
   }
 
+  /** Resolves with the result of `connectApp` for some calls, and with null for those that the replica makes itself. */
+  async sometimesConnected(): Promise<ConnectedApp | null> {
+    if (this.plan.storage !== "postgres" || this.random() >= CONNECTED) return null;
+    return await (this.#connecting ??= this.repeat(() => connectApp({ name: this.app.name, storage: this.storage })));
+  }
+
   /** A transaction that a fault interrupts is not repeated. The table of commits tells whether it counts. */
   async transact({ id, commits, openMs }: TransactionPlan, write: (client: Client) => Promise<unknown>): Promise<void> {
+    const accounts = ((await this.sometimesConnected()) ?? this.app).actors.of(account);
     const transaction = new Client({ connectionString: this.storage });
     transaction.on("error", () => {});
     this.journal.write({ type: "begun", id });
@@ -121,8 +131,11 @@ export class Caller {
       await transaction.query("begin");
       await transaction.query("insert into commits values ($1)", [id]);
       const actor = pick(this.random, ACTORS);
+      // A new account has the transaction's id. The creation of an existing one must keep its events.
+      const receiver = pick(this.random, [actor, actor, id]);
+      if (receiver === id || this.random() < 0.3) await accounts.create(receiver, undefined, { transaction });
       // Without an idempotency key, which would hide a post that is delivered twice.
-      await this.app.actors.of(account).post(actor, { type: "add", actor, id }, { transaction });
+      await accounts.post(receiver, { type: "add", actor, id }, { transaction });
       await write(transaction);
       await sleep(openMs);
       if (commits) this.journal.write({ type: "committing", id });

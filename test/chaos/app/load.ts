@@ -14,7 +14,7 @@ const LOOK_MS = 100;
 const BEAT_MS = 400;
 
 export function startLoad(caller: Caller): void {
-  void caller.every(PAUSES_MS.event, () => send(caller, pick(caller.random, ACTORS)));
+  void caller.every(PAUSES_MS.event, () => sendOrPost(caller, pick(caller.random, ACTORS)));
   void caller.every(PAUSES_MS.run, () => startRun(caller));
   void caller.track(compete(caller));
 }
@@ -39,9 +39,16 @@ async function send(caller: Caller, actor: string): Promise<void> {
   await submit(caller, "event", (id) => accounts.send(actor, { type: "add", actor, id }, { idempotencyKey: id }));
 }
 
+async function sendOrPost(caller: Caller, actor: string): Promise<void> {
+  const accounts = (await caller.sometimesConnected())?.actors.of(account);
+  if (accounts === undefined) return await send(caller, actor);
+  await submit(caller, "event", (id) => accounts.post(actor, { type: "add", actor, id }, { idempotencyKey: id }));
+}
+
 async function startRun(caller: Caller): Promise<void> {
   const { workflows } = caller.app;
-  const id = await submit(caller, "run", (each) => workflows.start(order.name, { id: each }));
+  const starter = (await caller.sometimesConnected())?.workflows ?? workflows;
+  const id = await submit(caller, "run", (each) => starter.start(order.name, { id: each }));
   caller.journal.write({ type: "result", id, value: (await caller.repeat(() => workflows.result(id))).output });
 }
 

@@ -21,16 +21,16 @@ export async function readStored(caller: Caller, records: readonly AppRecord[]):
   const { app, plan, storage } = caller;
   const query = async <Row extends object>(text: string): Promise<Row[] | null> =>
     plan.storage === "postgres" ? await queryOnce<Row>({ connectionString: storage }, text) : null;
-  const idsIn = async (kind: typeof account | typeof ledger): Promise<string[]> => {
-    const views = await Promise.all(ACTORS.map((id) => app.actors.of(kind).get(id)));
-    return views.flatMap((view) => view?.context.ids ?? []);
+  const idsIn = async (kind: typeof account | typeof ledger, ids: readonly string[]): Promise<string[]> => {
+    const views = await readEach(ids, (id) => app.actors.of(kind).get(id));
+    return Object.values(views).flatMap((view) => view.context.ids);
   };
   const taskIds = new Set(recordsOf(records, "created").map(({ id }) => id));
   return {
     committed: (await query<{ id: string }>("select id from commits"))?.map(({ id }) => id) ?? [],
     backlog: { counted: (await app.tasks.stats()).backlog ?? 0, rows: (await query(BACKLOG_ROWS))?.length ?? 0 },
-    events: await idsIn(account),
-    notes: await idsIn(ledger),
+    events: await idsIn(account, [...ACTORS, ...recordsOf(records, "begun").map(({ id }) => id)]),
+    notes: await idsIn(ledger, ACTORS),
     waiting: await readWaiting(caller),
     tasks: await readEach([...taskIds], (id) => readTask(caller, id)),
     runs: await readEach(idsOf(records, "submitted", "run"), (id) => readRun(caller, id)),

@@ -176,8 +176,13 @@ async function create(caller: Caller, { options: given = {}, ...wanted }: Wanted
     ...(dueMs !== undefined && { runAt: wallTimeOf(dueMs) }),
     ...given,
   };
+  // Without a transaction, only a replica's own call can replace a task, or tell whether a shared id is new.
+  const canConnect = spec.inTransaction === true || (spec.replaces === undefined && spec.sharedId === undefined);
+  const connected = canConnect ? await caller.sometimesConnected() : null;
   const call = async (transaction?: Client): Promise<void> => {
-    const { id, isNew } = await app.tasks.create({ ...options, ...(transaction && { transaction }) });
+    const all = { ...options, ...(transaction && { transaction }) };
+    const { id, isNew } =
+      connected === null ? await app.tasks.create(all) : { ...(await connected.tasks.create(all)), isNew: true };
     journal.write({ type: "created", work, id, isNew });
     if (spec.replaces === undefined && spec.campaign === undefined) void explainIfLate(caller, spec, id);
   };
