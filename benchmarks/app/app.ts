@@ -5,6 +5,7 @@ import { queryOnce } from "../../test/support/postgres-replica.js";
 import type { Bench, BenchOptions, Goal, Measure, Subject } from "../bench.js";
 import { measureDeploy, measureKill, measureStall } from "./disruptions.js";
 import { guarded, reportFailure } from "./failures.js";
+import { measureFirstEnqueue } from "./first-enqueue.js";
 import type { Stage } from "./fleet.js";
 import { measureIdle } from "./idle.js";
 import { measureRivals } from "./rivals.js";
@@ -47,6 +48,10 @@ const PARTS: Readonly<Record<string, Part>> = {
     guarded("bare Node", () => measureBareStart(stage)),
   ]),
   year: once((stage) => [guarded("testApp", () => measureYear(stage))]),
+  enqueue: once((stage) => [
+    guarded("connectApp", () => measureFirstEnqueue(stage, "connectApp")),
+    ...(stage.peers ? [guarded("pg-boss", () => measureFirstEnqueue(stage, "pg-boss"))] : []),
+  ]),
 };
 
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
@@ -67,7 +72,7 @@ export const app: Bench = {
   long: { runs: 3 },
   smokeOperations: 2,
   baseline: null,
-  comparedWith: { PostgreSQL: "NATS", startApp: "Graphile Worker" },
+  comparedWith: { PostgreSQL: "NATS", startApp: "Graphile Worker", connectApp: "pg-boss" },
   parts: Object.keys(PARTS),
   goals: {
     "startApp, workflow steps": times(4, "DBOS"),
@@ -83,6 +88,8 @@ export const app: Bench = {
     ...limitsOf(["idle"], { statements: 30, CPU: 1, connections: 8 }),
     ...limitsOf(["testApp"], { "a year of 10 subscriptions": 5 }),
     ...limitsOf(STORAGES, { "first answer, beyond bare Node": 1_000 }),
+    "connectApp, first enqueue, CPU": { of: "ratio", is: "<=", limit: 1.5 },
+    ...limitsOf(["connectApp"], { "first enqueue, connections": 1, "first enqueue, statements": 4 }),
   },
   chart: ["workflow steps", "tasks in bulk", "2 replicas, actor events", "2 replicas, tasks"],
   notes: [
@@ -93,6 +100,7 @@ export const app: Bench = {
     "In the deploy, each of three replicas makes 100 events, 50 tasks and 5 workflow runs a second. A wait lasts until the event's answer, the task's result or the run's end. The replicas, the starting one and the servers share the machine's cores, so loading a new process alone delays calls.",
     "After a kill, events have resumed when the slowest event is answered. New tasks have resumed when tasks complete again; one that was given to the dead replica waits for its lease, as an interrupted task does. A stall lasts 5 s.",
     "The idle rows are those of the most expensive of three replicas with three actor kinds. They are measured for 20 s, from 35 s after the start: until then V8 still collects the garbage of the start. pg_stat_statements counts the statements, NOTIFY included. Bare pg is a process that only sends 17 empty statements a second.",
+    "For the first enqueue, a new process stores one job in a prepared database. Its CPU time counts from the start of the process, so it includes Node.js and the loading of modules. pg-boss runs without migration, supervision and schedules. A relay counts the connections and the statements of one further process.",
   ],
   stage: stageParts,
 };
