@@ -25,7 +25,7 @@ import { countedPool } from "./counted-pool.js";
 import { sold, startTills, till } from "./till.js";
 
 const email = task("email", operation({ input: z.string(), output: z.void() }));
-const greeting = workflow("greeting", operation({ input: z.object({ name: z.string() }), output: z.unknown() }))
+const greeting = workflow("greeting", operation({ input: z.object({ name: z.string() }), output: z.void() }))
   .sleep("rest", 1)
   .build();
 const { logger } = recorder();
