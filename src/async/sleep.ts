@@ -12,11 +12,16 @@ export function pollPause(clock: Clock, delayMs: number, signal: AbortSignal): P
   return pause(clock, delayMs, signal, "setPause");
 }
 
+/** Sleeps for as long as users' code may run. A manual clock also ends that by its date. */
+export function sleepForLimit(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
+  return pause(clock, delayMs, signal, "setLimit");
+}
+
 function pause(
   clock: Clock,
   delayMs: number,
   signal: AbortSignal | undefined,
-  sort: "setSleep" | "setPause",
+  sort: "setSleep" | "setPause" | "setLimit",
 ): Promise<void> {
   if (signal?.aborted === true) return Promise.resolve();
   return new Promise((resolve) => {

@@ -20,6 +20,8 @@ export interface ManualClock extends Clock {
   setSleep(callback: () => void, delayMs: number): Timer;
   /** A pause between two polls, which `pollAt` cuts short. */
   setPause(callback: () => void, delayMs: number): Timer;
+  /** A limit on how long users' code runs. It ends when that much has passed, in real time or on the date. */
+  setLimit(callback: () => void, delayMs: number): Timer;
   /** The polls will find something when the date is `atMs`. */
   pollAt(atMs: number): void;
   beginWork(name: string): UserWork;
@@ -32,6 +34,11 @@ export function isManual(clock: Clock): clock is ManualClock {
 /** Returns the time by which long intervals are measured: the monotonic time, or the date of a manual clock. */
 export function intervalNow(clock: Clock): number {
   return isManual(clock) ? clock.wallNow() : clock.now();
+}
+
+/** Sets a timer that limits how long users' code runs. */
+export function setLimit(clock: Clock, callback: () => void, delayMs: number): Timer {
+  return isManual(clock) ? clock.setLimit(callback, delayMs) : clock.setTimeout(callback, delayMs);
 }
 
 /** Announces what only a poll will find. Without `atMs`, it is there now. */

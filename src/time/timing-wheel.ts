@@ -27,6 +27,18 @@ interface Entry {
   slot: Set<Entry> | null;
 }
 
+export interface NativeTimers {
+  now(): number;
+  setTimeout(callback: () => void, delayMs: number): NodeJS.Timeout;
+  clearTimeout(timer: NodeJS.Timeout | undefined): void;
+}
+
+const GLOBAL_TIMERS: NativeTimers = {
+  now: () => performance.now(),
+  setTimeout: (callback, delayMs) => setTimeout(callback, delayMs),
+  clearTimeout: (timer) => clearTimeout(timer),
+};
+
 function cleared(): void {}
 
 export class TimingWheel {
@@ -35,11 +47,17 @@ export class TimingWheel {
   readonly #buckets = new Map<number, Set<Entry>>();
   /** No bucket is earlier than this tick. */
   #nextBucket = Infinity;
-  readonly #startMs = performance.now();
+  readonly #native: NativeTimers;
+  readonly #startMs: number;
   #tick = 0;
   #count = 0;
   #armedTick = Infinity;
-  #native: NodeJS.Timeout | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(native: NativeTimers = GLOBAL_TIMERS) {
+    this.#native = native;
+    this.#startMs = native.now();
+  }
 
   /** Pending timeouts. */
   get size(): number {
@@ -47,7 +65,7 @@ export class TimingWheel {
   }
 
   add(callback: () => void, delayMs: number): object {
-    const nowTick = (performance.now() - this.#startMs) / TICK_MS;
+    const nowTick = (this.#native.now() - this.#startMs) / TICK_MS;
     if (this.#count === 0) this.#tick = Math.floor(nowTick);
     const dueTick = Math.max(this.#tick + 1, roundedUp(Math.ceil(nowTick + delayMs / TICK_MS), delayMs));
     const isDistant = delayMs > 2 * BUCKET_TICKS * TICK_MS;
@@ -93,19 +111,19 @@ export class TimingWheel {
 
   #arm(wanted: number): void {
     const tick = Math.min(wanted, this.#tick + ARMED_TICKS_MAX);
-    clearTimeout(this.#native);
+    this.#native.clearTimeout(this.#timer);
     this.#armedTick = tick;
     const dueMs = this.#startMs + tick * TICK_MS;
-    this.#native = setTimeout(() => this.#turn(), Math.max(0, Math.ceil(dueMs - performance.now())));
+    this.#timer = this.#native.setTimeout(() => this.#turn(), Math.max(0, Math.ceil(dueMs - this.#native.now())));
   }
 
   #disarm(): void {
-    clearTimeout(this.#native);
+    this.#native.clearTimeout(this.#timer);
     this.#armedTick = Infinity;
   }
 
   #turn(): void {
-    const nowTick = Math.floor((performance.now() - this.#startMs) / TICK_MS);
+    const nowTick = Math.floor((this.#native.now() - this.#startMs) / TICK_MS);
     this.#armedTick = Infinity;
     if (this.#nextBucket <= nowTick) this.#promote(nowTick);
     for (const entry of this.#collect(nowTick)) this.#fire(entry);

@@ -10,7 +10,7 @@ import { duration, flag } from "../../option-checks.js";
 import type { Meta } from "../../protocol/messages.js";
 import { retryHintsOf, toStoredError } from "../../protocol/stored-error.js";
 import type { Timer } from "../../time/clock.js";
-import { isManual, runAsWork } from "../../time/manual-clock.js";
+import { isManual, runAsWork, setLimit } from "../../time/manual-clock.js";
 import type { HostWaitOptions } from "../client/client.js";
 import { logFailure } from "./attempt-log.js";
 import type { BoardLine } from "./board-line.js";
@@ -258,7 +258,7 @@ export class Claim implements ClaimedTask {
   #limitTime(runMs: number, afterMs: number): void {
     const expire = (): void =>
       this.#closing !== null ? this.#limitTime(runMs, CLOSING_MS) : this.#timeOut(`it took longer than ${runMs} ms`);
-    this.#timeout = this.#port.crew.board.clock.setTimeout(expire, afterMs);
+    this.#timeout = setLimit(this.#port.crew.board.clock, expire, afterMs);
   }
 
   #stopTimeout(): void {

@@ -6,7 +6,7 @@
  * when it does.
  */
 import type { Assignment } from "../../../machines/tasks/requests.js";
-import { sleep } from "../../async/sleep.js";
+import { sleepForLimit } from "../../async/sleep.js";
 import { Registry } from "../../calls/registry.js";
 import { coreOf } from "../../node/core/endpoint-core.js";
 import type { Endpoint } from "../../node/node.js";
@@ -93,7 +93,7 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
     const end = this.#ends.get(id) ?? new AbortController();
     this.#ends.set(id, end);
     const either = firstOf(end.signal, signal);
-    await sleep(this.#node.clock, waitMs, either.signal);
+    await sleepForLimit(this.#node.clock, waitMs, either.signal);
     either.forget();
     if (either.signal.aborted) return;
     coreOf(this.#node)?.log.warn(

@@ -2,8 +2,8 @@
 import { setImmediate } from "node:timers/promises";
 import { Deadline } from "../../async/deadline.js";
 import { WaitTimeoutError } from "../../errors.js";
-import { realClock } from "../../time/real-clock.js";
 import type { TestClock } from "./test-clock.js";
+import { unfakedClock } from "./unfaked-clock.js";
 
 /** How long one handler may hold the date up, in real milliseconds. */
 const HANDLER_MAX_MS = 10_000;
@@ -22,13 +22,13 @@ export async function passUntil(clock: TestClock, targetMs: number, signal: Abor
 }
 
 async function untilIdle(clock: TestClock, signal: AbortSignal): Promise<void> {
-  const startedMs = realClock.now();
+  const startedMs = unfakedClock.now();
   const busySince = new Map<object, number>();
   for (;;) {
     // In a turn of its own, no promise reaction of the runtime is pending.
     await setImmediate();
     signal.throwIfAborted();
-    const nowMs = realClock.now();
+    const nowMs = unfakedClock.now();
     if (nowMs - startedMs > DATE_MAX_MS) throw neverIdle(clock);
     if (clock.isBusy || clock.pollIfDue()) continue;
     const { busy } = clock.work;
@@ -36,7 +36,7 @@ async function untilIdle(clock: TestClock, signal: AbortSignal): Promise<void> {
     const sinceMs = busySince.get(busy) ?? nowMs;
     busySince.set(busy, sinceMs);
     const timeoutMs = Math.max(1, sinceMs + HANDLER_MAX_MS - nowMs);
-    using deadline = new Deadline({ clock: realClock, timeoutMs, signal, timedOut: () => hangs(clock, busy.name) });
+    using deadline = new Deadline({ clock: unfakedClock, timeoutMs, signal, timedOut: () => hangs(clock, busy.name) });
     await deadline.race(clock.work.changed());
   }
 }

@@ -1,9 +1,9 @@
 /** The clock of a `testApp`. It knows what is due at which date, and whether the runtime is idle. */
 import type { Timer } from "../../time/clock.js";
 import type { ManualClock, UserWork } from "../../time/manual-clock.js";
-import { realClock } from "../../time/real-clock.js";
 import { type Entry, TimerHeap } from "../world/timer-heap.js";
 import { RunningWork } from "./running-work.js";
+import { unfakedClock } from "./unfaked-clock.js";
 
 /** A timer that the real clock does not keep. Its callback is null once it has fired or was cleared. */
 type OwnTimer = Pick<Entry, "callback">;
@@ -20,6 +20,8 @@ export class TestClock implements ManualClock {
   readonly #shortSleeps = new Set<Timer>();
   /** Each pause of a poll, with the function that ends it. */
   readonly #pauses = new Map<Timer, () => void>();
+  /** The real timer of each limit, with its timer on the date. */
+  readonly #limits = new Map<Timer, Timer>();
   /** The later dates at which the polls will find something. */
   readonly #pollDates = new Set<number>();
   #isPollDue = false;
@@ -41,7 +43,7 @@ export class TestClock implements ManualClock {
   }
 
   now(): number {
-    return realClock.now();
+    return unfakedClock.now();
   }
 
   wallNow(): number {
@@ -50,14 +52,14 @@ export class TestClock implements ManualClock {
 
   defer(callback: () => void): void {
     this.#deferred++;
-    realClock.defer(() => {
+    unfakedClock.defer(() => {
       this.#deferred--;
       this.work.runAsRuntime(callback);
     });
   }
 
   setTimeout(callback: () => void, delayMs: number): Timer {
-    if (delayMs > 0) return realClock.setTimeout(() => this.work.runAsRuntime(callback), delayMs);
+    if (delayMs > 0) return unfakedClock.setTimeout(() => this.work.runAsRuntime(callback), delayMs);
     const timer: OwnTimer = { callback };
     this.#own.add(timer);
     this.#fireSoon(timer);
@@ -83,11 +85,24 @@ export class TestClock implements ManualClock {
     return timer;
   }
 
+  setLimit(callback: () => void, delayMs: number): Timer {
+    const timer = this.#setOnce(callback, delayMs);
+    const expire = (): void => {
+      this.clearTimeout(timer);
+      callback();
+    };
+    this.#limits.set(timer, this.setAt(expire, this.#dateMs + delayMs));
+    return timer;
+  }
+
   clearTimeout(timer: Timer): void {
+    const onDate = this.#limits.get(timer);
+    if (onDate !== undefined) this.clearTimeout(onDate);
+    this.#limits.delete(timer);
     this.#shortSleeps.delete(timer);
     this.#pauses.delete(timer);
     if (this.#own.has(timer)) (timer as OwnTimer).callback = null;
-    else realClock.clearTimeout(timer);
+    else unfakedClock.clearTimeout(timer);
   }
 
   pollAt(atMs: number): void {

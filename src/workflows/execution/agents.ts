@@ -1,7 +1,7 @@
 /** Executors at other nodes than the orchestrator's. They need no state: a step arrives as a handoff, and its outcome is the answer. */
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import { whenAborted } from "../../async/abort.js";
-import { sleep } from "../../async/sleep.js";
+import { sleepForLimit } from "../../async/sleep.js";
 import { WrongStateError } from "../../errors.js";
 import { guardedController } from "../../guarded-signal.js";
 import { callUser, propertyOf } from "../../mishaps.js";
@@ -103,7 +103,7 @@ async function answerInTime(agent: Agent, message: unknown, call: Carrier): Prom
   const over = guardedController(`step ${stepId}`);
   const finished = new AbortController();
   const expiry = async (): Promise<AttemptOutcome> => {
-    await sleep(agent.node.clock, timeoutMs, finished.signal);
+    await sleepForLimit(agent.node.clock, timeoutMs, finished.signal);
     return timedOut(stepId, timeoutMs);
   };
   const unfollow = whenAborted(call.signal, () => over.abort(call.signal.reason));

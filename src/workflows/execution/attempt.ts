@@ -6,6 +6,7 @@ import type { Step } from "../../../machines/workflows/step.js";
 import { WrongStateError } from "../../errors.js";
 import { guardedController } from "../../guarded-signal.js";
 import type { Endpoint } from "../../node/node.js";
+import { intervalNow } from "../../time/manual-clock.js";
 import type { HandoffMessage } from "../handoff/schema.js";
 import type { StateManager, UserWrite } from "../state/state-manager.js";
 import { assignmentOf, attemptId, toHandoff } from "./assignment.js";
@@ -58,7 +59,7 @@ export class Attempt implements Surroundings {
     this.assignment = assignmentOf(run, step);
     this.summary = run.summary;
     this.allowMissingVariables = run.plan.allowMissingVariables === true;
-    this.#started = { wallMs: wallMs(port.node.clock), monotonicMs: port.node.clock.now() };
+    this.#started = { wallMs: wallMs(port.node.clock), monotonicMs: intervalNow(port.node.clock) };
     this.interruptions = step.record.interruptions ?? 0;
     this.alarmMs = step.alarmMs;
     this.order = childOrderOf(step);
@@ -68,7 +69,7 @@ export class Attempt implements Surroundings {
   /** When it began in this process, in milliseconds since 1970. It moves back with a wall clock that is set back. */
   get startedMs(): number {
     const { clock } = this.#port.node;
-    return Math.min(this.#started.wallMs, Math.ceil(wallMs(clock) - (clock.now() - this.#started.monotonicMs)));
+    return Math.min(this.#started.wallMs, Math.ceil(wallMs(clock) - (intervalNow(clock) - this.#started.monotonicMs)));
   }
 
   get id(): string {

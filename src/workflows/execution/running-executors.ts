@@ -5,7 +5,7 @@
 import { coreOf } from "../../node/core/endpoint-core.js";
 import type { Endpoint } from "../../node/node.js";
 import { hungAfterMs } from "../../services/tasks/local-attempts.js";
-import { isManual, runAsWork } from "../../time/manual-clock.js";
+import { intervalNow, isManual, pollAt, runAsWork } from "../../time/manual-clock.js";
 import type { Assignment } from "./executor.js";
 
 export type AttemptName = Pick<Assignment, "runId" | "stepId" | "attempt" | "idempotencyKey">;
@@ -34,6 +34,7 @@ export class RunningExecutors {
       return await runAsWork(clock, `the executor of step ${assignment.stepId} of run ${assignment.runId}`, execute);
     } finally {
       if (this.#byStep.get(key) === running) this.#byStep.delete(key);
+      if (running.heldSinceMs !== undefined) pollAt(clock);
     }
   }
 
@@ -42,9 +43,14 @@ export class RunningExecutors {
     const key = keyOf(next);
     const running = this.#byStep.get(key);
     if (running === undefined) return false;
-    const nowMs = this.#node.clock.now();
+    const { clock } = this.#node;
+    const nowMs = intervalNow(clock);
     running.heldSinceMs ??= nowMs;
-    if (nowMs - running.heldSinceMs < waitMaxMs(running.assignment, next)) return true;
+    const untilMs = running.heldSinceMs + waitMaxMs(running.assignment, next);
+    if (nowMs < untilMs) {
+      pollAt(clock, untilMs);
+      return true;
+    }
     this.#byStep.delete(key);
     const { runId, stepId } = next;
     coreOf(this.#node)?.log?.warn(

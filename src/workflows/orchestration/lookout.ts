@@ -6,6 +6,7 @@
  */
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { Clock } from "../../time/clock.js";
+import { intervalNow } from "../../time/manual-clock.js";
 import { wallMs } from "../execution/waiting.js";
 import { type EndedChild, FREE_MAX, type FreeRun, type Peer, type StateManager } from "../state/state-manager.js";
 import type { RunDriver } from "./run-driver.js";
@@ -67,7 +68,7 @@ export class Lookout {
     for (const driver of unlisted.values()) if (driver.isOwned) driver.writer.wake(Infinity);
     // The wall clock may have jumped, which a timer does not notice.
     for (const driver of drivers.values()) if (driver.dueMs <= nowMs) driver.writer.wake();
-    const offsetMs = nowMs - clock.now();
+    const offsetMs = nowMs - intervalNow(clock);
     if (offsetMs < this.#wallOffsetMs - JUMP_MS) for (const driver of drivers.values()) driver.clockWentBack();
     this.#wallOffsetMs = offsetMs;
     this.endedChildren = endedChildren;

@@ -13,7 +13,7 @@ import type { RunChange, RunSummary } from "../../../machines/workflows/records.
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import { Alarm } from "../../time/alarm.js";
-import { pollAt } from "../../time/manual-clock.js";
+import { isManual, pollAt } from "../../time/manual-clock.js";
 import { attemptNameOf } from "../execution/assignment.js";
 import type { RunningExecutors } from "../execution/running-executors.js";
 import { wallMs } from "../execution/waiting.js";
@@ -299,6 +299,8 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     pollAt(clock, this.dueMs);
     if (phase !== "running") return;
     if (blocked.length > 0) this.#alarm.coverUntil(clock.now() + BLOCKED_MS);
+    // A manual clock's date does not wait for that alarm, so each poll wakes the run.
+    if (blocked.length > 0 && isManual(clock)) this.dueMs = -Infinity;
     if (started.length > 0 && run.startable !== undefined) this.writer.wake();
     if (!this.#isParkable(run)) this.#parkAtMs = Infinity;
     else if (this.#parkAtMs === Infinity && this.#childCheck === null) this.#parkAtMs = clock.now() + PARK_MS;

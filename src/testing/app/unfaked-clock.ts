@@ -1,0 +1,13 @@
+/** The real time of a `testApp`, which goes on while a test runner's fake timers replace the globals. */
+import type { Clock } from "../../time/clock.js";
+import { realClock } from "../../time/real-clock.js";
+import { TimingWheel } from "../../time/timing-wheel.js";
+
+const { performance, setTimeout, clearTimeout } = globalThis;
+const wheel = new TimingWheel({ now: () => performance.now(), setTimeout, clearTimeout });
+
+export const unfakedClock: Clock = {
+  ...realClock,
+  setTimeout: (callback, delayMs) => wheel.add(callback, delayMs),
+  clearTimeout: (timer) => wheel.remove(timer),
+};
