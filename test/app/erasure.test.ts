@@ -17,9 +17,9 @@ const HOUR_MS = 3_600_000;
 const ADA = "ada@erased.example";
 const BO = "bo@kept.example";
 
-/** A real clock whose long timers can be made to fire early. The short ones, and so the leases, run in real time. */
+/** A real clock that can jump forward, which fires the timers that have become due. */
 class HurriedClock extends SkippingClock {
-  readonly #long = new Map<Timer, { readonly callback: () => void; readonly atMs: number }>();
+  readonly #timers = new Map<Timer, { readonly callback: () => void; readonly atMs: number }>();
   #jumpedMs = 0;
 
   override now(): number {
@@ -28,23 +28,24 @@ class HurriedClock extends SkippingClock {
 
   override setTimeout(callback: () => void, delayMs: number): Timer {
     const timer = super.setTimeout(() => this.#fire(timer, callback), delayMs);
-    this.#long.set(timer, { callback, atMs: this.now() + delayMs });
+    this.#timers.set(timer, { callback, atMs: this.now() + delayMs });
     return timer;
   }
 
   override clearTimeout(timer: Timer): void {
-    this.#long.delete(timer);
+    this.#timers.delete(timer);
     super.clearTimeout(timer);
   }
 
   jump(ms: number): void {
     this.#jumpedMs += ms;
     this.skip(ms);
-    for (const [timer, { callback, atMs }] of [...this.#long]) if (atMs <= this.now()) this.#fire(timer, callback);
+    const due = Array.from(this.#timers).filter(([, { atMs }]) => atMs <= this.now());
+    for (const [timer, { callback }] of due) this.#fire(timer, callback);
   }
 
   #fire(timer: Timer, callback: () => void): void {
-    if (!this.#long.has(timer)) return;
+    if (!this.#timers.has(timer)) return;
     this.clearTimeout(timer);
     callback();
   }
@@ -91,10 +92,12 @@ async function erase(app: App, id: string): Promise<void> {
   expect(await Promise.all(deletions)).toEqual([true, true, true]);
 }
 
-async function expectKept(app: App): Promise<void> {
-  expect((await app.actors.of(customer).get("2"))?.context).toEqual({ email: BO });
-  expect((await app.workflows.get("2")).variables).toEqual({ email: BO });
-  expect(await app.actors.of(customer).get("1")).toBeNull();
+/** What `readBoth` returns when the first customer is erased and the second is intact. */
+const KEPT = [null, { email: BO }, { email: BO }];
+
+async function readBoth(app: App): Promise<unknown[]> {
+  const customers = app.actors.of(customer);
+  return [await customers.get("1"), (await customers.get("2"))?.context, (await app.workflows.get("2")).variables];
 }
 
 function newFolder(): string {
@@ -168,7 +171,7 @@ it("erases a folder at a stop, and at the start after a crash", async () => {
   for (const folder of [dir, crashed]) {
     await using again = await start({ storage: `file:${folder}` });
     await vi.waitFor(() => expect(filesWith(folder, ADA)).toEqual([]), 20_000);
-    await expectKept(again);
+    expect(await readBoth(again)).toEqual(KEPT);
   }
 }, 60_000);
 
@@ -182,7 +185,7 @@ it("erases deleted and expired data from the folder of an idle application", asy
   ).result;
   await erase(app, "1");
   await expectGoneWithinDay(clock, () => filesWith(dir, ADA));
-  await expectKept(app);
+  expect(await readBoth(app)).toEqual(KEPT);
 }, 60_000);
 
 it("erases the tables of an idle application, with the inboxes", async () => {
@@ -198,7 +201,7 @@ it("erases the tables of an idle application, with the inboxes", async () => {
   await app.actors.of(customer).until("1", ({ revision }) => revision >= 3);
   await erase(app, "1");
   await expectGoneWithinDay(clock, () => tablesWith(pool, ADA));
-  await expectKept(app);
+  expect(await readBoth(app)).toEqual(KEPT);
 }, 60_000);
 
 it("erases the streams of an idle application", async () => {
@@ -209,5 +212,5 @@ it("erases the streams of an idle application", async () => {
   await Promise.all([store(app, "1", ADA), store(app, "2", BO)]);
   await erase(app, "1");
   await expectGoneWithinDay(clock, () => streamsWith(server.url, ADA));
-  await expectKept(app);
+  expect(await readBoth(app)).toEqual(KEPT);
 }, 60_000);
