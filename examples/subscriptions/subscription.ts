@@ -41,7 +41,7 @@ interface Context extends Signup {
 type Event = { type: "cancel" } | { type: "cardUpdated" };
 
 /** A subscription from the 31st renews on the last day of a shorter month. */
-export function renewalMs({ anchorMs, monthsPaid }: Context): number {
+function renewalMs({ anchorMs, monthsPaid }: Context): number {
   const date = new Date(anchorMs);
   const [year, month] = [date.getUTCFullYear(), date.getUTCMonth() + monthsPaid];
   const lastDay = new Date(Date.UTC(year, month + 1, 0)).getUTCDate();

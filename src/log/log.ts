@@ -70,7 +70,7 @@ export interface OpenLog {
    * values, and must leave the backend's files within hours.
    */
   truncate(sequence: number, erases?: boolean): void;
-  /** For how long a power loss can still lose a record that has come back, in milliseconds. @default 0 */
+  /** For how long a power loss can still lose a record that has come back, in milliseconds, if it can. */
   readonly syncMs?: number;
   /** Somebody knows of records that this reader has not got: has the log look whether it is still what was read. */
   check(): void;

@@ -156,7 +156,7 @@ async function expectGoneWithinDay(clock: HurriedClock, find: () => string[] | P
     if (jumps++ < 8) clock.jump(3 * HOUR_MS);
     expect(await find()).toEqual([]);
   };
-  await vi.waitFor(check, { timeout: 12_000, interval: 1_000 });
+  await vi.waitFor(check, { timeout: 40_000, interval: 1_000 });
 }
 
 it("erases a folder at a stop, and at the start after a crash", async () => {

@@ -208,6 +208,9 @@ describe("work with a transaction", () => {
     await using app = await start({ actors: [counter] });
     const debounce = { key: "k", delayMs: 1 };
     await expect(app.tasks.create({ type: "one", debounce, transaction })).rejects.toThrow("left out with debounce");
+    await expect(app.actors.of(counter).send("c", { type: "add" }, { transaction } as never)).rejects.toThrow(
+      "use post",
+    );
     await app.actors.of(counter).post("missing", { type: "add" }, { transaction });
     await app.pass(0);
     expect(await app.actors.of(counter).deadLetters()).toHaveLength(1);

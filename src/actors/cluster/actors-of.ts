@@ -2,7 +2,7 @@
 import type { AnyStateMachine } from "xstate";
 import { shardOf } from "../../../machines/actors/placement.js";
 import type { WaitOptions } from "../../async/deadline.js";
-import { ActorError, UnsupportedPayloadError } from "../../errors.js";
+import { ActorError, InvalidOptionError, UnsupportedPayloadError } from "../../errors.js";
 import { propertyOf } from "../../mishaps.js";
 import { flag, known, positiveInteger, record } from "../../option-checks.js";
 import { encodePayload, type Payload, toPayload } from "../../protocol/payload.js";
@@ -86,6 +86,7 @@ export class KindHandle implements ActorsOf {
 
   send(id: string, event: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer> {
     try {
+      if (propertyOf(options, "transaction") !== undefined) throw sendInTransaction();
       checkCall(id, options, WRITE);
       checkEvent(this.kind, id, event);
       const answer = this.#write<ActorAnswer>("send", id, this.#encode(id, event, "event"), options);
@@ -242,6 +243,10 @@ const NOTHING: Uint8Array = new Uint8Array(0);
 /** Only an earlier attempt of the same call can have used a generated key. */
 function asFirst(answer: ActorAnswer): ActorAnswer {
   return answer.isDuplicate ? { ...answer, isDuplicate: false } : answer;
+}
+
+function sendInTransaction(): InvalidOptionError {
+  return new InvalidOptionError("transaction", undefined, "left out with send", "which commits at once; use post");
 }
 
 function checkCall(id: string, options: object, names: readonly string[]): void {

@@ -8,7 +8,10 @@ import { checkPost, encodePost, type PostCall } from "./post-encoding.js";
 import type { Router } from "./router.js";
 
 export interface ActorPostOptions {
-  /** A client of `pg` with an open transaction in the actors' database, or an adapter with the same method `query`. */
+  /**
+   * A client of `pg` with an open transaction in the actors' database, or an adapter with the same method `query`.
+   * Required, except through `connectApp`.
+   */
   readonly transaction: SqlSession;
   /** Of the posts and calls to one actor with the same key, only the first is applied; 1 to 1,024 bytes. @default none */
   readonly idempotencyKey?: string;
