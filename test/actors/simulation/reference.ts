@@ -36,7 +36,8 @@ export class Reference {
   constructor(input: RecorderInput, journal: Journal) {
     const clock = {
       setTimeout: (fire: () => void, delayMs: number): string => {
-        this.timers.set(current.op, { dueAtMs: current.atMs + delayMs, fire });
+        // A step's time is a whole millisecond, and the simulated clock has fractions.
+        this.timers.set(current.op, { dueAtMs: Math.floor(current.atMs) + delayMs, fire });
         return current.op;
       },
       clearTimeout: (op: string): void => void this.timers.delete(op),
