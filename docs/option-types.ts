@@ -16,7 +16,7 @@ const NOT_WRITTEN_BY_USERS = names(
 
 /** Types that users write only as a part of one other type. That type's table shows their properties. */
 const MERGED = names(
-  "Address GroupSettings RateLimit Rights ScheduleTargetOptions ScheduleTimingOptions SignalOptions",
+  "Address GroupSettings RateLimit CommonAppOptions Rights ScheduleTargetOptions ScheduleTimingOptions SignalOptions",
 );
 
 /** What follows the name and the type parameters of an interface or a type alias. */

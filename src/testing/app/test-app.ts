@@ -1,6 +1,7 @@
 /** `testApp`: the replica of `startApp` in memory, on a clock whose date the test moves. */
 import type { App } from "../../app/api.js";
 import type { AppOptions } from "../../app/options.js";
+import type { CommonAppOptions } from "../../app/common-options.js";
 import { startReplica } from "../../app/start-app.js";
 import { openStorage } from "../../app/storage.js";
 import { InvalidOptionError, NodeEndedError, WrongStateError } from "../../errors.js";
@@ -11,13 +12,15 @@ import { TestClock } from "./test-clock.js";
 
 /** The options of `startApp`. Those that concern the storage or other replicas are ignored. */
 export interface TestAppOptions<Inputs = Record<string, unknown>> extends Omit<
-  AppOptions<Inputs>,
+  CommonAppOptions<Inputs>,
   "storage" | "clock" | "shutdownTimeoutMs"
 > {
   /** The first date: a `Date`, milliseconds since 1970, or ISO text such as `"2027-01-17T10:00:00Z"`. @default now */
   readonly startAt?: Date | number | string;
   /** Ignored, so that a test can pass the options of production. @default none */
-  readonly storage?: AppOptions["storage"];
+  readonly storage?: CommonAppOptions<Inputs>["storage"];
+  /** Ignored, as `storage` is. @default none */
+  readonly nats?: string | object | undefined;
   /** How long running work may finish when the application stops, in milliseconds. @default 2_000 */
   readonly shutdownTimeoutMs?: number;
 }

@@ -1,0 +1,84 @@
+/** The options of `startApp` except `nats`, whose types need a later TypeScript than `fractal-tree/testing` does. */
+import type { WorkflowDefinition } from "../../machines/workflows/definition.js";
+import type { ActorHostOptions } from "../actors/cluster/host.js";
+import type { ActorKind } from "../actors/kind/actor-kind.js";
+import type { NodeExtension } from "../node/node.js";
+import type { Logger, NodeOptions } from "../node/options/options.js";
+import type { SqlPool } from "../postgres/session.js";
+import type { BacklogOptions } from "../services/backlog/backlog-options.js";
+import type { HostingOptions } from "../services/host/hosting-options.js";
+import type { ScheduleOptions } from "../services/schedules/schedule-options.js";
+import type { WorkOptions } from "../services/tasks/task-options.js";
+import type { TaskHandler } from "../services/tasks/task-worker.js";
+import type { Clock } from "../time/clock.js";
+import type { DeclaredWorkflow } from "../workflows/declarations/builder-types.js";
+import type { WorkflowsOptions } from "../workflows/orchestration/options.js";
+
+export interface CommonAppOptions<Inputs> {
+  /** The application's name: letters, digits, `_` and `-`. The storage records it, and rejects other applications. */
+  readonly name: string;
+  /**
+   * Where everything is stored: a `postgres://` URL or a pool of `pg`, `"file:DIR"` for one process, `"jetstream"`, or
+   * `"memory"` for tests. The type allows an unset variable, but the call rejects it.
+   */
+  readonly storage: string | SqlPool | undefined;
+  /** The actor kinds that this replica hosts. @default none */
+  readonly actors?: readonly ActorKind[];
+  /** The task handlers of this replica, such as `{ ...email.handler(send) }`. @default none */
+  readonly tasks?: Readonly<Record<string, TaskHandler>>;
+  /** The workflows that this replica defines and runs. @default none: it only starts and reads runs */
+  readonly workflows?: AppWorkflows;
+  /** The schedules to declare, by name. Stored schedules that are not listed go on, and are reported. @default none */
+  readonly schedules?: { readonly [Name in keyof Inputs]: ScheduleOptions<Inputs[Name]> };
+  /** Whether this process may become the root. Use false for a process that only calls, such as a script. @default true */
+  readonly canBeRoot?: boolean;
+  /**
+   * How long a replica may be silent before its actors, tasks and locks go to the others, in milliseconds; at least
+   * 3,000. A silent root is replaced after about half of this time. Use the same in all replicas. @default 10_000
+   */
+  readonly failoverMs?: number;
+  /** How long running work may finish when the replica stops, in milliseconds. @default 15_000 */
+  readonly shutdownTimeoutMs?: number;
+  /** How long the start waits for the storage and for a root, in milliseconds. @default 60_000, or twice `failoverMs` if that is longer */
+  readonly startTimeoutMs?: number;
+  /** Cancels the start. */
+  readonly signal?: AbortSignal;
+  /** The PostgreSQL schema of the tables. @default "fractal_tree" */
+  readonly schema?: string;
+  /** Creates and updates the PostgreSQL tables at the start. Without it, run `fractal-tree migrate`. @default true */
+  readonly autoMigrate?: boolean;
+  /** A URL that bypasses a pooler, for the one connection that listens for messages. @default `storage` */
+  readonly listenUrl?: string | undefined;
+  /** Receives structured log lines; a pino logger fits. @default warnings and errors become process warnings */
+  readonly logger?: Logger;
+  /** Measures the replica, such as `prometheusMetrics()`. @default none */
+  readonly telemetry?: NodeExtension["telemetry"];
+  /** For tests with `storage: "memory"`: a clock from `fractal-tree/testing`. @default real time */
+  readonly clock?: Clock;
+  /** Further options of the parts that `startApp` assembles. */
+  readonly parts?: AppParts;
+}
+
+/** The option `workflows` of `startApp`. */
+interface AppWorkflows extends Omit<WorkflowsOptions, "state"> {
+  /** The workflows that are stored at the start, as by `define`. @default none */
+  readonly definitions?: readonly ((WorkflowDefinition & { readonly name: string }) | DeclaredWorkflow)[];
+}
+
+type NodePart = Omit<NodeOptions, "path" | "transport" | "epochStore" | "logger" | "clock">;
+
+/** The option `parts` of `startApp`. */
+interface AppParts {
+  /** Options of `createNode` for `app.node`. */
+  readonly node?: NodePart;
+  /** Options of `createNode` for the root. */
+  readonly root?: NodePart;
+  /** Options of `hosting`: the limits of tasks, locks and the store. */
+  readonly services?: HostingOptions;
+  /** How much of the task queue the root keeps in memory, on PostgreSQL. */
+  readonly backlog?: BacklogOptions;
+  /** Options of `actors(node).host`. */
+  readonly actors?: Omit<ActorHostOptions, "state" | "timeoutMs" | "signal">;
+  /** Options of `tasks(node).work`. @default { slots: 10, finishOnStop: true } */
+  readonly tasks?: WorkOptions;
+}
