@@ -126,7 +126,9 @@ export interface ActorListOptions<
   readonly after?: string;
 }
 
-export type CreateArguments<Input, Options = ActorWriteOptions> = undefined extends Input
+export type CreateArguments<Input> = InputArguments<Input, ActorWriteOptions>;
+
+export type InputArguments<Input, Options> = undefined extends Input
   ? [input?: Input, options?: Options]
   : {} extends Input
     ? [input?: Input, options?: Options]

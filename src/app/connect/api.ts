@@ -1,5 +1,5 @@
 import type { AnyStateMachine } from "xstate";
-import type { CreateArguments } from "../../actors/cluster/api.js";
+import type { InputArguments } from "../../actors/cluster/api.js";
 import type { ActorPostOptions } from "../../actors/cluster/post.js";
 import type { ActorEvent, ActorInput, ActorKind } from "../../actors/kind/actor-kind.js";
 import type { WaitOptions } from "../../async/deadline.js";
@@ -59,7 +59,7 @@ export interface ConnectedActors {
 export interface ConnectedActorsOf<Machine extends AnyStateMachine> {
   readonly kind: string;
   /** Stores an actor's creation. If the actor exists, nothing changes. If its first step fails, a dead letter says why. */
-  create(id: string, ...rest: CreateArguments<ActorInput<Machine>, Partial<ActorPostOptions>>): Promise<void>;
+  create(id: string, ...rest: InputArguments<ActorInput<Machine>, Partial<ActorPostOptions>>): Promise<void>;
   /** Stores an event, which is applied once. If the actor does not exist by then, the event becomes a dead letter. */
   post(id: string, event: ActorEvent<Machine>, options?: Partial<ActorPostOptions>): Promise<void>;
 }
