@@ -10,6 +10,10 @@ export const STEPS = ["reserve", "charge", "ship"] as const;
 /** The task type that the operator pauses. */
 export const PAUSED_TYPE = "mail";
 
+export const NAMES_A_BOUND = /\b(?:tasksMax|reserveMax|keysMax|windowSize|windowBytes)\b/;
+/** How often a task that waits for its limit is explained again, until the explanation names a bound. */
+export const EXPLAIN_AGAIN_MS = 3_000;
+
 /** The slots that each worker has for the tasks that accounts enqueue. */
 export const RECEIPT_SLOTS = 2;
 

@@ -144,6 +144,22 @@ const PAIRS: Record<number, readonly Pair[]> = {
   ],
   3: [
     [
+      "t was due for 28999 calm ms beside an idle slot",
+      (isBroken) =>
+        runWith([
+          create(1_000, "t"),
+          at(5_000, { type: "explained", work: "t", explanation: "limited: by its key" }),
+          at(8_000, {
+            type: "explained",
+            work: "t",
+            explanation: isBroken ? "limited: by its key" : "limited: keysMax",
+          }),
+          execute(30_000, 30_100, "t"),
+          create(31_000, "prompt"),
+          execute(31_100, 31_200, "prompt"),
+        ]),
+    ],
+    [
       "r1 ran 3 receipts at once",
       (isBroken) => withEvent([receipt(1_100), receipt(1_110, "f"), receipt(isBroken ? 1_120 : 1_205, "g")]),
     ],

@@ -6,7 +6,7 @@ import { sharedNowMs } from "../records.js";
 import { TASK_TYPES } from "./application.js";
 import type { Caller } from "./caller.js";
 import { between, DAY_MS, pick } from "./plan.js";
-import type { Behaviour, TaskSpec } from "./records.js";
+import { EXPLAIN_AGAIN_MS, NAMES_A_BOUND, type Behaviour, type TaskSpec } from "./records.js";
 
 type Options = Omit<TaskOptions, "type" | "input">;
 type Wanted = Partial<Omit<TaskSpec, "work">> & { readonly options?: Options };
@@ -193,7 +193,13 @@ async function create(caller: Caller, { options: given = {}, ...wanted }: Wanted
 
 async function explainIfLate({ app, journal }: Caller, { work, dueMs = 0 }: TaskSpec, id: string): Promise<void> {
   await sleep(Math.max(0, dueMs - sharedNowMs()) + EXPLAIN_AFTER_MS);
-  const task = await app.tasks.explain(id).catch(() => null);
-  if (task?.state === "completed") journal.write({ type: "settled", work });
-  else if (task !== null) journal.write({ type: "explained", work, explanation: `${task.state}: ${task.explanation}` });
+  for (;;) {
+    const task = await app.tasks.explain(id).catch(() => null);
+    if (task === null) return;
+    if (task.state === "completed") return journal.write({ type: "settled", work });
+    journal.write({ type: "explained", work, explanation: `${task.state}: ${task.explanation}` });
+    // What holds up a key changes while its tasks wait.
+    if (task.state !== "limited" || NAMES_A_BOUND.test(task.explanation)) return;
+    await sleep(EXPLAIN_AGAIN_MS);
+  }
 }

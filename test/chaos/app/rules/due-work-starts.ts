@@ -2,11 +2,10 @@
 import { CALM_MS, lengthOf, overlaps, type Span } from "../calm.js";
 import { groupBy } from "../check.js";
 import { broken, type Finding, held, undecided } from "../finding.js";
-import { type Execution, type History, indexBy, type Task } from "../history.js";
-import { PAUSED_TYPE, recordsOf } from "../records.js";
+import { type Execution, type History, type Task } from "../history.js";
+import { EXPLAIN_AGAIN_MS, NAMES_A_BOUND, PAUSED_TYPE, type RecordOf, recordsOf } from "../records.js";
 import { checkOwnSlots, isReceipt } from "./receipts.js";
 
-const NAMES_A_BOUND = /\b(?:tasksMax|reserveMax|keysMax|windowSize|windowBytes)\b/;
 /** How many tasks of the other priority may start for each of its own that waits, and in addition. */
 const TURNS = { each: 3, extra: 8 };
 
@@ -21,7 +20,7 @@ export function* dueWorkStarts(history: History): Iterable<Finding> {
 
 function* checkIdleSlots(history: History): Iterable<Finding> {
   const situation = "a due task";
-  const explanations = indexBy(history.of("explained"), ({ work }) => work);
+  const explanations = groupBy(history.of("explained"), ({ work }) => work);
   const byLimit = groupBy(history.tasks, ({ limitKey }) => limitKey);
   const busy = [...fullSpans(history), ...isolationSpans(history)];
   for (const task of history.tasks) {
@@ -35,9 +34,12 @@ function* checkIdleSlots(history: History): Iterable<Finding> {
     const sharing = limitKey === undefined ? [] : (byLimit.get(limitKey) ?? []);
     const limited = sharing.flatMap((each) => each.executions.map(({ span }) => span));
     const idle = history.calm.longStretchIn(waited, [...busy, ...limited, ...pausesOf(history, task)]);
-    const explained = explanations.get(work);
-    if (idle === undefined) yield held(situation);
-    else if (mayWaitForBound(history, waited, explained?.explanation)) yield undecided(situation);
+    if (idle === undefined) {
+      yield held(situation);
+      continue;
+    }
+    const explained = explanations.get(work)?.findLast((each) => describes(each, idle));
+    if (mayWaitForBound(history, waited, explained?.explanation)) yield undecided(situation);
     else {
       const what = `${work} was due for ${Math.round(lengthOf(idle))} calm ms beside an idle slot`;
       yield broken(situation, what, [creating, accepted, explained, executions[0]?.start]);
@@ -45,7 +47,13 @@ function* checkIdleSlots(history: History): Iterable<Finding> {
   }
 }
 
-/** A task is explained once. If that did not happen, or a pause hid the cause, only the log can name the bound. */
+/** An explanation that names a bound is the last one. Any other is out of date when the next one should have come. */
+function describes({ atMs, explanation }: RecordOf<"explained">, [fromMs, toMs]: Span): boolean {
+  const isRepeated = explanation.startsWith("limited") && !NAMES_A_BOUND.test(explanation);
+  return !isRepeated || (fromMs - EXPLAIN_AGAIN_MS <= atMs && atMs <= toMs);
+}
+
+/** If the task was not explained at the time, or a pause hid the cause, only the log can name the bound. */
 function mayWaitForBound(history: History, waited: Span, explanation: string | undefined): boolean {
   if (explanation !== undefined && !explanation.includes("until the type is resumed"))
     return NAMES_A_BOUND.test(explanation);
