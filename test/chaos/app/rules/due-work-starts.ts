@@ -105,8 +105,18 @@ function checkTurns(history: History, task: Task, campaign: readonly Task[]): Fi
     .filter(({ atMs }) => calm.some((span) => overlaps(span, [atMs, atMs + 1])))
     .toSorted((a, b) => a.atMs - b.atMs);
   if (!rivals.some((each) => waitOf(history, each)[1] > dueMs)) return [];
-  if (passed.length <= TURNS.each * own.length + TURNS.extra)
+  const ahead = countAhead(history, task, [dueMs, passed.at(-1)?.atMs ?? dueMs]);
+  if (passed.length <= TURNS.each * (own.length + ahead) + TURNS.extra)
     return [history.calm.covers([dueMs, startMs]) ? held(situation) : undecided(situation)];
   const what = `${passed.length} tasks of the other priority started while ${task.work} waited`;
   return [broken(situation, what, [task.creating, task.accepted, passed[0], passed.at(-1), task.executions[0]?.start])];
+}
+
+/** Without a limit of its own, a campaign shares its priority's turns with all older tasks that start meanwhile. */
+function countAhead({ tasks }: History, task: Task, waited: Span): number {
+  if (task.limitKey !== undefined) return 0;
+  const others = tasks.filter(({ campaign, priority = 0 }) => campaign === undefined && priority === task.priority);
+  const older = others.filter(({ creating }) => creating.atMs < task.creating.atMs);
+  return older.filter(({ executions }) => executions.some(({ span }) => overlaps(waited, [span[0], span[0] + 1])))
+    .length;
 }
