@@ -36,6 +36,8 @@ export interface Behaviour {
 
 /** One call of `tasks.create`, with its repetitions. */
 export interface TaskSpec {
+  /** Written through `connectApp`. */
+  readonly isConnected?: true;
   /** Unlike that of any other call. The handler finds it in its input. */
   readonly work: string;
   readonly taskType: string;

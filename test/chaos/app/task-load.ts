@@ -186,7 +186,7 @@ async function create(caller: Caller, { options: given = {}, ...wanted }: Wanted
     journal.write({ type: "created", work, id, isNew });
     if (spec.replaces === undefined && spec.campaign === undefined) void explainIfLate(caller, spec, id);
   };
-  journal.write({ type: "creating", spec });
+  journal.write({ type: "creating", spec: connected === null ? spec : { ...spec, isConnected: true } });
   if (spec.inTransaction === true) await caller.transact({ id: work, commits: random() >= ROLLBACKS, openMs }, call);
   else await caller.unless(OVERLOAD, call);
 }

@@ -49,6 +49,9 @@ function comesBefore(one: Task, other: Task): boolean {
   const otherFromMs = one.inTransaction === true ? other.creating.atMs : other.storedIn[0];
   const isCreatedFirst = one.storedIn[1] < otherFromMs;
   if (one.dueMs !== undefined && one.dueMs === other.dueMs) return isCreatedFirst;
+  // Against a delayed task, a task in the inbox counts from when the root reads it, which no journal shows.
+  const isFromInbox = one.inTransaction === true || one.isConnected === true;
+  if (isFromInbox && one.dueMs === undefined && other.dueMs !== undefined) return false;
   const areBothDueAtOnce = one.dueMs === undefined && other.dueMs === undefined;
   return areBothDueAtOnce ? isCreatedFirst : dueIn(one)[1] < dueIn(other)[0];
 }
