@@ -1,4 +1,5 @@
 /** `fractal-tree migrate`: creates or updates all tables of an application in PostgreSQL. */
+import { CachedStatements } from "../postgres/cached-statements.js";
 import { migrate, missingMigrations } from "../postgres/migrations.js";
 import { quotedSchema } from "../postgres/schema-name.js";
 import type { SqlSession } from "../postgres/session.js";
@@ -53,6 +54,7 @@ async function migrateAll(session: SqlSession, schema: string): Promise<Migrated
   for (const [part, ledger] of Object.entries(LEDGERS)) {
     const applied = await missingMigrations(session, quotedSchema(schema), ledger);
     if (applied > 0) await migrate(session, quotedSchema(schema), ledger);
+    await new CachedStatements(quotedSchema(schema), ledger.statements).create(session);
     parts.push({ part, version: ledger.migrations.length, applied });
   }
   return parts;

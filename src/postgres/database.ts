@@ -11,6 +11,7 @@ import { codeOf, propertyOf } from "../mishaps.js";
 import { DELAY_MAX_MS, flag } from "../option-checks.js";
 import { unwrapSetting } from "../text-input.js";
 import { AbandonedStatements } from "./abandoned-statements.js";
+import { type CachedStatement, CachedStatements } from "./cached-statements.js";
 import { Checkout } from "./checkout.js";
 import { ConnectionLimit, limitOf } from "./connection-limit.js";
 import { secretsIn, toStateError } from "./errors.js";
@@ -33,6 +34,7 @@ export interface DatabaseOptions {
 }
 
 type Lane = "work" | "heartbeat";
+type Statement = string | CachedStatement;
 type Work<Result> = (session: Checkout) => Promise<Result>;
 
 const CONNECT_MS = 10_000;
@@ -47,6 +49,7 @@ export class Database {
   readonly silenceMs: number;
   readonly #options: DatabaseOptions;
   readonly #ledger: Ledger;
+  readonly #cached: CachedStatements;
   readonly #limit: ConnectionLimit;
   /** Long reads leave most connections to the commits. */
   readonly #longReads: ConnectionLimit;
@@ -70,6 +73,7 @@ export class Database {
     this.silenceMs = Math.min(Math.max(silenceMinMs, writeTimeoutMs + 1_000), DELAY_MAX_MS);
     this.#options = { ...options, autoMigrate: flag("autoMigrate", autoMigrate) };
     this.#ledger = ledger;
+    this.#cached = new CachedStatements(this.schema, ledger.statements);
     this.#limit = limitOf(options.pool);
     this.#longReads = new ConnectionLimit(Math.ceil(this.#limit.max / 3));
   }
@@ -111,7 +115,10 @@ export class Database {
   }
 
   migrate(ledger: Ledger = this.#ledger): Promise<void> {
-    return this.#limited((session) => this.#migrate(session, ledger));
+    return this.#limited(async (session) => {
+      await this.#migrate(session, ledger);
+      if (ledger === this.#ledger) await this.#cached.create(session);
+    });
   }
 
   /** Checks a further ledger as `open` checks the first, for the tables of a feature that not every user needs. */
@@ -124,7 +131,7 @@ export class Database {
    * after a failure without that call, the statement has certainly not run. `signal` gives the statement up (PG3).
    */
   async rows<Row>(
-    statement: string,
+    statement: Statement,
     values: unknown[] = [],
     onSend: () => void = ignore,
     signal?: AbortSignal,
@@ -151,7 +158,7 @@ export class Database {
   }
 
   /** As `rows`, for the statement that renews a lease (PG1). */
-  async heartbeat<Row>(statement: string, values: unknown[], timeoutMs?: number): Promise<Row[]> {
+  async heartbeat<Row>(statement: Statement, values: unknown[], timeoutMs?: number): Promise<Row[]> {
     await this.open();
     const signal = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
     return this.#connected("heartbeat", (session) => this.#run<Row>(session, statement, values), signal);
@@ -180,6 +187,9 @@ export class Database {
 
   async #check(session: Checkout): Promise<void> {
     await this.#update(session, this.#ledger);
+    // A database that is full or read-only rejects the functions, and still answers their statements.
+    if (this.#options.autoMigrate === true) await this.#cached.create(session).catch(ignore);
+    else await this.#cached.find(session);
     const [[level, identity]] = (await queryJson(
       session,
       `select json_build_array(current_setting('transaction_isolation'), ${IDENTITY})::text as json`,
@@ -195,7 +205,19 @@ export class Database {
     return migrate(checkout, this.schema, ledger, checkout.limitedTo(limitMs));
   }
 
-  async #run<Row>(checkout: Checkout, statement: string, values: unknown[]): Promise<Row[]> {
+  async #run<Row>(checkout: Checkout, statement: Statement, values: unknown[]): Promise<Row[]> {
+    if (typeof statement === "string") return this.#labelled(checkout, statement, values);
+    const call = this.#cached.callOf(statement);
+    try {
+      if (call !== undefined) return await this.#labelled(checkout, call, values);
+    } catch (error) {
+      if (!this.#cached.forgetIfUnusable(statement, error)) throw error;
+      if (this.#isStrict) await checkout.query("rollback");
+    }
+    return this.#labelled(checkout, statement.sql(this.schema), values);
+  }
+
+  async #labelled<Row>(checkout: Checkout, statement: string, values: unknown[]): Promise<Row[]> {
     const label = this.#abandoned.nextLabel();
     try {
       return await this.#readCommitted<Row>(checkout, `${label} ${statement}`, values);

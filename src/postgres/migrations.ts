@@ -5,6 +5,7 @@
  * version that may still use the schema, and older processes then reject it.
  */
 import { StateManagerError } from "../errors.js";
+import type { CachedStatement } from "./cached-statements.js";
 import { queryJson, type SqlSession } from "./session.js";
 
 export interface Migration {
@@ -19,6 +20,8 @@ export interface Ledger {
   readonly table: string;
   /** The version of a migration is its position, from 1. A released migration never changes. */
   readonly migrations: readonly Migration[];
+  /** The statements that run as functions. They may change in any release. */
+  readonly statements?: readonly CachedStatement[];
 }
 
 interface Server {

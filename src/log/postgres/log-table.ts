@@ -1,5 +1,6 @@
 /** The statements on one log's rows. Each is one round trip and one transaction. */
 import { BinaryArray } from "../../postgres/binary-array.js";
+import type { CachedStatement } from "../../postgres/cached-statements.js";
 import type { Database } from "../../postgres/database.js";
 
 /** The latest record that a reader has got. */
@@ -33,6 +34,45 @@ const COMMIT_SYNCHRONOUSLY = `set_config('synchronous_commit',
 /** A standby may lack committed records. There, `txid_current` fails the statement as a write does. */
 const REQUIRE_PRIMARY = "case when pg_is_in_recovery() then txid_current() end";
 
+const APPEND: CachedStatement = {
+  name: "log_append",
+  parameters: ["text", "bigint", "text", "bytea[]"],
+  sql: (s) => `
+    with head as (
+      insert into ${s}.logs as l values ($1, 1, $2, $3, '')
+      on conflict (name) do update set last = l.last + $2, stamp = $3, previous_stamp = l.stamp
+      returning last - $2 as sequence, previous_stamp, ${COMMIT_SYNCHRONOUSLY}),
+    added as (
+      insert into ${s}.log_records
+      select $1, head.sequence + place, $3, record from head, unnest($4::bytea[]) with ordinality as r (record, place))
+    select json_build_object('sequence', sequence, 'stamp', previous_stamp)::text as json from head`,
+};
+
+/**
+ * Each record is a row, in hex: to escape and aggregate them as JSON costs the server five times as much. `head` is used
+ * twice, so the server evaluates all of its columns.
+ */
+const READ: CachedStatement = {
+  name: "log_read",
+  parameters: ["text", "bigint"],
+  sql: (s) => `
+    with head as (
+      select coalesce(first, 1) as first, coalesce(last, 0) as last, stamp, ${REQUIRE_PRIMARY}
+      from (select) as always left join ${s}.logs on name = $1)
+    select json_build_object('first', first, 'last', last, 'stamp', case when last = $2 then stamp
+        when first <= $2 then (select stamp from ${s}.log_records where log = $1 and sequence = $2) end)::text as json
+    from head
+    union all
+    select concat('[', sequence, ',', to_json(r.stamp), ',"', encode(record, 'hex'), '"]')
+    from head, lateral (
+      select *, sum(length(record)) over (order by sequence) - length(record) as bytes_before
+      from ${s}.log_records where last <> $2 and log = $1 and sequence > greatest($2, first - 1)
+        and sequence <= greatest($2, first - 1) + ${PAGE_RECORDS_MAX}) as r
+    where bytes_before < ${PAGE_BYTES}`,
+};
+
+export const LOG_STATEMENTS: readonly CachedStatement[] = [APPEND, READ];
+
 export class LogTable {
   readonly #database: Database;
   readonly #name: string;
@@ -44,47 +84,15 @@ export class LogTable {
 
   /** Appends the records, and returns the position that they follow. */
   async append(records: readonly Uint8Array[], stamp: string): Promise<Position> {
-    const s = this.#database.schema;
     const array = new BinaryArray("bytea");
     for (const record of records) array.bytea(record);
-    const [before] = await this.#run<Position>(
-      `with head as (
-         insert into ${s}.logs as l values ($1, 1, $2, $3, '')
-         on conflict (name) do update set last = l.last + $2, stamp = $3, previous_stamp = l.stamp
-         returning last - $2 as sequence, previous_stamp),
-       added as (
-         insert into ${s}.log_records
-         select $1, head.sequence + place, $3, record from head, unnest($4::bytea[]) with ordinality as r (record, place))
-       select json_build_object('sequence', sequence, 'stamp', previous_stamp)::text as json, ${COMMIT_SYNCHRONOUSLY}
-       from head`,
-      [records.length, stamp, array.take()],
-    );
+    const [before] = await this.#run<Position>(APPEND, [records.length, stamp, array.take()]);
     return before as Position;
   }
 
-  /**
-   * Reads the records after a sequence, up to a bound in bytes. Each is a row, in hex: to escape and aggregate them as
-   * JSON costs the server five times as much.
-   */
+  /** Reads the records after a sequence, up to a bound in bytes. */
   async read(after: number): Promise<Page> {
-    const s = this.#database.schema;
-    const rows = await this.#run<Head | StoredRecord>(
-      `with head as (
-         select coalesce(first, 1) as first, coalesce(last, 0) as last, stamp
-         from (select) as always left join ${s}.logs on name = $1)
-       select json_build_object('first', first, 'last', last, 'stamp', case when last = $2 then stamp
-           when first <= $2 then (select stamp from ${s}.log_records where log = $1 and sequence = $2) end)::text as json,
-         ${REQUIRE_PRIMARY}
-       from head
-       union all
-       select concat('[', sequence, ',', to_json(r.stamp), ',"', encode(record, 'hex'), '"]'), null
-       from head, lateral (
-         select *, sum(length(record)) over (order by sequence) - length(record) as bytes_before
-         from ${s}.log_records where last <> $2 and log = $1 and sequence > greatest($2, first - 1)
-           and sequence <= greatest($2, first - 1) + ${PAGE_RECORDS_MAX}) as r
-       where bytes_before < ${PAGE_BYTES}`,
-      [after],
-    );
+    const rows = await this.#run<Head | StoredRecord>(READ, [after]);
     const records = rows.filter(isRecord).toSorted(([one], [other]) => one - other);
     return { ...(rows.find((row) => !isRecord(row)) as Head), records };
   }
@@ -119,7 +127,7 @@ export class LogTable {
     return hasMore === true;
   }
 
-  #run<Row>(statement: string, values: readonly unknown[]): Promise<Row[]> {
+  #run<Row>(statement: string | CachedStatement, values: readonly unknown[]): Promise<Row[]> {
     return this.#database.heartbeat(statement, [this.#name, ...values]);
   }
 }

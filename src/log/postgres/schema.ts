@@ -1,5 +1,6 @@
 /** The tables of logs in PostgreSQL. */
 import type { Ledger } from "../../postgres/migrations.js";
+import { LOG_STATEMENTS } from "./log-table.js";
 
 /**
  * `logs` has one row for each log. An append locks it, so records become visible in the order of their sequences.
@@ -9,6 +10,7 @@ import type { Ledger } from "../../postgres/migrations.js";
  */
 export const LOG_LEDGER: Ledger = {
   table: "log_migrations",
+  statements: LOG_STATEMENTS,
   migrations: [
     {
       name: "logs",

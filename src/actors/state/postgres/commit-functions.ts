@@ -1,8 +1,5 @@
 /** The functions of `schema.ts` that store commits. They are part of its migrations, so their text never changes. */
-
-/** Allows only index lookups, whatever the size of the tables is when a plan is made. */
-export const PLANNING =
-  "set plan_cache_mode = force_generic_plan set enable_seqscan = off set enable_bitmapscan = off set jit = off";
+import { PLANNING } from "../../../postgres/cached-statements.js";
 
 /**
  * Stores the commits of several shards, except those that are fenced or repeat a key (AST1, AST3). `group-rows.ts`

@@ -4,9 +4,9 @@
  * They have a ledger of their own, so a database gets them only with its first post or from an explicit migration.
  * Older releases never see them: posts wait while such a host owns their shard.
  */
+import { PLANNING } from "../../../postgres/cached-statements.js";
 import type { Ledger } from "../../../postgres/migrations.js";
 import { CREATION_MARK } from "../posts.js";
-import { PLANNING } from "./commit-functions.js";
 
 /** A host that knows creations turns this setting on for the statement that takes posts (APO4). */
 export const TAKES_CREATIONS = "fractal_tree.takes_creations";

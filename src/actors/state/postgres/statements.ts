@@ -2,6 +2,7 @@
 import { Deadline } from "../../../async/deadline.js";
 import { StateManagerError } from "../../../errors.js";
 import { codeOf, propertyOf } from "../../../mishaps.js";
+import { functionCall } from "../../../postgres/cached-statements.js";
 import type { Database } from "../../../postgres/database.js";
 import { realClock } from "../../../time/real-clock.js";
 import type { StateWaitOptions, WriteFailure } from "../state.js";
@@ -54,8 +55,7 @@ export class Statements {
 
   /** Calls one of the schema's functions. @throws StateManagerError */
   async call<Row>(name: string, values: unknown[], onSend?: () => void): Promise<Row> {
-    const parameters = values.map((_, place) => `$${place + 1}`).join(", ");
-    const [row] = await this.rows<Row>(`select ${this.schema}.${name}(${parameters}) as json`, values, onSend);
+    const [row] = await this.rows<Row>(functionCall(this.schema, name, values.length), values, onSend);
     return row as Row;
   }
 
