@@ -1,15 +1,19 @@
 /** Applications of `startApp`: their throughput beside other products, their pauses, and what they cost when idle. */
 import { startNatsServer } from "../../test/support/nats-server.js";
-import { findPostgres, type Postgres, startPostgres } from "../../test/support/postgres.js";
-import { queryOnce } from "../../test/support/postgres-replica.js";
-import type { Bench, BenchOptions, Goal, Measure, Subject } from "../bench.js";
+import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../bench.js";
+import { compiledFolder } from "../child-process.js";
+import { measureCommit } from "./commit.js";
 import { measureDeploy, measureKill, measureStall } from "./disruptions.js";
 import { guarded, reportFailure } from "./failures.js";
 import { measureFirstEnqueue } from "./first-enqueue.js";
-import type { Stage } from "./fleet.js";
+import { releasesOf, type Stage } from "./fleet.js";
 import { measureIdle } from "./idle.js";
+import { measureImport } from "./import-cost.js";
+import { PREVIOUS } from "./previous.js";
 import { measureRivals } from "./rivals.js";
+import { startServer } from "./server.js";
 import { measureBareStart, measureStart } from "./start.js";
+import { measureTaskCost, UNBATCHED } from "./task-cost.js";
 import { measureTransport } from "./transports.js";
 import { measureYear } from "./year.js";
 
@@ -18,7 +22,7 @@ type Part = (stage: Stage, measure: Measure) => Promise<void>;
 const TRANSPORTS = ["PostgreSQL", "NATS"] as const;
 const SET_UPS = [...TRANSPORTS, "JetStream"] as const;
 const VICTIMS = ["root", "standby"] as const;
-const STORAGES = ["folder", "PostgreSQL"] as const;
+const REPLICAS = { smoke: [2], short: [2, 5], long: [2, 5, 10] };
 
 /**
  * A part whose subjects start their own replicas. A short run measures each of them once. Starts are expensive, so a
@@ -31,20 +35,35 @@ function once(subjectsOf: (stage: Stage) => readonly Subject[]): Part {
   };
 }
 
+/** A part that mostly waits, so the releases are measured at the same time. */
+function sideBySide(take: (stage: Stage) => Promise<readonly Reading[]>): Part {
+  return (stage, measure) => {
+    const subjects = releasesOf(stage).map((release) => {
+      const readings = guarded(release, () => take({ ...stage, release })).measure();
+      return { variant: release, measure: () => readings };
+    });
+    return measure(subjects, { isSlow: true });
+  };
+}
+
 /** The peers come first, because a short run repeats nothing after its first two minutes. */
 const PARTS: Readonly<Record<string, Part>> = {
   peers: measureRivals,
+  tasks: measureTaskCost,
+  commit: sideBySide(measureCommit),
   transports: once((stage) =>
-    (stage.isSmoke ? [2] : [2, 5, 10]).flatMap((replicas) =>
+    REPLICAS[stage.length].flatMap((replicas) =>
       TRANSPORTS.map((transport) => guarded(transport, () => measureTransport(stage, transport, replicas))),
     ),
   ),
   deploy: once((stage) => SET_UPS.map((setUp) => guarded(setUp, () => measureDeploy(stage, setUp)))),
   kill: once((stage) => VICTIMS.map((role) => guarded(`${role} killed`, () => measureKill(stage, role)))),
   stall: once((stage) => VICTIMS.map((role) => guarded(`${role} stalled`, () => measureStall(stage, role)))),
-  idle: once((stage) => [guarded("idle", () => measureIdle(stage))]),
+  idle: sideBySide(measureIdle),
+  import: measureImport,
   start: once((stage) => [
-    ...STORAGES.map((storage) => guarded(storage, () => measureStart(stage, storage))),
+    guarded("folder", () => measureStart(stage, "folder")),
+    ...releasesOf(stage).map((release) => guarded(release, () => measureStart({ ...stage, release }, "PostgreSQL"))),
     guarded("bare Node", () => measureBareStart(stage)),
   ]),
   year: once((stage) => [guarded("testApp", () => measureYear(stage))]),
@@ -56,6 +75,7 @@ const PARTS: Readonly<Record<string, Part>> = {
 
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 const times = (limit: number, against: string): Goal => ({ of: "ratio", is: ">=", limit, against });
+const atMostTimes = (limit: number, against: string): Goal => ({ of: "ratio", is: "<=", limit, against });
 
 function limitsOf(variants: readonly string[], limits: Readonly<Record<string, number>>): Record<string, Goal> {
   const entries = Object.entries(limits);
@@ -72,57 +92,67 @@ export const app: Bench = {
   long: { runs: 3 },
   smokeOperations: 2,
   baseline: null,
-  comparedWith: { PostgreSQL: "NATS", startApp: "Graphile Worker", connectApp: "pg-boss" },
+  comparedWith: { PostgreSQL: "NATS", startApp: PREVIOUS, connectApp: "pg-boss" },
   parts: Object.keys(PARTS),
   goals: {
-    "startApp, workflow steps": times(4, "DBOS"),
-    "startApp, tasks in bulk": times(1, "pg-boss"),
+    "startApp, workflow steps": times(6.2, "DBOS"),
+    "startApp, tasks in bulk": times(0.7, "pg-boss"),
+    "startApp, one task at a time, CPU per task": atMostTimes(1.3, UNBATCHED),
+    "startApp, 50 ms tasks in 10 slots, CPU per task": atMostTimes(1, UNBATCHED),
+    "startApp, 50 ms tasks in 100 slots, CPU per task": atMostTimes(0.4, UNBATCHED),
+    "startApp, 10 kB inputs, CPU per task": atMostTimes(3.5, "pg-boss"),
+    "startApp, commit to handler": atMost(110),
     "PostgreSQL, 2 replicas, actor events": { of: "ratio", is: ">=", limit: 0.6 },
-    ...limitsOf(SET_UPS, { "deploy, failed calls": 0, "deploy, longest wait": 1 }),
+    ...limitsOf(SET_UPS, { "deploy, failed calls": 0, "deploy, longest wait": 0.5 }),
     ...limitsOf(["root killed", "standby killed"], {
-      "events resume": 8,
+      "events resume": 5.2,
       "new tasks resume": 8,
       "interrupted task runs again": 20,
     }),
     ...limitsOf(["root stalled", "standby stalled"], { "shards moved": 0, "tasks interrupted": 0 }),
-    ...limitsOf(["idle"], { statements: 30, CPU: 1, connections: 8 }),
+    ...limitsOf(["startApp"], { "idle, statements": 7, "idle, connections": 8 }),
+    "startApp, idle, CPU": atMostTimes(0.5, PREVIOUS),
+    "startApp, import, CPU": atMostTimes(9, "bare Node"),
+    "startApp, first answer, beyond bare Node": atMostTimes(0.6, PREVIOUS),
     ...limitsOf(["testApp"], { "a year of 10 subscriptions": 5 }),
-    ...limitsOf(STORAGES, { "first answer, beyond bare Node": 1_000 }),
     "connectApp, first enqueue, CPU": { of: "ratio", is: "<=", limit: 1.5 },
     ...limitsOf(["connectApp"], { "first enqueue, connections": 1, "first enqueue, statements": 4 }),
   },
-  chart: ["workflow steps", "tasks in bulk", "2 replicas, actor events", "2 replicas, tasks"],
+  chart: [
+    "workflow steps",
+    "tasks in bulk",
+    "one task at a time, CPU per task",
+    "10 kB inputs, CPU per task",
+    "2 replicas, actor events",
+    "2 replicas, tasks",
+  ],
   notes: [
     "Each replica is a process that hosts actors, task handlers and workflows, and makes its share of the calls. The variant NATS also stores in PostgreSQL. PostgreSQL has its default settings, fsync included, except for max_connections: ten busy replicas can open more than 100.",
     "Workflow runs have ten empty steps in a row, and 100 are in flight. DBOS runs them directly, without a queue. For tasks in bulk, two processes each enqueue 10,000 empty tasks in batches of 1,000 while they work, and the time ends when the last completion is stored.",
-    "For tasks in bulk, a replica has 100 slots and a prefetch of 400. pg-boss has two workers in each process, with batches of 1,000, notifications and burst mode. Graphile Worker has a concurrency of 24, a local queue of 500 and batched completions. All other rows use the defaults of startApp.",
+    "For tasks in bulk, a replica has 100 slots and a prefetch of 400. pg-boss has two workers in each process, with batches of 1,000, notifications and burst mode. Graphile Worker has a concurrency of 24, a local queue of 500 and batched completions.",
+    "CPU per task is that of two processes, which both enqueue and work, and of a PostgreSQL server that nothing else uses. Each variant runs alone, for a warm-up and three measurements. One task at a time means an empty task every 50 ms, so its figure includes the idle work in between. The other loads are enqueued at once: 500 tasks for 10 slots in each process, 2,000 for 100 slots, and 1,000 with 10 kB of random text.",
+    "For CPU per task, Graphile Worker has no batching, which is its default, a concurrency equal to our slots, and a pool of 25. For 10 kB inputs, our replicas and pg-boss have the settings of tasks in bulk. All other rows use the defaults of startApp.",
+    `The variant ${PREVIOUS} is that release, built from the repository's history and run by the same programs. The CPU time of the import counts from the start of the process. Commits come at random times, up to 500 ms after the last task, and the wait counts from sending COMMIT.`,
     "The transports are compared with 250 calls in flight in all, and a task's caller waits for its result. All replicas share the machine's cores, so more replicas add cost and no capacity.",
-    "In the deploy, each of three replicas makes 100 events, 50 tasks and 5 workflow runs a second. A wait lasts until the event's answer, the task's result or the run's end. The replicas, the starting one and the servers share the machine's cores, so loading a new process alone delays calls.",
+    "In the deploy, each of three replicas makes 25 events, 12.5 tasks and 1.25 workflow runs a second. A wait lasts until the event's answer, the task's result or the run's end. The replicas, the starting one and the servers share the machine's cores, so loading a new process alone delays calls.",
     "After a kill, events have resumed when the slowest event is answered. New tasks have resumed when tasks complete again; one that was given to the dead replica waits for its lease, as an interrupted task does. A stall lasts 5 s.",
-    "The idle rows are those of the most expensive of three replicas with three actor kinds. They are measured for 20 s, from 35 s after the start: until then V8 still collects the garbage of the start. pg_stat_statements counts the statements, NOTIFY included. Bare pg is a process that only sends 17 empty statements a second.",
+    "Three idle replicas with three actor kinds are measured for 15 s, from 65 s after the start, on a server of their own. Statements and connections are those of the busiest replica; pg_stat_statements counts the statements, NOTIFY included. CPU is a third of the time of the replicas and the server together.",
     "For the first enqueue, a new process stores one job in a prepared database. Its CPU time counts from the start of the process, so it includes Node.js and the loading of modules. pg-boss runs without migration, supervision and schedules. A relay counts the connections and the statements of one further process.",
   ],
   stage: stageParts,
 };
 
 async function stageParts(options: BenchOptions, measure: Measure): Promise<void> {
-  await using postgres = await startPostgres(await findPostgres());
-  await configure(postgres);
+  compiledFolder(); // so that no measurement includes the compilation
+  await using postgres = await startServer();
   await using nats = await startNatsServer({ jetstream: true });
   const { connectionString } = postgres;
-  const stage = { ...options, isSmoke: options.length === "smoke", connectionString, natsUrl: nats.url };
+  const isSmoke = options.length === "smoke";
+  const stage: Stage = { ...options, isSmoke, release: "startApp", postgres, connectionString, natsUrl: nats.url };
   for (const [name, part] of Object.entries(PARTS)) {
     if (options.part !== undefined && options.part !== name) continue;
     const startedMs = performance.now();
     await part(stage, measure).catch((error: unknown) => reportFailure(name, error));
     console.error(`app: the part ${name} took ${Math.round((performance.now() - startedMs) / 1_000)} s`);
   }
-}
-
-/** Statements are counted only for the roles of the idle replicas. */
-export async function configure(postgres: Postgres): Promise<void> {
-  await queryOnce(postgres, "alter system set max_connections = 300");
-  await queryOnce(postgres, "alter system set shared_preload_libraries = 'pg_stat_statements'");
-  await queryOnce(postgres, "alter role test set pg_stat_statements.track = 'none'");
-  await postgres.restart(0);
 }

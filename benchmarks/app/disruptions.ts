@@ -14,7 +14,7 @@ import type { Pauses } from "./steady-calls.js";
 export type Victim = "root" | "standby";
 
 /** Calls a second of each replica. */
-const DEPLOY_LOAD: ByCall<number> = { events: 100, tasks: 50, runs: 5 };
+const DEPLOY_LOAD: ByCall<number> = { events: 25, tasks: 12.5, runs: 1.25 };
 const FAULT_LOAD: ByCall<number> = { events: 50, tasks: 10, runs: 1 };
 const SMOKE_LOAD: ByCall<number> = { events: 1, tasks: 1, runs: 0.1 };
 

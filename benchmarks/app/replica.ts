@@ -1,5 +1,5 @@
 /** One replica, and what the benchmark can ask of it. A replica makes its own calls, as one that serves HTTP does. */
-import { actorIds, cpuMicros, type Load, sendEvents, type Sent } from "../actors/load.js";
+import { actorIds, type Load, sendEvents, type Sent } from "../actors/load.js";
 import { ADD } from "../actors/order.js";
 import { chain, endless, type Execution, job, order, type ShopSettings, startShop } from "./shop.js";
 import { type Pauses, SteadyCalls } from "./steady-calls.js";
@@ -32,7 +32,6 @@ export async function openReplica(settings: ShopSettings) {
     status: async () => ({
       pid: process.pid,
       isRoot: app.isRoot,
-      cpuMicros: cpuMicros(),
       executions: executions.map(({ startedAtMs, signal }) => ({ startedAtMs, isAborted: signal.aborted })),
     }),
     /** Creates the actors to which this replica sends, for so many events in flight. They are spread over all shards. */
@@ -45,8 +44,8 @@ export async function openReplica(settings: ShopSettings) {
     runTasks: (load: Load): Promise<Sent> => sendEvents(runTask, load),
     runWorkflows: (load: Load): Promise<Sent> => sendEvents(runChain, load),
     ...runsJobs({
-      enqueue: async (count) => {
-        const created = await Promise.all(Array.from({ length: count }, (_, n) => app.tasks.create(job, { n })));
+      enqueue: async (inputs) => {
+        const created = await Promise.all(inputs.map((input) => app.tasks.create(job, input)));
         lastEnqueued = created.at(-1);
       },
       isEmpty: async () => {

@@ -1,39 +1,25 @@
 /** Two replicas on PostgreSQL alone against two processes each of DBOS, pg-boss and Graphile Worker. */
 import type { Measure, Reading, Subject } from "../bench.js";
-import { together } from "../child-process.js";
-import { installPeers } from "../peers/moleculer.js";
 import { guarded, reportFailure } from "./failures.js";
 import { Fleet, type Stage } from "./fleet.js";
-import { forkRemote, type Remote } from "./remote.js";
-import { CHAIN, type RunsJobs, type RunsWorkflows, totalRate } from "./throughput.js";
+import { Peers, type PeerSettings } from "./peers.js";
+import { CHAIN, type RunsJobs, type RunsWorkflows, totalRate, TUNED_WORKER } from "./throughput.js";
 
-const PEER = new URL("peer-process.ts", import.meta.url);
-const WORKER = { slots: 100, prefetch: 400 };
 const RUNS_IN_FLIGHT_EACH = 50;
 const STEPS_MS = 2_000;
 const TASKS_EACH = 10_000;
 
 export async function measureRivals(stage: Stage, measure: Measure): Promise<void> {
-  await using fleet = new Fleet(stage, "PostgreSQL", { worker: WORKER });
+  await using fleet = new Fleet(stage, "PostgreSQL", { worker: TUNED_WORKER });
   const ours = await fleet.startMany(stage.isSmoke ? 1 : 2);
   const subjects: Subject[] = [
     guarded("startApp", () => steps(stage, ours)),
     guarded("startApp", () => tasks(stage, ours)),
   ];
-  const processes: AsyncDisposable[] = [];
-  await using _ = { [Symbol.asyncDispose]: () => together(...processes)[Symbol.asyncDispose]() };
-  const addPeer = async (peer: string, load: typeof steps | typeof tasks): Promise<void> => {
-    const start = async (): Promise<Remote<RunsWorkflows & RunsJobs>> => {
-      const started = await forkRemote<RunsWorkflows & RunsJobs>(PEER, {
-        peer,
-        connectionString: stage.connectionString,
-      });
-      processes.push(started);
-      return started;
-    };
+  await using peers = new Peers(stage);
+  const addPeer = async (peer: PeerSettings["peer"], load: typeof steps | typeof tasks): Promise<void> => {
     try {
-      await installPeers();
-      const pair = [await start(), await start()];
+      const pair = await peers.startPair({ peer });
       subjects.push(guarded(peer, () => load(stage, pair)));
     } catch (error) {
       reportFailure(peer, error);

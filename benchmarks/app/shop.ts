@@ -1,10 +1,12 @@
 /** The application that every replica of the benchmark runs. */
 import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
 import { actorKind, type App, type AppOptions, operation, startApp, task } from "fractal-tree/app";
 import { sequential } from "fractal-tree/workflows";
 import * as xstate from "xstate";
 import { sharedNowMs } from "../../test/chaos/records.js";
 import { orderMachine } from "../actors/order.js";
+import type { JobInput } from "../peers/job-queues.js";
 import { CHAIN } from "./throughput.js";
 
 export interface ShopSettings extends Pick<AppOptions, "name" | "nats" | "schema" | "failoverMs"> {
@@ -14,7 +16,7 @@ export interface ShopSettings extends Pick<AppOptions, "name" | "nats" | "schema
   /** How many actor kinds it hosts. @default 1 */
   readonly kinds?: number;
   /** @default those of `startApp` */
-  readonly worker?: { readonly slots: number; readonly prefetch: number };
+  readonly worker?: { readonly slots: number; readonly prefetch?: number };
 }
 
 /** One execution of the task `endless`. */
@@ -24,7 +26,7 @@ export interface Execution {
 }
 
 export const order = actorKind("order", orderMachine(xstate));
-export const job = task("job", operation<{ n: number }, void>());
+export const job = task("job", operation<JobInput, void>());
 export const endless = task("endless", operation<null, void>());
 export const chain = { name: "chain", steps: sequential(...CHAIN) };
 
@@ -35,7 +37,7 @@ export function startShop(settings: ShopSettings, onEndless: (execution: Executi
     ...options,
     actors: [order, ...others],
     tasks: {
-      ...job.handler(() => {}),
+      ...job.handler(({ input }) => (input.waitMs === undefined ? undefined : sleep(input.waitMs))),
       ...endless.handler(async ({ signal }) => {
         onEndless({ startedAtMs: sharedNowMs(), signal });
         await once(signal, "abort");

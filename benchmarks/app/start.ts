@@ -3,7 +3,6 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Reading } from "../bench.js";
-import { compiledFolder } from "../child-process.js";
 import { median } from "../rows.js";
 import { Fleet, type Stage } from "./fleet.js";
 import { forkRemote } from "./remote.js";
@@ -37,7 +36,6 @@ export async function measureStart(stage: Stage, storage: "folder" | "PostgreSQL
 }
 
 async function bareStarts({ length }: Stage): Promise<number[]> {
-  compiledFolder(); // so that no start includes the compilation
   const times: number[] = [];
   while (times.length < STARTS[length]) {
     const startedMs = performance.now();

@@ -1,10 +1,13 @@
 /** The loads at full speed, which the replicas and their peers share. */
+import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Load, Sent } from "../actors/load.js";
+import { cpuMicros, type Load, type Sent } from "../actors/load.js";
 import type { JobQueue } from "../peers/job-queues.js";
 
 /** The steps of a workflow run, which do nothing, in a row. */
 export const CHAIN = "abcdefghij".split("");
+
+export const TUNED_WORKER = { slots: 100, prefetch: 400 };
 
 const BATCH = 1_000;
 const POLL_MS = 25;
@@ -14,16 +17,27 @@ export interface RunsWorkflows {
   runWorkflows(load: Load): Promise<Sent>;
 }
 
+/** By default a job has a tiny input, and its handler does nothing. */
+export interface Job {
+  readonly waitMs?: number;
+  /** The length of a random text in the input, which PostgreSQL cannot compress. */
+  readonly inputBytes?: number;
+}
+
 /** What the processes of `startApp` and of the job queues answer. */
 export interface RunsJobs {
-  enqueue(count: number): Promise<void>;
+  cpuMicros(): Promise<number>;
+  enqueue(count: number, job?: Job): Promise<void>;
   drained(): Promise<void>;
 }
 
 export function runsJobs(queue: JobQueue): RunsJobs {
   return {
-    enqueue: async (count) => {
-      for (let left = count; left > 0; left -= BATCH) await queue.enqueue(Math.min(left, BATCH));
+    cpuMicros: async () => cpuMicros(),
+    enqueue: async (count, { inputBytes, ...job } = {}) => {
+      const text = inputBytes === undefined ? {} : { text: randomBytes(0.75 * inputBytes).toString("base64") };
+      for (let left = count; left > 0; left -= BATCH)
+        await queue.enqueue(Array.from({ length: Math.min(left, BATCH) }, (_, n) => ({ n, ...job, ...text })));
     },
     drained: async () => {
       while (!(await queue.isEmpty())) await sleep(POLL_MS);

@@ -1,7 +1,5 @@
 /** The task backlog in PostgreSQL: what a task costs, and what changes when millions wait. */
-import { findPostgres, startPostgres } from "../../test/support/postgres.js";
-import { configure } from "../app/app.js";
-import { measureIdle } from "../app/idle.js";
+import { startServer } from "../app/server.js";
 import type { Bench, BenchOptions, Goal, Measure } from "../bench.js";
 import { median } from "../rows.js";
 import { BATCHED, measureCost, UNBATCHED } from "./cost.js";
@@ -39,9 +37,6 @@ export const backlog: Bench = {
     "second tenant, tasks that start first, worst": atMost(100),
     "second tenant, wait, worst": atMost(1_000),
     "commit to handler, p50": atMost(250),
-    "idle, statements": atMost(30),
-    "idle, CPU": atMost(1),
-    "idle, connections": atMost(8),
   },
   chart: ["CPU per task"],
   notes: [
@@ -50,14 +45,13 @@ export const backlog: Bench = {
     "The small backlog has 100,000 tasks. The large one has a million, or ten million in a long run; the rows named waiting give the counts. SQL writes these tasks into the inbox, and the root moves them to the backlog.",
     "A failover lasts from kill -9 of the root until a standby has run three windows of tasks, which it can only do by reading the backlog.",
     "The second tenant's task is created while a worker with the default settings runs the large backlog. Both of its rows count from the call of create, and each sample has a new fair key.",
-    "Commits come at random times, and the wait counts from sending COMMIT. The idle rows are measured as in the benchmark app.",
+    "Commits come at random times, and the wait counts from sending COMMIT.",
   ],
   stage: stageParts,
 };
 
 async function stageParts(options: BenchOptions, measure: Measure): Promise<void> {
-  await using postgres = await startPostgres(await findPostgres());
-  await configure(postgres);
+  await using postgres = await startServer();
   await using stage = new Stage(options, postgres);
   for (const [name, part] of Object.entries(PARTS)) {
     if (options.part !== undefined && options.part !== name) continue;
@@ -71,7 +65,7 @@ async function stageParts(options: BenchOptions, measure: Measure): Promise<void
 }
 
 async function measureCommit(stage: Stage, measure: Measure): Promise<void> {
-  const { options, isSmoke, postgres } = stage;
+  const { options } = stage;
   const commits = async () => {
     await using replica = await stage.startReplica("commits");
     const waits: number[] = [];
@@ -81,10 +75,5 @@ async function measureCommit(stage: Stage, measure: Measure): Promise<void> {
       { case: "commit to handler, worst", unit: "ms", value: Math.max(...waits) },
     ];
   };
-  const idle = () => measureIdle({ ...options, isSmoke, connectionString: postgres.connectionString, natsUrl: "" });
-  const subjects = [
-    { variant: "", measure: commits },
-    { variant: "idle", measure: idle },
-  ];
-  await measure(subjects, { isSlow: true });
+  await measure([{ variant: "", measure: commits }], { isSlow: true });
 }

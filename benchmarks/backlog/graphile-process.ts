@@ -1,5 +1,4 @@
 /** Graphile Worker in a process of its own. Its handlers wait until `work` is called, so its jobs pile up as ours do. */
-import { cpuMicros } from "../actors/load.js";
 import { serveParent } from "../app/remote.js";
 import { runsJobs } from "../app/throughput.js";
 import { programInput } from "../child-process.js";
@@ -20,7 +19,7 @@ async function job(): Promise<void> {
 const jobs = runsJobs(await openGraphileQueue(connectionString, { batches, job }));
 
 serveParent({
-  cpuMicros: async () => cpuMicros(),
+  cpuMicros: () => jobs.cpuMicros(),
   enqueue: (count) => {
     gate = new Promise((resolve) => (open = resolve));
     return jobs.enqueue(count);

@@ -1,10 +1,22 @@
 /** pg-boss and Graphile Worker as peers, tuned for throughput. Their types are not there until they are installed. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { Pool } from "pg";
 import { requirePeer } from "./moleculer.js";
 
-/** A producer and a worker of jobs that do nothing. */
+export interface JobInput {
+  readonly n: number;
+  /** How long the handler waits. The handler of pg-boss, which gets whole batches, never waits. */
+  readonly waitMs?: number;
+  readonly text?: string;
+}
+
+async function runJob({ waitMs }: JobInput): Promise<void> {
+  if (waitMs !== undefined) await sleep(waitMs);
+}
+
+/** A producer and a worker. */
 export interface JobQueue {
-  enqueue(count: number): Promise<unknown>;
+  enqueue(inputs: readonly JobInput[]): Promise<unknown>;
   /** Whether the completion of every job is stored. */
   isEmpty(): Promise<boolean>;
 }
@@ -25,10 +37,10 @@ export async function openPgBossQueue(connectionString: string): Promise<JobQueu
   const polling = { pollingIntervalSeconds: 0.5, notifyPollingIntervalSeconds: 0.5, burstWhenBatchFull: true };
   await boss.work("jobs", { batchSize: 1_000, localConcurrency: 2, ...polling }, async () => {});
   return {
-    enqueue: (count) =>
+    enqueue: (inputs) =>
       boss.insert(
         "jobs",
-        Array.from({ length: count }, (_, n) => ({ data: { n } })),
+        inputs.map((data) => ({ data })),
       ),
     isEmpty: lacksRows(connectionString, "pgboss.job where name = 'jobs' and state < 'completed'"),
   };
@@ -40,19 +52,27 @@ interface Graphile {
   makeWorkerUtils(options: object): Promise<{ addJobs(jobs: readonly object[]): Promise<unknown> }>;
 }
 
-/** With `batches`, jobs are fetched into a local queue and completed in batches. Nothing is logged. */
+export interface GraphileSettings {
+  /** Jobs are fetched into a local queue and completed in batches. @default true */
+  readonly batches?: boolean;
+  /** @default 24 */
+  readonly concurrency?: number;
+  readonly job?: (input: JobInput) => Promise<void>;
+}
+
+/** Nothing is logged. */
 export async function openGraphileQueue(
   connectionString: string,
-  { batches = true, job = async (): Promise<void> => {} } = {},
+  { batches = true, concurrency = 24, job = runJob }: GraphileSettings,
 ): Promise<JobQueue> {
   const graphile = requirePeer("graphile-worker") as Graphile;
   const shared = { connectionString, logger: new graphile.Logger(() => () => {}) };
   const batching = { localQueue: { size: 500 }, completeJobBatchDelay: 0, failJobBatchDelay: 0 };
-  const preset = { worker: { concurrentJobs: 24, maxPoolSize: 25, ...(batches && batching) } };
+  const preset = { worker: { concurrentJobs: concurrency, maxPoolSize: 25, ...(batches && batching) } };
   await graphile.run({ ...shared, preset, noHandleSignals: true, taskList: { job } });
   const utils = await graphile.makeWorkerUtils(shared);
   return {
-    enqueue: (count) => utils.addJobs(Array.from({ length: count }, (_, n) => ({ identifier: "job", payload: { n } }))),
+    enqueue: (inputs) => utils.addJobs(inputs.map((payload) => ({ identifier: "job", payload }))),
     isEmpty: lacksRows(connectionString, "graphile_worker._private_jobs"),
   };
 }
