@@ -5,6 +5,7 @@ import { resolveAppOptions } from "../../src/app/options.js";
 import { Replica } from "../../src/app/replica.js";
 import { memoryActors } from "../../src/actors/state/memory.js";
 import { sleep } from "../../src/async/sleep.js";
+import type { Log } from "../../src/log/log.js";
 import { type SimulatedHost, SimulatedWorld } from "../../src/testing/index.js";
 import { simulatedLog } from "../log/simulation/simulated-log.js";
 import { SimulatedServer } from "../log/simulation/simulated-server.js";
@@ -15,6 +16,17 @@ const IDS = Array.from({ length: 12 }, (_, n) => `c${n}`);
 interface Process {
   readonly app: Replica;
   readonly host: SimulatedHost;
+}
+
+function slowToRead(log: Log, { clock }: SimulatedHost, readMs: number): Log {
+  return {
+    ...log,
+    open: (name, reader) => {
+      const caughtUp = reader.caughtUp.bind(reader);
+      reader.caughtUp = (doubtMs) => void clock.setTimeout(() => caughtUp(doubtMs), readMs);
+      return log.open(name, reader);
+    },
+  };
 }
 
 class Fleet {
@@ -46,7 +58,8 @@ class Fleet {
     return three;
   }
 
-  async start(canBeRoot = true): Promise<Process> {
+  /** `readMs` is how long the replica takes to read the log. It serves before that. */
+  async start(canBeRoot = true, readMs = 0): Promise<Process> {
     const host = this.world.network.host(`replica-${this.processes.length}`);
     const { clock, transport, random } = host;
     const info = (fields: object): void =>
@@ -64,9 +77,10 @@ class Fleet {
       logger: { ...this.log.logger, info },
       parts: { node: { random }, root: { random } },
     });
+    const log = simulatedLog(this.#server, host, { cutUntilMs: 0 });
     const storage = {
       transport,
-      log: { ...simulatedLog(this.#server, host, { cutUntilMs: 0 }), recordBytesMax: 1_048_576 },
+      log: { ...(readMs === 0 ? log : slowToRead(log, host, readMs)), recordBytesMax: 1_048_576 },
       actors: this.actors,
       workflows: undefined,
       findDead: () => this.#findDead(),
@@ -202,6 +216,18 @@ it("moves the root once in a rolling deploy, and pauses no call for a second", a
     await fleet.within(1_000, stopping);
   }
   expect(fleet.roots.map(({ name }) => name)).toEqual([old[0].host.name, fresh[0]?.host.name]);
+});
+
+it.each([
+  ["waits for a new replica that still reads the log, and resigns to it", 1_500, 3],
+  ["resigns within 4 s to a replica that has read the log, if the newest has not", 60_000, 2],
+])("a stopping root %s", async (_, readMs, next) => {
+  const fleet = new Fleet();
+  const [root, caller] = await fleet.startThree();
+  await fleet.start(true, readMs);
+  await fleet.within(4_000, root.app.stop());
+  await fleet.within(2_000, runTasks(caller));
+  expect(fleet.roots.map(({ name }) => name)).toEqual([root.host.name, fleet.processes[next]?.host.name]);
 });
 
 // The old root waited for the retries of its notices, and the new one paused for 500 ms after its first notice had failed.

@@ -35,6 +35,8 @@ export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtens
 export interface HostingReplica {
   /** Its id in the election. */
   readonly id: string;
+  /** Called at each candidacy, so that the replica can tell whether it has read the log. */
+  setElection(election: Election): void;
   /** The id of the replica that is to lead when this root has stopped; empty for any. */
   successor(): string;
   /** Calls back when a root announces its end, which follows its resignation. Null if the log pushes its records. */
@@ -95,6 +97,7 @@ export function hostingIn(
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
     const candidacy = { clock: node.clock, ...(replica && { id: replica.id }) };
     const election = "open" in on ? elect(node.path, { log: on, ...candidacy }) : null;
+    if (election !== null) replica?.setElection(election);
     const rootEnds = election && replica?.onRootEnd?.(() => checkLog(election));
     term = election === null ? (on as Term) : await firstTerm(election, signal).finally(() => rootEnds?.unsubscribe());
     const host = new Host({

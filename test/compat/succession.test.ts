@@ -1,0 +1,26 @@
+/** A stopping root asks replicas of the other release which of them is to follow it. */
+import { expect, test } from "vitest";
+import { PATIENCE_MS } from "../support/patience.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
+import { loadRelease } from "./releases.js";
+
+test("a root resigns to the newest candidate, from release 9c5d8c58 and back", async () => {
+  await using postgres = await startPostgres(await findPostgres());
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease("9c5d8c58")]);
+  const errors: string[] = [];
+  const logger = { debug() {}, info() {}, warn() {}, error: (_: object, message: string) => errors.push(message) };
+  const options = { name: "shop", storage: postgres.connectionString, failoverMs: PATIENCE_MS, logger };
+
+  await using first = await previous.startApp(options);
+  await using second = await current.startApp(options);
+  await first.stop();
+  await expect.poll(() => second.isRoot).toBe(true);
+
+  await using _older = await current.startApp(options);
+  await using third = await previous.startApp(options);
+  // It rejects the question that the root puts to a replica which is no candidate.
+  await using _caller = await previous.startApp({ ...options, canBeRoot: false });
+  await second.stop();
+  await expect.poll(() => third.isRoot).toBe(true);
+  expect(errors).toEqual([]);
+});
