@@ -16,11 +16,12 @@ test("a root resigns to the newest candidate, from release 9c5d8c58 and back", a
   await first.stop();
   await expect.poll(() => second.isRoot).toBe(true);
 
-  await using _older = await current.startApp(options);
+  await using older = await current.startApp(options);
   await using third = await previous.startApp(options);
   // It rejects the question that the root puts to a replica which is no candidate.
-  await using _caller = await previous.startApp({ ...options, canBeRoot: false });
+  await using caller = await previous.startApp({ ...options, canBeRoot: false });
   await second.stop();
   await expect.poll(() => third.isRoot).toBe(true);
+  expect([older.isRoot, caller.isRoot]).toEqual([false, false]);
   expect(errors).toEqual([]);
 });
