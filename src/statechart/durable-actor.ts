@@ -431,7 +431,8 @@ export class DurableActor implements Tree {
   #publishing(bytes: Uint8Array | undefined, entries: readonly Entry[]): readonly Effect[] {
     const { publisher } = this;
     const publication = publisher.add(bytes, entries);
-    return [{ type: "action", name: "publish", run: () => publisher.publish(publication) }, ...this.#takeEffects()];
+    (this.#effects ??= []).unshift({ type: "action", name: "publish", run: () => publisher.publish(publication) });
+    return this.#takeEffects();
   }
 
   #newOutline(root: Member): Outline {

@@ -24,6 +24,7 @@ import type { StoredSnapshot } from "./stored-snapshot.js";
 /** What is to be done once a step is committed. */
 export type Effect =
   | { readonly type: "action"; readonly name: string; readonly run: () => unknown }
+  | { readonly type: "notify"; readonly handle: Handle; readonly snapshot: AnySnapshot }
   | { readonly type: "emit"; readonly event: AnyEventObject }
   | { readonly type: "start"; readonly spec: InvocationSpec }
   | { readonly type: "send"; readonly serial: number; readonly event: AnyEventObject }

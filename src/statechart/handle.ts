@@ -19,6 +19,10 @@ export class Handle {
   #observers: Set<Observer<AnySnapshot>> | undefined;
   #listeners: Set<Listener> | undefined;
 
+  get isObserved(): boolean {
+    return (this.#observers?.size ?? 0) > 0;
+  }
+
   /** As in XState, an observer of an actor that has finished or failed is told so at once. */
   subscribe(observer: Observer<AnySnapshot>): Subscription {
     if (!this.hasEnded) (this.#observers ??= new Set()).add(observer);
@@ -33,7 +37,7 @@ export class Handle {
   }
 
   next(snapshot: AnySnapshot): void {
-    if (this.#observers !== undefined) callEach(this.#observers, (observer) => observer.next?.(snapshot));
+    callEach(this.#observers ?? [], (observer) => observer.next?.(snapshot));
   }
 
   emit(event: AnyEventObject): void {

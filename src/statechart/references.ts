@@ -41,7 +41,8 @@ function exposeObservers(member: Member, ref: AnyActor): void {
   const { tree, handle } = member;
   const subscribe = ref.subscribe.bind(ref);
   subscribe({
-    next: (snapshot: AnySnapshot) => tree.isStepping && tree.notify(() => handle.next(snapshot)),
+    // An observer may subscribe until the step is committed, so only the commit can tell whether there is one.
+    next: (snapshot: AnySnapshot) => tree.isStepping && tree.effect({ type: "notify", handle, snapshot }),
     complete: () => tree.notify(() => handle.end((observer) => observer.complete?.())),
     error: (thrown) => {
       if (member.parent === undefined) tree.fail(thrown);

@@ -442,11 +442,14 @@ export class Resident implements StepOwner, Callee {
   }
 
   #runAll(effects: readonly Effect[], emitted: AnyEventObject[], meta: Meta | null): void {
-    for (const effect of effects) this.#run(effect, emitted, meta);
+    for (const effect of effects) {
+      if (effect.type !== "notify" || effect.handle.isObserved) this.#run(effect, emitted, meta);
+    }
   }
 
   #run(effect: Effect, emitted: AnyEventObject[], meta: Meta | null): void {
     if (effect.type === "action") callUser(effect.run, undefined, (thrown) => this.#complain(effect.name, thrown));
+    else if (effect.type === "notify") this.#notify(effect);
     else if (effect.type === "emit") this.#emit(effect.event, emitted);
     else if (effect.type === "send") this.#invocations?.send(effect.serial, effect.event);
     else if (effect.type === "stop") this.#invocations?.stop(effect.serial, "STATE_EXITED");
@@ -468,6 +471,10 @@ export class Resident implements StepOwner, Callee {
   #trace({ serial }: InvocationSpec, meta: Meta | null): void {
     const handoff = handoffOf(this.#committed as ActorRecord, serial);
     if (handoff !== undefined && meta !== null) this.#port.handoffs.trace(handoff, meta);
+  }
+
+  #notify({ handle, snapshot }: Extract<Effect, { type: "notify" }>): void {
+    callUser(handle.next.bind(handle), snapshot, (thrown) => this.#complain("subscribe", thrown));
   }
 
   #emit(event: AnyEventObject, emitted: AnyEventObject[]): void {

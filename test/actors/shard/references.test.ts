@@ -1,7 +1,8 @@
 /** References that invocations and actions hold show only committed steps, and outlive the steps that fail. */
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { type AnyActorRef, assign, createMachine, emit, fromCallback, sendTo, spawnChild, stopChild } from "xstate";
 import { actorKind, type ActorKindOptions } from "../../../src/actors/kind/actor-kind.js";
+import { Handle } from "../../../src/statechart/handle.js";
 import { Rig } from "./rig.js";
 
 const counter = createMachine({
@@ -71,6 +72,38 @@ it("shows no step before its commit", async () => {
   release();
   await rig.run(answers);
   expect(child.getSnapshot()).toMatchObject({ status: "stopped", context: { n: 1 } });
+});
+
+it("notifies a first observer that subscribes between a step and its commit", async () => {
+  const { rig, shard, child } = await start();
+  const release = rig.hold();
+  const answers = Promise.all(["add", "add"].map((type) => shard.send("a", { type })));
+  await rig.clock.advance(1);
+  const seen: unknown[] = [];
+  child.subscribe(({ context }) => seen.push(context.n));
+  release();
+  await rig.run(answers);
+  expect(seen).toEqual([1, 2]);
+});
+
+it("notifies a first observer of the step in whose action it subscribes", async () => {
+  const { child, send } = await start();
+  const seen: unknown[] = [];
+  child.on("added", () => child.subscribe(({ context }) => seen.push(context.n)));
+  await send("add");
+  expect(seen).toEqual([1]);
+});
+
+it("sends no notification while a reference has no observer", async () => {
+  const { child, send } = await start();
+  const next = vi.spyOn(Handle.prototype, "next");
+  onTestFinished(() => next.mockRestore());
+  await send("add");
+  const subscription = child.subscribe(() => {});
+  await send("add");
+  subscription.unsubscribe();
+  await send("add");
+  expect(next.mock.calls).toMatchObject([[{ context: { n: 2 } }]]);
 });
 
 it("follows the steps around a failed one in the same commit, and ignores a duplicate", async () => {
