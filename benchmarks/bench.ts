@@ -37,7 +37,8 @@ export type Measure = (subjects: readonly Subject[], options?: { readonly isSlow
 
 /**
  * A target that does not depend on the machine's speed. Use `of: "value"` only for a reading that already is a ratio within
- * the run (its unit is "×", "%" or "shares"), for a count of faults that must be zero, or for what timers determine.
+ * the run (its unit is "×", "%" or "shares"), for a count of faults that must be zero, for allocated bytes, or for what
+ * timers determine.
  */
 export interface Goal {
   readonly of: "value" | "ratio";

@@ -41,6 +41,7 @@ export const actors: Bench = {
   comparedWith: { "with history": "PostgreSQL", "over NATS": "Restate", [MANY]: FEW, [LONG]: SHORT, [INVOKING]: DBOS },
   goals: {
     "PostgreSQL, 1 in flight, rate": times(0.6, "bare UPDATE"),
+    "PostgreSQL, 256 in flight, allocation": { of: "value", is: "<=", limit: 17 },
     "with history, 256 in flight, rate": times(0.75, "PostgreSQL"),
     "with history, 1 in flight, rate": times(0.75, "PostgreSQL"),
     "over NATS, 64 in flight, rate": times(5, "Restate"),
@@ -54,7 +55,7 @@ export const actors: Bench = {
   },
   chart: ["256 in flight, rate", "64 in flight, rate", "1 in flight, rate"],
   notes: [
-    "Every event has an idempotency key and goes to an order with a pending timer. Each sender has four orders of its own. PostgreSQL has its default settings, fsync included. CPU per event is that of the Node process alone.",
+    "Every event has an idempotency key and goes to an order with a pending timer. Each sender has four orders of its own. PostgreSQL has its default settings, fsync included. CPU per event is that of the Node process alone. Allocation is that process's on the V8 heap, the sender's included and buffers left out.",
     'The variants "PostgreSQL" and "folder" call a host in the same process. "with history" is "PostgreSQL" for a kind with that option. "by hand" locks the row, restores an XState actor, sends the event and saves it, in one transaction. "bare UPDATE" only writes a snapshot. Both use a pool of 10, and have neither keys nor durable timers. Each of these five runs for a third of the time before it is measured.',
     '"over NATS" has a client, a root and a host in three processes, with PostgreSQL. Restate runs the same machine through @restatedev/xstate on Node 22, as one server with four partitions, and is called over HTTP. It also keeps a journal of each call, and gets a quarter of the others\' events to warm up.',
     "The sleeping rows compare 50,000 actors with 5,000, or 1,000,000 with 100,000 in a long run. Each event wakes another actor. Memory is the heap after a collection, plus buffers.",

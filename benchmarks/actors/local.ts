@@ -3,6 +3,7 @@ import * as xstate from "xstate";
 import { actorKind, logActors, postgresActors } from "../../src/actors.js";
 import { raftLog } from "../../src/raft.js";
 import { scratchFolder } from "../../test/raft/folders.js";
+import { countAllocation } from "../allocation.js";
 import { byHand, type Sender } from "./by-hand.js";
 import { hostAlone, order, type Role, sendTo } from "./kit.js";
 import { actorIds, type Load, rateOf, sendEvents } from "./load.js";
@@ -24,13 +25,19 @@ export async function local(input: LocalInput): Promise<Role<Load>> {
     answer: async (load) => {
       // A process that has waited for its turn has a shrunken heap and has lost compiled code.
       if (load.operations === null) await sendEvents(sender.send, { ...load, durationMs: load.durationMs / 3 });
+      const stopCounting = countAllocation();
       const sent = await sendEvents(sender.send, load);
+      const allocation = {
+        case: `${load.inFlight} in flight, allocation`,
+        unit: "kB/event",
+        value: stopCounting() / 1_000 / sent.events,
+      };
       const cpu = {
         case: `${load.inFlight} in flight, CPU per event`,
         unit: "µs",
         value: sent.cpuMicros / sent.events,
       };
-      const readings = [rateOf(load, sent), cpu];
+      const readings = [rateOf(load, sent), cpu, allocation];
       return input.isLarge === true
         ? readings.map((each) => ({ ...each, case: `50 kB contexts, ${each.case}` }))
         : readings;

@@ -13,11 +13,14 @@ const WITH_OTHER_ROWS: ReadonlySet<string> = new Set(["app", "fanout", "nodes"])
 /** The units of readings that are a ratio within one run. */
 const RATIO_UNITS: ReadonlySet<string> = new Set(["×", "%", "shares"]);
 
+/** The bytes that an event allocates depend on the code, not on the machine's speed. */
+const ALLOCATION_UNIT = "kB/event";
+
 /** These limit in absolute terms what no machine's speed changes, such as a pause, a size or the cost of an idle process. */
 const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app", "backlog", "gateway"]);
 
 function dependsOnMachine({ bench, goal, unit }: Row): boolean {
-  if (WITH_ABSOLUTE_GOALS.has(bench)) return false;
+  if (WITH_ABSOLUTE_GOALS.has(bench) || unit === ALLOCATION_UNIT) return false;
   return goal !== null && goal.startsWith("value") && goal !== "value <= 0" && !RATIO_UNITS.has(unit);
 }
 
