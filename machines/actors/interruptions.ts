@@ -4,6 +4,7 @@
  * A process that dies stores nothing, so a host marks an invocation before it starts it again, and removes its mark at
  * an orderly stop. The marks that remain are the count. The first run has no mark, and so costs no write.
  */
+import { exponentialDelayMs } from "../state/exponential-delay.js";
 import { HEALTHY_MS, type Interruptions, type Progress, type Retry, retryOf } from "./progress.js";
 
 /** A crash also interrupts healthy invocations, and isolating those is slow. So the first crashes change nothing. */
@@ -44,7 +45,7 @@ export function interruptionsOf(progress: Progress, serial: number, { host, hasS
 
 export function suspicionOf({ hosts, strikes }: Interruptions, { interruptionsMax }: Marker): Suspicion | null {
   const beyond = hosts.length - Math.min(SUSPECT_AFTER, interruptionsMax);
-  return beyond < 0 ? null : { strikes, turnMs: Math.min(TURN_MS * 2 ** beyond, HEALTHY_MS) };
+  return beyond < 0 ? null : { strikes, turnMs: exponentialDelayMs(TURN_MS, HEALTHY_MS, beyond) };
 }
 
 /** Only an invocation that ran alone when its process died is blamed for the crash. */

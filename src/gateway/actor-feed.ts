@@ -5,6 +5,7 @@
  * GW9. Where the feed may have missed events, its log has a gap.
  */
 import type { AnyEventObject } from "xstate";
+import { exponentialDelayMs } from "../../machines/state/exponential-delay.js";
 import type { ActorListener, ActorsInternals, ReplayListener } from "../actors/cluster/subscription.js";
 import type { StreamChunk } from "../actors/kind/chunks.js";
 import type { ActorChange } from "../actors/kind/views.js";
@@ -35,8 +36,6 @@ export interface FeedState {
 
 /** How long a feed without readers is kept, for readers that reconnect or poll. */
 const KEEP_MS = 10_000;
-const RETRY_MIN_MS = 500;
-const RETRY_MAX_MS = 30_000;
 
 export class ActorFeed {
   readonly kind: ServedKind;
@@ -163,7 +162,7 @@ export class ActorFeed {
 
   #fail(rejection: Rejection): void {
     this.#stop();
-    this.#retryAtMs = this.#context.clock.now() + Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** this.#retries++);
+    this.#retryAtMs = this.#context.clock.now() + exponentialDelayMs(500, 30_000, this.#retries++);
     this.state = rejection.code === "UNAVAILABLE" ? null : { value: rejection, position: this.log.end };
     this.#notify();
   }

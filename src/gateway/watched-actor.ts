@@ -4,6 +4,7 @@
  * GW11. While one of the user's functions fails, the reader keeps its place and gets nothing. The browser is told if the
  *       first retry fails too.
  */
+import { exponentialDelayMs } from "../../machines/state/exponential-delay.js";
 import type { ActorView } from "../actors/kind/views.js";
 import { withDeadline } from "../async/deadline.js";
 import { digestOf, encode } from "../browser/codec.js";
@@ -26,8 +27,6 @@ export interface WatchPort {
   wake(actor: WatchedActor): void;
 }
 
-const RETRY_MIN_MS = 250;
-const RETRY_MAX_MS = 4_000;
 /** An actor that cannot be served for so long is reported as behind. */
 const BEHIND_MS = 2_000;
 
@@ -165,8 +164,7 @@ export class WatchedActor implements FrameWriter {
       this.#retryAtMs = Infinity;
       return this.#errorFrame(rejection);
     }
-    const delayMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** this.#failures);
-    this.#retryAtMs = this.#port.context.clock.now() + delayMs;
+    this.#retryAtMs = this.#port.context.clock.now() + exponentialDelayMs(250, 4_000, this.#failures);
     this.#failures++;
     return code !== "UNAVAILABLE" && this.#failures > 1 ? this.#errorFrame(rejection) : ""; // GW11
   }

@@ -5,6 +5,7 @@
  * briefly, and so that it fails if the application's code has swallowed an error.
  */
 import { setTimeout as pause } from "node:timers/promises";
+import { exponentialDelayMs } from "../../machines/state/exponential-delay.js";
 import { WaitTimeoutError } from "../errors.js";
 import { codeOf, propertyOf } from "../mishaps.js";
 import type { Checkout } from "./checkout.js";
@@ -46,7 +47,7 @@ export async function transact(database: Database, transaction: UserTransaction)
         await session.query("rollback").catch(() => Promise.reject(error as Error));
         if (!COLLISIONS.has(codeOf(error))) return { type: "refused", error };
         if (collisions === COLLISIONS_MAX) throw error;
-        await pause(Math.random() * 2 ** collisions);
+        await pause(Math.random() * exponentialDelayMs(1, Infinity, collisions));
       }
     }
   };

@@ -11,6 +11,7 @@
  * and 3 follow at once; it acknowledges 3, and 4 to 7 follow. Had the peer stayed silent, number 1 would have come again after
  * 400, 800, … and at last every 5,000 ms.
  */
+import { exponentialDelayMs } from "../../machines/state/exponential-delay.js";
 import type { Clock } from "../time/clock.js";
 import { isOver, presentTurn } from "../time/turns.js";
 import { estimateBytes } from "../protocol/codec.js";
@@ -72,8 +73,7 @@ export class RetransmittingSender implements SequenceSender {
   #writtenAtMs: number | null = null;
   /** It is written again so long after that. */
   #pauseMs = RETRANSMIT_MIN_MS;
-  /** The pause for a peer that stays silent: doubled each time. */
-  #delayMs = RETRANSMIT_MIN_MS;
+  #timeouts = 0;
   /** While recovering from a loss: the last number sent before it was noticed. */
   #recoverUntil = 0;
   /** While recovering: messages that are sent again at once. */
@@ -117,7 +117,7 @@ export class RetransmittingSender implements SequenceSender {
 
   acknowledge(seq: number): void {
     if (!this.#unacked.acknowledge(seq)) return this.heard();
-    this.#delayMs = RETRANSMIT_MIN_MS;
+    this.#timeouts = 0;
     this.#writtenAtMs = null;
     if (this.#unacked.size > 0) this.#goOn(seq);
   }
@@ -128,6 +128,11 @@ export class RetransmittingSender implements SequenceSender {
     if (pauseMs >= this.#pauseMs) return;
     this.#pauseMs = pauseMs;
     this.#port.wakeAt(this.#writtenAtMs + pauseMs);
+  }
+
+  /** The pause for a peer that stays silent: doubled each time. */
+  get #delayMs(): number {
+    return exponentialDelayMs(RETRANSMIT_MIN_MS, RETRANSMIT_MAX_MS, this.#timeouts);
   }
 
   /** How long the oldest message may still be in transit on a slow link. Copies sent sooner would only queue behind it. */
@@ -145,7 +150,7 @@ export class RetransmittingSender implements SequenceSender {
 
   reconnected(): void {
     if (this.#unacked.size === 0) return;
-    this.#delayMs = RETRANSMIT_MIN_MS;
+    this.#timeouts = 0;
     this.#recover();
   }
 
@@ -153,7 +158,7 @@ export class RetransmittingSender implements SequenceSender {
     if (this.#writtenAtMs === null) return Infinity;
     const dueAtMs = this.#writtenAtMs + this.#pauseMs;
     if (nowMs < dueAtMs) return dueAtMs;
-    this.#delayMs = Math.min(RETRANSMIT_MAX_MS, this.#delayMs * 2);
+    this.#timeouts += 1;
     this.#recover();
     return Infinity;
   }

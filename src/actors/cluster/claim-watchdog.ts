@@ -3,6 +3,7 @@
  * for a log that it cannot reach, and for a live owner that the root does not list.
  */
 import type { HostEntry } from "../../../machines/actors/hosts.js";
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import type { NodeCore } from "../../node/core/core.js";
 import { isWorking, type StorageHealth } from "./storage-health.js";
 
@@ -14,15 +15,11 @@ export interface ClaimWatchdogPort {
   whyNot(shard: number): string;
 }
 
-/** How long a claim may take, and the host then stands back. It doubles, so that a large log is read in the end. */
-const LIMIT_MIN_MS = 20_000;
-const LIMIT_MAX_MS = 1_280_000;
-
 export class ClaimWatchdog {
   readonly #port: ClaimWatchdogPort;
   /** Since when each shard is wanted and not open, the oldest first. */
   readonly #sinceMs = new Map<number, number>();
-  #limitMs = LIMIT_MIN_MS;
+  #timeouts = 0;
   #forgetCheck: (() => void) | null = null;
   #forgetTrial: (() => void) | null = null;
 
@@ -37,7 +34,7 @@ export class ClaimWatchdog {
 
   opened(shard: number): void {
     this.unwanted(shard);
-    this.#limitMs = LIMIT_MIN_MS;
+    this.#timeouts = 0;
     this.#port.health.recovered();
   }
 
@@ -50,6 +47,11 @@ export class ClaimWatchdog {
   stop(): void {
     this.#forgetCheck?.();
     this.#forgetTrial?.();
+  }
+
+  /** How long a claim may take, and the host then stands back. It doubles, so that a large log is read in the end. */
+  get #limitMs(): number {
+    return exponentialDelayMs(20_000, 1_280_000, this.#timeouts);
   }
 
   #check(): void {
@@ -71,6 +73,6 @@ export class ClaimWatchdog {
     if (!isLocal) return health.beginTrial();
     this.#forgetTrial?.();
     this.#forgetTrial = core.wait(() => health.beginTrial(), this.#limitMs);
-    this.#limitMs = Math.min(2 * this.#limitMs, LIMIT_MAX_MS);
+    this.#timeouts += 1;
   }
 }

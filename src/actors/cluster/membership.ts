@@ -6,6 +6,7 @@
  *      list yet are then assumed to live until the list is one lease old, or a hint says that they have died.
  */
 import type { HostEntry, HostRejection, HostReport } from "../../../machines/actors/hosts.js";
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import { deathHintsOf } from "../../node/directory/death-hints.js";
 import { actorOperation, type Registration, RENEWALS_PER_LEASE } from "../../node/directory/protocol.js";
 import type { NodeRuntime } from "../../node/runtime.js";
@@ -28,8 +29,7 @@ export interface MembershipPort {
   failed(error: unknown): void;
 }
 
-/** The first pause of a host that waits for news or for the root, in milliseconds. It doubles. */
-const PAUSE_MIN_MS = 20;
+/** The longest pause of a host that waits for news or for the root, in milliseconds. */
 const PAUSE_MAX_MS = 1_000;
 
 export class Membership {
@@ -51,7 +51,7 @@ export class Membership {
   #running: Promise<void> | null = null;
   #isWanted = false;
   #timer: Timer | null = null;
-  #pauseMs = PAUSE_MIN_MS;
+  #pauses = 0;
 
   constructor(port: MembershipPort) {
     this.#port = port;
@@ -66,7 +66,7 @@ export class Membership {
 
   /** Reports to the root and fetches the list, at the end of this turn or after the request in flight. */
   renew(): void {
-    this.#pauseMs = PAUSE_MIN_MS;
+    this.#pauses = 0;
     this.#request();
   }
 
@@ -152,9 +152,7 @@ export class Membership {
     const renewalMs = Math.ceil(this.#port.leaseMs / RENEWALS_PER_LEASE);
     const isWaiting = this.isOutOfTouch || !this.isAdmitted || this.#assumed.size > 0 || this.#port.isMoving();
     if (!isWaiting) return this.#needsRenewal ? renewalMs : null;
-    const pauseMs = Math.min(this.#pauseMs, renewalMs);
-    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS);
-    return pauseMs;
+    return Math.min(exponentialDelayMs(20, PAUSE_MAX_MS, this.#pauses++), renewalMs);
   }
 
   #clearTimer(): void {

@@ -21,6 +21,7 @@ import {
 } from "../../../machines/actors/hosts.js";
 import { floorsToReport, placeShards } from "../../../machines/actors/placement.js";
 import { compareVersions } from "../../../machines/actors/versions.js";
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import type { NodeRuntime } from "../../node/runtime.js";
 import type { Shard, ShardEnd } from "../shard/ports.js";
 import type { KindStore, ShardStore } from "../state/state.js";
@@ -49,12 +50,10 @@ export interface ShardKeeperPort {
 interface Setback {
   readonly end: ShardEnd;
   readonly atMs: number;
+  /** How many failures came directly before this one. */
+  readonly repeats: number;
   readonly pauseMs: number;
 }
-
-/** The pause after a shard has failed, in milliseconds. It doubles while failures follow each other. */
-const PAUSE_MIN_MS = 50;
-const PAUSE_MAX_MS = 2_000;
 
 export class ShardKeeper {
   readonly membership: Membership;
@@ -314,8 +313,8 @@ export class ShardKeeper {
     const atMs = core.now();
     const before = this.#setbacks.get(shard);
     const isRepeated = before !== undefined && atMs - before.atMs < before.pauseMs + this.#port.leaseMs;
-    const pauseMs = isRepeated ? Math.min(2 * before.pauseMs, PAUSE_MAX_MS) : PAUSE_MIN_MS;
-    this.#setbacks.set(shard, { end, atMs, pauseMs });
+    const repeats = isRepeated ? before.repeats + 1 : 0;
+    this.#setbacks.set(shard, { end, atMs, repeats, pauseMs: exponentialDelayMs(50, 2_000, repeats) });
     const fields = { event: "actors.shardLost", path: core.path, kind, shard, cause: end.cause };
     const text = `shard ${shard} of ${kind} has stopped: ${end.reason}`;
     const isReported = atMs - (this.#warnedAtMs.get(end.cause) ?? -Infinity) < this.#port.leaseMs;

@@ -4,6 +4,7 @@
  * DK1. A ticket counts from when it was asked for, so it expires here before it does at a member.
  * DK2. A denial withdraws the tickets at once. A tree that does not answer leaves them valid until they expire.
  */
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import type { CallContent } from "../../calls/call-entry.js";
 import type { Outcome } from "../../calls/call.js";
 import { isTicketGrant, OPERATION_HEADER, TICKET_REQUEST, type TicketGrant } from "../../protocol/direct.js";
@@ -31,7 +32,6 @@ interface HeldTicket {
 
 const REQUEST_TIMEOUT_MS = 5_000;
 const RETRY_MIN_MS = 100;
-const RETRY_MAX_MS = 2_000;
 const RETRY_AFTER_DENIAL_MS = 20_000;
 /** An unused ticket is renewed for so many of its lifetimes. */
 const IDLE_LIFETIMES = 5;
@@ -49,7 +49,7 @@ export class RouteTickets {
   #lifetimeMs = 0;
   #dueAtMs = NEVER_MS;
   #askedAtMs = NEVER_MS;
-  #retryMs = RETRY_MIN_MS;
+  #failures = 0;
   #isAsking = false;
 
   constructor(port: RouteTicketsPort, name: string) {
@@ -138,7 +138,7 @@ export class RouteTickets {
     this.#held = [{ ticket, issuer: list.issuer, validUntilMs: this.#askedAtMs + lifetimeMs }, ...previous]; // DK1
     this.#lifetimeMs = lifetimeMs;
     this.#dueAtMs = this.#askedAtMs + Math.max(RETRY_MIN_MS / 2, lifetimeMs / 3);
-    this.#retryMs = RETRY_MIN_MS;
+    this.#failures = 0;
     this.obstacle = "noTicket";
     this.denial = "";
     this.#port.granted(this, grant);
@@ -153,8 +153,8 @@ export class RouteTickets {
 
   #retryLater(): void {
     // A request that has waited in vain is followed at once, so that one is always on its way when the root returns.
-    this.#dueAtMs = this.#askedAtMs + this.#retryMs;
-    this.#retryMs = Math.min(RETRY_MAX_MS, 2 * this.#retryMs);
+    this.#dueAtMs = this.#askedAtMs + exponentialDelayMs(RETRY_MIN_MS, 2_000, this.#failures);
+    this.#failures += 1;
   }
 }
 

@@ -1,5 +1,6 @@
 /** The caller's side of a machine that runs as a node. */
 import type { AnyStateMachine, EventFromLogic } from "xstate";
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import { type Deadline, deadlineOf, type WaitOptions } from "../../async/deadline.js";
 import { sleep } from "../../async/sleep.js";
 import { InvalidOptionError, MachineError, type MachineErrorCode, NodeEndedError } from "../../errors.js";
@@ -49,8 +50,6 @@ export interface MachineHandle<Machine extends AnyStateMachine = AnyStateMachine
 const POLL_MS = 5_000;
 /** How long a failed `send` may take to find out whether the machine has ended, in milliseconds. */
 const PROBE_MS = 500;
-const RETRY_MIN_MS = 10;
-const RETRY_MAX_MS = 500;
 
 /** Why a call fails while a node starts, restarts or is cut off. */
 const TRANSIENT: ReadonlySet<string> = new Set([
@@ -226,14 +225,14 @@ class Follower implements Disposable {
 
   async next(question: { watcher?: string; states?: readonly string[] }): Promise<[MachineView, ...MachineView[]]> {
     const { signal } = this.#deadline;
-    for (let retryMs = RETRY_MIN_MS; ;) {
+    for (let failures = 0; ;) {
       signal.throwIfAborted();
       const views = await this.#ask(question);
       const [first, ...others] = views ?? [];
       if (first !== undefined) return [first, ...others];
       if (this.isGone) throw gone(this.#path);
-      if (views === null) await sleep(this.#endpoint.clock, retryMs, signal);
-      retryMs = views === null ? Math.min(2 * retryMs, RETRY_MAX_MS) : RETRY_MIN_MS;
+      if (views === null) await sleep(this.#endpoint.clock, exponentialDelayMs(10, 500, failures), signal);
+      failures = views === null ? failures + 1 : 0;
     }
   }
 

@@ -4,6 +4,7 @@
  * They go up as requests, which a root that ends answers to the last: whoever ends below it gives back what he holds.
  * Any other host is called by its path.
  */
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import { sleep } from "../../async/sleep.js";
 import { NotHostedError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
@@ -29,11 +30,9 @@ export interface HostCallOptions {
   readonly isLast?: boolean;
 }
 
-/** How long one attempt may take, and the pauses between two, milliseconds. */
+/** How long one attempt may take, milliseconds. */
 const ATTEMPT_MIN_MS = 2_000;
 const ATTEMPT_MAX_MS = 16_000;
-const PAUSE_MIN_MS = 20;
-const PAUSE_MAX_MS = 1_000;
 
 /** A lease is to outlast so many attempts as slow as the slowest lately: one that was late and one that was lost do not end it. */
 const ATTEMPTS_IN_LEASE = 4;
@@ -77,7 +76,7 @@ export class HostCalls {
     input: () => Given<Input>,
     { signal, urgent = false, isLast = false }: HostCallOptions,
   ): Promise<Answered<Exclude<Output, Unsure>>> {
-    for (let pauseMs = PAUSE_MIN_MS; ; pauseMs = Math.min(pauseMs * 2, PAUSE_MAX_MS)) {
+    for (let failures = 0; ; failures++) {
       signal.throwIfAborted();
       const sentMs = this.#node.clock.now();
       const options = { idempotent: true, onOverload: "wait", signal, urgent, timeoutMs: this.#attemptMs } as const;
@@ -87,10 +86,9 @@ export class HostCalls {
         return this.#unlessHopeless(error);
       });
       this.#took(this.#node.clock.now() - sentMs);
-      if (!isUnsure(answer))
-        return { answer: answer as Exclude<Output, Unsure>, sentMs, isRepeated: pauseMs > PAUSE_MIN_MS };
+      if (!isUnsure(answer)) return { answer: answer as Exclude<Output, Unsure>, sentMs, isRepeated: failures > 0 };
       if (isLast && this.#node.path === this.#host) throw new NotHostedError(this.#host);
-      await sleep(this.#node.clock, pauseMs, signal);
+      await sleep(this.#node.clock, exponentialDelayMs(20, 1_000, failures), signal);
     }
   }
 

@@ -8,6 +8,7 @@
 import type { ReplicaLegacy, ReplicaMessage } from "../../../machines/conflicts/replica-message.js";
 import type { Replica } from "../../../machines/conflicts/replica.js";
 import { compareClocks, type VectorClock } from "../../../machines/conflicts/vector-clock.js";
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import { codeOf } from "../../mishaps.js";
 import type { Clock } from "../../time/clock.js";
 
@@ -48,8 +49,6 @@ const LASTING: ReadonlySet<string> = new Set([
 const CALL_MS = 5_000;
 /** Whoever ends waits no longer for those who are not there, milliseconds. */
 const FAREWELL_MS = 1_000;
-const PAUSE_MIN_MS = 100;
-const PAUSE_MAX_MS = 10_000;
 
 export class ReplicaTeller {
   readonly #port: ReplicaTellerPort;
@@ -112,11 +111,10 @@ export class ReplicaTeller {
   }
 
   async #follow(peer: Peer): Promise<void> {
-    let pauseMs = PAUSE_MIN_MS;
+    let failures = 0;
     while (this.#isOpen && !this.#isTold(peer)) {
       if (await this.#tell(peer, CALL_MS)) continue; // RT1
-      await this.#pause(peer, pauseMs);
-      pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
+      await this.#pause(peer, exponentialDelayMs(100, 10_000, failures++));
     }
     peer.isBusy = false;
   }

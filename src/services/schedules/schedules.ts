@@ -1,5 +1,6 @@
 /** The public API of schedules: tasks and workflow runs that start by a cron expression or at an interval. */
 import { hasFairTask, type ScheduleRequest, type ScheduleSummary } from "../../../machines/schedules/requests.js";
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import { type WaitOptions, withDeadline } from "../../async/deadline.js";
 import { sleep } from "../../async/sleep.js";
 import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
@@ -76,7 +77,6 @@ export type Declaration = Extract<ScheduleRequest, { readonly type: "schedule.de
 
 const NEXT_TIMES = 3;
 const NEXT_TIMES_MAX = 100;
-const POLL_MAX_MS = 500;
 
 const serviceOf = perHost((client) => new SchedulesOfNode(client));
 
@@ -207,8 +207,8 @@ class SchedulesOfNode implements Schedules {
       const id = `${scheduleName("name", name)}@manual-${boot}-${++this.#manualRuns}`;
       await this.#dispatcher?.joined;
       let schedule: ScheduleSummary | null = await this.#change({ type: "schedule.run", name, id }, until);
-      for (let pauseMs = 10; schedule?.starting.includes(id) === true; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
-        await sleep(clock, pauseMs, until);
+      for (let polls = 0; schedule?.starting.includes(id) === true; polls++) {
+        await sleep(clock, exponentialDelayMs(10, 500, polls), until);
         schedule = await this.#get(name, until);
       }
       const error = schedule === null ? "it was removed" : schedule.recent.find((tick) => tick.id === id)?.error;

@@ -3,6 +3,7 @@
  *
  * TN1. The board hears how far a sink has got only after the sink has taken it: after a crash entries come again, and none is left out.
  */
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import type { TrailEntry } from "../../../machines/tasks/descriptions.js";
 import { codeOf, surface } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
@@ -34,15 +35,12 @@ interface WitnessPort extends Required<WitnessOptions> {
   readonly sink: WitnessSink;
 }
 
-const SINK_PAUSE_MIN_MS = 250;
-const SINK_PAUSE_MAX_MS = 30_000;
-
 export class TrailWitness implements Witness {
   readonly #port: WitnessPort;
   readonly #closing = new AbortController();
   readonly #done: Promise<void>;
   #after: number;
-  #pauseMs = SINK_PAUSE_MIN_MS;
+  #failures = 0;
 
   constructor(port: WitnessPort, after: number) {
     this.#port = port;
@@ -73,7 +71,7 @@ export class TrailWitness implements Witness {
     for await (const { entries, last } of trail.pages({ ...options, what, after: this.#after })) {
       if (entries.length > 0) await sink(entries);
       this.#after = last;
-      this.#pauseMs = SINK_PAUSE_MIN_MS;
+      this.#failures = 0;
       await board.insist({ type: "trail.confirm", name, last }); // TN1
     }
   }
@@ -82,15 +80,15 @@ export class TrailWitness implements Witness {
   async #pause(): Promise<void> {
     const { board } = this.#port;
     const { lease } = await board.line();
+    const pauseMs = exponentialDelayMs(250, 30_000, this.#failures++);
     const forgets = [lease.keep()];
     await new Promise<void>((resolve) => {
-      const timer = board.clock.setTimeout(resolve, this.#closing.signal.aborted ? 0 : this.#pauseMs);
+      const timer = board.clock.setTimeout(resolve, this.#closing.signal.aborted ? 0 : pauseMs);
       forgets.push(onAbort(lease.signal, resolve), onAbort(this.#closing.signal, resolve), () =>
         board.clock.clearTimeout(timer),
       );
     });
     for (const forget of forgets) forget();
-    this.#pauseMs = Math.min(2 * this.#pauseMs, SINK_PAUSE_MAX_MS);
   }
 
   #complain(error: unknown): void {

@@ -1,5 +1,6 @@
 /** Creates tasks in users' transactions. It needs no root, which finds the tasks once they are committed. */
 import { randomUUID } from "node:crypto";
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import type { TaskWish } from "../../../machines/tasks/requests.js";
 import { sleep } from "../../async/sleep.js";
 import { InvalidOptionError } from "../../errors.js";
@@ -7,9 +8,6 @@ import type { BacklogInbox } from "../host/backlog/table.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import type { Task } from "./task-api.js";
 import type { RemoteBoard } from "./task-board.js";
-
-const POLL_MIN_MS = 20;
-const POLL_MAX_MS = 500;
 
 /** @throws InvalidOptionError if the task cannot be created in a transaction */
 export function checkForTransaction({ worker, debounce, replace }: TaskWish, transaction: unknown): void {
@@ -57,8 +55,8 @@ export class TransactionCreator {
     const { signal } = this.#ended;
     // During an outage the transaction's end is unknown, and the wait goes on for as long as the node does.
     const isOver = async (): Promise<boolean> => await hasEnded().catch(() => false);
-    for (let pauseMs = POLL_MIN_MS; !signal.aborted && !(await isOver()); pauseMs *= 2)
-      await sleep(this.#board.clock, Math.min(pauseMs, POLL_MAX_MS), signal);
+    for (let polls = 0; !signal.aborted && !(await isOver()); polls++)
+      await sleep(this.#board.clock, exponentialDelayMs(20, 500, polls), signal);
     const found = key === null ? null : await this.#board.ask<"task.found">({ type: "task.find", key });
     return await this.#followed.waitFor(found?.id ?? id, {}, type);
   }

@@ -9,6 +9,7 @@
  */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
 import type { FileConflict } from "../../../../machines/workstreams/file-changes.js";
 import { type Delivery, type GroupSettings, originOf } from "../../../../machines/workstreams/requests.js";
 import { sleep } from "../../../async/sleep.js";
@@ -45,7 +46,6 @@ const TEMPORARY =
   /^(?:E(?:AGAIN|BUSY|DQUOT|INTR|IO|MFILE|NFILE|NOMEM|NOSPC|STALE|TIMEDOUT|TXTBSY)|QUEUE_FULL|TOO_MANY_LOCKS)$/;
 /** How long temporary errors are retried, unless the group's `timeoutMs` is less. */
 const RETRY_MS = 60_000;
-const [FIRST_DELAY_MS, DELAY_MAX_MS] = [50, 2_000];
 
 export function targetOf(line: Line, port: Pick<TargetPort, "group" | "settings" | "signal">): Target {
   const { node } = line;
@@ -148,7 +148,8 @@ export class Target {
   async #retrying<Value>(job: () => Promise<Value>): Promise<Value> {
     const { clock, signal, settings } = this.#port;
     let budgetMs = Math.min(RETRY_MS, settings.timeoutMs);
-    for (let delayMs = FIRST_DELAY_MS; ; delayMs = Math.min(2 * delayMs, DELAY_MAX_MS)) {
+    for (let failures = 0; ; failures++) {
+      const delayMs = exponentialDelayMs(50, 2_000, failures);
       try {
         return await job();
       } catch (error) {
