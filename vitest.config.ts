@@ -115,7 +115,7 @@ export default defineConfig(({ mode }) => {
       // `.ci/run` adds up the reports of all its runs.
       reporters: reports ? ["dot", ["json", { outputFile: join(reports, `${mode}-${process.pid}.json`) }]] : ["dot"],
       // Node loads the built package itself, as it does for users: that is faster, too, which long simulations need.
-      server: { deps: { external: [/\/dist\/(?:src|machines)\//] } },
+      server: { deps: { external: [/\/dist\/(?:src|machines|modules)\//] } },
       projects: SUITES[mode] ?? ALL,
     },
   };

@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 /** The `fractal-tree` command. Exit codes: 0 done, 1 failed, 2 bad arguments, 128 + n ended by signal n. */
-import { existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { readFileSync } from "node:fs";
 import { codeOf, textOf } from "../mishaps.js";
 import { redactSecrets } from "../text-input.js";
 import { SECTIONS, suggestionFor } from "./commands.js";
+import { packagePath } from "./package-path.js";
 import { parseOptions, UsageError } from "./usage.js";
 
 const USAGE = "usage: fractal-tree COMMAND [options] | --help | --version";
@@ -32,10 +32,7 @@ async function main([first, ...rest]: readonly string[]): Promise<number> {
 }
 
 function ownVersion(): string {
-  // The distance to it differs between the sources and the build.
-  let folder = import.meta.dirname;
-  while (!existsSync(join(folder, "package.json"))) folder = dirname(folder);
-  const { version } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as { readonly version: string };
+  const { version } = JSON.parse(readFileSync(packagePath("package.json"), "utf8")) as { readonly version: string };
   return version;
 }
 

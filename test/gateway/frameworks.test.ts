@@ -22,7 +22,7 @@ async function bundledCopy(...modules: readonly string[]) {
   using folder = scratchFolder();
   const outfile = join(folder.path, "route.mjs");
   await build({
-    stdin: { contents: modules.map((name) => `export * from "./dist/src/${name}.js";`).join(""), resolveDir: ROOT },
+    stdin: { contents: modules.map((name) => `export * from "./dist/${name}.js";`).join(""), resolveDir: ROOT },
     banner: { js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);' },
     bundle: true,
     minify: true,
@@ -84,7 +84,7 @@ describe("rendering on a server", () => {
 
 describe("a route that is bundled apart", () => {
   it("recognises every error class with instanceof", async () => {
-    const copy = await bundledCopy("errors", "browser", "node/options/handler-error");
+    const copy = await bundledCopy("modules/src/errors", "src/browser", "modules/src/node/options/handler-error");
     const own = { ...errors, HandlerError, ActorClientError: browser.ActorClientError };
     const classes = Object.entries(own).filter(([, value]) => value.prototype instanceof Error);
     for (const [name, { prototype }] of classes) {
@@ -98,7 +98,7 @@ describe("a route that is bundled apart", () => {
   });
 
   it("serves the application's actors with its own gateway", async () => {
-    const copy = await bundledCopy("gateway");
+    const copy = await bundledCopy("src/gateway");
     await using app = await startChats();
     const kinds = [copy.expose(chat, { allow: () => true, input: () => ({ id: "" }), events: { ask: true } })];
     using gateway = copy.actorGateway(app, { authenticate: () => "ann", kinds });

@@ -129,7 +129,7 @@ afterAll(async () => {
 
 describe("the tarball", () => {
   it("holds the built code, the docs and the examples, and nothing else", () => {
-    const code = /^dist\/(?:dashboard\/|.*\.(?:js|d\.ts)$|.*\/package\.json$)|^examples\/|^package\.json$/;
+    const code = /^dist\/(?:dashboard\/|(?:src|machines)\/.*\.(?:js|js\.map|d\.ts)$)|^examples\/|^package\.json$/;
     const texts = /^(?:docs\/.*\.(?:md|svg|png|schema\.json)|test\/scenarios\/.*\.txt|[A-Z]+\.md|LICENSE)$/;
     const strangers = packed.filter((path) => !code.test(path) && !texts.test(path));
     expect(strangers).toEqual([]);
@@ -167,9 +167,10 @@ describe("the tarball", () => {
   });
 
   it("bundles what handoffs need: ajv was looked for beside the bundle", async () => {
-    const entry = "node_modules/fractal-tree/dist/src/workflows/handoff/protocol.js";
-    const { stdout } = await inProject(tool("esbuild"), entry, "--bundle", "--platform=node", "--format=esm");
-    expect(stdout.includes("node_modules/ajv/dist/2020.js")).toBe(true);
+    const entry = "node_modules/fractal-tree/dist/src/workflows.js";
+    await inProject(tool("esbuild"), entry, "--bundle", "--platform=node", "--format=esm", "--outfile=workflows.mjs");
+    const code = await readFile(join(project, "workflows.mjs"), "utf8");
+    expect(code.includes("node_modules/ajv/dist/2020.js")).toBe(true);
   });
 
   it("can be imported by every subpath, and runs a tree", async () => {

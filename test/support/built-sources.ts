@@ -1,11 +1,11 @@
-/** A Vite plugin that gives tests the built modules in `dist` when they import from `src` or `machines`. */
+/** A Vite plugin that gives tests the built modules in `dist/modules` when they import from `src` or `machines`. */
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Plugin } from "vitest/config";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** The dashboard's page is bundled, so `dist` does not have its modules. */
+/** The dashboard's page is bundled, so `dist/modules` does not have its modules. */
 const BUILT = /^(?:machines|src)\/(?!dashboard\/ui\/).*\.js$/;
 
 /** Node loads the built modules itself, which makes loading and running them much faster than through Vite. */
@@ -16,7 +16,7 @@ export function builtSources(): Plugin {
     resolveId(specifier, importer) {
       if (importer === undefined || !specifier.startsWith(".")) return null;
       const file = relative(ROOT, resolve(dirname(importer), specifier));
-      return BUILT.test(file) ? join(ROOT, "dist", file) : null;
+      return BUILT.test(file) ? join(ROOT, "dist/modules", file) : null;
     },
   };
 }

@@ -2,17 +2,13 @@
  * The programs that tests and chaos runs start as processes, compiled once for all: loading TypeScript would cost each
  * process more than a second of a core, and there are hundreds.
  */
-import { mkdir, mkdtemp, rm } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { TestProject } from "vitest/node";
-import { bundle, bundlePackage } from "./bundled-package.js";
 import { transpile } from "./transpile.js";
 
 const PACKAGE = fileURLToPath(new URL("../..", import.meta.url));
-
-/** Programs that import from `src`, not from `fractal-tree`. Each is replaced by a bundle of its own. */
-const SOURCE_PROGRAMS = ["test/nats/processes/candidate.ts", "test/nats/processes/node-process.ts"];
 
 declare module "vitest" {
   export interface ProvidedContext {
@@ -26,16 +22,22 @@ export interface Programs extends AsyncDisposable {
 }
 
 /**
- * Inside the package, so that programs find its dependencies. They get `fractal-tree` as a bundle of the built package
- * at `library`.
+ * Inside the package, so that programs find its dependencies. They get `fractal-tree` as a copy of the built package
+ * at `library`, which a later build does not change.
  */
 export async function compilePrograms(library: string = PACKAGE): Promise<Programs> {
   const cache = join(PACKAGE, ".vitest-cache");
   await mkdir(cache, { recursive: true });
   const folder = await mkdtemp(join(cache, "programs-"));
   transpile(PACKAGE, folder);
-  await Promise.all([bundlePackage(folder, library), bundle(SOURCE_PROGRAMS, folder)]);
+  await copyPackage(library, folder);
   return { folder, [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
+}
+
+async function copyPackage(library: string, folder: string): Promise<void> {
+  const isRun = (path: string): boolean => path !== join(library, "dist/modules") && !path.endsWith(".d.ts");
+  await cp(join(library, "package.json"), join(folder, "package.json"));
+  await cp(join(library, "dist"), join(folder, "dist"), { recursive: true, filter: isRun });
 }
 
 /** Vitest calls it before the first test of a project that needs programs, and what it returns after the last one. */

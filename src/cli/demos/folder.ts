@@ -1,6 +1,7 @@
 /** The folder that a demo digests. */
 import { existsSync, statSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
+import { packagePath } from "../package-path.js";
 import { UsageError } from "../usage.js";
 
 /** By the option `--dir`. @throws UsageError */
@@ -17,8 +18,7 @@ function requireFolder(dir: string, usage: string): string {
 }
 
 function defaultFolder(usage: string): string {
-  const own = join(import.meta.dirname, "..", "..", "..", "..", "node_modules");
-  const found = [resolve("node_modules"), own].find((folder) => existsSync(folder));
+  const found = [resolve("node_modules"), packagePath("node_modules")].find((folder) => existsSync(folder));
   if (found === undefined) throw new UsageError("there is no node_modules here; give --dir", usage);
   return found;
 }

@@ -1,7 +1,7 @@
 /** A process that stands ready to be the root of a tree: `candidate.js URL ID`. Tells when it leads. */
-import { createNode, elect } from "../../../src/index.js";
-import { connectNats, jetStreamLog } from "../../../src/nats.js";
-import { hosting } from "../../../src/services.js";
+import { createNode, elect } from "fractal-tree";
+import { connectNats, jetStreamLog } from "fractal-tree/nats";
+import { hosting } from "fractal-tree/services";
 
 process.on("disconnect", () => process.exit());
 

@@ -17,8 +17,9 @@ import {
   type NodeStatus,
   type StopOptions,
   stopOnSignals,
-} from "../../../src/index.js";
-import { openDefault, openUser2, openUser3 } from "../clients.js";
+} from "fractal-tree";
+import * as nats from "fractal-tree/nats";
+import { clientsOf } from "../clients-of.js";
 
 export interface NodeDescription {
   readonly path: string;
@@ -80,7 +81,7 @@ export interface JournalEntry {
 let release = (): void => {};
 const released = new Promise<string>((resolve) => (release = () => resolve("released")));
 
-const CLIENTS = { default: openDefault, nats2: openUser2, nats3: openUser3 };
+const CLIENTS = clientsOf(nats);
 
 function handlersOf(settings: ProcessSettings): Commands {
   // Synchronous appends: what a handler did must be known even if the process is killed in the same turn.

@@ -9,6 +9,7 @@ import { endProcess, owned } from "../../owned-processes.js";
 import { startNatsServer } from "../nats-server.js";
 import { SeverableLog } from "../severable-log.js";
 import { SeverableTransport } from "../severable-transport.js";
+import { packagePath } from "../../package-path.js";
 import { SILENCE_MS, startHost } from "./host.js";
 
 export interface DemoHost {
@@ -28,7 +29,7 @@ export interface Cluster {
 
 type Use<Result> = (cluster: Cluster) => Promise<Result>;
 
-const HOST_PROCESS = new URL("host-process.js", import.meta.url);
+const HOST_PROCESS = packagePath("dist/src/cli/demos/actors/host-process.js");
 
 export async function inMemory<Result>(use: Use<Result>): Promise<Result> {
   const [broker, shared] = [memoryTransport(), memoryLog()];

@@ -3,14 +3,14 @@ import { type ChildProcess, fork } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { type NatsServer, startNatsServer } from "../nats-server.js";
 import { endProcess, owned } from "../../owned-processes.js";
+import { packagePath } from "../../package-path.js";
 import type { Part } from "./actor-process.js";
 import type { Report, Task } from "./actors.js";
 import type { Stage, StageOptions } from "./stage.js";
 
-const PROGRAM = fileURLToPath(new URL("./actor-process.js", import.meta.url));
+const PROGRAM = packagePath("dist/src/cli/demos/agreement/actor-process.js");
 
 interface ProcessStageOptions extends StageOptions {
   readonly server: NatsServer;

@@ -1,9 +1,9 @@
 /** Where the demo's actors live: in this process or in one each. Their folders are real in both cases. */
 import { fork } from "node:child_process";
-import { fileURLToPath } from "node:url";
 import { memoryTransport } from "../../../index.js";
 import { endProcess, owned } from "../../owned-processes.js";
 import { SeverableTransport } from "../severable-transport.js";
+import { packagePath } from "../../package-path.js";
 import { Actor, type Cues } from "./actor.js";
 
 export interface Player extends Pick<Actor, "perform"> {
@@ -13,7 +13,7 @@ export interface Player extends Pick<Actor, "perform"> {
 
 export type Cast = (part: { readonly member: string; readonly dir: string }) => Player;
 
-const PROGRAM = fileURLToPath(new URL("./actor-process.js", import.meta.url));
+const PROGRAM = packagePath("dist/src/cli/demos/consensus/actor-process.js");
 
 export function inThisProcess(): Cast {
   const broker = memoryTransport();

@@ -1,16 +1,16 @@
 /** The tree with every node as a process of its own over a nats-server; the root is the demo's own process. */
 import { type ChildProcess, fork, type ForkOptions } from "node:child_process";
 import { once } from "node:events";
-import { fileURLToPath } from "node:url";
 import type { Node, Transport } from "../../../index.js";
 import { connectNats } from "../../../nats.js";
 import { createDemoNode, type DemoTree, PATHS_BELOW_ROOT, ROOT, started } from "./demo-tree.js";
 import { type NatsServer, startNatsServer } from "../nats-server.js";
 import { endProcess, owned } from "../../owned-processes.js";
+import { packagePath } from "../../package-path.js";
 import type { Timeline } from "./timeline.js";
 import type { WorkerReport } from "./worker-report.js";
 
-const WORKER = fileURLToPath(new URL("./worker.js", import.meta.url));
+const WORKER = packagePath("dist/src/cli/demos/demo/worker.js");
 
 /** What the tree gets for its ordered end, and after that whoever that did not reach, milliseconds. */
 const SHUTDOWN_MS = 1_000;

@@ -13,6 +13,7 @@ import {
 } from "../../../index.js";
 import { connectNats, jetStreamLog } from "../../../nats.js";
 import { startNatsServer } from "../nats-server.js";
+import { packagePath } from "../../package-path.js";
 import type { DigesterData } from "./digester.js";
 
 export interface Ground {
@@ -25,7 +26,7 @@ export interface Ground {
 
 type Use<Result> = (ground: Ground) => Promise<Result>;
 
-const DIGESTER = new URL("digester.js", import.meta.url);
+const DIGESTER = packagePath("dist/src/cli/demos/tasks/digester.js");
 
 export function onThreads<Result>(folder: string, use: Use<Result>): Promise<Result> {
   const start = workerThread(DIGESTER, { data: { folder, nats: null } satisfies DigesterData });

@@ -1,10 +1,10 @@
 /** `fractal-tree workflow`: its arguments, its output and its exit code. */
 import { randomBytes } from "node:crypto";
-import { resolve } from "node:path";
 import { Story } from "../agreement/story.js";
 import { folderOf } from "../folder.js";
 import { formatSeconds } from "../../format.js";
 import { runInterruptibly } from "../../interruption.js";
+import { packagePath } from "../../package-path.js";
 import { parseOptions } from "../../usage.js";
 import { play } from "./play.js";
 
@@ -24,7 +24,7 @@ Options
 Exit codes: 0 effects and digest are right, 1 they are not or the demo failed, 2 bad arguments.`;
 
 const OPTIONS = {
-  dir: { type: "string", default: resolve(import.meta.dirname, "../../..") },
+  dir: { type: "string", default: packagePath("dist/src") },
   postgres: { type: "string" },
   json: { type: "boolean", default: false },
   help: { type: "boolean", short: "h", default: false },

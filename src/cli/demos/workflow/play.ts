@@ -5,6 +5,7 @@ import { hosting } from "../../../services.js";
 import { workflows, type Workflows } from "../../../workflows.js";
 import type { Story } from "../agreement/story.js";
 import { listFiles } from "../demo/files.js";
+import { packagePath } from "../../package-path.js";
 import { digestAll } from "./digest.js";
 import { clearUp, countEffects, preparations, type Setting, stateOf, STEPS, type Told } from "./plan.js";
 
@@ -56,7 +57,7 @@ async function runAndKill(root: Node, { setting, story, signal }: Stage) {
   const flows = workflows(root, { state: stateOf(root, setting), runsMax: 0, pollMs: 50 });
   const id = await flows.start(STEPS, { writes: preparations(setting) });
   story.say(`list → digest, measure, notes → report, over ${setting.folder}`);
-  const start = childProcess(new URL("orchestrator-process.js", import.meta.url), { data: setting });
+  const start = childProcess(packagePath("dist/src/cli/demos/workflow/orchestrator-process.js"), { data: setting });
   await root.startChild({ id: "orchestrator", start, startTimeoutMs: 60_000 });
   while (!(await isDigestAlone(flows, id)) || !cues.has("halfway")) await sleep(20, null, { signal });
   const [pid, killedMs] = [Number(cues.get("halfway")?.pid), story.elapsedMs];

@@ -1,0 +1,112 @@
+/**
+ * Bundles the package, because Node.js takes much longer to load many small files than a few large ones. Entry points
+ * share chunks, so that no module exists twice, and dependencies stay outside. `tsc` has run before: it has written the
+ * types beside the entry points, and one file for each module into `dist/modules`, which only unit tests load.
+ */
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { isAbsolute, resolve } from "node:path";
+import { build } from "rolldown";
+import { globSync } from "tinyglobby";
+
+const { bin, exports, sideEffects, type } = JSON.parse(readFileSync("package.json", "utf8"));
+
+const sourceOf = (built) => built.replace("./dist/", "").replace(/\.js$/, ".ts");
+
+const PUBLIC_ENTRIES = Object.values(exports)
+  .flatMap((entry) => entry.default ?? [])
+  .map(sourceOf);
+
+/** The command line, and the processes that its demos start. */
+const PROGRAMS = [...Object.values(bin).map(sourceOf), ...globSync("src/cli/demos/*/{*-process,digester,worker}.ts")];
+
+/** Maps each module to the public entry points that always load it. */
+const loadedBy = new Map();
+
+function markLoaded(id, entry, graph) {
+  const entries = loadedBy.get(id) ?? new Set();
+  if (entries.has(entry)) return;
+  loadedBy.set(id, entries.add(entry));
+  for (const imported of graph.getModuleInfo(id)?.importedIds ?? []) markLoaded(imported, entry, graph);
+}
+
+function entriesThatLoad(id, graph) {
+  if (loadedBy.size === 0) for (const entry of PUBLIC_ENTRIES) markLoaded(resolve(entry), entry, graph);
+  return graph.getModuleInfo(id).isEntry ? [] : [...(loadedBy.get(id) ?? [])];
+}
+
+/**
+ * Modules that the same public entry points load share one chunk. By default each command and each `import()` would
+ * split them further. A chunk takes along the imports that are in no chunk yet, so the most widely used come first.
+ */
+const CHUNK_GROUPS = PUBLIC_ENTRIES.map((_, index) => ({
+  debugName: `used by ${index + 1}`,
+  priority: index,
+  name(id, graph) {
+    const entries = entriesThatLoad(id, graph);
+    return entries.length === index + 1 ? `shared ${entries.join(" ")}` : null;
+  },
+}));
+
+const escaped = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+
+/** Edits the finished code. Every line stays in its place, so the source maps still fit. */
+const finish = {
+  name: "finish",
+  generateBundle(_, files) {
+    for (const chunk of Object.values(files).filter((file) => file.type === "chunk")) {
+      // No module has side effects, and one of the bundler's own imports would bring `node:module` to the browser.
+      const code = chunk.code.replaceAll(/^import "[^"]+";$/gm, "");
+      // One character outside ASCII makes Node.js keep the whole file in two bytes for each, and load it more slowly.
+      chunk.code = code.replaceAll(/[\u0080-\uffff]/g, escaped);
+    }
+  },
+};
+
+function bundle() {
+  return build({
+    input: Object.fromEntries([...PUBLIC_ENTRIES, ...PROGRAMS].map((file) => [file.replace(/\.ts$/, ""), file])),
+    // All packages, except the compiler's helper for `using`.
+    external: (id) => !id.startsWith(".") && !isAbsolute(id) && !id.includes("@oxc-project"),
+    platform: "node",
+    transform: { target: "es2023" },
+    // No chunk may import from an entry point: the command line waits for its chunks with a top-level `await`.
+    preserveEntrySignatures: "strict",
+    plugins: [finish],
+    output: {
+      dir: "dist",
+      chunkFileNames: ({ name }) => `src/chunks/${name.startsWith("shared ") ? "shared" : "[name]"}-[hash].js`,
+      codeSplitting: { groups: CHUNK_GROUPS },
+      keepNames: true,
+      comments: { jsdoc: false },
+      sourcemap: true,
+      sourcemapExcludeSources: true,
+      // A user's bundler follows a plain `require`, and not a replacement for it.
+      polyfillRequire: false,
+    },
+  });
+}
+
+/** The name of a chunk changes with its content, so each build leaves some behind. */
+function removeAllBut(output) {
+  const current = new Set(output.map(({ fileName }) => `dist/${fileName}`));
+  const stale = globSync("dist/{machines,src}/**/*.{js,json,map}").filter((file) => !current.has(file));
+  for (const file of stale) rmSync(file);
+}
+
+/**
+ * For every import, Node.js searches for the nearest package.json and parses its `exports` again. A small one in each
+ * folder saves the unit tests a sixth of their loading time.
+ */
+function writeManifests() {
+  // One needs the real package.json for its version, the other for its `imports`.
+  const excluded = new Set(["cli", "dashboard"]);
+  const folders = readdirSync("dist/modules/src", { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && !excluded.has(entry.name))
+    .map(({ name }) => `src/${name}`);
+  for (const folder of ["machines", ...folders])
+    writeFileSync(`dist/modules/${folder}/package.json`, `${JSON.stringify({ type, sideEffects })}\n`);
+}
+
+const { output } = await bundle();
+removeAllBut(output);
+writeManifests();
