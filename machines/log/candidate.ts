@@ -73,6 +73,8 @@ export class Candidate<Content> {
   #termMin = 0;
   /** When a record last counted, or whatever else had the wait begin anew. */
   #heardMs = 0;
+  /** How late that record may have been read. */
+  #lagMs = 0;
   /** From when on it may claim a log that nobody holds. */
   #vacantFromMs = 0;
   /** When the present state's step was taken. */
@@ -146,13 +148,14 @@ export class Candidate<Content> {
     this.#move("log.read");
   }
 
-  /** Takes the next record of the log. */
-  read(record: LogRecord, nowMs: number): Reading<Content> {
+  /** Takes the next record of the log. It may have been there for `lagMs`, which is at most a third of `silenceMs`. */
+  read(record: LogRecord, nowMs: number, lagMs = 0): Reading<Content> {
     if (record.kind === "ask") return this.#readAsk(record, nowMs);
     const verdict = weigh(this.#place, record);
     if (verdict !== "counts") return verdict === "odd" ? ODD : VOID;
     this.#place = follow(this.#place, record);
     this.#heardMs = nowMs;
+    this.#lagMs = lagMs;
     if (record.kind === "lead") return this.#readLead(record, nowMs);
     return this.#holding === null ? this.#readOther(record, nowMs) : this.#readOwn(record, nowMs);
   }
@@ -199,7 +202,8 @@ export class Candidate<Content> {
     if (this.#state === "following" && this.#isVacant) return this.#claim("log.vacant", wake);
     if (this.#state !== "waiting") return this.#ask(wake.nowMs);
     if (this.#waitMs !== null) return this.#claim("wait.over", wake);
-    this.#waitMs = this.#options.silenceMs * (0.5 + wake.random / 2); // L5
+    // The lag takes the place of some of the random wait, so that the claim is no later after the holder's last record.
+    this.#waitMs = this.#options.silenceMs * (0.5 + wake.random / 2) - this.#lagMs * wake.random; // L5
     return NONE;
   }
 

@@ -9,6 +9,7 @@ import type { Actors } from "../actors/cluster/api.js";
 import { runtimeOf } from "../actors/cluster/directory-client.js";
 import { postTo } from "../actors/cluster/post.js";
 import { unlessAborted } from "../async/abort.js";
+import { setLeaderHint } from "../log/leader-hints.js";
 import { codeOf, textOf, toError } from "../mishaps.js";
 import { DeathHints } from "../node/directory/death-hints.js";
 import type { Node, StopOptions } from "../node/node.js";
@@ -59,6 +60,7 @@ export class Replica implements App {
     this.#cutoff = new OutageCutoff(this.node, options, storage.ping);
     const hints = storage.findDead === undefined ? null : new DeathHints(storage.findDead, this.node.clock);
     hints?.attach(this.node);
+    if ("open" in storage.log) setLeaderHint(storage.log, () => hearsParent(this.node));
     const isShared = options.address.kind === "postgres" || options.address.kind === "jetstream";
     const succession = isShared ? new Succession(this.node, storage.transport, options) : null;
     this.#settings = new ReplicaSettings(this.node, options, isShared);
@@ -188,4 +190,11 @@ export class Replica implements App {
     if (Object.keys(handlers).length > 0)
       await this.tasks.work(this.#gate.hold(this.#cutoff.track(handlers)), workOptionsOf(this.#options), { signal });
   }
+}
+
+/** Whether the parent is in another process, and its next heartbeat is not overdue. */
+function hearsParent(node: Node): boolean {
+  const { uplink, core } = runtimeOf(node);
+  const overdueAtMs = uplink?.overdueAtMs ?? Infinity;
+  return core.options.transport.connected && overdueAtMs < Infinity && core.now() < overdueAtMs;
 }

@@ -72,6 +72,8 @@ export interface OpenLog {
   truncate(sequence: number, erases?: boolean): void;
   /** For how long a power loss can still lose a record that has come back, in milliseconds, if it can. */
   readonly syncMs?: number;
+  /** How much later than usual the records that it now delivers may have been read, in milliseconds. */
+  readonly lagMs?: number;
   /** Somebody knows of records that this reader has not got: has the log look whether it is still what was read. */
   check(): void;
   /**

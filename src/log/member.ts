@@ -166,7 +166,7 @@ export class Member implements LogReader {
     // Records arrive again, so an error that was reported after catching up has passed.
     if (this.isCaughtUp) this.#error = null;
     const { holder } = this.place;
-    const reading = this.#candidate.read(record, this.#options.clock.now());
+    const reading = this.#candidate.read(record, this.#options.clock.now(), this.#log.lagMs);
     if (reading.verdict === "counts" && record.kind === "lead") this.#followsSilence = holder !== "";
     if (reading.verdict === "odd") this.#log.check();
     if (reading.verdict === "counts") this.#author = author;

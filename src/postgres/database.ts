@@ -21,6 +21,7 @@ import { LongRead, type LongReadLimits } from "./long-read.js";
 import { type Ledger, migrate, missingMigrations } from "./migrations.js";
 import { quotedSchema, warnOfSchemaInUrl } from "./schema-name.js";
 import { queryJson, type SqlPool, type SqlSession } from "./session.js";
+import { type WorkPoll, workPollOf } from "./work-poll.js";
 
 export interface DatabaseOptions {
   /** The database's URL, such as `postgresql://localhost/shop`. @default what PGHOST, PGDATABASE and the like say */
@@ -47,6 +48,7 @@ export class Database {
   readonly schema: string;
   /** After this time a statement without an answer is given up, and so is a transaction without a statement. */
   readonly silenceMs: number;
+  readonly poll: WorkPoll;
   readonly #options: DatabaseOptions;
   readonly #ledger: Ledger;
   readonly #cached: CachedStatements;
@@ -74,6 +76,7 @@ export class Database {
     this.#options = { ...options, autoMigrate: flag("autoMigrate", autoMigrate) };
     this.#ledger = ledger;
     this.#cached = new CachedStatements(this.schema, ledger.statements);
+    this.poll = workPollOf(options.pool);
     this.#limit = limitOf(options.pool);
     this.#longReads = new ConnectionLimit(Math.ceil(this.#limit.max / 3));
   }

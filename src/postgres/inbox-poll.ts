@@ -26,10 +26,12 @@ interface Knowledge {
 export class InboxPoll {
   readonly #table: string;
   readonly #mark: string;
+  readonly #onWork: () => void;
   #known: Knowledge | null = null;
 
-  /** `table` includes the quoted schema, and `column` is its identity column. */
-  constructor(table: string, column: string) {
+  /** `table` includes the quoted schema, and `column` is its identity column. `onWork` hears of rows and writers. */
+  constructor(table: string, column: string, onWork: () => void = () => {}) {
+    this.#onWork = onWork;
     this.#table = table;
     this.#mark = `select case when has_sequence_privilege(id, 'usage, select') and has_table_privilege('pg_locks', 'select')
         then md5(concat_ws(' ', ${GENERATION}, id::oid, pg_sequence_last_value(id))) end as mark
@@ -45,6 +47,7 @@ export class InboxPoll {
       expression: `(select json_build_array(mark, ${found}, ${hasWriters}) from (${this.#mark}) inbox)`,
       read: (answer) => {
         this.#known = nextKnowledge(known, answer);
+        if (answer[1] !== null || this.#known?.stage === "mayHaveWriters") this.#onWork();
         return answer[1];
       },
     };

@@ -61,6 +61,24 @@ describe("a candidate", () => {
   const options = { id: "b:1", name: "b", silenceMs: 3_000, courtesyMs: 300 };
   const at = (nowMs: number) => ({ nowMs, wallMs: 10_000 + nowMs, random: 0.5 });
 
+  it.each([
+    [0, 0],
+    [0, 0.999],
+    [900, 0],
+    [900, 0.999],
+  ])("claims 1.5 to 2 silences after a record that it has read %i ms late, at a draw of %f", (readMs, random) => {
+    const candidate = new Candidate<null>(options);
+    candidate.stand(true);
+    candidate.read(lead, readMs, 900);
+    candidate.caughtUp(readMs, 0);
+    const askedMs = candidate.wakeAtMs(readMs);
+    candidate.wake(at(askedMs));
+    candidate.read({ kind: "ask", by: "b:1" }, askedMs);
+    candidate.wake({ ...at(askedMs), random });
+    expect(candidate.wakeAtMs(askedMs)).toBeGreaterThanOrEqual(4_500);
+    expect(candidate.wakeAtMs(askedMs)).toBeLessThanOrEqual(6_000);
+  });
+
   it("asks after a silence, waits, and claims the log; who stood still waits anew", () => {
     const candidate = new Candidate<null>(options);
     candidate.stand(true);

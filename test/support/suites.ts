@@ -5,7 +5,7 @@ export const SLOW = [
   "test/{actors/cluster/{one-host,sharing},benchmarks/harness,compat/workflow-features,fuzz/floods}.test.ts",
   "test/{actors/{cluster/bulk,shard/overload},app/failover,observe/services,testing/test-{actor,app-hang}}.test.ts",
   "test/{actors/handoffs/{given-up,in-time,nobody-waits},app/{erasure,slow-folder},raft/folder}.test.ts",
-  "test/{cli/folder-backup,postgres/{long-snapshot,mixed-releases}}.test.ts",
+  "test/{cli/folder-backup,postgres/{idle,long-snapshot,mixed-releases}}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/cli/{actor-backup,actor-commands,compose,consensus,doctor*,runbook,serve,terminal,work-commands}.test.ts",
   "test/gateway/{current-pages,frameworks}.test.ts",

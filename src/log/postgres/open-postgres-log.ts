@@ -5,6 +5,8 @@
  * PL2. Before it delivers more, it checks that the latest record that it delivered is still stored (L8).
  * PL3. Records whose append failed are dropped. Their writer sends them again (LG1).
  * PL4. Truncated records are deleted in batches that take turns with appends, so a large log delays no heartbeat.
+ * PL5. A standby reads only once for each of the leader's heartbeats while the log is quiet and the leader is heard by
+ *      other means, which would also announce its resignation.
  */
 import { sleep } from "../../async/sleep.js";
 import { toError, withCode } from "../../mishaps.js";
@@ -20,6 +22,7 @@ export interface OpenPostgresLogOptions {
   readonly reader: LogReader;
   readonly silenceMs: number;
   readonly pollMs: number;
+  readonly isLeaderHeard: () => boolean;
   readonly warn: (cause: unknown, what: string) => void;
 }
 
@@ -35,10 +38,15 @@ const APPEND_BYTES = 4 * 1_048_576;
 const RETRY_MS = 250;
 /** An outage becomes a warning after so many times `silenceMs`. */
 const QUIET_SILENCES = 3;
+/** A read of more than this is not only heartbeats and renewals. */
+const IDLE_READ_BYTES_MAX = 4_096;
+/** After a larger read, an append or a `check`, the log counts as busy for so many times `silenceMs`. */
+const BUSY_SILENCES = 5;
 
 export class OpenPostgresLog implements OpenLog {
   /** Resolves when the log is closed and its last statement has ended. */
   readonly ended: Promise<void>;
+  lagMs = 0;
   readonly #options: OpenPostgresLogOptions;
   #position = START;
   #waiting: Uint8Array[] = [];
@@ -52,6 +60,7 @@ export class OpenPostgresLog implements OpenLog {
   /** The reason for a reset that the reader has yet to be told of. */
   #resetReason: string | null = null;
   #doubtMs = 0;
+  #busyMs = realClock.now();
   #isClosed = false;
   #wake = (): void => {};
 
@@ -63,6 +72,7 @@ export class OpenPostgresLog implements OpenLog {
   append(record: Uint8Array): void {
     if (this.#isClosed) return;
     this.#waiting.push(record);
+    this.#busyMs = realClock.now();
     this.#wake();
   }
 
@@ -72,6 +82,7 @@ export class OpenPostgresLog implements OpenLog {
   }
 
   check(): void {
+    this.#busyMs = realClock.now();
     this.#isBehind = true;
     this.#wake();
   }
@@ -105,13 +116,21 @@ export class OpenPostgresLog implements OpenLog {
     if (this.#needsPruning) await this.#prune(); // PL4
   }
 
-  /** A leader reads with each of its heartbeats, so it need not poll as often as a standby. */
   #idle(): Promise<void> {
-    const { reader, pollMs, silenceMs } = this.#options;
+    const { pollMs, silenceMs } = this.#options;
+    const sinceMs = realClock.now();
+    const isQuiet = sinceMs - this.#busyMs > BUSY_SILENCES * silenceMs && this.#options.isLeaderHeard();
+    const standbyMs = isQuiet ? silenceMs / 3 : pollMs; // PL5
+    // A leader reads with each of its heartbeats.
+    const delayMs = this.#options.reader.isHolder === true ? silenceMs / 2 : standbyMs;
     return new Promise((resolve) => {
-      const timer = realClock.setTimeout(() => this.check(), reader.isHolder === true ? silenceMs / 2 : pollMs);
+      const timer = realClock.setTimeout(() => {
+        this.#isBehind = true;
+        this.#wake();
+      }, delayMs);
       this.#wake = () => {
         this.#wake = () => {};
+        this.lagMs = Math.max(0, Math.min(realClock.now() - sinceMs, standbyMs) - pollMs);
         realClock.clearTimeout(timer);
         resolve();
       };
@@ -151,6 +170,8 @@ export class OpenPostgresLog implements OpenLog {
     if (this.#outage?.hasFailedWrites === false) this.#outage = null;
     if (!this.#mayDeliver || !this.#isStillStored(page)) return;
     if (this.#position === START && page.first > 1) this.#options.reader.shortened?.();
+    const bytes = page.records.reduce((sum, [, , hex]) => sum + hex.length / 2, 0);
+    if (bytes > IDLE_READ_BYTES_MAX) this.#busyMs = realClock.now();
     for (const [sequence, stamp, hex] of page.records) {
       this.#deliver(Buffer.from(hex, "hex"), { sequence, stamp });
     }

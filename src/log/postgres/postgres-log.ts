@@ -3,6 +3,7 @@ import { callUser, surface, textOf, warningOf } from "../../mishaps.js";
 import { atLeast, callable, delay, knownOptions } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
 import { assertPath } from "../../protocol/path.js";
+import { isLeaderHeard } from "../leader-hints.js";
 import type { Log, OpenLog } from "../log.js";
 import { LogTable } from "./log-table.js";
 import { OpenPostgresLog, type OpenPostgresLogOptions } from "./open-postgres-log.js";
@@ -54,14 +55,15 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
     await Promise.all(Array.from(opened, (log) => log.close()));
     await database.close();
   };
-  return {
+  const logs: PostgresLog = {
     silenceMs,
     leaseMs: delay("leaseMs", leaseMs),
     recordBytesMax: RECORD_BYTES_MAX,
     open: (name, reader) => {
       assertPath("name", name);
       const table = new LogTable(database, name);
-      const log = new OpenPostgresLog({ name, table, reader, warn, silenceMs, pollMs: silenceMs / POLLS_PER_SILENCE });
+      const timing = { silenceMs, pollMs: silenceMs / POLLS_PER_SILENCE, isLeaderHeard: () => isLeaderHeard(logs) };
+      const log = new OpenPostgresLog({ name, table, reader, warn, ...timing });
       opened.add(log);
       void log.ended.then(() => opened.delete(log));
       return log;
@@ -70,6 +72,7 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
     close,
     [Symbol.asyncDispose]: close,
   };
+  return logs;
 }
 
 function warnerOf(onWarning: (warning: Error) => void): OpenPostgresLogOptions["warn"] {

@@ -38,11 +38,11 @@ export class PostgresTable implements BacklogTable {
   constructor(database: Database) {
     this.#database = database;
     this.#s = database.schema;
-    this.#inbox = new InboxPoll(`${database.schema}.task_inbox`, "number");
+    this.#inbox = new InboxPoll(`${database.schema}.task_inbox`, "number", () => database.poll.stayActive());
   }
 
   async position(log: string): Promise<Position> {
-    this.#firstWake = {};
+    this.#mayHaveChanged();
     const [[owner, flushed, generation]] = (await this.#database.rows(
       `insert into ${this.#s}.task_backlog_position as p values (true, $1, 0)
        on conflict (is_only) do update set log = p.log
@@ -59,7 +59,7 @@ export class PostgresTable implements BacklogTable {
 
   /** Each receipt is looked up by its key: with outdated statistics, a join would scan the table. */
   async write(from: Position, { flushed, rows, receipts }: TableChange): Promise<boolean> {
-    this.#firstWake = {};
+    this.#mayHaveChanged();
     const s = this.#s;
     const own = receipts.filter(([lane]) => lane !== INBOX);
     const moved = await this.#database.rows(
@@ -106,11 +106,19 @@ export class PostgresTable implements BacklogTable {
     const question = this.#inbox.ask<number>(`(select min(number) from ${this.#s}.task_inbox where ${IS_READABLE})`);
     const firstWake = this.#firstWake;
     const wake = firstWake.ms === undefined ? `(select min(wake_ms) from ${this.#s}.task_backlog)` : firstWake.ms;
-    const [[inbox, wakeMs]] = (await this.#database.rows(
-      `select json_build_array(${question.expression}, ${wake})::text as json`,
-    )) as [[InboxAnswer<number>, number | null]];
+    const database = this.#database;
+    const [inbox, wakeMs] = await database.poll.ask<[InboxAnswer<number>, number | null]>({
+      database,
+      expression: `json_build_array(${question.expression}, ${wake})`,
+      values: [],
+      alone: (statement) => database.rows(statement),
+    });
     firstWake.ms = wakeMs;
     return { hasInbox: question.read(inbox) !== null, wakeMs };
+  }
+
+  nextPoll(signal: AbortSignal): Promise<void> {
+    return this.#database.poll.next(signal);
   }
 
   /** Of the inbox's rows with one id or key, it finds the first. `+ 0` keeps the planner from scanning the primary key. */
@@ -159,7 +167,7 @@ export class PostgresTable implements BacklogTable {
   }
 
   readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]> {
-    this.#firstWake = {};
+    this.#mayHaveChanged();
     return this.#readFirst(
       `select ${COLUMNS}, wake_ms from ${this.#s}.task_backlog where wake_ms <= $1 order by wake_ms, number limit $2`,
       "wake_ms, number",
@@ -178,6 +186,11 @@ export class PostgresTable implements BacklogTable {
     const { expression } = this.#inbox.ask(`(select max(number) from ${this.#s}.task_inbox where ${filter})`);
     const [answer] = await this.#database.rows<InboxAnswer<number>>(`select ${expression}::text as json`);
     return answer?.[1] ?? null;
+  }
+
+  #mayHaveChanged(): void {
+    this.#firstWake = {};
+    this.#database.poll.stayActive();
   }
 
   /** Returns as many of the selected rows as fit into `READ_BYTES_MAX`. */

@@ -25,7 +25,7 @@ export interface WorkflowsOptions {
   readonly runsMax?: number;
   /**
    * How often this process polls for changes by other processes, in milliseconds; at most a third of the state's
-   * `leaseMs`. @default 250
+   * `leaseMs`. On PostgreSQL, 250 becomes a second after a minute without work. @default 250
    */
   readonly pollMs?: number;
   /** How long running steps may finish when it closes or its node stops, in milliseconds. Then they are aborted and run again elsewhere. @default the node's `shutdownTimeoutMs` */
@@ -72,6 +72,8 @@ export type ResolvedOptions = Required<WorkflowsOptions>;
 /** They also apply in a process that only starts and signals runs. */
 export const RUN_DEFAULTS = { maxParallel: 10, valueBytesMax: 1_048_576 } as const;
 
+export const DEFAULT_POLL_MS = 250;
+
 export const checkRetention = fields({ endedMs: duration, endedMax: count });
 
 const check = fields({
@@ -101,7 +103,7 @@ export function resolveOptions(node: Endpoint, options: WorkflowsOptions): Resol
   } = options;
   const pollMaxMs = (state.leaseMs ?? Infinity) / 3;
   const {
-    pollMs = Math.min(250, pollMaxMs),
+    pollMs = Math.min(DEFAULT_POLL_MS, pollMaxMs),
     onError = (error) => surface(error, `the workflows of ${node.path} are delayed`),
   } = options;
   if (pollMs > pollMaxMs)

@@ -38,7 +38,7 @@ import { Endings, type Waiter } from "./endings.js";
 import { logRestart } from "./failure-log.js";
 import { Isolation, OWN_PROCESS } from "./isolation.js";
 import { Lookout } from "./lookout.js";
-import type { ResolvedOptions } from "./options.js";
+import { DEFAULT_POLL_MS, type ResolvedOptions } from "./options.js";
 import { type ParentsPort, wakeParents } from "./parking.js";
 import { applyQueuedSignals } from "./queued-signals.js";
 import { Pruner } from "./retention.js";
@@ -86,6 +86,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   #unhook: () => void;
   #complainedMs = -Infinity;
   #isLookWanted = false;
+  #isPollingEndings = false;
   readonly #jobs = new Set<string>();
 
   constructor(id: string, node: Endpoint, options: ResolvedOptions) {
@@ -106,7 +107,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     this.pruner = new Pruner({ state, retention, clock: this.clock, signal: this.signal, graceMs: 4 * pollMs });
     this.#unhook = this.#hook();
     this.#undrain = onDrain(node, () => this.#drainWithNode());
-    this.clock.defer(() => this.#begin());
+    this.clock.defer(() => void this.#keepLooking());
   }
 
   get signal(): AbortSignal {
@@ -313,12 +314,30 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     const forget = this.#endings.add(id, waiter);
     // An outage ends nobody's wait; a state that was never reached does.
     if (!this.#owns(id)) this.#endings.look([id]).catch((error: unknown) => this.#hasJoined || waiter.reject(error));
+    if (!this.#isPollingEndings) void this.#pollEndings();
     return forget;
   }
 
-  #begin(): void {
-    void this.#repeat(() => this.#endings.look(this.#endings.ids.filter((id) => !this.#owns(id))));
-    void this.#repeat(() => (this.phase === "leaving" || !this.#isPeer ? null : this.#look()));
+  /** Runs while anybody waits. It polls at multiples of `pollMs`, so a new wait has half of that until its next look. */
+  async #pollEndings(): Promise<void> {
+    const { pollMs } = this.options;
+    this.#isPollingEndings = true;
+    await pollPause(this.clock, pollMs - (this.clock.now() % pollMs), this.signal);
+    while (!this.signal.aborted && this.#endings.ids.length > 0) {
+      const elsewhere = this.#endings.ids.filter((id) => !this.#owns(id));
+      await this.#endings.look(elsewhere).catch((error: unknown) => this.complain(error));
+      await pollPause(this.clock, pollMs, this.signal);
+    }
+    this.#isPollingEndings = false;
+  }
+
+  async #keepLooking(): Promise<void> {
+    const { pollMs } = this.options;
+    while (!this.signal.aborted) {
+      if (this.phase !== "leaving" && this.#isPeer) await this.#look().catch((error: unknown) => this.complain(error));
+      const shared = pollMs === DEFAULT_POLL_MS ? this.state.nextPoll?.(this.signal) : undefined;
+      await (shared ?? pollPause(this.clock, pollMs, this.signal));
+    }
   }
 
   /** A process that runs nothing needs no lease, unless it announces definitions. */
@@ -347,13 +366,6 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     if (job === null) return;
     this.#jobs.add(name);
     void job.catch((error: unknown) => this.complain(error)).finally(() => this.#jobs.delete(name));
-  }
-
-  async #repeat(work: () => Promise<unknown> | null): Promise<void> {
-    while (!this.signal.aborted) {
-      await work()?.catch((error: unknown) => this.complain(error));
-      await pollPause(this.clock, this.options.pollMs, this.signal);
-    }
   }
 
   /** It owns nothing before the others can see that it lives. */

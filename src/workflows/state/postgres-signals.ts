@@ -65,7 +65,7 @@ export class PostgresSignals implements SignalQueue {
   constructor(database: Database) {
     this.#database = database;
     this.#table = `${database.schema}.workflow_signals`;
-    this.#inbox = new InboxPoll(this.#table, "ordinal");
+    this.#inbox = new InboxPoll(this.#table, "ordinal", () => database.poll.stayActive());
   }
 
   /** The survey may fail because a restore has removed the table. So the table counts as missing until `read` is called. */

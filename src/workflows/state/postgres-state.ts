@@ -12,6 +12,7 @@ import { GroupCommit } from "../../async/group-commit.js";
 import { joinTransaction } from "../../postgres/joined-transaction.js";
 import { queryJson } from "../../postgres/session.js";
 import { transact } from "../../postgres/user-transaction.js";
+import { QUIET_POLL_MS } from "../../postgres/work-poll.js";
 import { PostgresDefinitions } from "./postgres-definitions.js";
 import { HeldIds } from "./postgres-held-ids.js";
 import { WORKFLOW_LEDGER } from "./postgres-schema.js";
@@ -147,6 +148,7 @@ class StateInPostgres implements PostgresState {
   }
 
   commit(commit: Commit): Promise<CommitOutcome> {
+    this.#database.poll.stayActive();
     return (commit.writes.length === 0 ? this.#group : this.#withWrites).add(commit);
   }
 
@@ -233,12 +235,19 @@ class StateInPostgres implements PostgresState {
     const { leaseMs } = this;
     const leases = `${this.#s}.workflow_orchestrators`;
     const probe = this.signals.probe();
-    const [[generation, survey, hasClockGoneBack, signals]] = (await this.#database.heartbeat(
-      `select json_build_array(${GENERATION}, ${this.#s}.workflow_survey($1, $2, $3, $4, ${FREE_MAX}),
-         exists (select from ${leases} where ${OVERLONG}), ${probe.expression})::text as json`,
-      [peer.id, JSON.stringify({ ...peer, leaseMs }), leaseMs, nowMs],
-    )) as [[string, Survey, boolean, unknown]];
+    const database = this.#database;
+    const values = [peer.id, JSON.stringify({ ...peer, leaseMs }), leaseMs, nowMs];
+    const isBusy = database.poll.isQuietIn(LOOKAHEAD_MS) ? isBusyAt(this.#s, `$4::bigint + ${LOOKAHEAD_MS}`) : "false";
+    const [generation, survey, hasClockGoneBack, signals, hasRuns] = await database.poll.ask<SurveyRow>({
+      database,
+      expression: `json_build_array(${GENERATION}, ${this.#s}.workflow_survey($1, $2, $3, $4, ${FREE_MAX}),
+         exists (select from ${leases} where ${OVERLONG}), ${probe.expression}, ${isBusy})`,
+      values,
+      alone: (statement) => database.heartbeat(statement, values),
+    });
     const hasSignals = probe.read(signals);
+    const hasWork = hasRuns === true || survey.free.length > 0 || (survey.endedChildren?.length ?? 0) > 0;
+    if (hasWork || leaseMs < QUIET_LEASE_MIN_MS) database.poll.stayActive();
     if (hasClockGoneBack)
       await this.#database.heartbeat(
         `update ${leases} set alive_until = now() + ${LEASE} where id in (select id from ${leases} where ${OVERLONG} for update skip locked)`,
@@ -246,6 +255,10 @@ class StateInPostgres implements PostgresState {
       );
     const peers = [peer, ...survey.peers.map(withoutLease)];
     return { ...survey, generation, peers, ...(hasSignals && { hasSignals }) };
+  }
+
+  nextPoll(signal: AbortSignal): Promise<void> {
+    return this.#database.poll.next(signal);
   }
 
   async acknowledge(children: readonly EndedChild[]): Promise<void> {
@@ -332,6 +345,20 @@ class StateInPostgres implements PostgresState {
     if (outcome.type === "refused") return outcome;
     return outcome.type === "committed" || written.type === "conflict" ? written : CONFLICT;
   }
+}
+
+type SurveyRow = [generation: string, survey: Survey, hasClockGoneBack: boolean, signals: unknown, isBusy: unknown];
+
+/** The survey renews the lease, so a shorter one does not let the poll become quiet. */
+const QUIET_LEASE_MIN_MS = 4 * QUIET_POLL_MS;
+/** A quiet poll becomes active this long before a run's timer is due, so that the timer is no later than otherwise. */
+const LOOKAHEAD_MS = 2 * QUIET_POLL_MS;
+
+/** Whether any run has an owner, who may leave it, or is due by `untilMs`. Each `min` reads one index entry. */
+function isBusyAt(s: string, untilMs: string): string {
+  const runs = `from ${s}.workflow_states`;
+  return `coalesce((select min(owner) ${runs}), (select min(owner_2) ${runs})) is not null
+    or (select min(coalesce(queue_ms, due_ms)) ${runs} where owner is null and owner_2 is null) <= ${untilMs}`;
 }
 
 /** The length of a lease, which is stored with its peer. Null for an older release. */

@@ -181,6 +181,8 @@ export interface StateManager {
   definitions(name: string, which: number | "latest" | "all"): Promise<readonly DefinedWorkflow[]>;
   /** Says that an orchestrator is alive, and tells it what there is to do. */
   survey(peer: Peer, nowMs: number): Promise<Survey>;
+  /** Resolves when the next `survey` is due, or the signal aborts. It replaces the default of `pollMs`. */
+  nextPoll?(signal: AbortSignal): Promise<void>;
   peers(): Promise<readonly Peer[]>;
   leave(peer: string): Promise<void>;
   /**

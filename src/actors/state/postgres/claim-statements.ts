@@ -2,15 +2,20 @@
 import { StateManagerError } from "../../../errors.js";
 import type { Database } from "../../../postgres/database.js";
 import { isOtherGeneration, requireGeneration } from "../../../postgres/generation.js";
+import type { WorkPoll } from "../../../postgres/work-poll.js";
 import { Statements } from "./statements.js";
 
 export class ClaimStatements extends Statements {
+  readonly poll: WorkPoll;
+  readonly #database: Database;
   readonly #generation: string;
   readonly #onOver: () => void;
 
   /** `onOver` is called whenever a statement meets another generation. */
   constructor(database: Database, timeoutMs: number, generation: string, onOver: () => void) {
     super(database, timeoutMs);
+    this.poll = database.poll;
+    this.#database = database;
     this.#generation = generation;
     this.#onOver = onOver;
   }
@@ -26,6 +31,16 @@ export class ClaimStatements extends Statements {
     const guarded = `select ${this.schema}.${name}(${parameters}) as json where ${requireGeneration(values.length + 1)}`;
     const [row] = await this.#run<Row>(guarded, values, onSend);
     return row as Row;
+  }
+
+  /** Evaluates an expression of the type `json` as a question of the pool's poll. */
+  ask<Answer>(expression: string): Promise<Answer> {
+    return this.poll.ask({
+      database: this.#database,
+      expression: `case when ${requireGeneration(1)} then ${expression} end`,
+      values: [this.#generation],
+      alone: (statement) => this.#run(statement, [], undefined),
+    });
   }
 
   async #run<Row>(statement: string, values: unknown[], onSend: (() => void) | undefined): Promise<Row[]> {

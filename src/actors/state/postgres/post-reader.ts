@@ -1,13 +1,13 @@
 /** Finds and takes the posts of all claims within one generation of the server. One poll serves all kinds and shards. */
-import { sleep } from "../../../async/sleep.js";
 import { isOutage } from "../../../postgres/errors.js";
 import { GroupCommit } from "../../../async/group-commit.js";
 import { type InboxAnswer, InboxPoll } from "../../../postgres/inbox-poll.js";
+import { POLL_MS } from "../../../postgres/work-poll.js";
 import { realClock } from "../../../time/real-clock.js";
 import type { PostListener, PostPage, PostQuery, ShardPosts } from "../posts.js";
+import type { ClaimStatements } from "./claim-statements.js";
 import { fromBase64, fromText, toJsonList, toTime } from "./encoding.js";
 import { TAKES_CREATIONS } from "./inbox-schema.js";
-import type { Statements } from "./statements.js";
 
 export interface PostClaim {
   readonly kind: string;
@@ -21,7 +21,6 @@ interface Take extends PostQuery, Omit<PostClaim, "ended"> {}
 type PostedShards = readonly (readonly [kind: string, shard: number])[];
 type PageRow = readonly [hasMore: boolean, posts: readonly (readonly [sequence: number, id: string, data: string])[]];
 
-const POLL_MS = 250;
 /** While the database has never had a post. */
 const TABLE_POLL_MS = 1_000;
 /** Of one statement. */
@@ -29,7 +28,7 @@ const TAKES_MAX = 16;
 const NOTHING: PostPage = { messages: [], hasMore: false };
 
 export class PostReader {
-  readonly #sql: Statements;
+  readonly #sql: ClaimStatements;
   readonly #inbox: InboxPoll;
   readonly #takes: GroupCommit<Take, PostPage>;
   /** Each item is the name of a shard, and each outcome says whether it has posts. */
@@ -40,9 +39,9 @@ export class PostReader {
   #polling: AbortController | null = null;
   #hasTable = false;
 
-  constructor(sql: Statements) {
+  constructor(sql: ClaimStatements) {
     this.#sql = sql;
-    this.#inbox = new InboxPoll(`${sql.schema}.actor_inbox`, "ordinal");
+    this.#inbox = new InboxPoll(`${sql.schema}.actor_inbox`, "ordinal", () => sql.poll.stayActive());
     this.#takes = new GroupCommit({ lanes: 2, shareOf: () => 1 / TAKES_MAX, write: (group) => this.#take(group) });
     this.#checks = new GroupCommit({ lanes: 2, shareOf: () => 0, write: (names) => this.#check(names) });
   }
@@ -76,7 +75,9 @@ export class PostReader {
         this.#hasTable = false;
         if (!isOutage(error)) for (const listener of this.#listeners.values()) listener.failed(error);
       }
-      await sleep(realClock, this.#hasTable ? POLL_MS : TABLE_POLL_MS, signal);
+      const earliestMs = this.#hasTable ? 0 : realClock.now() + TABLE_POLL_MS - POLL_MS / 2;
+      do await this.#sql.poll.next(signal);
+      while (!signal.aborted && realClock.now() < earliestMs);
     }
   }
 
@@ -87,12 +88,10 @@ export class PostReader {
 
   async #postedShards(): Promise<PostedShards> {
     const sql = this.#sql;
-    const statement = "select to_json(to_regclass($1) is not null)::text as json";
-    this.#hasTable ||= (await sql.rows<boolean>(statement, [`${sql.schema}.actor_inbox`]))[0] === true;
+    this.#hasTable ||= await sql.ask<boolean>(`to_json(to_regclass('${sql.schema}.actor_inbox') is not null)`);
     if (!this.#hasTable) return [];
     const question = this.#inbox.ask<PostedShards>(`nullif(${sql.schema}.actors_posted_shards(), '[]')::json`);
-    const [answer] = await sql.rows(`select ${question.expression}::text as json`, []);
-    return question.read(answer as InboxAnswer<PostedShards>) ?? [];
+    return question.read(await sql.ask<InboxAnswer<PostedShards>>(question.expression)) ?? [];
   }
 
   async #take(group: readonly Take[]): Promise<readonly PostPage[]> {

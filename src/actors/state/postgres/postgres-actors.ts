@@ -66,7 +66,7 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
     write: (group) => announce(sql, group),
   });
   const claims = new Set<ShardStore>();
-  const sqlOf = (generation: string): Statements =>
+  const sqlOf = (generation: string): ClaimStatements =>
     new ClaimStatements(database, statementTimeoutMs, generation, () => {
       for (const claim of claims) if (claim.generation === generation) void claim.release();
     });

@@ -3,6 +3,7 @@
  * so those of all kinds share a statement, and a host needs no more connections for more kinds or shards.
  */
 import { GroupCommit } from "../../../async/group-commit.js";
+import type { ClaimStatements } from "./claim-statements.js";
 import { toJsonList, toLimit } from "./encoding.js";
 import { PostReader } from "./post-reader.js";
 import type { Statements } from "./statements.js";
@@ -44,7 +45,7 @@ export class ShardChecks {
   readonly #expiries: GroupCommit<ExpiryQuery, boolean>;
   readonly #wakePages: GroupCommit<WakePageQuery, WakePage>;
 
-  constructor(sql: Statements, lanes: number) {
+  constructor(sql: ClaimStatements, lanes: number) {
     this.sql = sql;
     this.posts = new PostReader(sql);
     this.#tokens = new GroupCommit({

@@ -44,8 +44,9 @@ class BacklogUnavailableError extends Error {
 
 type RowsCall = "backlog.admit" | "backlog.wake" | "backlog.ingest";
 
-const POLL_MS = 250;
 const RETRY_MS = 500;
+/** Longer than any pause between two polls. */
+const IDLE_MAX_MS = 5_000;
 /** Between two rounds, so that each has a batch to work on. A plan looks at every lane, so many lanes lengthen it. */
 const PAUSE_MS = 5;
 const PAUSE_PER_LANE_MS = 0.02;
@@ -72,7 +73,7 @@ export class Feeder {
   #isOpen = false;
   #hasChanged = false;
   #hasInbox = false;
-  #pollMs = -Infinity;
+  #isPollDue = true;
   #wakeMs = Infinity;
   #lanes = 0;
 
@@ -207,22 +208,36 @@ export class Feeder {
         this.#report(error);
         await sleep(clock, RETRY_MS, signal);
       }
-      const idleMs = Math.min(this.#pollMs - clock.now(), this.#wakeMs - clock.wallNow());
+      const idleMs = this.#isPollDue ? 0 : Math.min(this.#wakeMs - clock.wallNow(), IDLE_MAX_MS);
       if (!this.#hasChanged && !this.#hasInbox && !signal.aborted && idleMs > 0)
         await sleep(clock, idleMs, (this.#idle = new AbortController()).signal);
       this.#idle = null;
-      await sleep(clock, PAUSE_MS + this.#lanes * PAUSE_PER_LANE_MS, signal);
+      // A poll that paused would miss the statement that it shares with the other parts.
+      if (this.#hasChanged || !this.#isPollDue) await sleep(clock, PAUSE_MS + this.#lanes * PAUSE_PER_LANE_MS, signal);
     }
   }
 
-  async #round(): Promise<void> {
-    const { clock, table } = this.#port;
-    await this.#writer.flush();
-    if (clock.now() >= this.#pollMs) {
-      this.#pollMs = clock.now() + POLL_MS;
-      const { hasInbox, wakeMs } = await table.status();
-      [this.#hasInbox, this.#wakeMs] = [hasInbox, wakeMs ?? Infinity];
+  async #poll(): Promise<void> {
+    this.#isPollDue = false;
+    try {
+      const { hasInbox, wakeMs } = await this.#port.table.status();
+      this.#hasInbox = hasInbox;
+      this.#wakeMs = wakeMs ?? Infinity;
+    } finally {
+      void this.#awaitNextPoll();
     }
+  }
+
+  async #awaitNextPoll(): Promise<void> {
+    await this.#port.table.nextPoll(this.#closed.signal);
+    this.#isPollDue = true;
+    this.#idle?.abort();
+  }
+
+  async #round(): Promise<void> {
+    const { clock } = this.#port;
+    await this.#writer.flush();
+    if (this.#isPollDue) await this.#poll();
     const plan = this.#machine.peek({ type: "backlog.plan" });
     await this.#admit(plan);
     if (this.#hasInbox) this.#hasInbox = (await this.#ingest()).length > 0;

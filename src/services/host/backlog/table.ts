@@ -41,6 +41,8 @@ export interface BacklogTable {
   /** Moves the first rows to the inbox, and returns how many. Does nothing unless the table is at `at`. */
   moveToInbox(at: Position): Promise<number>;
   status(): Promise<TableStatus>;
+  /** Resolves when `status` is to be read again, or the signal aborts. */
+  nextPoll(signal: AbortSignal): Promise<void>;
   /** Returns the rows of the backlog and of the inbox that have one of these ids or idempotency keys. */
   find(ids: readonly string[], keys: readonly string[], scope?: FindScope): Promise<readonly StoredRow[]>;
   /** Returns the rows in the order of the reads. */

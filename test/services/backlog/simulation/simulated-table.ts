@@ -39,6 +39,10 @@ export class SimulatedTable implements BacklogTable {
     return () => void (this.inbox = [...this.inbox, row].toSorted(byNumber));
   }
 
+  nextPoll(signal: AbortSignal): Promise<void> {
+    return sleep(this.#clock, 250, signal);
+  }
+
   position(): Promise<Position> {
     return this.#run(() => ({ flushed: this.#flushed, generation: "" }));
   }
