@@ -151,7 +151,8 @@ export class Membership {
   #nextDelayMs(): number | null {
     const renewalMs = Math.ceil(this.#port.leaseMs / RENEWALS_PER_LEASE);
     const isWaiting = this.isOutOfTouch || !this.isAdmitted || this.#assumed.size > 0 || this.#port.isMoving();
-    if (!isWaiting) return this.#needsRenewal ? renewalMs : null;
+    // At multiples of the interval, the renewals of all kinds travel in one message.
+    if (!isWaiting) return this.#needsRenewal ? renewalMs - (this.#port.runtime.core.now() % renewalMs) : null;
     return Math.min(exponentialDelayMs(20, PAUSE_MAX_MS, this.#pauses++), renewalMs);
   }
 

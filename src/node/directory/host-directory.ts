@@ -3,7 +3,7 @@
  * a new root. It decides no ownership. Hosts compute the placement from it, and the storage fences them.
  *
  * HD1. An entry ends when its host leaves, when the host's end is announced, or after its lease. Time in which the root
- *      was stalled or disconnected does not count.
+ *      was stalled or disconnected makes a host overdue at most.
  *      The entry of an overdue host also ends at a hint that its process has died.
  * HD2. Kinds and hosts are bounded.
  */
@@ -11,6 +11,7 @@ import { type HostEntry, rejectionOf } from "../../../machines/actors/hosts.js";
 import { compareEpochs } from "../../../machines/node/epoch.js";
 import { decodeEndNotice } from "../../protocol/end-notice.js";
 import { endSubject } from "../../protocol/subjects.js";
+import { Alarm } from "../../time/alarm.js";
 import type { Subscription } from "../../transport/transport.js";
 import type { Caller } from "../caller/caller.js";
 import { exits } from "../caller/exits.js";
@@ -34,6 +35,8 @@ export interface HostDirectoryPort {
 
 interface Registered {
   entry: HostEntry;
+  /** When the host last renewed its entry, or the root was last seen disconnected. */
+  heardMs: number;
   silentMs: number;
   readonly needsRenewal: boolean;
   readonly endNotices: Subscription;
@@ -68,11 +71,12 @@ class HostDirectory {
   readonly #listedSinceMs = new WeakMap<object, number>();
   /** The paths to notify at the end of this turn, by kind. */
   readonly #unnotified = new Map<string, Set<string>>();
-  #isTicking = false;
+  readonly #alarm: Alarm;
   #isAwaitingHints = false;
 
   constructor(port: HostDirectoryPort) {
     this.#port = port;
+    this.#alarm = new Alarm({ clock: port.core.options.clock, wake: (nowMs) => this.#tick(nowMs) });
     port.core.emitter.on("node.ended", () => this.#close());
   }
 
@@ -107,9 +111,10 @@ class HostDirectory {
     if (hosts.size === 0) this.#listedSinceMs.set(hosts, this.#port.core.now());
     const before = hosts.get(entry.path);
     const endNotices = before?.endNotices ?? this.#followEnd(kind, entry.path);
-    hosts.set(entry.path, { entry, silentMs: 0, needsRenewal, endNotices });
+    const heardMs = this.#port.core.now();
+    hosts.set(entry.path, { entry, heardMs, silentMs: 0, needsRenewal, endNotices });
     if (JSON.stringify(before?.entry) !== JSON.stringify(entry)) this.#notify(kind, entry.path);
-    if (needsRenewal && !this.#isTicking) this.#tickLater();
+    if (needsRenewal) this.#alarm.coverUntil(heardMs + overdueMs(entry));
   }
 
   #hostsWithRoom(kind: string, path: string): Map<string, Registered> {
@@ -143,28 +148,27 @@ class HostDirectory {
     this.#notify(kind, path);
   }
 
-  #tickLater(): void {
-    const { core } = this.#port;
-    this.#isTicking = true;
-    core.wait(() => this.#tick(), TICK_MS);
-  }
-
-  /** Counts ticks instead of reading the clock, so a stall of the root is one tick (HD1). */
-  #tick(): void {
-    const { core } = this.#port;
-    this.#isTicking = false;
-    if (core.isOver) return;
+  /**
+   * Sleeps until a host may be overdue, and returns when to look again. From then on it counts ticks instead of reading
+   * the clock, so a stall of the root is one tick (HD1).
+   */
+  #tick(nowMs: number): number {
+    const { connected } = this.#port.core.options.transport;
     let isAnyOverdue = false;
+    let delayMs = Infinity;
     for (const [kind, hosts] of this.#kinds) {
       for (const [path, host] of hosts) {
         if (!host.needsRenewal) continue;
-        host.silentMs = core.options.transport.connected ? host.silentMs + TICK_MS : 0;
+        if (!connected) host.heardMs = nowMs;
+        const limitMs = overdueMs(host.entry);
+        host.silentMs = Math.min(nowMs - host.heardMs, Math.max(host.silentMs + TICK_MS, limitMs));
         if (host.silentMs > host.entry.leaseMs) this.#expire(kind, path, "is silent");
-        else if (!this.#isTicking) this.#tickLater();
+        else delayMs = Math.min(delayMs, connected ? limitMs - host.silentMs : 0);
         isAnyOverdue ||= isOverdue(host);
       }
     }
     if (isAnyOverdue && !this.#isAwaitingHints) void this.#expireDead(); // DH2
+    return nowMs + Math.max(delayMs, TICK_MS);
   }
 
   async #expireDead(): Promise<void> {
@@ -204,14 +208,19 @@ class HostDirectory {
   }
 
   #close(): void {
+    this.#alarm.stop();
     for (const hosts of this.#kinds.values()) for (const host of hosts.values()) host.endNotices.unsubscribe();
     this.#kinds.clear();
   }
 }
 
-/** Whether a renewal is late by more than the resolution of `silentMs`. */
+/** The silence after which a renewal is clearly late. It is never more than the lease. */
+function overdueMs({ leaseMs }: HostEntry): number {
+  return Math.min(leaseMs, leaseMs / RENEWALS_PER_LEASE + 2 * TICK_MS);
+}
+
 function isOverdue({ silentMs, entry }: Registered): boolean {
-  return silentMs > entry.leaseMs / RENEWALS_PER_LEASE + 2 * TICK_MS;
+  return silentMs >= overdueMs(entry);
 }
 
 /** A host that misses the call learns of the change with its next renewal. */
