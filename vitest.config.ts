@@ -4,7 +4,7 @@ import { globSync } from "tinyglobby";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { builtSources } from "./test/support/built-sources.js";
 import { PATIENCE_MS, PATIENTLY } from "./test/support/patience.js";
-import { COMPATIBILITY, FEW_SEEDS, RELEASE, SEEDED, SLOW } from "./test/support/suites.js";
+import { COMPATIBILITY, FEW_SEEDS, ON_THE_BUNDLE, RELEASE, SEEDED, SLOW } from "./test/support/suites.js";
 
 /** Tests that run processes, servers or connections, or replace the process's timers. They wait for events, so that they bear all others beside them. */
 const REAL = [
@@ -57,11 +57,11 @@ const OLDEST_XSTATE: TestProjectInlineConfiguration = {
   },
 };
 
-function realTime(include: string[], exclude: string[] = []): TestProjectInlineConfiguration {
+function realTime(include: string[], exclude: string[] = [], name = "real time"): TestProjectInlineConfiguration {
   return {
     extends: true,
     test: {
-      name: "real time",
+      name,
       maxWorkers: SHARED_WORKERS,
       include,
       exclude,
@@ -90,7 +90,11 @@ const SUITES: Record<string, TestProjectInlineConfiguration[]> = {
   slow: [virtualTime([...SLOW, ...SEEDED]), realTime([...slowInRealTime(), ...COMPATIBILITY], RELEASE)].map(built),
   fast: [built(virtualTime(EVERY_FILE))],
   servers: [built(realTime(REAL, RELEASE))],
-  release: [built(realTime(RELEASE)), OLDEST_XSTATE],
+  release: [
+    built(realTime(RELEASE, ON_THE_BUNDLE)),
+    { ...realTime(ON_THE_BUNDLE, [], "bundle"), plugins: [builtSources("bundle")] },
+    OLDEST_XSTATE,
+  ],
 };
 
 /** Without a mode, vitest runs any file that is named, against the sources. */

@@ -1,8 +1,8 @@
 /** A host on which many actors send messages to one at once: how fast that actor takes them, and the host's peak memory. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { assign, createMachine, enqueueActions } from "xstate";
-import { actorKind, actors, type ActorsOf, postgresActors, sendToActor } from "../../src/actors.js";
-import { createNode, memoryTransport } from "../../src/index.js";
+import { actorKind, actors, type ActorsOf, postgresActors, sendToActor } from "fractal-tree/actors";
+import { createNode, memoryTransport } from "fractal-tree";
 import { PATIENT, type Role } from "./kit.js";
 
 export interface BacklogInput {

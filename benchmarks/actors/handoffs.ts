@@ -1,6 +1,6 @@
 /** An actor that invokes a task, from its event to the applied result, and a queued workflow of DBOS as its peer. */
 import { setup } from "xstate";
-import { actorKind, fromTask, operation, startApp, task } from "../../src/app.js";
+import { actorKind, fromTask, operation, startApp, task } from "fractal-tree/app";
 import type { Reading } from "../bench.js";
 import { openDbosQueue } from "../peers/workflow-engines.js";
 import type { Role } from "./kit.js";

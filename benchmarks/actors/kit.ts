@@ -1,7 +1,7 @@
 /** What the benchmark's processes share: the kind, and a node that hosts it alone. */
 import * as xstate from "xstate";
-import { actorKind, actors, type ActorsOf, type ActorState } from "../../src/actors.js";
-import { createNode, memoryTransport } from "../../src/index.js";
+import { actorKind, actors, type ActorsOf, type ActorState } from "fractal-tree/actors";
+import { createNode, memoryTransport } from "fractal-tree";
 import type { Send } from "./load.js";
 import { ADD, orderMachine } from "./order.js";
 

@@ -1,7 +1,7 @@
 /** One process that sends events and stores their results: through a host of its own, or by hand. */
 import * as xstate from "xstate";
-import { actorKind, logActors, postgresActors } from "../../src/actors.js";
-import { raftLog } from "../../src/raft.js";
+import { actorKind, logActors, postgresActors } from "fractal-tree/actors";
+import { raftLog } from "fractal-tree/raft";
 import { scratchFolder } from "../../test/raft/folders.js";
 import { countAllocation } from "../allocation.js";
 import { byHand, type Sender } from "./by-hand.js";

@@ -1,7 +1,7 @@
 /** A host of many sleeping actors, each with a pending timer: its memory, and the latency of an event that wakes one. */
 import { randomUUID } from "node:crypto";
 import { shardOf } from "../../machines/actors/placement.js";
-import { postgresActors } from "../../src/actors.js";
+import { postgresActors } from "fractal-tree/actors";
 import type { ShardStore, StoredActor } from "../../src/actors/state/state.js";
 import { heapBytes } from "../heap.js";
 import { median } from "../rows.js";

@@ -1,8 +1,8 @@
 /** A tree over NATS: a root, hosts that share PostgreSQL, and a client that counts what was acknowledged. */
-import { actors, postgresActors } from "../../src/actors.js";
-import { createClient, createNode, memoryLog, type Transport } from "../../src/index.js";
-import { connectNats } from "../../src/nats.js";
-import { hosting } from "../../src/services.js";
+import { actors, postgresActors } from "fractal-tree/actors";
+import { createClient, createNode, memoryLog, type Transport } from "fractal-tree";
+import { connectNats } from "fractal-tree/nats";
+import { hosting } from "fractal-tree/services";
 import { order, type Orders, PATIENT, type Role, sendTo } from "./kit.js";
 import { actorIds, cpuMicros, type Load, type Send, sendEvents } from "./load.js";
 

@@ -53,3 +53,6 @@ export const RELEASE = [
   "test/postgres/{backlog,dead-replicas,orms}.test.ts",
   "test/package/{docs-tutorial,git-url,next,tarball,xstate-types}.test.ts",
 ];
+
+/** The release tests that run the package in their own process and need no internal module. They get the bundle. */
+export const ON_THE_BUNDLE = ["test/{cli/application,gateway/page,nats/app,postgres/app,postgres/orms}.test.ts"];
