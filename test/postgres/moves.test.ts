@@ -81,7 +81,7 @@ it("a replica listens where it writes, also if the old server is not read-only",
   await run(old, "alter schema fractal_tree rename to moved");
   const admin = countedPool(next.connectionString).pool;
   const listeners = async () =>
-    (await admin.query("select from pg_stat_activity where query ~ '^select count.pg_notify'")).rowCount;
+    (await admin.query("select from pg_stat_activity where query ~ '^select (count.)?pg_notify'")).rowCount;
   await expect.poll(listeners).toBe(1);
   expect(running.health.live).toBe(true);
 });

@@ -7,6 +7,7 @@
  * NL3. The server ends the session of a frozen process, which would keep it from trimming its queue of notifications.
  */
 import { propertyOf } from "../../mishaps.js";
+import { BinaryArray } from "../../postgres/binary-array.js";
 import type { Checkout } from "../../postgres/checkout.js";
 import type { Connections } from "../../postgres/connections.js";
 import { type DatabaseIdentity, identityOf } from "../../postgres/identity.js";
@@ -27,6 +28,8 @@ interface Listener {
   on(event: "error", listener: (error: unknown) => void): unknown;
 }
 
+type Notification = readonly [channel: string, piece: string];
+
 interface Run {
   readonly channel: string;
   readonly messages: Message[];
@@ -41,8 +44,9 @@ const BATCH_BYTES = 1_048_576;
 /** In milliseconds. Servers before version 14 lack the second setting. */
 const LIMIT_SESSION = `select set_config(name, '30000', false) from pg_settings
   where name in ('tcp_user_timeout', 'idle_session_timeout')`;
-const NOTIFY = `select count(pg_notify(channel, piece)), current_setting('transaction_read_only') as read_only
-  from unnest($1::text[], $2::text[]) as t (channel, piece)`;
+const READ_ONLY = "current_setting('transaction_read_only') as read_only";
+/** Up to this many pieces are parameters of their own: the server plans such a statement in a fraction of the time. */
+const LISTED_PIECES_MAX = 8;
 
 export class NotifyLink {
   /** The database in which the link listens. */
@@ -78,7 +82,7 @@ export class NotifyLink {
       const identity = await identityOf(checkout);
       await checkout.query(`listen ${port.sharedChannel}; listen ${port.ownChannel}; ${LIMIT_SESSION}`); // NL3
       // A link that can listen but not notify is of no use. Readers ignore this piece.
-      await checkout.query(NOTIFY, [[port.ownChannel], [""]]);
+      await checkout.query(...statementOf([[port.ownChannel, ""]]));
       return new NotifyLink(checkout, identity, port);
     } catch (error) {
       checkout.release(true);
@@ -131,8 +135,9 @@ export class NotifyLink {
   async #sendAll(): Promise<void> {
     try {
       do {
-        await new Promise<void>((resolve) => realClock.defer(resolve));
-        const { rows } = await this.#checkout.query(NOTIFY, this.#takeRuns()); // NL1, NL2
+        // Twice, because a session defers its frames too, and an answer would miss the statement by one turn.
+        await new Promise<void>((resolve) => realClock.defer(() => realClock.defer(resolve)));
+        const { rows } = await this.#checkout.query(...statementOf(this.#takeRuns())); // NL1, NL2
         this.#isReadOnly = propertyOf(rows[0], "read_only") === "on";
       } while (this.#runs.length > 0 && !this.#isEnded);
     } catch (error) {
@@ -141,19 +146,15 @@ export class NotifyLink {
     this.#sending = null;
   }
 
-  #takeRuns(): [channels: string[], pieces: string[]] {
-    const [channels, pieces]: [string[], string[]] = [[], []];
+  #takeRuns(): readonly Notification[] {
     let bytes = 0;
     const last = this.#runs.findIndex((run) => (bytes += run.bytes) >= BATCH_BYTES);
-    for (const { channel, messages } of this.#runs.splice(0, last === -1 ? Infinity : last + 1)) {
-      for (const piece of this.#writer.write(messages)) {
-        channels.push(channel);
-        pieces.push(piece);
-      }
-    }
+    const runs = this.#runs.splice(0, last === -1 ? Infinity : last + 1);
     this.#openRuns.clear();
     this.#waitingBytes -= bytes;
-    return [channels, pieces];
+    return runs.flatMap(({ channel, messages }) =>
+      this.#writer.write(messages).map((piece) => [channel, piece] as const),
+    );
   }
 
   /** Returns false if the link had ended before. */
@@ -163,4 +164,21 @@ export class NotifyLink {
     this.#checkout.release(true);
     return true;
   }
+}
+
+/** The transport has no schema, so its statement cannot be a function with a cached plan. */
+function statementOf(notifications: readonly Notification[]): [text: string, values: unknown[]] {
+  if (notifications.length <= LISTED_PIECES_MAX) {
+    const calls = notifications.map((_, place) => `pg_notify($${2 * place + 1}, $${2 * place + 2})`);
+    return [`select ${calls.join(", ")}, ${READ_ONLY}`, notifications.flat()];
+  }
+  const bytes = notifications.reduce((sum, [, piece]) => sum + piece.length, 0);
+  const pieces = new BinaryArray("text", null, 2 * bytes);
+  const channels = new BinaryArray("text");
+  for (const [channel, piece] of notifications) {
+    channels.text(channel);
+    pieces.text(piece);
+  }
+  const from = "unnest($1::text[], $2::text[]) as t (channel, piece)";
+  return [`select count(pg_notify(channel, piece)), ${READ_ONLY} from ${from}`, [channels.take(), pieces.take()]];
 }
