@@ -1,5 +1,6 @@
 /** The tables of the task backlog in PostgreSQL. */
 import type { Ledger } from "../../postgres/migrations.js";
+import { BACKLOG_STATEMENTS } from "./postgres-table.js";
 
 /**
  * Only the root writes `task_backlog` and its one row in `task_backlog_position`. Users' transactions write
@@ -11,6 +12,7 @@ import type { Ledger } from "../../postgres/migrations.js";
  */
 export const BACKLOG_LEDGER: Ledger = {
   table: "backlog_migrations",
+  statements: BACKLOG_STATEMENTS,
   migrations: [
     {
       name: "backlog",

@@ -8,6 +8,7 @@ import {
 } from "../../../machines/tasks/backlog/contract.js";
 import { InvalidOptionError } from "../../errors.js";
 import { BinaryArray } from "../../postgres/binary-array.js";
+import type { CachedStatement } from "../../postgres/cached-statements.js";
 import type { Database } from "../../postgres/database.js";
 import { GENERATION } from "../../postgres/generation.js";
 import { type InboxAnswer, InboxPoll } from "../../postgres/inbox-poll.js";
@@ -26,7 +27,51 @@ const COLUMNS = "lane, number, id, task";
 const INBOX_COLUMNS = `${INBOX}::bigint as lane, number, id, task`;
 /** `max: 1` in MessagePack. Every row with a limit of 1 has these bytes. */
 const SERIAL_BYTES = "decode('a36d617801', 'hex')";
+/** The types of what `columnsOf` returns. */
+const ROW_ARRAYS = ["bigint[]", "bigint[]", "bigint[]", "bigint[]", "bytea[]", "bytea[]", "bytea[]"];
 const IS_AT = `flushed = $1 and ${GENERATION} = $2`;
+
+/** Each receipt is looked up by its key: with outdated statistics, a join would scan the table. */
+const WRITE: CachedStatement = {
+  name: "backlog_write",
+  parameters: ["bigint", "text", "bigint", ...ROW_ARRAYS, "bigint[]", "bigint[]", "bigint[]"],
+  sql: (s) => `
+    with moved as (update ${s}.task_backlog_position set flushed = $3 where ${IS_AT} returning 1),
+    inserted as (
+      insert into ${s}.task_backlog select lane, number, created_ms, wake_ms, id, nullif(key, ''), task
+      from unnest($4::bigint[], $5::bigint[], $6::bigint[], $7::bigint[], $8::bytea[], $9::bytea[], $10::bytea[])
+        as added (lane, number, created_ms, wake_ms, id, key, task)
+      where exists (select from moved)),
+    deleted as (
+      delete from ${s}.task_backlog where exists (select from moved) and ctid = any (array(
+        select (select ctid from ${s}.task_backlog b where b.lane = r.lane and b.number = r.number)
+        from unnest($11::bigint[], $12::bigint[]) as r (lane, number)))),
+    read as (delete from ${s}.task_inbox where exists (select from moved) and number = any ($13::bigint[]))
+    select 'true' as json from moved`,
+};
+
+const FIND: Readonly<Record<FindScope, CachedStatement>> = { all: findIn("all"), backlog: findIn("backlog") };
+
+const READ_LANES: CachedStatement = {
+  name: "backlog_read_lanes",
+  parameters: ["bigint[]", "bigint[]", "bigint[]"],
+  sql: (s) =>
+    firstRows(
+      `select found.*, place from unnest($1::bigint[], $2::bigint[], $3::bigint[]) with ordinality r (lane, after, most, place),
+         lateral (select ${COLUMNS} from ${s}.task_backlog
+           where lane = r.lane and number > r.after order by number limit r.most) found`,
+      "place, number",
+    ),
+};
+
+const READ_INBOX: CachedStatement = {
+  name: "backlog_read_inbox",
+  parameters: ["bigint"],
+  sql: (s) =>
+    firstRows(`select ${INBOX_COLUMNS} from ${s}.task_inbox where ${IS_READABLE} order by number limit $1`, "number"),
+};
+
+export const BACKLOG_STATEMENTS = [WRITE, FIND.all, FIND.backlog, READ_LANES, READ_INBOX];
 
 export class PostgresTable implements BacklogTable {
   readonly #database: Database;
@@ -57,34 +102,18 @@ export class PostgresTable implements BacklogTable {
     );
   }
 
-  /** Each receipt is looked up by its key: with outdated statistics, a join would scan the table. */
   async write(from: Position, { flushed, rows, receipts }: TableChange): Promise<boolean> {
     this.#mayHaveChanged();
-    const s = this.#s;
     const own = receipts.filter(([lane]) => lane !== INBOX);
-    const moved = await this.#database.rows(
-      `with moved as (update ${s}.task_backlog_position set flushed = $3 where ${IS_AT} returning 1),
-       inserted as (
-         insert into ${s}.task_backlog select lane, number, created_ms, wake_ms, id, nullif(key, ''), task
-         from unnest($4::bigint[], $5::bigint[], $6::bigint[], $7::bigint[], $8::bytea[], $9::bytea[], $10::bytea[])
-           as added (lane, number, created_ms, wake_ms, id, key, task)
-         where exists (select from moved)),
-       deleted as (
-         delete from ${s}.task_backlog where exists (select from moved) and ctid = any (array(
-           select (select ctid from ${s}.task_backlog b where b.lane = r.lane and b.number = r.number)
-           from unnest($11::bigint[], $12::bigint[]) as r (lane, number)))),
-       read as (delete from ${s}.task_inbox where exists (select from moved) and number = any ($13::bigint[]))
-       select 'true' as json from moved`,
-      [
-        from.flushed,
-        from.generation,
-        flushed,
-        ...columnsOf(rows),
-        bigints(own.map(([lane]) => lane)),
-        bigints(own.map(([, number]) => number)),
-        bigints(receipts.flatMap(([lane, number]) => (lane === INBOX ? number : []))),
-      ],
-    );
+    const moved = await this.#database.rows(WRITE, [
+      from.flushed,
+      from.generation,
+      flushed,
+      ...columnsOf(rows),
+      bigints(own.map(([lane]) => lane)),
+      bigints(own.map(([, number]) => number)),
+      bigints(receipts.flatMap(([lane, number]) => (lane === INBOX ? number : []))),
+    ]);
     return moved.length > 0;
   }
 
@@ -121,28 +150,13 @@ export class PostgresTable implements BacklogTable {
     return this.#database.poll.next(signal);
   }
 
-  /** Of the inbox's rows with one id or key, it finds the first. `+ 0` keeps the planner from scanning the primary key. */
   find(ids: readonly string[], keys: readonly string[], scope: FindScope = "all"): Promise<readonly StoredRow[]> {
-    const backlog = firstOfEach(`select ${COLUMNS} from ${this.#s}.task_backlog where`);
-    const inbox = firstOfEach(
-      `select ${INBOX_COLUMNS} from ${this.#s}.task_inbox where ${IS_READABLE} and`,
-      "order by number + 0",
-    );
-    const select = scope === "all" ? `${backlog} union ${inbox}` : backlog;
-    return this.#read(`select ${ROW} from (${select}) found order by number`, [
-      byteas(ids.map(utf8)),
-      byteas(keys.map(utf8)),
-    ]);
+    return this.#read(FIND[scope], [byteas(ids.map(utf8)), byteas(keys.map(utf8))]);
   }
 
   readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]> {
-    return this.#readFirst(
-      `select found.*, place from unnest($1::bigint[], $2::bigint[], $3::bigint[]) with ordinality r (lane, after, most, place),
-         lateral (select ${COLUMNS} from ${this.#s}.task_backlog
-           where lane = r.lane and number > r.after order by number limit r.most) found`,
-      "place, number",
-      (["lane", "after", "limit"] as const).map((name) => bigints(reads.map((read) => read[name]))),
-    );
+    const columns = (["lane", "after", "limit"] as const).map((name) => bigints(reads.map((read) => read[name])));
+    return this.#read(READ_LANES, columns);
   }
 
   /** Only the lanes whose first rows come first can have rows of the page. The inputs are read last. */
@@ -176,8 +190,7 @@ export class PostgresTable implements BacklogTable {
   }
 
   readInbox(limit: number): Promise<readonly StoredRow[]> {
-    const select = `select ${INBOX_COLUMNS} from ${this.#s}.task_inbox where ${IS_READABLE} order by number limit $1`;
-    return this.#readFirst(select, "number", [limit]);
+    return this.#read(READ_INBOX, [limit]);
   }
 
   /** The scan may skip rows, so the poll must not learn from its answer. */
@@ -193,18 +206,11 @@ export class PostgresTable implements BacklogTable {
     this.#database.poll.stayActive();
   }
 
-  /** Returns as many of the selected rows as fit into `READ_BYTES_MAX`. */
   #readFirst(select: string, order: string, values: unknown[]): Promise<readonly StoredRow[]> {
-    return this.#read(
-      `select ${ROW} from (
-         select *, sum(octet_length(task)) over (order by ${order} rows unbounded preceding) - octet_length(task) as before
-         from (${select}) selected) counted
-       where before < ${READ_BYTES_MAX} order by ${order}`,
-      values,
-    );
+    return this.#read(firstRows(select, order), values);
   }
 
-  async #read(statement: string, values: unknown[]): Promise<readonly StoredRow[]> {
+  async #read(statement: string | CachedStatement, values: unknown[]): Promise<readonly StoredRow[]> {
     return (await this.#database.rows<Selected>(statement, values)).map(([lane, number, id, task]) => ({
       lane,
       number,
@@ -212,6 +218,27 @@ export class PostgresTable implements BacklogTable {
       task: decodeRow(Buffer.from(task, "base64")),
     }));
   }
+}
+
+/** Selects as many of the rows as fit into `READ_BYTES_MAX`. */
+function firstRows(select: string, order: string): string {
+  return `select ${ROW} from (
+      select *, sum(octet_length(task)) over (order by ${order} rows unbounded preceding) - octet_length(task) as before
+      from (${select}) selected) counted
+    where before < ${READ_BYTES_MAX} order by ${order}`;
+}
+
+/** Of the inbox's rows with one id or key, it finds the first. `+ 0` keeps the planner from scanning the primary key. */
+function findIn(scope: FindScope): CachedStatement {
+  const sql = (s: string): string => {
+    const backlog = firstOfEach(`select ${COLUMNS} from ${s}.task_backlog where`);
+    const inbox = firstOfEach(
+      `select ${INBOX_COLUMNS} from ${s}.task_inbox where ${IS_READABLE} and`,
+      "order by number + 0",
+    );
+    return `select ${ROW} from (${scope === "all" ? `${backlog} union ${inbox}` : backlog}) found order by number`;
+  };
+  return { name: `backlog_find_${scope}`, parameters: ["bytea[]", "bytea[]"], sql };
 }
 
 /**
