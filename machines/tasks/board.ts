@@ -72,7 +72,7 @@ export interface BoardContext {
 type TableSort = "claims" | "queue" | "idle" | "able";
 
 /** About what one decision may write before it leaves the rest to the next: a record holds several times as much. */
-const DECISION_BYTES = 196_608;
+export const DECISION_BYTES = 196_608;
 /** What a change or a notice is taken to weigh, beside its names and users' values. */
 const ROW_BYTES = 48;
 

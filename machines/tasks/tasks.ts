@@ -27,7 +27,7 @@ import type { BacklogFacts, BacklogLimits, FeederRequest } from "./backlog/contr
 import { answerFeeder } from "./backlog/feeder-requests.js";
 import { rowByKey } from "./backlog/outbox.js";
 import { reportBlocker, reportWorkerBlocker } from "./blockers.js";
-import { Board, type TasksLimits } from "./board.js";
+import { Board, type TasksLimits, weigh } from "./board.js";
 import { sweep } from "./bulk.js";
 import { cancelTask, createTask, followTask, idOfKey, pinTask, redriveTask, resolveTask } from "./creation.js";
 import { deleteTask } from "./deletion.js";
@@ -281,8 +281,11 @@ function ofTask(board: Board, request: OfTask): TaskOutcome {
   switch (request.type) {
     case "task.describe":
       return { type: "task.described", task: describeTask(board, id) };
-    case "task.read":
-      return { type: "task.value", value: request.what === "input" ? board.task(id).input : board.end(id)?.result };
+    case "task.read": {
+      const value = request.what === "input" ? board.task(id).input : board.end(id)?.result;
+      board.count(weigh(value));
+      return { type: "task.value", value };
+    }
     case "task.follow":
       return followTask(board, request);
     case "task.cancel":

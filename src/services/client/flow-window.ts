@@ -41,6 +41,11 @@ export class FlowWindow {
     this.#clock = clock;
   }
 
+  /** How many bytes may be in flight now. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
   /** Returns null if the call has to wait. A call larger than the window passes when nothing else is in flight. */
   tryAcquire(bytes: number): Permit | null {
     return this.#waiters.size === 0 && this.#fits(bytes) ? this.#take(bytes) : null;
@@ -69,15 +74,16 @@ export class FlowWindow {
   /** `carriedBytes` is what the call really transferred, which may be far less than it reserved. */
   release({ bytes, startMs, carriedBefore }: Permit, carriedBytes: number): void {
     const nowMs = this.#clock.now();
+    const callBytes = Math.max(bytes, carriedBytes);
     this.#usedBytes -= bytes;
     this.#carriedBytes += carriedBytes;
     if (nowMs - startMs > 2 * TARGET_MS && startMs >= this.#shrunkMs) {
       this.#sizeBytes = Math.max(MIN_BYTES, this.#sizeBytes / 2);
       this.#shrunkMs = nowMs;
-    } else if (nowMs - startMs < TARGET_MS && this.#waiters.size > 0) {
+    } else if (nowMs - startMs < TARGET_MS && (this.#waiters.size > 0 || callBytes > this.#sizeBytes)) {
       // Never beyond what the link has been seen to carry in twice the target time.
       const provenBytes = ((this.#carriedBytes - carriedBefore) * 2 * TARGET_MS) / Math.max(nowMs - startMs, 1);
-      this.#sizeBytes = Math.max(this.#sizeBytes, Math.min(MAX_BYTES, this.#sizeBytes + bytes, provenBytes));
+      this.#sizeBytes = Math.max(this.#sizeBytes, Math.min(MAX_BYTES, this.#sizeBytes + callBytes, provenBytes));
     }
     this.#admit();
   }

@@ -5,6 +5,7 @@
  * only the size of a larger answer; the read then reserves that size and asks again. An answer that exceeds a message
  * is fetched in parts. A host of an earlier release ignores both and answers in one message.
  */
+import { bytesOfData } from "../../../machines/state/plain-data.js";
 import { codeOf } from "../../mishaps.js";
 import { decodePayload } from "../../protocol/payload.js";
 import { type Asked, type Outcome, PARTS, type Read, type ReadAnswer } from "../host/host-contract.js";
@@ -45,7 +46,7 @@ export class Reads {
         const needed = Math.ceil((answer.bytes ?? 0) * HEADROOM);
         this.#estimateBytes = Math.max(ESTIMATE_MIN_BYTES, Math.ceil(this.#estimateBytes * ESTIMATE_DECAY), needed);
         if (answer.status !== "large") {
-          carriedBytes += answer.bytes ?? 0;
+          carriedBytes += answer.bytes ?? bytesOfData(answer);
           return answer;
         }
         bytes = needed;

@@ -10,6 +10,7 @@ import type { Seen, Told } from "../../../machines/leases/lease-tables.js";
 import { LeaseLostError } from "../../errors.js";
 import { guardedController } from "../../guarded-signal.js";
 import { callUser, surface } from "../../mishaps.js";
+import { coreOf } from "../../node/core/endpoint-core.js";
 import type { Endpoint } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
 import { Alarm } from "../../time/alarm.js";
@@ -86,6 +87,12 @@ export class UsedLease {
   /** How long its host keeps it without a word, milliseconds. */
   get leaseMs(): number {
     return this.#held.leaseMs;
+  }
+
+  /** The size at which a batch of requests should end: it suits the link's speed, and fits into a message. */
+  get batchBytes(): number {
+    const { node, window } = this.#port;
+    return Math.min(window.sizeBytes, (coreOf(node)?.maxBodyBytes() ?? Infinity) / 2);
   }
 
   onState(listener: (state: LeaseState) => void): () => void {

@@ -14,11 +14,14 @@ const BATCH_READS_MAX = 64;
 
 export class BatchedReads {
   readonly #board: RemoteBoard;
+  readonly #countMax: () => number;
   /** It begins with the batch in flight. */
   readonly #pending: Pending[] = [];
 
-  constructor(board: RemoteBoard) {
+  /** `countMax` returns how many reads the next batch may have, which is at least one. */
+  constructor(board: RemoteBoard, countMax: () => number = () => Infinity) {
     this.#board = board;
+    this.#countMax = countMax;
   }
 
   /** @throws what `RemoteBoard.ask` throws */
@@ -34,7 +37,7 @@ export class BatchedReads {
 
   /** The root answers only the first of the reads if their answers are large. */
   async #send(): Promise<void> {
-    const requests = this.#pending.slice(0, BATCH_READS_MAX).map(({ request }) => request);
+    const requests = this.#pending.slice(0, Math.min(this.#countMax(), BATCH_READS_MAX)).map(({ request }) => request);
     try {
       const { outcomes } = await this.#board.ask<"batch">({ type: "batch", requests });
       for (const outcome of outcomes.map(fullOutcome)) {

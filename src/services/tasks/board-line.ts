@@ -7,7 +7,7 @@
  * TB4. Opening the next lease ends this one in the log. Handlers that blocked the process get a moment to report first.
  */
 import type { Refusal } from "../../../machines/state/log-machine.js";
-import { weigh } from "../../../machines/tasks/board.js";
+import { DECISION_BYTES, weigh } from "../../../machines/tasks/board.js";
 import { ROOT_TOO_OLD } from "../../../machines/tasks/refusals.js";
 import type { Assignment, Short, TaskAnswer, TaskOutcome, TaskRequest } from "../../../machines/tasks/requests.js";
 import { fullAssignment, fullOutcome, shortRequest } from "../../../machines/tasks/short-forms.js";
@@ -36,7 +36,8 @@ interface Pending {
 }
 
 const BATCH_REQUESTS_MAX = 200;
-const BATCH_VALUE_BYTES = 65_536;
+/** About what the root writes for a request, beside its value. It returns what exceeds one decision undecided. */
+const WRITTEN_BYTES = 640;
 const LATE_RESULTS_MS = 2_000;
 
 export class BoardLine {
@@ -120,6 +121,7 @@ export class BoardLine {
 
   #nextBatch(countMax: number): readonly TaskRequest[] {
     const requests: TaskRequest[] = [];
+    const { batchBytes } = this.lease;
     let bytes = 0;
     while (requests.length < this.#pending.length) {
       const pending = this.#pending[requests.length] as Pending;
@@ -130,7 +132,8 @@ export class BoardLine {
         continue;
       }
       bytes += bytesOf(request);
-      if (requests.push(request) === countMax || bytes > BATCH_VALUE_BYTES) break;
+      const count = requests.push(request);
+      if (count === countMax || bytes > Math.min(batchBytes, DECISION_BYTES - count * WRITTEN_BYTES)) break;
     }
     return requests;
   }

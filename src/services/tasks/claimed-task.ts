@@ -87,6 +87,7 @@ export interface ClaimPort {
     readonly claims: Registry<Claim, number>;
     readonly attempts: LocalAttempts<Claim>;
     resumed(): Promise<void>;
+    readInput(id: string): Promise<unknown>;
   };
   readonly owner: ClaimOwner;
   readonly line: BoardLine;
@@ -219,7 +220,7 @@ export class Claim implements ClaimedTask {
     this.#hasEntered = typeof entering === "boolean" ? entering : await entering;
     try {
       if (!this.#hasEntered) return await this.giveBack().then(() => false);
-      if (assignment.isLarge === true) this.input = await crew.board.read(this.id, "input");
+      if (assignment.isLarge === true) this.input = await crew.readInput(this.id);
       if (assignment.createdMs === undefined) await this.#readDetails();
       if (assignment.isOffer === true) await line.propose({ type: "task.begin", token: this.token });
       return true;

@@ -1,15 +1,18 @@
 /** The workers of one node, and the claims that they have: where the board's notices find them. */
-import type { Assignment } from "../../../machines/tasks/requests.js";
+import { weigh } from "../../../machines/tasks/board.js";
+import { type Assignment, VALUE_BYTES_LIMIT } from "../../../machines/tasks/requests.js";
 import { Registry } from "../../calls/registry.js";
 import { TaskRevokedError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
+import { BatchedReads } from "./batched-reads.js";
 import type { BoardLine } from "./board-line.js";
 import { Claim, type ClaimOwner } from "./claimed-task.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import { Isolation } from "./isolation.js";
 import { LocalAttempts } from "./local-attempts.js";
 import { type RemoteBoard, unlessOver } from "./task-board.js";
+import { unpackValue } from "./task-values.js";
 
 export interface CrewMember extends ClaimOwner {
   assigned(line: BoardLine, assignment: Assignment): void;
@@ -32,9 +35,12 @@ export class Crew {
   readonly attempts: LocalAttempts<Claim>;
   /** How many its workers have reported outside of tasks. */
   blockers = 0;
+  readonly #inputs: BatchedReads;
   /** By token: a notice may overtake the answer that has the claim. */
   readonly #revocations = new Map<number, string>();
   readonly #overdue = new Set<number>();
+  /** About the size of the latest inputs, from which the next batch takes its length. */
+  #inputBytes = VALUE_BYTES_LIMIT;
   #watched: BoardLine | null = null;
   /** The lost leases that no root has heard about in a `task.resume`. */
   #formerLeases: readonly string[] = [];
@@ -45,6 +51,15 @@ export class Crew {
     this.followed = followed;
     this.isolation = new Isolation(board.clock);
     this.attempts = new LocalAttempts(board.node);
+    this.#inputs = new BatchedReads(board, () => Math.ceil((this.#watched?.lease.batchBytes ?? 1) / this.#inputBytes));
+  }
+
+  /** Reads an input that was too large for its assignment. It is read alone if its batch fails. */
+  async readInput(id: string): Promise<unknown> {
+    const request = { type: "task.read", id, what: "input" } as const;
+    const { value } = await this.#inputs.ask<"task.value">(request).catch(() => this.board.ask<"task.value">(request));
+    this.#inputBytes = Math.max(weigh(value), this.#inputBytes / 2);
+    return unpackValue(value);
   }
 
   /** The node's path for the first worker, `path#2` for the next. */
