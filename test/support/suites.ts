@@ -19,6 +19,7 @@ export const SLOW = [
   "test/node/{detection,generated-paths,unacknowledged}.test.ts",
   "test/package/{docstrings,required-programs,site}.test.ts",
   "test/postgres/{actor-state,connect-app,going-back,log,moves,server-limit,settings,transport,workflows}.test.ts",
+  "test/postgres/cached-statements.test.ts",
   "test/{actors,pools,raft,services,services/tasks,workflows}/simulation/simulation.test.ts",
   "test/services/{faults,schedules/schedules,store-watch,tasks/{flow-control,late-result,workers}}.test.ts",
   "test/simulation/{clients/simulation,determinism,rollouts,routes/{capacity,simulation}}.test.ts",
