@@ -15,6 +15,16 @@ export interface Topic {
   readonly benchmarks: readonly Summary[];
 }
 
+/** A reading of `startApp`, compared with the same reading of other variants, by their labels, and of an earlier release. */
+function ofStartApp(label: string, reading: string, variants: Readonly<Record<string, string>> = {}): Figure {
+  const others = Object.entries({ ...variants, "9c5d8c58": "9c5d8c58" });
+  return [
+    label,
+    `startApp, ${reading}`,
+    Object.fromEntries(others.map(([name, variant]) => [name, `${variant}, ${reading}`])),
+  ];
+}
+
 export const TOPICS: readonly Topic[] = [
   {
     title: "Applications",
@@ -22,7 +32,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "app",
         method:
-          "Each replica of `startApp` is a process that also makes calls, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes, and the job queues are tuned for throughput. All replicas share the machine's cores, so the rows with 5 and 10 replicas show what more replicas cost, not what more machines gain. It takes about seven minutes, and `--part NAME` runs one part.",
+          "Two replicas of `startApp` create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes. CPU time for tasks and for idle replicas includes PostgreSQL's. One at a time means a task every 50 ms. In bulk and for 10 kB inputs all sides are tuned: 100 slots and a prefetch of 400, pg-boss with batches of 1,000, and Graphile Worker with a local queue of 500. Otherwise Graphile Worker does not batch, and its concurrency equals the slots. In the deploy, three replicas make 116 calls a second. All replicas share the cores, so more replicas add cost and no capacity. 9c5d8c58 is an earlier release. It takes about nine minutes, and `--part NAME` runs one part.",
         figures: [
           ["Workflow steps, 2 replicas", "startApp, workflow steps", { DBOS: "DBOS, workflow steps" }],
           [
@@ -30,16 +40,24 @@ export const TOPICS: readonly Topic[] = [
             "startApp, tasks in bulk",
             { "pg-boss": "pg-boss, tasks in bulk", "Graphile Worker": "Graphile Worker, tasks in bulk" },
           ],
-          ...["actor events", "tasks"].flatMap((load) =>
-            ["PostgreSQL", "NATS"].map((transport): Figure => [
-              `2 replicas that talk through ${transport}: ${load}`,
-              `${transport}, 2 replicas, ${load}`,
-              {
-                "5 replicas": `${transport}, 5 replicas, ${load}`,
-                "10 replicas": `${transport}, 10 replicas, ${load}`,
-              },
-            ]),
+          ...[
+            ["CPU for a task, one at a time", "one task at a time"],
+            ["CPU for a task of 50 ms, 10 slots each", "50 ms tasks in 10 slots"],
+            ["CPU for a task of 50 ms, 100 slots each", "50 ms tasks in 100 slots"],
+          ].map(([label = "", load]) =>
+            ofStartApp(label, `${load}, CPU per task`, { "Graphile Worker": "Graphile Worker without batching" }),
           ),
+          ofStartApp("CPU for a task with a 10 kB input", "10 kB inputs, CPU per task", { "pg-boss": "pg-boss" }),
+          ofStartApp("From a commit to the task's handler, p50", "commit to handler, p50"),
+          ...["actor events", "tasks"].map((load): Figure => [
+            `250 ${load} in flight, 2 replicas`,
+            `PostgreSQL, 2 replicas, ${load}`,
+            {
+              "with NATS": `NATS, 2 replicas, ${load}`,
+              "5 replicas": `PostgreSQL, 5 replicas, ${load}`,
+              "5 with NATS": `NATS, 5 replicas, ${load}`,
+            },
+          ]),
           [
             "Longest wait for a call in a rolling deploy",
             "PostgreSQL, deploy, longest wait",
@@ -55,19 +73,17 @@ export const TOPICS: readonly Topic[] = [
             "root killed, interrupted task runs again",
             { "of a standby": "standby killed, interrupted task runs again" },
           ],
-          ["SQL statements of the busiest idle replica", "idle, statements"],
+          ofStartApp("SQL statements of the busiest idle replica", "idle, statements"),
+          ofStartApp("An idle replica's share of a core", "idle, CPU"),
+          ofStartApp("CPU to start Node and import `fractal-tree/app`", "import, CPU", { "bare Node": "bare Node" }),
+          ofStartApp("From process start to the first answer", "first answer", {
+            "on a folder": "folder",
+            "bare Node": "bare Node",
+          }),
           [
-            "Its share of a core",
-            "idle, CPU",
-            {
-              "the cheapest replica": "idle, CPU of the cheapest replica",
-              "polls with bare pg": "idle, CPU of bare pg",
-            },
-          ],
-          [
-            "From process start to the first answer",
-            "PostgreSQL, first answer",
-            { "on a folder": "folder, first answer", "bare Node": "bare Node, first answer" },
+            "CPU of a new process until `connectApp` has stored a task",
+            "connectApp, first enqueue, CPU",
+            { "pg-boss": "pg-boss, first enqueue, CPU" },
           ],
         ],
       },
@@ -113,13 +129,11 @@ export const TOPICS: readonly Topic[] = [
             },
           ],
           ...Object.entries({
-            "Tasks in the large backlog": "waiting",
-            "CPU time for a task of that backlog": "CPU per task",
+            "CPU time for a task of the large backlog": "CPU per task",
             "The root's heap with that backlog": "heap of the root",
             "From `kill -9` of the root until that backlog is run again": "failover",
           }).map(([label, row]): Figure => [label, `large backlog, ${row}`, { small: `small backlog, ${row}` }]),
           ["Longest wait of a second tenant's task behind that backlog", "second tenant, wait, worst"],
-          ["From a commit to the task's handler, p50", "commit to handler, p50"],
         ],
       },
     ],
@@ -167,17 +181,19 @@ export const TOPICS: readonly Topic[] = [
           [
             "Latency through 4 levels over NATS, p50",
             "4 levels, NATS, p50",
-            { "NATS requests": "4 levels, plain request(), p50" },
+            { "NATS requests": "4 levels, plain request(), p50", "in memory": "4 levels, memory, p50" },
           ],
-          ["Latency through 4 levels in memory, p50", "4 levels, memory, p50"],
         ],
       },
       {
         name: "fanout",
         method: "A parent sends one call to all of its children, and each child answers separately.",
         figures: [
-          ["Answers from 10,000 children over NATS", "NATS, broadcast, 10000 children, completions"],
-          ["Answers from 10,000 children in memory", "memory, broadcast, 10000 children, completions"],
+          [
+            "Answers from 10,000 children over NATS",
+            "NATS, broadcast, 10000 children, completions",
+            { "in memory": "memory, broadcast, 10000 children, completions" },
+          ],
         ],
       },
       {
@@ -259,9 +275,11 @@ export const TOPICS: readonly Topic[] = [
           [
             "Calls with Prometheus metrics",
             "Prometheus metrics, 128 in flight, rate",
-            { "no telemetry": "no telemetry, 128 in flight, rate" },
+            {
+              "no telemetry": "no telemetry, 128 in flight, rate",
+              "1% traced": "traces, sampleRatio 0.01, 128 in flight, rate",
+            },
           ],
-          ["Calls with 1% of them traced", "traces, sampleRatio 0.01, 128 in flight, rate"],
         ],
       },
     ],

@@ -101,7 +101,7 @@ export const app: Bench = {
     "startApp, 50 ms tasks in 10 slots, CPU per task": atMostTimes(1, UNBATCHED),
     "startApp, 50 ms tasks in 100 slots, CPU per task": atMostTimes(0.4, UNBATCHED),
     "startApp, 10 kB inputs, CPU per task": atMostTimes(3.5, "pg-boss"),
-    "startApp, commit to handler": atMost(110),
+    "startApp, commit to handler, p50": atMost(110),
     "PostgreSQL, 2 replicas, actor events": { of: "ratio", is: ">=", limit: 0.6 },
     ...limitsOf(SET_UPS, { "deploy, failed calls": 0, "deploy, longest wait": 0.5 }),
     ...limitsOf(["root killed", "standby killed"], {

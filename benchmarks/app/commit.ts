@@ -1,18 +1,26 @@
 /** The time from the commit of a transaction to the handler of the task that it created. */
-import type { Replica } from "../backlog/replica.js";
+import { openReplica, type Replica, type ReplicaSettings } from "../backlog/replica.js";
 import type { Reading } from "../bench.js";
+import { median } from "../rows.js";
 import type { Stage } from "./fleet.js";
 import { programOf } from "./previous.js";
-import { forkRemote } from "./remote.js";
+import { forkRemote, type Remote } from "./remote.js";
 
 const PROGRAM = new URL("../backlog/replica-process.ts", import.meta.url);
 const COMMITS = { smoke: 1, short: 31, long: 201 };
 
-export async function measureCommit({ release, connectionString, length }: Stage): Promise<readonly Reading[]> {
+export async function measureCommit(stage: Stage): Promise<readonly Reading[]> {
+  const { release, connectionString, length } = stage;
   const settings = { name: `commits_${release.toLowerCase()}`, storage: connectionString, windowSize: 1_000 };
-  await using replica = await forkRemote<Replica>(programOf(release, PROGRAM), settings);
-  const readings: Reading[] = [];
-  while (readings.length < COMMITS[length])
-    readings.push({ case: "commit to handler", unit: "ms", value: await replica.timeCommit() });
-  return readings;
+  await using replica = await startReplica(stage, settings);
+  const waits: number[] = [];
+  while (waits.length < COMMITS[length]) waits.push(await replica.timeCommit());
+  return [{ case: "commit to handler, p50", unit: "ms", value: median(waits) }];
+}
+
+/** A smoke run keeps the replica in this process, which is much cheaper. */
+async function startReplica({ isSmoke, release }: Stage, settings: ReplicaSettings): Promise<Remote<Replica>> {
+  if (!isSmoke) return await forkRemote<Replica>(programOf(release, PROGRAM), settings);
+  const replica = await openReplica(settings);
+  return { ...replica, [Symbol.asyncDispose]: replica.stop };
 }

@@ -7,7 +7,7 @@ import { median } from "../rows.js";
 import { Fleet, type Stage } from "./fleet.js";
 import { forkRemote } from "./remote.js";
 
-const STARTS = { smoke: 1, short: 3, long: 9 };
+const STARTS = { smoke: 1, short: 5, long: 9 };
 const ONE_EVENT = { inFlight: 1, operations: 1, durationMs: 0 };
 
 export async function measureBareStart(stage: Stage): Promise<readonly Reading[]> {
