@@ -33,8 +33,11 @@ export async function measureDeploy(stage: Stage, setUp: SetUp): Promise<readonl
   await using fleet = new Fleet(stage, setUp);
   const start = async (): Promise<Remote<Replica>> => startCalls(stage, await fleet.start(), DEPLOY_LOAD);
   const old = [await fleet.start(), ...(await fleet.startMany(stage.isSmoke ? 0 : replicas - 1))];
-  await sleep(calmMs);
+  // The first calls of the old replicas are slow, but they come before the deploy. Only their failures count.
   await Promise.all(old.map((replica) => startCalls(stage, replica, DEPLOY_LOAD)));
+  await sleep(2 * calmMs);
+  const warmUps = await Promise.all(old.map((replica) => replica.stopCalls()));
+  await Promise.all(old.map((replica) => replica.startCalls(stage.isSmoke ? SMOKE_LOAD : DEPLOY_LOAD)));
   const [fresh, results] = [[] as Replica[], [] as ByCall<Pauses>[]];
   for (const replica of old) {
     await sleep(calmMs);
@@ -48,7 +51,7 @@ export async function measureDeploy(stage: Stage, setUp: SetUp): Promise<readonl
   const all = results.flatMap((result) => Object.values(result));
   return [
     { case: "deploy, calls", unit: "calls", value: all.reduce((sum, { calls }) => sum + calls, 0) },
-    failedCalls("deploy, failed calls", all),
+    failedCalls("deploy, failed calls", [...all, ...warmUps.flatMap((result) => Object.values(result))]),
     seconds("deploy, longest wait", Math.max(...all.map(({ longestWaitMs }) => longestWaitMs))),
     ...(["events", "tasks", "runs"] as const).map((call) =>
       seconds(`deploy, longest wait of ${call}`, longest(results, call, "longestWaitMs")),
