@@ -2,10 +2,10 @@
  * Paces the polls for waiting work of all parts that share a pool. A part waits with `next`, asks with `ask`, and calls
  * `stayActive` at any sign of work.
  *
- * WP1. For a minute after such a sign, each part polls four times a second with a statement of its own. After that the
- *      poll is quiet: the parts ask once a second, in one statement.
- * WP2. If that statement fails or is slow, each part asks by itself at once, and the poll is active again. So one part's
- *      trouble delays the others by `SHARED_TIMEOUT_MS` at most, once a minute.
+ * PWP1. For a minute after such a sign, each part polls four times a second with a statement of its own. After that the
+ *       poll is quiet: the parts ask once a second, in one statement.
+ * PWP2. If that statement fails or is slow, each part asks by itself at once, and the poll is active again. So one part's
+ *       trouble delays the others by `SHARED_TIMEOUT_MS` at most, once a minute.
  */
 import { deadlineOf } from "../async/deadline.js";
 import { onAbort } from "../shared-listeners.js";
@@ -90,7 +90,7 @@ export class WorkPoll {
 
   #schedule(): void {
     this.#clearTimer();
-    const delayMs = this.isQuietIn(0) ? QUIET_POLL_MS : POLL_MS; // WP1
+    const delayMs = this.isQuietIn(0) ? QUIET_POLL_MS : POLL_MS; // PWP1
     this.#dueMs = realClock.now() + delayMs;
     this.#timer = realClock.setTimeout(() => this.#waiters.forEach((end) => end()), delayMs);
   }
@@ -126,7 +126,7 @@ export class WorkPoll {
       const [answers] = await deadline.race(database.rows(statement, values, undefined, deadline.signal));
       return answers as readonly unknown[];
     } catch {
-      this.stayActive(); // WP2
+      this.stayActive(); // PWP2
       return [];
     }
   }
