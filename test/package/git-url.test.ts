@@ -2,6 +2,7 @@
 import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
 import { requiredProgram } from "../support/required-programs.js";
+import { expectReadmeExampleToRun } from "./readme-example.js";
 import { copyOfCheckout, runAsUser, temporaryFolder } from "./user-shell.js";
 
 const PROGRAM = `
@@ -38,4 +39,5 @@ it("has its code, its dashboard and its command when installed from a git URL", 
 
   expect((await run(process.execPath, "--input-type=module", "-e", PROGRAM)).stdout).toBe("SYNCHRONIZED 200\n");
   expect((await run("npx", "--no-install", "fractal-tree", "--help")).stdout).toContain("usage: fractal-tree");
+  await expectReadmeExampleToRun(project.folder);
 });
