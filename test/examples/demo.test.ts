@@ -1,0 +1,86 @@
+/** `npm run demo`: its count, its exit codes, and that it leaves no process or folder behind. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, inject, onTestFinished, test } from "vitest";
+import { compare, type Entry, EXPECTED } from "../../examples/demo/records.js";
+
+const ROOT = join(import.meta.dirname, "../..");
+
+/** Starts the command in a process group of its own, as a terminal does. */
+function start(command: string, args: readonly string[]) {
+  const temporary = mkdtempSync(join(tmpdir(), "demo-test-"));
+  const env = { ...process.env, TMPDIR: temporary, ALREADY_BUILT: "1" };
+  const child = spawn(command, args, { cwd: ROOT, env, detached: true });
+  onTestFinished(() => {
+    child.kill("SIGKILL");
+    rmSync(temporary, { recursive: true });
+  });
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (text: Buffer) => (output += text.toString()));
+  const closed = once(child, "close");
+  return {
+    /** Resolves with the pattern's first group, once it has been printed. */
+    async printed(pattern: RegExp): Promise<string> {
+      while (!pattern.test(output)) await once(child.stdout, "data");
+      return pattern.exec(output)?.[1] ?? "";
+    },
+    pressCtrlC: () => process.kill(-Number(child.pid), "SIGINT"),
+    async ended() {
+      const [code] = (await closed) as [number];
+      expect(readdirSync(temporary).filter((name) => name.startsWith("fractal-tree"))).toEqual([]);
+      for (const [pid] of output.matchAll(/(?<=Process )\d+/g))
+        expect(() => process.kill(Number(pid), 0)).toThrow("ESRCH");
+      return { code, output };
+    },
+  };
+}
+
+const startDemo = (...args: readonly string[]) =>
+  start(process.execPath, [join(inject("programs"), "examples/demo/main.js"), ...args]);
+
+test("npm run demo repeats the interrupted charge, and loses or doubles nothing", async () => {
+  const { code, output } = await start("npm", ["run", "--silent", "demo"]).ended();
+  expect(output).toMatch(/kill -9 \d+.*idempotency key: [1-9].*monthly charges +450 +450 +0 +0\n.*Nothing was lost/s);
+  expect(output).not.toContain("Warning");
+  expect(code).toBe(0);
+});
+
+test("with --stay it serves the dashboard until Ctrl-C", async () => {
+  const demo = startDemo("--stay");
+  const url = await demo.printed(/The dashboard is at (\S+)\n/);
+  expect((await fetch(url)).status).toBe(200);
+  demo.pressCtrlC();
+  expect(await demo.ended()).toEqual({ code: 130, output: expect.stringMatching(/Ctrl-C to stop\.\n$/) as string });
+});
+
+test("Ctrl-C during the work ends it without a count", async () => {
+  const demo = startDemo();
+  await demo.printed(/has created/);
+  demo.pressCtrlC();
+  expect(await demo.ended()).toEqual({ code: 130, output: expect.not.stringContaining("doubled") as string });
+});
+
+test("it shows what is missing and exits with 1 if the work does not finish", async () => {
+  const demo = startDemo();
+  process.kill(Number(await demo.printed(/Process (\d+) has created/)), "SIGKILL");
+  const { code, output } = await demo.ended();
+  expect(output).toMatch(/receipts +450 +\d+ +[1-9]\d* +0\n/);
+  expect(output).toContain("has ended by itself");
+  expect(code).toBe(1);
+});
+
+test("it points the options of the tree's demo to that demo", async () => {
+  const output = expect.stringContaining("npx fractal-tree demo") as string;
+  expect(await startDemo("--processes").ended()).toEqual({ code: 2, output });
+});
+
+test("the count finds a lost charge beside a doubled one", () => {
+  const isCharge = ({ kind, customer }: Entry): boolean => kind === "monthly charges" && customer === "customer-1";
+  const recorded = EXPECTED.map((entry) => (isCharge(entry) && entry.month === 2 ? { ...entry, month: 1 } : entry));
+  expect(compare(recorded).filter(({ lost, doubled }) => lost + doubled > 0)).toEqual([
+    { kind: "monthly charges", expected: 450, found: 450, lost: 1, doubled: 1 },
+  ]);
+});
