@@ -511,13 +511,13 @@ export interface TasksOptions {
   readonly maxWorkers?: number;
   /** How long a worker's `claim` waits for the root's answer, in milliseconds. @default 5_000 */
   readonly claimTimeoutMs?: number;
-  /** How long a pushed task waits for room at its worker before it expires, milliseconds. @default 10_000 */
+  /** How long a pushed task waits for a free slot at its worker before it expires, in milliseconds. @default 10_000 */
   readonly pushTimeoutMs?: number;
   /** How many unfinished tasks the root keeps in memory. @default 100_000 */
   readonly tasksMax?: number;
-  /** How many tasks are accepted above `tasksMax`, of types that have fewer than half this many. @default tasksMax / 10 */
+  /** How many more tasks are accepted above `tasksMax`. Only types with fewer than half this many tasks can use them. @default tasksMax / 10 */
   readonly reserveMax?: number;
-  /** The largest input, result or progress; 262_144 at most. @default 65_536 */
+  /** The size limit of an input, a result or a progress report, in bytes; at most 262,144. @default 65_536 */
   readonly valueBytesMax?: number;
   /** How long a task must wait for its priority to rise by 1, in milliseconds. @default 60_000 */
   readonly ageingMs?: number;
@@ -528,7 +528,7 @@ export interface TasksOptions {
   readonly interruptionsMax?: number;
   /** How long ended tasks are kept, in milliseconds. Dead ones follow `deadMs`. @default 3_600_000 */
   readonly endedMs?: number;
-  /** How many ended tasks are kept. Results above 1 KB stay for 10 s all the same, so that their creators can fetch them. @default 10_000 */
+  /** How many ended tasks are kept. A result above 1 KB stays for at least 10 s, so that its creator can fetch it. @default 10_000 */
   readonly endedMax?: number;
   /** How long dead tasks are kept, in milliseconds. @default seven days, or `endedMs` if that is longer */
   readonly deadMs?: number;

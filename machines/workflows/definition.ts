@@ -11,7 +11,7 @@ export interface WorkflowDefinition {
   readonly version?: number;
   /** The workflow's steps, whose dependencies decide the order in which they run. */
   readonly steps: readonly StepDefinition[];
-  /** Steps of one run that run at a time; those that wait for a signal or a retry do not count. @default the orchestrator's, 10 */
+  /** Steps of one run that run at a time; those that wait for a signal or a retry do not count. @default that of the orchestrator, 10 */
   readonly maxParallel?: number;
   /**
    * The run's `output`: an object with `resultOf()` and `variable()` anywhere in it, or a reference to an object.
@@ -32,21 +32,21 @@ export interface WorkflowName {
 /** A definition, its steps alone, or the name of one that was defined. */
 export type Workflow = WorkflowDefinition | readonly StepDefinition[] | WorkflowName | string;
 
-/** An executor of the orchestrator runs it, unless it has one of `node`, `needs`, `signal`, `firstOf`, `sleep` and `workflow`. */
+/** A step runs in the orchestrator's own process, unless it has one of `node`, `needs`, `signal`, `firstOf`, `sleep` and `workflow`. */
 export interface StepDefinition {
-  /** Unique in its workflow: 1 to 200 characters, without `[` and `]`. */
+  /** The step's id, unique in its workflow: 1 to 200 characters, without `[` and `]`. */
   readonly id: string;
   /** Selects the executor. @default the id */
   readonly type?: string;
-  /** Steps that come before it, besides those whose results `input` and `map` name. @default [] */
+  /** The steps that must end before this one, besides those whose results `input` and `map` refer to. @default [] */
   readonly dependencies?: readonly string[];
-  /** JSON, with `variable()`, `resultOf()` and `item()` anywhere in it. @default nothing; the element in a mapped step */
+  /** The step's input: JSON that may contain `variable()`, `resultOf()` and `item()`. @default nothing; the element in a mapped step */
   readonly input?: unknown;
-  /** Runs as a call to the node at this path, see `serveSteps`. */
+  /** Runs the step as a call to the node at this path; see `serveSteps`. */
   readonly node?: string;
-  /** Runs as a task, by a worker that has these capabilities (`[]` for any), see `workSteps`. */
+  /** Runs the step as a task, on a worker with these capabilities (`[]` for any); see `workSteps`. */
   readonly needs?: Needs | readonly string[];
-  /** Waits for the signal of this name, whose value is its result. No other step of the workflow has that name. */
+  /** Waits for the signal of this name. Its value is the step's result. Only one step may wait for each name. */
   readonly signal?: string;
   /**
    * Waits for the first of these signals, or until `timeoutMs` has passed, and completes either way. Its result is
@@ -58,11 +58,11 @@ export interface StepDefinition {
    * reference may give the number or the string. A sleeping step needs no process and survives restarts.
    */
   readonly sleep?: number | string | Date | Reference;
-  /** Runs a child workflow with `input` as variables; its result has the results of the child's last steps, by id. */
+  /** Runs a child workflow with `input` as its variables. The step's result is the child's output. */
   readonly workflow?: Workflow;
-  /** Runs once for each element of a list; its result is the list of the results. */
+  /** Runs the step once for each element of a list. The step's result is the list of their results. */
   readonly map?: StepMap;
-  /** How its dependencies must have ended. @default "all_success" */
+  /** How the step's dependencies must have ended for it to run. @default "all_success" */
   readonly trigger?: TriggerRule;
   /**
    * Skips the step unless each named `firstOf` step ended with this signal, or one of these: `{ decision: "approved" }`.
@@ -76,8 +76,8 @@ export interface StepDefinition {
    */
   readonly undo?: string | false | UndoDefinition;
   /**
-   * Makes it a clean-up step: cancelling its run or branch does not cancel it, but runs it whatever its `trigger` and
-   * `when` say, once its dependencies and the cancelled attempts have ended. @default false
+   * Makes this a clean-up step. If its run or branch is cancelled, the step runs regardless of `trigger` and `when`,
+   * once its dependencies and the cancelled attempts have ended. @default false
    */
   readonly runOnCancel?: boolean;
   /**
@@ -89,15 +89,15 @@ export interface StepDefinition {
   readonly estimateMs?: number;
   /** How often a failing step is attempted, and the delays between the attempts. @default one attempt */
   readonly retry?: RetryPolicy;
-  /** How long one attempt, or the wait for a signal, may take, milliseconds. @default without limit */
+  /** How long one attempt, or the wait for a signal, may take, in milliseconds. @default without limit */
   readonly timeoutMs?: number;
-  /** How long all attempts and the delays between them may take, milliseconds. @default without limit */
+  /** How long all attempts and the delays between them may take, in milliseconds. @default without limit */
   readonly totalTimeoutMs?: number;
-  /** `true` is a warning, after which the run goes on as if the step had succeeded. @default false */
+  /** With `true`, a failure is only a warning, and the run goes on as if the step had succeeded. @default false */
   readonly allowFailure?: boolean | FailurePolicy;
   /** The target agent in the step's handoff message. @default `node`, or the type */
   readonly agentId?: string;
-  /** For people and agents: the task description of its handoff. @default the id */
+  /** The task description in the step's handoff message. @default the id */
   readonly description?: string;
 }
 

@@ -26,9 +26,9 @@ import type { NatsOptions } from "../transport/connect-nats.js";
 import type { CommonAppOptions } from "./common-options.js";
 import { type StorageAddress, storageAddressOf } from "./storage-address.js";
 
-/** The options of one replica. The type `Inputs` is inferred from the schedules' declared tasks and workflows. */
+/** The options of one replica. @typeParam Inputs Is inferred from the schedules' declared tasks and workflows. */
 export interface AppOptions<Inputs = Record<string, unknown>> extends CommonAppOptions<Inputs> {
-  /** The NATS servers that carry the replicas' messages. @default none: PostgreSQL carries them */
+  /** The NATS servers that carry the replicas' messages. @default none: messages go through PostgreSQL */
   readonly nats?: string | Omit<NatsOptions, "tree"> | undefined;
 }
 

@@ -52,7 +52,7 @@ type EmittedOf<Declared, Type extends string> = Type extends unknown
     : Extract<Declared, { type: Type }>
   : never;
 
-/** Whatever is left out here is neither accepted from a browser nor sent to one. */
+/** Whatever these options leave out is neither accepted from a browser nor sent to one. */
 export interface ExposeOptions<Machine extends AnyStateMachine, User, Rules, Context, Output, Emits extends string> {
   /** Returns true if the user may do this. It runs for every event, at every connect, and again during long streams. */
   readonly allow: (access: ActorAccess<User>) => boolean | Promise<boolean>;

@@ -24,13 +24,13 @@ export interface ActorGatewayOptions<User, Kinds extends readonly ExposedKind[] 
   readonly recheckMs?: number;
   /** How long a stream lasts at most. The page then connects again without a gap, with its current credentials. @default 60_000 */
   readonly streamAgeMaxMs?: number;
-  /** The time for a request's body, your functions and the commit together. @default 10_000 */
+  /** How long reading a request's body, your functions and the commit may take together. @default 10_000 */
   readonly timeoutMs?: number;
   /** How long a browser may leave a stream unread before it is disconnected. @default 60_000 */
   readonly stallTimeoutMs?: number;
-  /** The size of a request's body. @default 262_144, or more if eventBytesMax or actorsMax needs it */
+  /** The size limit of a request's body. @default 262_144, or more if eventBytesMax or actorsMax needs it */
   readonly bodyBytesMax?: number;
-  /** The size of one event as JSON. @default 65_536 */
+  /** The size limit of one event as JSON. @default 65_536 */
   readonly eventBytesMax?: number;
   /** How many actors one connection may watch. @default 100 */
   readonly actorsMax?: number;
@@ -42,7 +42,7 @@ export interface ActorGatewayOptions<User, Kinds extends readonly ExposedKind[] 
   readonly watchesPerSecondMax?: number;
   /** How much of one actor's emitted events this replica keeps for readers that are late or slow. @default 4_194_304 */
   readonly bufferBytesMax?: number;
-  /** The same for all actors together. Beyond it, the largest buffers are shortened first. @default 67_108_864 */
+  /** How many bytes of emitted events this replica keeps for all actors together. Beyond it, the largest buffers are shortened first. @default 67_108_864 */
   readonly totalBufferBytesMax?: number;
 }
 

@@ -40,7 +40,7 @@ export interface ActorRetryOptions {
   readonly maxDelayMs?: number;
 }
 
-/** How long stored data is kept. */
+/** Sets how long a kind's stored data is kept. */
 export interface ActorRetention {
   /** How long an actor is kept after it has reached a final state. @default until it is deleted */
   readonly doneMs?: number;
@@ -77,7 +77,7 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   /** How many invoked promises of this kind run at once on one host. The others wait for their turn. @default no limit */
   readonly promisesMax?: number;
   /**
-   * How long running promises may go on when their host stops in order or their shard moves, in milliseconds. The host
+   * How long running promises may go on when their host stops gracefully or their shard moves, in milliseconds. The host
    * applies events meanwhile. A node's stop gives them at most half of its time. @default 0
    */
   readonly finishTimeoutMs?: number;
@@ -87,7 +87,7 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   readonly history?: ActorHistoryOptions;
   /** How long an unused actor stays in memory. @default 30_000 */
   readonly idleMs?: number;
-  /** The limit for a snapshot, for the messages of one step, and for a received message. @default 262_144 */
+  /** The size limit for a snapshot, for the messages of one step, and for a received message. @default 262_144 */
   readonly maxSnapshotBytes?: number;
   /** How many transitions one event may cause, those of children included. @default 10_000 */
   readonly maxMicrosteps?: number;
@@ -105,7 +105,7 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   readonly finishedChildrenMax?: number;
   /** How many events `explain` lists. They are stored with the snapshot. @default 10 */
   readonly recentEvents?: number;
-  /** How long a message to another actor is offered before it becomes a dead letter. @default 86_400_000 (24 hours) */
+  /** How long delivery of a message to another actor is tried before the message becomes a dead letter. @default 86_400_000 (24 hours) */
   readonly deliveryTimeoutMs?: number;
 }
 

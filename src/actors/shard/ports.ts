@@ -138,13 +138,13 @@ export interface ShardObserver {
 }
 
 export interface ShardLimits {
-  /** How many idle actors stay in memory. @default 1_000 */
+  /** How many idle actors of one shard stay in memory. @default 1_000 */
   readonly maxAwake?: number;
-  /** How many calls and steps may wait. One actor may take up half of this. @default 10_000 */
+  /** How many calls and steps may wait in one shard. One actor may take up half of this. @default 10_000 */
   readonly maxPending?: number;
   /** How many undelivered messages to one kind are kept before callers' events that send more fail. @default 10_000 */
   readonly maxOutbox?: number;
-  /** Idle actors leave memory while the snapshots of all the node's idle actors are larger. @default 134_217_728 */
+  /** How many bytes of idle actors' snapshots the node keeps in memory. @default 134_217_728 */
   readonly awakeBytesMax?: number;
   /** How many bytes of events from one callback or observable may wait before it fails. @default 33_554_432 */
   readonly callbackBytesMax?: number;
@@ -155,7 +155,7 @@ export interface ShardLimits {
   readonly heldResultsMax?: number;
   /** How many bytes of one actor's stream are kept for readers. A chunk counts 256 more than its size. @default 4_194_304 */
   readonly actorStreamBytesMax?: number;
-  /** The largest streams lose their oldest chunks while those of all the node's actors take more. @default 67_108_864 */
+  /** How many bytes the streams of all the node's actors may take. Beyond that, the largest lose their oldest chunks. @default 67_108_864 */
   readonly hostStreamBytesMax?: number;
 }
 

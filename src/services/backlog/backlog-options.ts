@@ -1,10 +1,10 @@
 /** The options of the backlog. They are apart from it so that `startApp` can check them without loading PostgreSQL's code. */
 
-/** How much of the task queue the root keeps in memory. */
+/** Limits how much of the task queue the root keeps in memory. */
 export interface BacklogOptions {
-  /** How many waiting tasks of one type, priority and `needs` the root keeps; at times twice as many. @default 1_000 */
+  /** How many waiting tasks of one type, priority and `needs` the root keeps in memory. It can briefly be twice as many. @default 1_000 */
   readonly windowSize?: number;
-  /** The same limit for their inputs, in bytes. @default 4_194_304 */
+  /** How many bytes of inputs the root keeps in memory for one type, priority and `needs`. @default 4_194_304 */
   readonly windowBytes?: number;
   /** How many combinations of `fairKey` and limits of one type take turns. Further ones wait in order. @default 10_000 */
   readonly keysMax?: number;

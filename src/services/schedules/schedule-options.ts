@@ -80,7 +80,7 @@ export interface SchedulePolicies {
   readonly isPaused?: boolean;
 }
 
-/** When a schedule fires and what it starts: give `cron` or `everyMs`, and `task` or `workflow`. */
+/** A schedule says when it fires and what it starts. Give `cron` or `everyMs`, and `task` or `workflow`. */
 export type ScheduleOptions<Input = unknown> = ScheduleTimingOptions & ScheduleTargetOptions<Input> & SchedulePolicies;
 
 /** Task options that would make all ticks one task, or give them all one time. */

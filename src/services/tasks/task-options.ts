@@ -48,16 +48,16 @@ export interface WorkOptions {
    * @default nothing
    */
   readonly capabilities?: Capabilities | readonly string[];
-  /** How many tasks the worker runs at once. A task takes as many slots as its `cost`. @default 1 */
+  /** How many tasks the worker runs at once. A task takes as many slots as its `cost`. @default 1; 10 in an application */
   readonly slots?: number;
   /**
-   * For short tasks: this many more slots' worth wait at the worker, and start without a round trip to the root. They
+   * How many extra tasks, counted by `cost`, wait at the worker, so that short tasks start without a round trip. They
    * show as running, and neither an idle worker nor a more urgent task takes their place. @default 0
    */
   readonly prefetch?: number;
   /**
    * When the node stops, lets running handlers finish within the node's shutdown time, before their signals abort.
-   * @default false: the signals abort at once
+   * @default false; true in an application
    */
   readonly finishOnStop?: boolean;
   /** The task types that a worker without handlers takes with `next` or `claim`. @default none */
@@ -74,11 +74,11 @@ export interface TaskOptions {
    * a reference.
    */
   readonly input?: unknown;
-  /** Headers for the handler, for example a traceparent: at most 32 texts, of 1,024 characters in all. @default none */
+  /** Headers for the handler, for example a traceparent: at most 32 strings, of 1,024 characters in all. @default none */
   readonly meta?: Meta;
   /** The task's id. A second `create` with the same id returns the existing task. @default a new one */
   readonly id?: string;
-  /** As `id`, for keys that come from elsewhere: a second `create` with the key returns the existing task. */
+  /** A key from another system that prevents duplicates: a second `create` with the key returns the existing task. */
   readonly idempotencyKey?: string;
   /**
    * The capabilities that the worker must have: labels, or values by label, such as
@@ -87,7 +87,7 @@ export interface TaskOptions {
   readonly needs?: Needs | readonly string[];
   /** Capabilities, written as for `needs`, that make a free worker the preferred one. @default nothing */
   readonly prefers?: Needs | readonly string[];
-  /** How many of its worker's slots it takes. @default 1 */
+  /** How many of its worker's slots the task takes. @default 1 */
   readonly cost?: number;
   /** From 0 to 9; higher priorities go first, and each minute of waiting adds 1. @default 0 */
   readonly priority?: number;

@@ -16,7 +16,7 @@ export interface WorkflowsOptions {
   readonly state?: StateManager;
   /** The functions that run steps in this process, by step type, as for `register`. @default none */
   readonly executors?: Executors;
-  /** Steps of one run that run at a time, unless its definition says otherwise. @default 10 */
+  /** How many steps of one run may run at once, unless its definition says otherwise. @default 10 */
   readonly maxParallel?: number;
   /**
    * How many runs this process works on at once. Further runs wait, or go to other processes. Use 0 for a process that
@@ -28,7 +28,7 @@ export interface WorkflowsOptions {
    * `leaseMs`. On PostgreSQL, 250 becomes a second after a minute without work. @default 250
    */
   readonly pollMs?: number;
-  /** How long running steps may finish when it closes or its node stops, in milliseconds. Then they are aborted and run again elsewhere. @default the node's `shutdownTimeoutMs` */
+  /** How long running steps may go on after `close` or a stop of the node, in milliseconds. The stop can end this sooner. Then they are aborted and run again elsewhere. @default the node's `shutdownTimeoutMs` */
   readonly drainMs?: number;
   /** How often a step may lose its process before it fails. @default 20 */
   readonly interruptionsMax?: number;
@@ -36,7 +36,7 @@ export interface WorkflowsOptions {
   readonly valueBytesMax?: number;
   /** When runs that have ended are deleted; `{}` for never. @default never on PostgreSQL, { endedMax: 1_000 } in the store */
   readonly retention?: Retention;
-  /** For the jitter of retries. @default Math.random */
+  /** Returns the random numbers for the jitter of retries. @default Math.random */
   readonly random?: Random;
   /**
    * Receives errors of background work, such as an outage of the storage, at most every 30 s. @default a warning of the
@@ -48,11 +48,11 @@ export interface WorkflowsOptions {
 export interface RunOptions {
   /** The run's id. If a run with this id exists, the call uses that run and creates nothing. @default a new one */
   readonly id?: string;
-  /** JSON, for `variable()` and for executors. @default {} */
+  /** The run's input, as JSON. Steps read it with `variable()`, and executors as `variables`. @default {} */
   readonly variables?: Values;
   /** Reads a missing variable as null instead of rejecting the run, also in its children. @default false; true for a declared workflow */
   readonly allowMissingVariables?: boolean;
-  /** JSON that every step gets, also those of child workflows: a tenant, a traceparent. @default {} */
+  /** JSON that every step gets, also in child workflows, such as a tenant or a traceparent. @default {} */
   readonly context?: Values;
   /** Up to 32 tags by which `list` finds the run. @default [] */
   readonly tags?: readonly string[];
