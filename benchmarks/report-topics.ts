@@ -32,7 +32,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "app",
         method:
-          "Two replicas of `startApp` create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes. CPU time for tasks and for idle replicas includes PostgreSQL's. One at a time means a task every 50 ms. In bulk and for 10 kB inputs all sides are tuned: 100 slots and a prefetch of 400, pg-boss with batches of 1,000, and Graphile Worker with a local queue of 500. Otherwise Graphile Worker does not batch, and its concurrency equals the slots. In the deploy, three replicas make 116 calls a second. All replicas share the cores, so more replicas add cost and no capacity. 9c5d8c58 is an earlier release. It takes about nine minutes, and `--part NAME` runs one part.",
+          'Two replicas create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes, and 9c5d8c58 is the previous release. CPU time for tasks and for idle replicas includes PostgreSQL\'s. "One at a time" means a task every 50 ms. For bulk tasks and 10 kB inputs, the replicas have 100 slots and a prefetch of 400, pg-boss uses batches of 1,000, and Graphile Worker a local queue of 500. In the other rows, Graphile Worker does not batch, and its concurrency equals the slots. During the deploy, three replicas make 116 calls a second. All replicas share the same cores, so more replicas add no capacity. The benchmark takes about nine minutes, and `--part NAME` runs one part.',
         figures: [
           ["Workflow steps, 2 replicas", "startApp, workflow steps", { DBOS: "DBOS, workflow steps" }],
           [
@@ -90,11 +90,10 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "gateway",
         method:
-          "Plain HTTP clients read a gateway's streams. The answer has 300 tokens and 1.4 kB, in a conversation of 47 kB on PostgreSQL. The bare servers write the same events with `node:http`, and relay them with `pg` or the NATS client.",
+          'Plain HTTP clients read a gateway\'s streams. An actor on PostgreSQL streams a chat answer of 300 tokens (1.4 kB) within a conversation of 47 kB. The "bare" servers write the same events with `node:http`, and relay them with `pg` or the NATS client.',
         figures: [
           ...[
             ["Commits for one answer", "commits"],
-            ["WAL for one answer", "WAL"],
             ["Bytes to the browser for one answer", "bytes to the browser"],
           ].map(([label = "", row]): Figure => [
             label,
@@ -108,17 +107,12 @@ export const TOPICS: readonly Topic[] = [
             { bare: `bare, relay through ${transport}, p50` },
           ]),
           ["Heap for each of 10,000 idle connections", "gateway, idle, heap per connection"],
-          [
-            "SQL statements of two replicas with these connections",
-            "gateway, idle, statements",
-            { "without them": "no connections, idle, statements" },
-          ],
         ],
       },
       {
         name: "backlog",
         method:
-          "One replica enqueues empty tasks and then runs them, so they pass through the backlog in PostgreSQL. CPU time is that of Node and PostgreSQL together. The large backlog has a million tasks, or ten million with `--long`, and the small one 100,000. It takes about six minutes, and `--part NAME` runs one part.",
+          "One replica enqueues empty tasks and then runs them, so they pass through the backlog in PostgreSQL. CPU time is that of Node and PostgreSQL together. The large backlog has a million tasks, or ten million with `--long`, and the small one 100,000. The benchmark takes about six minutes.",
         figures: [
           [
             "CPU time to enqueue and run a task",
@@ -144,7 +138,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "commands",
         method:
-          "A parent calls a child in another process over NATS. It is compared with `request()` of the same NATS client, and with Moleculer using JSON.",
+          "A parent calls a child in another process over NATS. The alternatives are `request()` of the same NATS client, and Moleculer with JSON.",
         figures: [
           [
             "Latency, 1 in flight, p50",
@@ -155,11 +149,6 @@ export const TOPICS: readonly Topic[] = [
             "Calls, 128 in flight",
             "node.command(), 128 in flight, rate",
             { "NATS request": "request(), 128 in flight, rate", Moleculer: "Moleculer, 128 in flight, rate" },
-          ],
-          [
-            "Calls, 1,024 in flight",
-            "node.command(), 1024 in flight, rate",
-            { "NATS request": "request(), 1024 in flight, rate", Moleculer: "Moleculer, 1024 in flight, rate" },
           ],
         ],
       },
@@ -227,11 +216,6 @@ export const TOPICS: readonly Topic[] = [
             "direct pool, CPU of the root, of the members'",
             { "through the root": "pool through the root, CPU of the root, of the members'" },
           ],
-          [
-            "CPU per call with 8 clients and 8 members",
-            "8 gateways, 8 members, CPU per call, all processes",
-            { "1 and 1": "1 gateway, 1 member, CPU per call, all processes" },
-          ],
         ],
       },
       {
@@ -297,7 +281,6 @@ export const TOPICS: readonly Topic[] = [
             "board, create + claim + complete, rate",
             { BullMQ: "BullMQ on Redis, create + claim + complete, rate" },
           ],
-          ["Latency of a claim among 10,000 workers, p50", "claim among 10,000 workers, 1 in flight, p50"],
           [
             "Overhead on tasks of 10 ms",
             "board, 10 ms tasks on 16 workers, overhead",
@@ -315,19 +298,13 @@ export const TOPICS: readonly Topic[] = [
             "PostgreSQL, chains",
             { DBOS: "DBOS, chains", "pg-boss": "pg-boss, chains" },
           ],
-          [
-            "Steps with 8 in parallel, in PostgreSQL",
-            "PostgreSQL, diamonds",
-            { DBOS: "DBOS, diamonds", "pg-boss": "pg-boss, diamonds" },
-          ],
           ["Steps in a chain, in the root's store", "store, chains"],
-          ["One run with 9,999 mapped steps, 100 at a time", "PostgreSQL, 1 → 9,999 → 1, maxParallel 100"],
         ],
       },
       {
         name: "actors",
         method:
-          "Each event has an idempotency key, and is committed to PostgreSQL before it is answered. By hand, a transaction locks a row, restores the XState actor and saves it.",
+          'Each event has an idempotency key, and is committed to PostgreSQL before it is answered. "By hand" is a transaction that locks a row, restores the XState actor and saves it.',
         figures: [
           [
             "Events of durable actors, 256 in flight",
@@ -361,12 +338,6 @@ export const TOPICS: readonly Topic[] = [
             "An actor invokes a task, from the event to the applied result",
             "invoking a task, 256 in flight, to the applied result",
             { DBOS: "DBOS, 256 in flight, to the applied result" },
-          ],
-          ["100,000 messages to one actor", "long backlog, messages to one actor, rate"],
-          [
-            "The host's peak memory during those messages",
-            "long backlog, the host's peak memory",
-            { "a tenth of them": "short backlog, the host's peak memory" },
           ],
         ],
       },
@@ -456,15 +427,6 @@ export const TOPICS: readonly Topic[] = [
             },
           ],
           [
-            "False deaths with 20% message loss",
-            "fractal-tree, loss 20 %, 1-5 ms, no stalls: false deaths",
-            {
-              "fixed timeout": "fixed 1 s / 5 s, loss 20 %, 1-5 ms, no stalls: false deaths",
-              Moleculer: "Moleculer 10 s / 30 s, loss 20 %, 1-5 ms, no stalls: false deaths",
-              Pekko: "Pekko φ 8, loss 20 %, 1-5 ms, no stalls: false deaths",
-            },
-          ],
-          [
             "False deaths with 5 s pauses",
             "fractal-tree, loss 0 %, 1-5 ms, stalls 5 s: false deaths",
             {
@@ -487,8 +449,6 @@ export const TOPICS: readonly Topic[] = [
             "fractal-tree, loss 0 %, 1-5 ms, stalls 5 s: false suspicions",
             { Pekko: "Pekko φ 8, loss 0 %, 1-5 ms, stalls 5 s: false suspicions" },
           ],
-          ["Recovery of a killed child in the parent's thread, p99", "in process, kill to SYNCHRONIZED, p99"],
-          ["Recovery of a killed worker thread, p99", "worker thread, kill to SYNCHRONIZED, p99"],
           ["Recovery of a killed child process, p99", "process, kill to SYNCHRONIZED, p99"],
           ["Recovery of a killed remote child that is restarted at once, p99", "remote, kill to SYNCHRONIZED, p99"],
         ],
@@ -504,7 +464,6 @@ export const TOPICS: readonly Topic[] = [
           "Messages are counted in a simulation of 20 children. CPU time is measured on 2,500 connections in one process.",
         figures: [
           ["Heartbeats on an idle connection", "adaptive, quiet links, signs of life"],
-          ["Heartbeats on a busy connection", "adaptive, busy links, signs of life"],
           ["CPU for 10,000 idle connections", "adaptive, quiet links, CPU per 10,000"],
         ],
       },

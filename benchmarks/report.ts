@@ -17,9 +17,9 @@ Each figure is the median over all runs, and the range is from the lowest run to
 in turn within the same run. All processes, including servers, share [one machine](#hardware), so the figures include no
 network latency. p50 and p99 are percentiles, and "in flight" is the number of concurrent operations.
 
-A figure describes the commit at which it was measured; a \`+\` marks uncommitted changes. A benchmark's "goals" are
-ratios within the same run, or counts of faults; only waits, sizes, allocations and idle cost have absolute limits.
-\`benchmarks/results\` has every reading with its goal and notes on the method, and \`benchmarks/charts\` draws them.
+A benchmark's "goals" are the project's own targets, mostly ratios to an alternative in the same run. In the repository,
+\`benchmarks/results\` has every reading with its goal. A \`+\` after a commit marks uncommitted changes, and "load" is the
+machine's load average.
 
 To measure your own hardware, run a benchmark's command in a clone of the repository, on an idle machine. Most take
 about a minute. \`--long\` adds repetitions, sizes and variants, \`--save\` updates this page, and \`NATS_SERVER\` selects
