@@ -1,7 +1,8 @@
 /** The README and docs/ as pages, and with them every file of the repository that they link to. */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, posix } from "node:path";
-import { codeBlock, writeMarkdown } from "./markdown.js";
+import { codeBlock, followLinks, writeMarkdown } from "./markdown.js";
+import { packedFiles } from "./packed.js";
 import { escaped, Page } from "./page.js";
 
 /** The folders of `docs/` with their titles, and the pages that come first in each. Other pages follow by name. */
@@ -19,7 +20,9 @@ const GROUPS: readonly { readonly folder: string; readonly title: string; readon
 /** Pages for contributors. They are built and can be linked, but the navigation and the search leave them out. */
 const INTERNAL = /^docs\/(?:internals\/|reference\/(?:protocol|machines)\.md$)/;
 
-const NOT_PACKED = /^(?:src|machines|benchmarks|\.ci|\.github|docs\/site|test(?!\/scenarios))(?:\/|$)/;
+/** A page's path in a code span, which is how the packed pages refer to those that the package leaves out. */
+const NAMED_PAGE = /<code>(docs\/internals|docs\/[\w/-]+\.md|CONTRIBUTING\.md)<\/code>(?!<\/a>)/g;
+
 const PICTURE = /\.(?:svg|png|jpe?g|gif|webp)$/;
 
 export class Guides {
@@ -52,9 +55,12 @@ export class Guides {
     return broken.map(({ from, file, anchor }) => `${from}: there is no ${file}${anchor && `#${anchor}`}`);
   }
 
-  /** Links to files that the package leaves out, which are broken for a reader of the installed manual. */
+  /** Links from packed pages to files that the package leaves out, which are broken in the installed manual. */
   get unpackedLinks(): readonly string[] {
-    const unpacked = this.#links.filter(({ file }) => NOT_PACKED.test(file));
+    const packed = packedFiles(this.#root);
+    const isPacked = (file: string): boolean => packed.some((path) => path === file || path.startsWith(`${file}/`));
+    const existing = this.#links.filter(({ file }) => this.pages.has(file) || this.pictures.has(file));
+    const unpacked = existing.filter(({ from, file }) => packed.includes(from) && !isPacked(file));
     return unpacked.map(({ from, file }) => `${from}: ${file} is not in the package; name it in a code span instead`);
   }
 
@@ -70,11 +76,21 @@ export class Guides {
   #write(file: string, page: Page): void {
     const path = join(this.#root, file);
     const follow = (href: string): string => this.#follow(file, page, href);
-    if (file.endsWith(".md")) return writeMarkdown(page, readFileSync(path, "utf8"), follow);
+    const linked = (html: string): string => this.#linkNamedPages(file, page, followLinks(html, follow));
+    if (file.endsWith(".md")) return writeMarkdown(page, readFileSync(path, "utf8"), linked);
     page.heading(1, escaped(file));
     if (statSync(path).isFile()) return page.write(codeBlock(readFileSync(path, "utf8"), posix.extname(file).slice(1)));
     const names = readdirSync(path).filter((name) => name !== "node_modules" && !name.startsWith("."));
-    writeMarkdown(page, names.map((name) => `- [${name}](${posix.basename(file)}/${name})`).join("\n"), follow);
+    writeMarkdown(page, names.map((name) => `- [${name}](${posix.basename(file)}/${name})`).join("\n"), linked);
+  }
+
+  #linkNamedPages(from: string, page: Page, html: string): string {
+    return html.replaceAll(NAMED_PAGE, (code, file: string) => {
+      this.#add(file, null);
+      const target = this.pages.get(file);
+      if (target === undefined) this.#links.push({ from, file, anchor: "" });
+      return target === undefined ? code : `<a href="${page.hrefTo(target.path)}">${code}</a>`;
+    });
   }
 
   #follow(from: string, page: Page, href: string): string {

@@ -16,9 +16,12 @@ export function toHtml(markdown: string): string {
 }
 
 /** `follow` gets each relative address, and returns what it is in the site. */
-export function writeMarkdown(page: Page, markdown: string, follow: (href: string) => string): void {
-  const linked = (html: string): string =>
-    html.replaceAll(/(?<=<(?:a|img) [^>]*?(?:href|src)=")(?!\w+:)[^"]+/g, follow);
+export function followLinks(html: string, follow: (href: string) => string): string {
+  return html.replaceAll(/(?<=<(?:a|img) [^>]*?(?:href|src)=")(?!\w+:)[^"]+/g, follow);
+}
+
+/** `linked` gets the HTML of each block, and returns it with the site's links. */
+export function writeMarkdown(page: Page, markdown: string, linked: (html: string) => string): void {
   for (const token of marked.lexer(markdown)) {
     if (token.type === "heading") {
       const { depth, text } = token as Tokens.Heading;

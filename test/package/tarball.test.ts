@@ -4,6 +4,8 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, posix } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { packedFiles } from "../../docs/site/packed.js";
+import { expectReadmeExampleToRun } from "./readme-example.js";
 import { pack, ROOT, runAsUser } from "./user-shell.js";
 
 const PROGRAM = `
@@ -136,6 +138,11 @@ describe("the tarball", () => {
     expect(packed).toEqual(expect.arrayContaining(["LICENSE", "README.md", "CHANGELOG.md", "dist/src/index.d.ts"]));
   });
 
+  it("holds the same pages that the quick tests of the manual check", () => {
+    const isPage = (path: string): boolean => path.endsWith(".md");
+    expect(packed.filter(isPage).toSorted()).toEqual(packedFiles(ROOT).filter(isPage));
+  });
+
   it("has no link that leads out of it", async () => {
     const texts = packed.filter((path) => path.endsWith(".md"));
     const targets = texts.map(async (path) => {
@@ -146,10 +153,8 @@ describe("the tarball", () => {
     expect((await Promise.all(targets)).flat().filter(({ target }) => !isPacked(target))).toEqual([]);
   });
 
-  it("runs the README's example twice in a folder that npm init -y made", async () => {
-    await writeFile(join(project, "shop.mts"), await inPage("README.md", /## Example\n[\s\S]*?```ts\n([\s\S]*?)```/));
-    expect(await inProject(tool("tsx"), "shop.mts")).toMatchObject({ stdout: "unpaid\n" });
-    expect(await inProject(tool("tsx"), "shop.mts")).toMatchObject({ stdout: "paid\n" });
+  it("runs the README's example in a folder that npm init -y made", async () => {
+    await expectReadmeExampleToRun(project);
   });
 
   it("runs as one bundle, with the banner that the setup guide gives", async () => {
