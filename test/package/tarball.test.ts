@@ -154,6 +154,7 @@ describe("the tarball", () => {
   });
 
   it("runs the README's example in a folder that npm init -y made", async () => {
+    expect.hasAssertions();
     await expectReadmeExampleToRun(project);
   });
 
