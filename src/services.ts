@@ -61,7 +61,7 @@ export type {
   StoreListOptions,
   StoreTransaction,
   StoreWatchOptions,
-} from "./services/store/store.js";
+} from "./services/store/store-api.js";
 export type {
   DeclaredFailure,
   DeclaredTask,
@@ -117,7 +117,7 @@ export type {
 } from "../machines/tasks/descriptions.js";
 export type { Debounce, Replace, TaskLimit, TasksOptions } from "../machines/tasks/requests.js";
 export type { TaskState } from "../machines/tasks/task.js";
-export type { Convergence, WorkstreamGroup } from "./services/workstreams/group.js";
+export type { Convergence, WorkstreamGroup } from "./services/workstreams/group-api.js";
 export type { CancelGroupOptions, RetryMergeOptions } from "./services/workstreams/group-api.js";
 export type { GroupOptions, WorkstreamOptions } from "./services/workstreams/group-options.js";
 export type {

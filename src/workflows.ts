@@ -66,7 +66,7 @@ export type {
   PreviousResult,
 } from "./workflows/handoff/schema.js";
 export type { RunOptions, WorkflowsOptions } from "./workflows/orchestration/options.js";
-export type { SqlConnection, SqlPool } from "./workflows/state/postgres-database.js";
+export type { SqlConnection, SqlPool } from "./postgres/session.js";
 export type { PostgresState, PostgresStateOptions } from "./workflows/state/postgres-state.js";
 export type {
   Commit,

@@ -3,7 +3,7 @@ import type { Node, StopOptions } from "../node/node.js";
 import type { Health } from "../node/obstacles.js";
 import type { Locks } from "../services/locks/locks.js";
 import type { Schedules } from "../services/schedules/schedules.js";
-import type { Store } from "../services/store/store.js";
+import type { Store } from "../services/store/store-api.js";
 import type { Tasks } from "../services/tasks/tasks.js";
 import type { Workflows } from "../workflows/api.js";
 

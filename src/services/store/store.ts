@@ -27,17 +27,6 @@ import type {
 import { StoreWatch } from "./store-watch.js";
 import type { TypedStore } from "./typed-store.js";
 
-export type {
-  PutOptions,
-  Store,
-  StoreDecided,
-  StoreHistory,
-  StoreList,
-  StoreListOptions,
-  StoreTransaction,
-  StoreWatchOptions,
-} from "./store-api.js";
-
 const serviceOf = perHost((client) => new StoreOfNode(client));
 
 /**

@@ -34,8 +34,6 @@ import { SerialQueue } from "../../async/serial-queue.js";
 import { unlessAborted } from "../../async/abort.js";
 import { waitIn, type WorkstreamWaitOptions } from "./waiting.js";
 
-export type { Convergence, WorkstreamGroup };
-
 export class GroupHandle<Result> implements WorkstreamGroup<Result> {
   readonly name: string;
   readonly isNew: boolean;

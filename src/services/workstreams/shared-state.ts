@@ -9,7 +9,7 @@ import { waitOf } from "../client/client.js";
 import { text } from "../client/request-checks.js";
 import type { UsedLease } from "../client/used-lease.js";
 import { STORE } from "../host/store-pushes.js";
-import type { Store, StoreDecided, StoreHistory, StoreTransaction } from "../store/store.js";
+import type { Store, StoreDecided, StoreHistory, StoreTransaction } from "../store/store-api.js";
 import { copyOf } from "./copy.js";
 import type { Until, Within } from "./line.js";
 import { waitIn, type WorkstreamWaitOptions } from "./waiting.js";

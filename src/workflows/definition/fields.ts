@@ -44,8 +44,6 @@ export function between(min: number, max: number): Check {
   );
 }
 
-export { DURATION_MAX_MS };
-
 export const duration = between(0, DURATION_MAX_MS);
 export const count = rule("an integer >= 0", (value: number) => Number.isSafeInteger(value) && value >= 0);
 export const anything: Check = () => {};

@@ -8,7 +8,8 @@ import { codeOf, propertyOf } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
 import { GroupCommit } from "../../async/group-commit.js";
 import { storeOperation } from "../../services/client/request-checks.js";
-import { type Store, stores } from "../../services/store/store.js";
+import type { Store } from "../../services/store/store-api.js";
+import { stores } from "../../services/store/store.js";
 import type { Clock } from "../../time/clock.js";
 import { pollAt } from "../../time/manual-clock.js";
 import {

@@ -1,1 +1,0 @@
-export type { SqlConnection, SqlPool } from "../../postgres/session.js";
