@@ -6,6 +6,7 @@ import { assertSchema } from "../../node/options/commands.js";
 import type { UndeclaredCode } from "../../node/options/failures.js";
 import { HandlerError } from "../../node/options/handler-error.js";
 import type { Given, Signature } from "../../node/options/operation.js";
+import { validate } from "../../node/options/schema-issues.js";
 import { callable, known, positiveInteger, record } from "../../option-checks.js";
 import type { RunningTask } from "./claimed-task.js";
 import { withOwnSlots } from "./own-slots.js";
@@ -111,22 +112,6 @@ function validating(run: TaskHandler, input: StandardSchemaV1 | null, output: St
 function mismatch(code: string, what: string): (issues: string) => Error {
   return (issues) =>
     new HandlerError(code, { message: `the ${what} does not match its schema: ${issues}`, retryable: false });
-}
-
-async function validate(
-  schema: StandardSchemaV1 | null,
-  value: unknown,
-  toError: (issues: string) => Error,
-): Promise<unknown> {
-  if (schema === null) return value;
-  const result = await schema["~standard"].validate(value);
-  if (result.issues === undefined) return result.value;
-  throw toError(result.issues.map(describeIssue).join("; "));
-}
-
-function describeIssue({ path = [], message }: StandardSchemaV1.Issue): string {
-  const keys = path.map((part) => String(typeof part === "object" ? part.key : part));
-  return keys.length === 0 ? message : `${keys.join(".")}: ${message}`;
 }
 
 export function isDeclared(value: unknown): value is DeclaredTask<unknown, unknown> {

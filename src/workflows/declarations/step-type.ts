@@ -1,10 +1,11 @@
 /** Declares a type of step: its name, input, result and errors, for the workflows that use it and for its executor. */
 import type { Signature } from "../../node/options/operation.js";
+import { validate } from "../../node/options/schema-issues.js";
 import { callable } from "../../option-checks.js";
 import { checkName } from "../definition/json.js";
 import type { Executors } from "../execution/agents.js";
 import type { Executor, StepContext } from "../execution/executor.js";
-import { type Schemas, schemasOf, validate } from "./validation.js";
+import { type Schemas, schemasOf } from "./validation.js";
 
 /** The executor of a declared step type. */
 export type TypedExecutor<Input, Result> = (context: StepContext<Input>) => Result | PromiseLike<Result>;

@@ -8,13 +8,14 @@ import type { WaitOptions } from "../../async/deadline.js";
 import { type ExecutionError, InvalidOptionError, OrchestrationError } from "../../errors.js";
 import { codeOf, propertyOf } from "../../mishaps.js";
 import type { Failure } from "../../node/options/failures.js";
+import { validate } from "../../node/options/schema-issues.js";
 import { record } from "../../option-checks.js";
 import type { Workflows } from "../api.js";
 import type { ChangeOptions, RerunOptions } from "../change-options.js";
 import type { RunOptions } from "../orchestration/options.js";
 import type { DeclaredWorkflow, WorkflowTypes } from "./builder-types.js";
 import type { TypedRuns } from "./run-types.js";
-import { validate, validateArgument } from "./validation.js";
+import { validateArgument } from "./validation.js";
 
 /** `definitionOf` gives the definition to start, with its version once `define` has assigned one. */
 export function typedRuns<Types extends WorkflowTypes>(

@@ -2,7 +2,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { InvalidOptionError } from "../../errors.js";
 import { assertSchema } from "../../node/options/commands.js";
-import { describeIssues } from "../../node/options/schema-issues.js";
+import { validate } from "../../node/options/schema-issues.js";
 import { propertyOf } from "../../mishaps.js";
 
 export interface Schemas {
@@ -18,18 +18,6 @@ export function schemasOf(signature: Schemas): Schemas {
   if (input !== null) assertSchema("operation.input", input);
   if (output !== null) assertSchema("operation.output", output);
   return { input, output };
-}
-
-/** Returns the value as the schema transforms it, or throws the error that `invalid` makes of the issues. */
-export async function validate(
-  schema: StandardSchemaV1 | null,
-  value: unknown,
-  invalid: (issues: string) => Error,
-): Promise<unknown> {
-  if (schema === null) return value;
-  const result = await schema["~standard"].validate(value);
-  if (result.issues !== undefined) throw invalid(describeIssues(result.issues));
-  return result.value;
 }
 
 /** Validates an argument of a call. @throws InvalidOptionError */
