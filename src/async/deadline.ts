@@ -17,6 +17,11 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
 }
 
+/** Picks the wait options out of a call's other options. */
+export function waitOptionsOf({ timeoutMs, signal }: WaitOptions = {}): WaitOptions {
+  return { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) };
+}
+
 export interface DeadlineOptions {
   readonly clock: Clock;
   /** Null means no limit. */

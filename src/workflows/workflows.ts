@@ -17,7 +17,7 @@ import { type RerunDifference, rollBack } from "../../machines/workflows/rewind.
 import type { Run } from "../../machines/workflows/run.js";
 import { retryUndo } from "../../machines/workflows/undo.js";
 import { type RunExplanation, stateOf, type WorkflowState } from "../../machines/workflows/views.js";
-import { type WaitOptions, withDeadline } from "../async/deadline.js";
+import { type WaitOptions, waitOptionsOf, withDeadline } from "../async/deadline.js";
 import {
   ExecutionError,
   FractalTreeError,
@@ -414,15 +414,9 @@ class WorkflowsOfNode implements Workflows {
     );
   }
 
-  #within<Value>(
-    { timeoutMs, signal: abort }: WaitOptions,
-    what: string,
-    why: string,
-    work: () => Promise<Value>,
-  ): Promise<Value> {
-    if (timeoutMs === undefined && abort === undefined) return work();
-    const wait = { ...(timeoutMs !== undefined && { timeoutMs }), ...(abort !== undefined && { signal: abort }) };
-    return withDeadline(wait, { clock: this.#node.clock, what, why: () => why }, work);
+  #within<Value>(wait: WaitOptions, what: string, why: string, work: () => Promise<Value>): Promise<Value> {
+    if (wait.timeoutMs === undefined && wait.signal === undefined) return work();
+    return withDeadline(waitOptionsOf(wait), { clock: this.#node.clock, what, why: () => why }, work);
   }
 
   #change<Options extends ChangeOptions>(

@@ -1,5 +1,6 @@
 /** `resumeMany`, `deleteMany` and `migrateAll`: which actors each takes up, and what it asks of their owners. */
 import { compareVersions } from "../../../machines/actors/versions.js";
+import { waitOptionsOf } from "../../async/deadline.js";
 import { sleep } from "../../async/sleep.js";
 import { ActorError, InvalidOptionError, WrongStateError } from "../../errors.js";
 import { actorOperation, type KindListing } from "../../node/directory/protocol.js";
@@ -155,7 +156,5 @@ function requiredFilter(given: ActorCountOptions = {}): ActorFilter {
 
 /** The filter is that of `count`, so it may have a `timeoutMs` and a `signal` too. */
 function settingsOf(given: ActorCountOptions, options: ActorBulkOptions, more?: readonly string[]): BulkSettings {
-  const { timeoutMs, signal } = given;
-  const wait = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) };
-  return resolveBulkOptions({ ...wait, ...record("options", options) }, more);
+  return resolveBulkOptions({ ...waitOptionsOf(given), ...record("options", options) }, more);
 }

@@ -1,5 +1,5 @@
 /** `actors(node).host()`: opens the kinds' state, and ties their hosts to the life of the node. */
-import { deadlineOf, type WaitOptions, withDeadline } from "../../async/deadline.js";
+import { deadlineOf, type WaitOptions, waitOptionsOf, withDeadline } from "../../async/deadline.js";
 import { ActorError, InvalidOptionError } from "../../errors.js";
 import { toError } from "../../mishaps.js";
 import {
@@ -225,7 +225,7 @@ export interface ResolvedOptions {
 /** @throws InvalidOptionError */
 export function resolveOptions(options: ActorHostOptions, { core }: NodeRuntime): ResolvedOptions {
   known("options", record("options", options), ["state", "leaseMs", "observer", "timeoutMs", "signal", ...LIMITS]);
-  const { state, timeoutMs, signal } = options;
+  const { state } = options;
   const leaseMs = delay("leaseMs", options.leaseMs ?? Math.max(LEASE_MIN_MS, core.options.failureDetector.deadMs));
   atLeast("leaseMs", leaseMs, "one second", LEASE_MIN_MS);
   const limits = LIMITS.flatMap((name) => {
@@ -237,6 +237,6 @@ export function resolveOptions(options: ActorHostOptions, { core }: NodeRuntime)
     leaseMs: Math.ceil(leaseMs),
     observer: record("observer", options.observer ?? {}),
     limits: Object.fromEntries(limits),
-    wait: { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) },
+    wait: waitOptionsOf(options),
   };
 }

@@ -1,6 +1,6 @@
 /** Starts and signals runs for `connectApp`, as an orchestrator does in a transaction. */
 import { randomUUID } from "node:crypto";
-import type { WaitOptions } from "../../async/deadline.js";
+import { waitOptionsOf } from "../../async/deadline.js";
 import { IdConflictError, InvalidOptionError } from "../../errors.js";
 import { surface } from "../../mishaps.js";
 import { joinTransaction } from "../../postgres/joined-transaction.js";
@@ -39,7 +39,7 @@ export function runWrites(writer: Writer): Pick<Workflows, "start" | "signal"> {
       const creator = { node, options: { ...RUN_DEFAULTS, state } };
       const run = (session: SqlSession): Promise<void> =>
         createInTransaction(creator, { ...wish, transaction: session }, path).catch(warnOfConflict);
-      const wait = waitOf(options);
+      const wait = waitOptionsOf(options);
       await writer.write({ what: "the new run", ledger: WORKFLOW_LEDGER, transaction, wait, isRepeatable: true, run });
       return id;
     },
@@ -54,7 +54,7 @@ export function runWrites(writer: Writer): Pick<Workflows, "start" | "signal"> {
       const names = { id: checkName("id", id), name: checkName("name", name) };
       const sent = { ...names, value, by, ...(step && { step }), ...(reason && { reason }) };
       const run = (session: SqlSession): Promise<void> => queueSignal({ node, state }, session, sent, writes);
-      const wait = waitOf(options);
+      const wait = waitOptionsOf(options);
       database.checkReadable(WORKFLOW_LEDGER);
       await writer.write({ what: "the signal", ledger: SIGNAL_LEDGER, transaction, wait, isRepeatable: false, run });
     },
@@ -65,10 +65,6 @@ function checkWrites({ writes = [], transaction }: Pick<RunOptions, "writes" | "
   if (writes.length === 0 || transaction !== undefined) return;
   const problem = "so begin a transaction, and give it as the option transaction";
   throw new InvalidOptionError("writes", undefined, "left out with connectApp unless there is a transaction", problem);
-}
-
-function waitOf({ timeoutMs, signal }: WaitOptions): WaitOptions {
-  return { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) };
 }
 
 /** As under `startApp`, the call leaves a run of another workflow alone, and resolves. */

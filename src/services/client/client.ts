@@ -8,7 +8,7 @@ import { clientContract, type Asked, type HostStatus, type Outcome, type Telling
 import { onOwnHostStop } from "../host/own-host.js";
 import { FlowWindow } from "./flow-window.js";
 import { HostCalls } from "./host-calls.js";
-import { withDeadline } from "../../async/deadline.js";
+import { waitOptionsOf, withDeadline } from "../../async/deadline.js";
 import { Reads } from "./reads.js";
 import { UsedLease } from "./used-lease.js";
 
@@ -136,14 +136,10 @@ export class ServiceClient {
   }
 
   /** Waits for `work` as long as its user does; then `until` aborts. @throws WaitTimeoutError, the signal's reason */
-  async within<Value>(
-    { timeoutMs, signal }: HostWaitOptions,
-    work: (until?: AbortSignal) => Promise<Value>,
-  ): Promise<Value> {
-    if (timeoutMs === undefined && signal === undefined) return await work();
+  async within<Value>(options: HostWaitOptions, work: (until?: AbortSignal) => Promise<Value>): Promise<Value> {
+    if (options.timeoutMs === undefined && options.signal === undefined) return await work();
     const wait = { clock: this.node.clock, what: `an answer of the host ${this.#host}`, why: () => this.#whyLate() };
-    const options = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) };
-    return await withDeadline(options, wait, (deadline) => work(deadline.signal));
+    return await withDeadline(waitOptionsOf(options), wait, (deadline) => work(deadline.signal));
   }
 
   /** The node's own trouble, such as rejected credentials, explains more than a guess about the host. */

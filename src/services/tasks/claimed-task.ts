@@ -1,5 +1,6 @@
 /** One attempt at a task, at the worker that has it. */
 import type { Assignment, RequestOf } from "../../../machines/tasks/requests.js";
+import { waitOptionsOf } from "../../async/deadline.js";
 import type { Registry } from "../../calls/registry.js";
 import { TaskRevokedError } from "../../errors.js";
 import type { ActivityEnd } from "../../node/options/activity.js";
@@ -313,9 +314,8 @@ export class Claim implements ClaimedTask {
   /** Handlers may take it from their argument alone, as they do with `input`. */
   readonly progress = (value: unknown, wait?: HostWaitOptions): Promise<void> => {
     // It is often passed as a callback, which may get other arguments.
-    const { timeoutMs, signal }: HostWaitOptions = wait ?? {};
-    const within = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) };
-    const told = this.#port.crew.board.within(within, () => this.#report(value));
+
+    const told = this.#port.crew.board.within(waitOptionsOf(wait ?? {}), () => this.#report(value));
     told.catch((error: unknown) => surface(error, `the progress of task ${this.id} was not recorded`));
     return told;
   };

@@ -1,4 +1,5 @@
 /** The `{ timeoutMs, signal }` of calls that also have options of their own. */
+import { waitOptionsOf } from "../../async/deadline.js";
 import { known, record } from "../../option-checks.js";
 import { type HostWaitOptions, WAIT_OPTIONS, waitOf } from "../client/client.js";
 
@@ -8,6 +9,5 @@ import { type HostWaitOptions, WAIT_OPTIONS, waitOf } from "../client/client.js"
  */
 export function waitIn(options: object, names: readonly string[], wait: HostWaitOptions | undefined): HostWaitOptions {
   known("options", record("options", options), [...names, ...WAIT_OPTIONS]);
-  const { timeoutMs, signal } = options as HostWaitOptions;
-  return { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }), ...waitOf(wait) };
+  return { ...waitOptionsOf(options), ...waitOf(wait) };
 }

@@ -29,10 +29,10 @@ import { count, toLetter, toStreamWishes, type WorkstreamOptions } from "./group
 import { type Line, propose, type Until } from "./line.js";
 import type { SendOptions } from "./running-workstream.js";
 import { type SharedState, StateInStore } from "./shared-state.js";
-import { deadlineOf } from "../../async/deadline.js";
+import { deadlineOf, waitOptionsOf } from "../../async/deadline.js";
 import { SerialQueue } from "../../async/serial-queue.js";
 import { unlessAborted } from "../../async/abort.js";
-import { waitIn, type WorkstreamWaitOptions } from "./waiting.js";
+import type { WorkstreamWaitOptions } from "./waiting.js";
 
 export class GroupHandle<Result> implements WorkstreamGroup<Result> {
   readonly name: string;
@@ -144,7 +144,7 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
   async cancel(given: CancelGroupOptions | string = {}): Promise<void> {
     const options = typeof given === "string" ? { reason: given } : given;
     const cancellation = cancellationOf(options);
-    await this.#line.within(waitIn(options), (until) =>
+    await this.#line.within(waitOptionsOf(options), (until) =>
       cancelGroup(this.#line, { ...cancellation, group: this.#group }, until),
     );
   }
@@ -153,7 +153,7 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
     known("options", record("options", options), ["lastWins", "timeoutMs", "signal"]);
     const retry = { group: this.#group, lastWins: flag("lastWins", options.lastWins ?? false) };
     try {
-      await this.#line.within(waitIn(options), (until) => this.#line.insist("group.retryMerge", retry, until));
+      await this.#line.within(waitOptionsOf(options), (until) => this.#line.insist("group.retryMerge", retry, until));
     } catch (error) {
       // A root of an earlier release takes the request for a message without a recipient.
       if (propertyOf(error, "reason") !== "UNKNOWN_STREAM") throw error;
@@ -168,7 +168,7 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
   #post(letter: Letter, options: SendOptions | undefined): Promise<readonly string[]> {
     const send = async (until: Until): Promise<readonly string[]> =>
       propose(await this.#line.lease(), "group.send", { ...letter, group: this.#group }, until);
-    return this.#line.within(waitIn(options), (until) => this.#changes.run(() => send(until)));
+    return this.#line.within(waitOptionsOf(options), (until) => this.#changes.run(() => send(until)));
   }
 
   async #gather({ streams, convergences }: GroupStatus, before: ByStream<Result> = {}): Promise<Convergence<Result>> {

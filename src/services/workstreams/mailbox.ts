@@ -5,8 +5,8 @@ import type { AttemptPort } from "./attempt-port.js";
 import { toLetter } from "./group-options.js";
 import { surfaceUnlessOver } from "./line.js";
 import type { RunningWorkstream, SendOptions } from "./running-workstream.js";
-import { Bell, waitIn } from "./waiting.js";
-import { deadlineOf } from "../../async/deadline.js";
+import { Bell } from "./waiting.js";
+import { deadlineOf, waitOptionsOf } from "../../async/deadline.js";
 import { SerialQueue } from "../../async/serial-queue.js";
 import { unlessAborted } from "../../async/abort.js";
 
@@ -67,7 +67,7 @@ export class Mailbox {
   }
 
   #post(letter: Letter, options: SendOptions | undefined): Promise<readonly string[]> {
-    return this.#port.within(waitIn(options), (until) =>
+    return this.#port.within(waitOptionsOf(options), (until) =>
       this.#sends.run(() => this.#port.say("attempt.send", letter, until)),
     );
   }

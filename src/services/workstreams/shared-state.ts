@@ -2,6 +2,7 @@
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { StoreVersion } from "../../../machines/store/requests.js";
 import type { GroupSettings } from "../../../machines/workstreams/requests.js";
+import { waitOptionsOf } from "../../async/deadline.js";
 import { InvalidOptionError, WrongStateError } from "../../errors.js";
 import { callable, known, positiveInteger, record } from "../../option-checks.js";
 import { answerOf } from "../client/answers.js";
@@ -12,7 +13,7 @@ import { STORE } from "../host/store-pushes.js";
 import type { Store, StoreDecided, StoreHistory, StoreTransaction } from "../store/store-api.js";
 import { copyOf } from "./copy.js";
 import type { Until, Within } from "./line.js";
-import { waitIn, type WorkstreamWaitOptions } from "./waiting.js";
+import type { WorkstreamWaitOptions } from "./waiting.js";
 
 /** One version of a key. */
 export interface StateChange {
@@ -126,7 +127,7 @@ export class StateInStore implements SharedState {
   async changeLog(options: ChangeLogOptions = {}): Promise<readonly StateChange[]> {
     known("options", record("options", options), ["limit", "timeoutMs", "signal"]);
     const limit = positiveInteger("limit", options.limit ?? Number.MAX_SAFE_INTEGER);
-    return this.#port.within(waitIn(options), (until) => this.#changeLog(limit, until));
+    return this.#port.within(waitOptionsOf(options), (until) => this.#changeLog(limit, until));
   }
 
   async #changeLog(limit: number, until: Until): Promise<readonly StateChange[]> {

@@ -9,11 +9,6 @@ export interface WorkstreamWaitOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Picks the wait options out of a call's other options. */
-export function waitIn({ timeoutMs, signal }: WorkstreamWaitOptions = {}): WorkstreamWaitOptions {
-  return { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) };
-}
-
 /** A notice may overtake the answer that announces it: so listen first, then ask. */
 export class Bell {
   #next: Promise<void> | null = null;

@@ -8,6 +8,7 @@ import {
   hasWorkspaces,
   type Supply,
 } from "../../../machines/workstreams/requests.js";
+import { waitOptionsOf } from "../../async/deadline.js";
 import { InvalidOptionError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
 import { callable, known, record } from "../../option-checks.js";
@@ -28,7 +29,7 @@ import {
 } from "./group-options.js";
 import { Line, propose, surfaceUnlessOver } from "./line.js";
 import type { WorkstreamHandler } from "./running-workstream.js";
-import { waitIn, type WorkstreamWaitOptions } from "./waiting.js";
+import type { WorkstreamWaitOptions } from "./waiting.js";
 import { whenAborted } from "../../async/abort.js";
 
 export interface WorkstreamWorkOptions extends Pick<WorkOptions, "capabilities" | "metadata"> {
@@ -163,7 +164,7 @@ class WorkstreamsOfNode implements Workstreams {
 
   async cancel(name: string, options: CancelGroupOptions = {}): Promise<void> {
     const cancellation = cancellationOf(options);
-    await this.#line.within(waitIn(options), async (until) => {
+    await this.#line.within(waitOptionsOf(options), async (until) => {
       const { id } = await this.#line.ask("group.find", { name: shortName("name", name) }, until);
       await cancelGroup(this.#line, { ...cancellation, group: id }, until);
     });
