@@ -1,5 +1,6 @@
 /** An HTTP server refuses what a former holder of a lock sends. */
 import { callable, known, positiveInteger } from "../../option-checks.js";
+import { rememberLatest } from "../../protocol/remember-latest.js";
 
 /** The header that names the token: `{ [TOKEN_HEADER]: String(held.token) }`. */
 export const TOKEN_HEADER = "fencing-token";
@@ -41,33 +42,20 @@ export function guardRequests<Request extends RequestLike, Response extends Resp
   known("options", options, ["nameOf", "namesMax"]);
   const { nameOf, namesMax = 100_000 } = options;
   callable("options.nameOf", nameOf);
-  const latest = new LatestTokens(positiveInteger("options.namesMax", namesMax));
+  positiveInteger("options.namesMax", namesMax);
+  const latest = new Map<string, number>();
+  const pass = (name: string, token: number): boolean => {
+    if (!Number.isSafeInteger(token) || token < (latest.get(name) ?? 0)) return false;
+    rememberLatest(latest, name, token, namesMax);
+    return true;
+  };
   return (request, response) => {
     const name = nameOf(request);
     const token = Number(String(request.headers[TOKEN_HEADER]) || Number.NaN);
-    const isLatest = (): boolean => name === undefined || latest.pass(name, token);
+    const isLatest = (): boolean => name === undefined || pass(name, token);
     if (isLatest()) return handler(request, response, isLatest);
     const isMissing = !Number.isSafeInteger(token);
     response.statusCode = isMissing ? 428 : 412;
     return response.end(isMissing ? `the header ${TOKEN_HEADER} is missing` : `a later holder has written ${name}`);
   };
-}
-
-class LatestTokens {
-  readonly #namesMax: number;
-  /** The one that was written longest ago comes first. */
-  readonly #tokens = new Map<string, number>();
-
-  constructor(namesMax: number) {
-    this.#namesMax = namesMax;
-  }
-
-  pass(name: string, token: number): boolean {
-    if (!Number.isSafeInteger(token) || token < (this.#tokens.get(name) ?? 0)) return false;
-    this.#tokens.delete(name);
-    this.#tokens.set(name, token);
-    const [oldest] = this.#tokens.keys();
-    if (this.#tokens.size > this.#namesMax && oldest !== undefined) this.#tokens.delete(oldest);
-    return true;
-  }
 }
