@@ -5,6 +5,7 @@
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { Footprint } from "../../machines/log/footprint.js";
+import { RateLimit } from "../time/rate-limit.js";
 import type { ResolvedAppOptions } from "./options.js";
 
 export interface Memory {
@@ -37,7 +38,7 @@ export class FolderLimit {
   readonly #footprints: ReadonlySet<Footprint>;
   readonly #memory: Memory;
   readonly #options: Pick<ResolvedAppOptions, "name" | "logger" | "clock">;
-  readonly #loggedAtMs = { warn: -Infinity, error: -Infinity };
+  readonly #messages: RateLimit;
 
   constructor(
     footprints: ReadonlySet<Footprint>,
@@ -47,6 +48,7 @@ export class FolderLimit {
     this.#footprints = footprints;
     this.#memory = memory;
     this.#options = options;
+    this.#messages = new RateLimit(options.clock, WARNING_INTERVAL_MS);
   }
 
   /** Returns why a write must be rejected, or null. It also logs that the folder is full, or nearly full. */
@@ -58,11 +60,12 @@ export class FolderLimit {
     const advice = `delete actors or tasks, shorten their retention, ${remedy}, or move to PostgreSQL`;
     if (share < 1) {
       const message = `the folder holds ${percent} % of the data that this process can load, and rejects writes at 100 %`;
-      if (this.#mayLog("warn")) logger.warn({ event: "app.folderNearlyFull", app, percent }, `${message}; ${advice}`);
+      if (this.#messages.allows("warn"))
+        logger.warn({ event: "app.folderNearlyFull", app, percent }, `${message}; ${advice}`);
       return null;
     }
     const why = `the folder is full: it holds as much data as this process can load; ${advice}`;
-    if (this.#mayLog("error")) logger.error({ event: "app.folderFull", app, percent }, why);
+    if (this.#messages.allows("error")) logger.error({ event: "app.folderFull", app, percent }, why);
     return why;
   }
 
@@ -79,12 +82,5 @@ export class FolderLimit {
     const ofMemory = (heapBytes / HEAP_SHARE + CONTENT_COPIES * contentBytes) / this.#memory.totalBytes;
     if (ofHeap > ofMemory) return { share: ofHeap, remedy: "raise --max-old-space-size" };
     return { share: ofMemory, remedy: "give the process more memory" };
-  }
-
-  #mayLog(level: "warn" | "error"): boolean {
-    const nowMs = this.#options.clock.now();
-    if (nowMs - this.#loggedAtMs[level] < WARNING_INTERVAL_MS) return false;
-    this.#loggedAtMs[level] = nowMs;
-    return true;
   }
 }
