@@ -51,15 +51,6 @@ export async function loadHistory(
 export async function explainRun(
   node: Endpoint,
   state: StateManager,
-  id: string,
-  limit?: number,
-): Promise<RunExplanation> {
-  return await explainLoaded(node, state, await loadRun(state, id), limit);
-}
-
-export async function explainLoaded(
-  node: Endpoint,
-  state: StateManager,
   run: Run,
   limit?: number,
 ): Promise<RunExplanation> {

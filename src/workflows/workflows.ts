@@ -210,7 +210,9 @@ class WorkflowsOfNode implements Workflows {
 
   async explain(id: string, options: { readonly limit?: number } & WaitOptions = {}): Promise<RunExplanation> {
     CHECKS.explain("options", options);
-    return this.#reading(options, "the run", () => explainRun(this.#node, this.#state, id, options.limit));
+    return this.#reading(options, "the run", async () =>
+      explainRun(this.#node, this.#state, await loadRun(this.#state, id), options.limit),
+    );
   }
 
   async history(

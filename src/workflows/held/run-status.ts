@@ -4,7 +4,7 @@ import { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import type { Endpoint } from "../../node/node.js";
 import { attemptId } from "../execution/assignment.js";
-import { explainLoaded } from "../reading.js";
+import { explainRun } from "../reading.js";
 import type { StateManager } from "../state/state-manager.js";
 import { predecessorOf } from "../orchestration/predecessors.js";
 
@@ -23,7 +23,7 @@ export async function statusOfRun(node: Endpoint, state: StateManager, id: strin
   const stored = await state.load(id);
   if (stored === null) return null;
   const run = new Run(stored.summary, stored);
-  const { explanation, steps } = await explainLoaded(node, state, run, 1);
+  const { explanation, steps } = await explainRun(node, state, run, 1);
   const [first] = steps;
   const step = run.steps.byId.get(first?.id ?? "");
   const childId = BLOCKED.has(run.status) ? undefined : childIdOf(run, step);
