@@ -5,7 +5,7 @@
  */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { propertyOf } from "../mishaps.js";
-import { withDescendants } from "./fit.js";
+import { withDescendants } from "./describe.js";
 
 /** One call of `spawn`, or one `spawnChild` action. */
 export interface Spawn {

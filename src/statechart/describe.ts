@@ -76,7 +76,8 @@ function chartOf(machine: AnyStateMachine): MachineChart {
   };
 }
 
-function withDescendants(node: AnyStateNode): AnyStateNode[] {
+/** Lists a state and all states below it, each after its parent. */
+export function withDescendants(node: AnyStateNode): AnyStateNode[] {
   return [node, ...Object.values<AnyStateNode>(node.states).flatMap(withDescendants)];
 }
 

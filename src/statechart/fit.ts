@@ -3,7 +3,7 @@
  * longer knows, and the actor then waits for ever.
  */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode, StateValue } from "xstate";
-import { isMachine } from "./describe.js";
+import { isMachine, withDescendants } from "./describe.js";
 import type { StoredAfter, StoredChild, StoredSnapshot } from "./stored-snapshot.js";
 import { isStateValue, statePath } from "./view.js";
 
@@ -89,11 +89,6 @@ export function stateById(machine: AnyStateMachine, id: string): AnyStateNode | 
   const states = statesByMachine.get(machine) ?? new Map(withDescendants(machine.root).map((node) => [node.id, node]));
   statesByMachine.set(machine, states);
   return states.get(id);
-}
-
-/** Lists a state and all states below it, each after its parent. */
-export function withDescendants(node: AnyStateNode): AnyStateNode[] {
-  return [node, ...Object.values<AnyStateNode>(node.states).flatMap(withDescendants)];
 }
 
 function timerMisfit(nodes: readonly AnyStateNode[], { timers = [] }: Stored): string | null {

@@ -1,8 +1,8 @@
 /** Completes a snapshot of plain XState with what XState does not persist: the timers, and which invocations have ended. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { textOf } from "../mishaps.js";
-import { isMachine } from "./describe.js";
-import { activeNodes, logicOf, misfitOf, withDescendants } from "./fit.js";
+import { isMachine, withDescendants } from "./describe.js";
+import { activeNodes, logicOf, misfitOf } from "./fit.js";
 import { InvalidSnapshot } from "./persisted-snapshot.js";
 import { AS_PLAIN_DATA, unmark } from "./snapshot-codec.js";
 import type { StoredAfter, StoredChild, StoredSnapshot } from "./stored-snapshot.js";

@@ -5,9 +5,8 @@
 import { isDeepStrictEqual } from "node:util";
 import type { AnyEventObject, AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { propertyOf, textOf } from "../mishaps.js";
-import { isMachine } from "./describe.js";
+import { isMachine, withDescendants } from "./describe.js";
 import type { DurableActor } from "./durable-actor.js";
-import { withDescendants } from "./fit.js";
 import { isActive } from "./invoke-options.js";
 import { childLogic, type ListedActors } from "./listed-actors.js";
 import { type ActorPath, decodeSnapshot } from "./snapshot-codec.js";

@@ -5,7 +5,7 @@
  * ZW1. Every wake time up to `#through` that has not rung is in `#times`.
  */
 import type { Clock } from "../../time/clock.js";
-import { compareIds } from "../state/names.js";
+import { compareWakeTimes } from "../state/names.js";
 import type { WakeQuery, WakeTime } from "../state/state.js";
 import { WallAlarm } from "./wall-alarm.js";
 
@@ -54,13 +54,15 @@ export class Waker {
   }
 
   #covers(time: WakeTime): boolean {
-    return typeof this.#through === "string" ? this.#through === "everything" : compare(time, this.#through) <= 0;
+    return typeof this.#through === "string"
+      ? this.#through === "everything"
+      : compareWakeTimes(time, this.#through) <= 0;
   }
 
   #sorted(untilMs: number): WakeTime[] {
     const times: WakeTime[] = [];
     for (const [id, wakeAtMs] of this.#times) if (wakeAtMs <= untilMs) times.push({ id, wakeAtMs });
-    return times.toSorted(compare);
+    return times.toSorted(compareWakeTimes);
   }
 
   #shrink(): void {
@@ -100,8 +102,4 @@ export class Waker {
     this.#arm();
     this.#refill([]);
   }
-}
-
-function compare(left: WakeTime, right: WakeTime): number {
-  return left.wakeAtMs - right.wakeAtMs || compareIds(left.id, right.id);
 }

@@ -1,5 +1,6 @@
 /** The rules for ids and other names that every engine can store, and the order in which ids are listed. */
 import { InvalidOptionError } from "../../errors.js";
+import type { WakeTime } from "./state.js";
 
 /** Two such names fit into one entry of a PostgreSQL index. */
 export const NAME_BYTES_MAX = 1_024;
@@ -31,4 +32,8 @@ export function shardCount(shards: number): number {
 export function assertShard(shard: number, shards: number): void {
   if (Number.isInteger(shard) && shard >= 0 && shard < shards) return;
   throw new InvalidOptionError("shard", shard, `a whole number from 0 to ${shards - 1}`);
+}
+
+export function compareWakeTimes(left: WakeTime, right: WakeTime): number {
+  return left.wakeAtMs - right.wakeAtMs || compareIds(left.id, right.id);
 }

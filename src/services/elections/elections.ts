@@ -5,6 +5,7 @@ import type {
   ElectionLeader,
   ElectionNotice,
 } from "../../../machines/elections/requests.js";
+import { whenAborted } from "../../async/abort.js";
 import { type WaitOptions, withDeadline } from "../../async/deadline.js";
 import { EventStream } from "../../event-stream.js";
 import { drainTimeoutOf } from "../../log/elect.js";
@@ -228,7 +229,7 @@ async function watchUnder(
   const over = firstOf(signal, lease.signal);
   try {
     found((await proposeElection<"election.watched">(lease, { type: "election.watch", name })).leader);
-    await aborted(over.signal);
+    await new Promise<void>((resolve) => whenAborted(over.signal, resolve));
   } catch (error) {
     unlessLost(error);
   } finally {
@@ -256,11 +257,4 @@ function leadershipOf(candidacy: Candidacy, { token }: ElectionLeader, clock: Cl
 function unlessEnded(error: unknown): null {
   if (codeOf(error) !== "NODE_ENDED") throw error;
   return null;
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else onAbort(signal, resolve);
-  });
 }

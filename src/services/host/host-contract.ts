@@ -78,7 +78,7 @@ export interface Opening {
 }
 
 export type Opened = { readonly status: "opened"; readonly lease: string; readonly leaseMs: number };
-type Renewed = { readonly status: "renewed"; readonly leaseMs: number; readonly notices: readonly Told[] };
+export type Renewed = { readonly status: "renewed"; readonly leaseMs: number; readonly notices: readonly Told[] };
 
 /** The host of services, as it sees itself. */
 export interface HostStatus {

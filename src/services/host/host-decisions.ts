@@ -25,7 +25,7 @@ import type { Decide, Decided } from "../../log/decisions.js";
 import { ownerOf, stepsByName } from "../../log/linked-steps.js";
 import type { ClockChange, MachineSteps, Step } from "../../log/machine-steps.js";
 import { decodePayload } from "../../protocol/payload.js";
-import type { Asked, Gone, Opened, Outcome, Proposal, Proposed, Push, Renewal } from "./host-contract.js";
+import type { Asked, Gone, Opened, Outcome, Proposal, Proposed, Push, Renewal, Renewed } from "./host-contract.js";
 import { firstNotices } from "./messenger.js";
 import { surface } from "../../mishaps.js";
 
@@ -53,12 +53,6 @@ export interface Estate {
   readonly consequences: Consequences;
   /** Who watches the store. */
   readonly watches: readonly StoreWatch[];
-}
-
-interface Renewed {
-  readonly status: "renewed";
-  readonly notices: readonly Told[];
-  readonly leaseMs: number;
 }
 
 interface Followed {

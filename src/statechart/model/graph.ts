@@ -1,6 +1,6 @@
 /** Explores the states and transitions of a model. */
 import type { AnyStateMachine } from "xstate";
-import { withDescendants } from "../fit.js";
+import { withDescendants } from "../describe.js";
 import { statePath } from "../view.js";
 
 export interface Model<State, Step> {

@@ -3,7 +3,7 @@ import type { Tables } from "../../../../machines/state/log-machine.js";
 import { TermOverError } from "../../../errors.js";
 import type { Decided } from "../../../log/decisions.js";
 import { textOf } from "../../../mishaps.js";
-import { compareIds } from "../names.js";
+import { compareWakeTimes } from "../names.js";
 import type {
   ActorKey,
   Commit,
@@ -139,10 +139,6 @@ function* messagesAfter(tables: Tables, table: string, after: number): Iterable<
     yield [last, data as Uint8Array];
   }
   for (const [key, data] of tables.entries(table)) if (Number(key) > last) yield [Number(key), data as Uint8Array];
-}
-
-function compareWakeTimes(left: WakeTime, right: WakeTime): number {
-  return left.wakeAtMs - right.wakeAtMs || compareIds(left.id, right.id);
 }
 
 function failureOf(thrown: unknown): WriteFailure {
