@@ -6,10 +6,8 @@ import type { LiveTimer } from "./durable-timers.js";
 import { activeNodes, afterEventType } from "./fit.js";
 import type { ActorPath } from "./snapshot-codec.js";
 import { StepFailure } from "./step-failure.js";
-import type { StoredChild, StoredSnapshot, StoredTimer } from "./stored-snapshot.js";
+import type { Stored, StoredChild, StoredTimer } from "./stored-snapshot.js";
 import { definedFields } from "./undefined-fields.js";
-
-type Stored = StoredSnapshot<unknown>;
 
 export interface TimerEntry {
   readonly serial: number;

@@ -4,10 +4,8 @@
  */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode, StateValue } from "xstate";
 import { isMachine, withDescendants } from "./describe.js";
-import type { StoredAfter, StoredChild, StoredSnapshot } from "./stored-snapshot.js";
+import type { Stored, StoredAfter, StoredChild } from "./stored-snapshot.js";
 import { isStateValue, statePath } from "./view.js";
-
-type Stored = StoredSnapshot<unknown>;
 
 const pathsByState = new WeakMap<AnyStateNode, string>();
 /** For a state without parallel regions above it: the paths of all states that are active with it. */

@@ -5,9 +5,7 @@ import { isMachine, withDescendants } from "./describe.js";
 import { activeNodes, logicOf, misfitOf } from "./fit.js";
 import { InvalidSnapshot } from "./persisted-snapshot.js";
 import { AS_PLAIN_DATA, unmark } from "./snapshot-codec.js";
-import type { StoredAfter, StoredChild, StoredSnapshot } from "./stored-snapshot.js";
-
-type Stored = StoredSnapshot<unknown>;
+import type { Stored, StoredAfter, StoredChild } from "./stored-snapshot.js";
 
 /** Starts each `after` of the active states at `nowMs`. What does not fit is left for `misfitOf`. @throws InvalidSnapshot */
 export function completeImported(machine: AnyStateMachine, stored: Stored, nowMs: number): Stored {

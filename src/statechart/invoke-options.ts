@@ -7,9 +7,7 @@ import { propertyOf } from "../mishaps.js";
 import { isMachine } from "./describe.js";
 import { activeNodes } from "./fit.js";
 import { childLogic, isListedSource, type ListedActors, ownMisfitOf } from "./listed-actors.js";
-import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";
-
-type Stored = StoredSnapshot<unknown>;
+import type { Stored, StoredChild } from "./stored-snapshot.js";
 
 /**
  * Returns a snapshot that fits the machine with the declared options. If two children would then share a `systemId`, it

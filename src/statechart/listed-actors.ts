@@ -4,11 +4,9 @@
  */
 import type { AnyActorLogic, AnyStateMachine } from "xstate";
 import { logicOf, misfitOf } from "./fit.js";
-import type { StoredSnapshot } from "./stored-snapshot.js";
+import type { Stored } from "./stored-snapshot.js";
 
 export type ListedActors = Readonly<Record<string, AnyActorLogic>>;
-
-type Stored = StoredSnapshot<unknown>;
 
 /** Begins the source of a child whose logic its parent does not list, and which XState therefore cannot restore. */
 const LISTED = "fractal.listed.";

@@ -10,9 +10,7 @@ import type { DurableActor } from "./durable-actor.js";
 import { isActive } from "./invoke-options.js";
 import { childLogic, type ListedActors } from "./listed-actors.js";
 import { type ActorPath, decodeSnapshot } from "./snapshot-codec.js";
-import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";
-
-type Stored = StoredSnapshot<unknown>;
+import type { Stored, StoredChild, StoredSnapshot } from "./stored-snapshot.js";
 
 export interface Finding {
   /** `stuckIfChanged` is for what an unchanged machine can show too, as with a guard that reads the time. */

@@ -60,3 +60,6 @@ export interface StoredDelayedEvent extends TimerBase {
   /** The ids of the children that lead from the top machine to the receiver. */
   readonly target: readonly string[];
 }
+
+/** A stored snapshot with any context. */
+export type Stored = StoredSnapshot<unknown>;

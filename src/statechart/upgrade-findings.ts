@@ -12,9 +12,8 @@ import { isActive } from "./invoke-options.js";
 import { actorsOf, childLogic, findListed, type ListedActors } from "./listed-actors.js";
 import { type Finding, missedTransition, type RunningMachine } from "./missed-transitions.js";
 import { decodeSnapshot } from "./snapshot-codec.js";
-import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";
+import type { Stored, StoredChild } from "./stored-snapshot.js";
 
-type Stored = StoredSnapshot<unknown>;
 /** `src` is the source under which the child is stored. */
 type NamedSpawn = Omit<Spawn, "source"> & { readonly src: string };
 
