@@ -11,8 +11,8 @@ import { rootOf } from "../../protocol/path.js";
 import { handoffPort } from "../handoffs/services.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import { type InvocationHost, invocationHost } from "../shard/invocation-host.js";
-import type { MessagePort, Shard, ShardLimits, ShardObserver, ShardStats } from "../shard/ports.js";
-import { startShard } from "../shard/shard.js";
+import type { MessagePort, ShardLimits, ShardObserver, ShardStats } from "../shard/ports.js";
+import { Shard } from "../shard/shard.js";
 import { Tracing } from "../shard/tracing.js";
 import type { KindStore, ShardStore } from "../state/state.js";
 import { hasDeparted } from "./departures.js";
@@ -162,7 +162,7 @@ export class KindHost {
     const { node, kind, store, router, messages, limits, observer } = this.#options;
     const { core } = router.runtime;
     const { telemetry } = core.options;
-    const shard: Shard = startShard({
+    const shard: Shard = new Shard({
       ...limits,
       kind,
       store: claim,

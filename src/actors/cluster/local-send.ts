@@ -1,6 +1,6 @@
 /** An event on its way to a shard that the caller's own node has open. The shard answers it without a promise between. */
 import { decodePayload } from "../../protocol/payload.js";
-import type { Shard } from "../shard/ports.js";
+import type { Shard } from "../shard/shard.js";
 import type { Answered } from "../shard/steps.js";
 import type { CallQueue } from "./call-queue.js";
 import type { PendingCall } from "./pending-call.js";

@@ -5,8 +5,9 @@ import { isOutage } from "../../postgres/errors.js";
 import { GroupCommit } from "../../async/group-commit.js";
 import type { Clock } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
-import type { PostSource, Shard } from "../shard/ports.js";
+import type { PostSource } from "../shard/ports.js";
 import { postedAtMs } from "../shard/messages.js";
+import type { Shard } from "../shard/shard.js";
 import { POSTS_SOURCE, type ShardPosts } from "../state/posts.js";
 import type { ShardStore } from "../state/state.js";
 

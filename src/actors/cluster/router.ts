@@ -16,7 +16,7 @@ import { propertyOf, textOf, toError } from "../../mishaps.js";
 import { actorOperation, type KindListing } from "../../node/directory/protocol.js";
 import type { NodeRuntime } from "../../node/runtime.js";
 import type { Clock } from "../../time/clock.js";
-import type { Shard } from "../shard/ports.js";
+import type { Shard } from "../shard/shard.js";
 import { askDirectory, inBackground, isTransient } from "./directory-client.js";
 import type { HostOperation, ItemResult, Reply } from "./messages.js";
 import { callHost } from "./older-hosts.js";

@@ -5,7 +5,7 @@
  * AC2. Other chunks stay in the actor's buffer until an answer has room, so a slow caller holds few of them.
  */
 import { encodeKept } from "../../protocol/payload.js";
-import type { Shard } from "../shard/ports.js";
+import type { Shard } from "../shard/shard.js";
 import { type StepKey, stepKeyOf, type StepMark } from "../shard/step-mark.js";
 import type { StreamEntry } from "../shard/stream-buffer.js";
 import type { StreamCursor, StreamStart } from "../shard/stream-cursor.js";

@@ -23,7 +23,8 @@ import { floorsToReport, placeShards } from "../../../machines/actors/placement.
 import { compareVersions } from "../../../machines/actors/versions.js";
 import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import type { NodeRuntime } from "../../node/runtime.js";
-import type { Shard, ShardEnd } from "../shard/ports.js";
+import type { ShardEnd } from "../shard/ports.js";
+import type { Shard } from "../shard/shard.js";
 import type { KindStore, ShardStore } from "../state/state.js";
 import { recordDeparture } from "./departures.js";
 import { Membership } from "./membership.js";

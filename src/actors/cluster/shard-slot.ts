@@ -2,7 +2,8 @@
 import { unlessAborted } from "../../async/abort.js";
 import { textOf } from "../../mishaps.js";
 import type { Clock } from "../../time/clock.js";
-import type { Shard, ShardEnd } from "../shard/ports.js";
+import type { ShardEnd } from "../shard/ports.js";
+import type { Shard } from "../shard/shard.js";
 import type { KindStore, ShardStore } from "../state/state.js";
 import { WatchSessions } from "./watch-sessions.js";
 

@@ -4,7 +4,7 @@ import { encodeKept } from "../../protocol/payload.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Clock, Timer } from "../../time/clock.js";
 import type { ActorChange, ActorView } from "../kind/views.js";
-import type { Shard } from "../shard/ports.js";
+import type { Shard } from "../shard/shard.js";
 import {
   type ItemResult,
   POLL_MS,

@@ -1,69 +1,14 @@
-/** The interface of the runtime of one owned shard, and what that runtime needs from its host. It knows no network. */
+/** What the runtime of one owned shard needs from its host, and what it reports. It knows no network. */
 import type { EventObject } from "xstate";
 import type { Logger } from "../../node/options/options.js";
-import type { Meta } from "../../protocol/messages.js";
 import type { Clock, Random } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
-import type { ActorAddress, ActorAnswer, ActorChange, ActorExplanation, ActorView, StepSource } from "../kind/views.js";
+import type { ActorAddress, ActorView, StepSource } from "../kind/views.js";
 import type { StoredEntry } from "../state/history.js";
 import type { ShardStore } from "../state/state.js";
 import type { HandoffPort, WaitingScan } from "./handoff-port.js";
 import type { InvocationHost } from "./invocation-host.js";
-import type { Coverage } from "./step-mark.js";
-import type { Answered, SentEvent } from "./steps.js";
-import type { StreamCursor, StreamStart } from "./stream-cursor.js";
 import type { Tracing } from "./tracing.js";
-
-/**
- * Runs the actors of one claimed shard. Calls for one actor are applied in the order in which they are made, and
- * settle after a commit. Inputs and events become the shard's own: pass copies.
- *
- * Calls reject with `ActorError`, or with `InvalidOptionError` for a malformed id or key. After `ACTOR_UNAVAILABLE`
- * the shard applies no later call: repeat the call at the next owner, with the same key.
- */
-export interface Shard {
-  /** Resolves when the shard has stopped and its claim is released. Never rejects. */
-  readonly ended: Promise<ShardEnd>;
-  create(id: string, input: unknown, key?: string, meta?: Meta): Promise<ActorAnswer>;
-  /** As `create`, from the result of `encodeImport`. */
-  import(id: string, snapshot: Uint8Array, key?: string, meta?: Meta): Promise<ActorAnswer>;
-  send(id: string, event: unknown, key?: string): Promise<ActorAnswer>;
-  /**
-   * Sends events that must not overtake each other. Once one has failed, the later ones are not applied, and reject with
-   * `ACTOR_UNAVAILABLE`. So a repeat of the list, after a lost answer, cannot apply the failed event after them.
-   */
-  sendAll(id: string, events: readonly SentEvent[]): Promise<ActorAnswer>[];
-  /** As `send`, without a promise. `caller` gets one outcome, which may come before this returns. */
-  sendFor(caller: Answered, id: string, event: SentEvent): void;
-  /** Resolves with null if there is no such actor. */
-  get(id: string): Promise<ActorView | null>;
-  explain(id: string): Promise<ActorExplanation>;
-  history(id: string, request: HistoryRequest): Promise<HistoryPage>;
-  /** Continues a paused actor. With `discard`, the timer or message that paused it is dropped first. */
-  resume(id: string, options?: { readonly discard?: boolean }, key?: string, meta?: Meta): Promise<ActorView>;
-  /** Resolves with whether the actor existed. */
-  delete(id: string, key?: string): Promise<boolean>;
-  /** Resumes or deletes the actor if it matches the call's `filter`. Resolves with false if it does not. */
-  ifMatching(type: "resume" | "delete", id: string, call: SentEvent): Promise<ActorView | boolean>;
-  /** Stores the first messages of a batch, at least one. Resolves with the highest number now stored from that source. */
-  receive(batch: MessageBatch): Promise<number>;
-  /** Calls the listener with each committed revision, and with null for a deletion. Returns a function that ends this. */
-  subscribe(id: string, listener: (change: ActorChange | null) => void): () => void;
-  /** Returns a cursor in what the actor's invocations emit. `notify` is called when there is more, until it is closed. */
-  readStream(id: string, start: StreamStart, notify: () => void): StreamCursor;
-  streamCoverage(id: string): Coverage;
-  /** Asks the storage whether the claim still holds. If it does not, the shard ends as `fenced`. */
-  confirm(): void;
-  stats(): ShardStats;
-  /** Starts no more promises, and resolves when the running ones have ended or `finishTimeoutMs` has passed. */
-  finishPromises(): Promise<void>;
-  /** Stops the invocations for good, while calls go on. The next owner starts them again. */
-  stopInvocations(): void;
-  /** Rejects new calls, commits what was accepted, stops the invocations and releases the claim. */
-  close(): Promise<void>;
-  /** Stops at once. Waiting calls reject with `ACTOR_UNAVAILABLE`. */
-  abort(reason: string): void;
-}
 
 export interface ShardEnd {
   /** After `fenced` or `failed`, a new claim continues from the last commit. */

@@ -26,7 +26,7 @@ import { guardObserver } from "./observer.js";
 import type { OutboxPort } from "./outbox-queue.js";
 import { Outbox } from "./outbox.js";
 import { type Overflow, storedOverflows } from "./overflow.js";
-import type { HistoryPage, HistoryRequest, MessageBatch, Shard, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
+import type { HistoryPage, HistoryRequest, MessageBatch, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
 import { Receiver } from "./receiver.js";
 import type { Resident } from "./resident.js";
 import { Residents, type ResidentsPort } from "./residents.js";
@@ -38,12 +38,15 @@ import { withUndelivered } from "./views.js";
 import { Waker } from "./waker.js";
 import { WindDown } from "./wind-down.js";
 
-/** Starts to run the actors of a claimed shard: it wakes those that are due, and delivers their stored messages. */
-export function startShard(options: ShardOptions): Shard {
-  return new OwnedShard(options);
-}
-
-class OwnedShard implements Shard {
+/**
+ * Runs the actors of one claimed shard. Calls for one actor are applied in the order in which they are made, and
+ * settle after a commit. Inputs and events become the shard's own: pass copies.
+ *
+ * Calls reject with `ActorError`, or with `InvalidOptionError` for a malformed id or key. After `ACTOR_UNAVAILABLE`
+ * the shard applies no later call: repeat the call at the next owner, with the same key.
+ */
+export class Shard {
+  /** Resolves when the shard has stopped and its claim is released. Never rejects. */
   readonly ended: Promise<ShardEnd>;
   readonly #context: ShardContext;
   readonly #controller = new AbortController();
@@ -62,6 +65,7 @@ class OwnedShard implements Shard {
   /** Why calls are rejected. */
   #closed: string | null = null;
 
+  /** Starts to run the actors: it wakes those that are due, and delivers their stored messages. */
   constructor(options: ShardOptions) {
     const { store, messages, clock } = options;
     this.#maxPending = options.maxPending ?? 10_000;
@@ -104,6 +108,7 @@ class OwnedShard implements Shard {
     return this.#ask(id, "create", { event: input, key, meta });
   }
 
+  /** As `create`, from the result of `encodeImport`. */
   import(id: string, snapshot: Uint8Array, key?: string, meta?: Meta): Promise<ActorAnswer> {
     return this.#ask(id, "import", { event: snapshot, key, meta });
   }
@@ -112,10 +117,15 @@ class OwnedShard implements Shard {
     return this.#ask(id, "send", { event, key });
   }
 
+  /** As `send`, without a promise. `caller` gets one outcome, which may come before this returns. */
   sendFor(caller: Answered, id: string, event: SentEvent): void {
     this.#submit(id, new Call("send", event, caller));
   }
 
+  /**
+   * Sends events that must not overtake each other. Once one has failed, the later ones are not applied, and reject with
+   * `ACTOR_UNAVAILABLE`. So a repeat of the list, after a lost answer, cannot apply the failed event after them.
+   */
   sendAll(id: string, events: readonly SentEvent[]): Promise<ActorAnswer>[] {
     let last: Call | undefined;
     return events.map((event) => {
@@ -125,6 +135,7 @@ class OwnedShard implements Shard {
     });
   }
 
+  /** Resolves with null if there is no such actor. */
   get(id: string): Promise<ActorView | null> {
     return this.#ask(id, "get", { event: undefined });
   }
@@ -143,27 +154,33 @@ class OwnedShard implements Shard {
     return await readHistory(this.#context, id, request, () => this.#committer.barrier());
   }
 
+  /** Continues a paused actor. With `discard`, the timer or message that paused it is dropped first. */
   resume(id: string, options: { readonly discard?: boolean } = {}, key?: string, meta?: Meta): Promise<ActorView> {
     return this.#ask(id, "resume", { event: options.discard, key, meta });
   }
 
+  /** Resolves with whether the actor existed. */
   delete(id: string, key?: string): Promise<boolean> {
     return this.#ask(id, "delete", { event: undefined, key });
   }
 
+  /** Resumes or deletes the actor if it matches the call's `filter`. Resolves with false if it does not. */
   ifMatching(type: "resume" | "delete", id: string, call: SentEvent): Promise<ActorView | boolean> {
     return this.#ask(id, type, call);
   }
 
+  /** Stores the first messages of a batch, at least one. Resolves with the highest number now stored from that source. */
   async receive(batch: MessageBatch): Promise<number> {
     if (this.#closed !== null) throw unavailable(this.#context.kind.name, null, this.#closed, "notStarted");
     return await this.#receiver.receive(batch);
   }
 
+  /** Calls the listener with each committed revision, and with null for a deletion. Returns a function that ends this. */
   subscribe(id: string, listener: (change: ActorChange | null) => void): () => void {
     return this.#feed.subscribe(id, listener);
   }
 
+  /** Returns a cursor in what the actor's invocations emit. `notify` is called when there is more, until it is closed. */
   readStream(id: string, start: StreamStart, notify: () => void): StreamCursor {
     return this.#context.streams.read(id, start, notify);
   }
@@ -172,6 +189,7 @@ class OwnedShard implements Shard {
     return this.#context.streams.coverage(id);
   }
 
+  /** Asks the storage whether the claim still holds. If it does not, the shard ends as `fenced`. */
   confirm(): void {
     if (this.#closed === null) void this.#committer.barrier();
   }
@@ -183,15 +201,18 @@ class OwnedShard implements Shard {
     return { awake: this.#residents.size, pending, invocations, outbox: this.#outbox.size };
   }
 
+  /** Starts no more promises, and resolves when the running ones have ended or `finishTimeoutMs` has passed. */
   finishPromises(): Promise<void> {
     return this.#context.windDown.finish(this.#context.kind.settings.finishTimeoutMs);
   }
 
+  /** Stops the invocations for good, while calls go on. The next owner starts them again. */
   stopInvocations(): void {
     this.#context.windDown.isOver = true;
     for (const resident of this.#residents.values()) resident.stopInvocations();
   }
 
+  /** Rejects new calls, commits what was accepted, stops the invocations and releases the claim. */
   async close(): Promise<void> {
     if (this.#closed === null) {
       this.#halt("its shard is moving to another host");
@@ -205,6 +226,7 @@ class OwnedShard implements Shard {
     await this.ended;
   }
 
+  /** Stops at once. Waiting calls reject with `ACTOR_UNAVAILABLE`. */
   abort(reason: string): void {
     this.#end("aborted", reason);
   }

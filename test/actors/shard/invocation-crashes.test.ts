@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { createMachine, fromCallback, fromPromise, sendTo } from "xstate";
 import { type ActorKind, actorKind, type ActorKindOptions } from "../../../src/actors/kind/actor-kind.js";
 import { attemptOf } from "../../../src/actors/kind/attempt.js";
-import type { Shard } from "../../../src/actors/shard/ports.js";
+import type { Shard } from "../../../src/actors/shard/shard.js";
 import { Rig } from "./rig.js";
 
 class Uploads {

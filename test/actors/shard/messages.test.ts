@@ -5,7 +5,7 @@ import { z } from "zod";
 import { shardOf } from "../../../machines/actors/placement.js";
 import { actorKind, type ActorKindOptions } from "../../../src/actors/kind/actor-kind.js";
 import { sendToActor } from "../../../src/actors/kind/send-to-actor.js";
-import type { Shard } from "../../../src/actors/shard/ports.js";
+import type { Shard } from "../../../src/actors/shard/shard.js";
 import { Rig } from "./rig.js";
 
 const inboxMachine = createMachine({

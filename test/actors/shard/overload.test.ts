@@ -3,11 +3,11 @@ import { describe, expect, it } from "vitest";
 import { type AnyStateMachine, assign, createMachine, fromCallback, fromPromise } from "xstate";
 import { z } from "zod";
 import { shardOf } from "../../../machines/actors/placement.js";
+import type { Shard } from "../../../src/actors/shard/shard.js";
 import { sleep } from "../../../src/async/sleep.js";
 import { PayloadTooLargeError } from "../../../src/errors.js";
 import { type ActorKind, actorKind, type ActorKindOptions } from "../../../src/actors/kind/actor-kind.js";
 import { sendToActor } from "../../../src/actors/kind/send-to-actor.js";
-import type { Shard } from "../../../src/actors/shard/ports.js";
 import { fromRow } from "../../../src/actors/shard/record.js";
 import { Rig } from "./rig.js";
 

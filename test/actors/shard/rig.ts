@@ -4,8 +4,8 @@ import { shardOf } from "../../../machines/actors/placement.js";
 import type { ActorKind } from "../../../src/actors/kind/actor-kind.js";
 import type { ActorDeadLetter } from "../../../src/actors/kind/views.js";
 import { toDeadLetter } from "../../../src/actors/shard/messages.js";
-import type { MessageBatch, Shard, ShardLimits, StepReport } from "../../../src/actors/shard/ports.js";
-import { startShard } from "../../../src/actors/shard/shard.js";
+import type { MessageBatch, ShardLimits, StepReport } from "../../../src/actors/shard/ports.js";
+import { Shard } from "../../../src/actors/shard/shard.js";
 import { memoryActors } from "../../../src/actors/state/memory.js";
 import type { Commit, CommitOutcome, KindStore, MessageQuery, ShardStore } from "../../../src/actors/state/state.js";
 import { SimulatedClock } from "../../../src/testing/world/simulated-clock.js";
@@ -76,7 +76,7 @@ export class Rig {
       if (shards === undefined) throw new Error(`no node hosts ${name}`);
       return shards;
     };
-    return startShard({
+    return new Shard({
       ...limits,
       kind,
       store: this.#watched(store),
