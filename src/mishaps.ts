@@ -78,6 +78,11 @@ export function textOf(thrown: unknown): string {
   }
 }
 
+/** Bounds a message, and makes it well-formed, so that it can be sent and stored. */
+export function shortened(text: string, lengthMax = 1_000): string {
+  return (text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text).toWellFormed();
+}
+
 /** The `code` of an error; empty for none. */
 export function codeOf(thrown: unknown): string {
   const code = propertyOf(thrown, "code");

@@ -5,9 +5,8 @@
  * CUP1. It gives up after `WAIT_SECONDS_MAX` without progress. The seconds are counted one by one, so that the time in
  *       which the process was frozen does not count.
  */
-import { textOf } from "../../mishaps.js";
+import { shortened, textOf } from "../../mishaps.js";
 import type { Timer } from "../../time/clock.js";
-import { shortened } from "./checks.js";
 import type { ShardContext } from "./context.js";
 import type { HandoffResult } from "./handoff-port.js";
 import { isStale } from "./handoff-steps.js";

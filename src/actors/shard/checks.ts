@@ -3,7 +3,7 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { AnyEventObject } from "xstate";
 import { withDeadline } from "../../async/deadline.js";
 import { ActorError, type ActorErrorCode, InvalidOptionError } from "../../errors.js";
-import { textOf } from "../../mishaps.js";
+import { shortened, textOf } from "../../mishaps.js";
 import { describeIssues } from "../../node/options/schema-issues.js";
 import { toStoredError } from "../../protocol/stored-error.js";
 import type { StepFailure } from "../../statechart/step-failure.js";
@@ -14,7 +14,6 @@ import type { ActorKind } from "../kind/actor-kind.js";
 import { isStorableName, NAME_BYTES_MAX } from "../state/names.js";
 
 const NAME_RULE = `a string of 1 to ${NAME_BYTES_MAX} bytes without NUL`;
-const REASON_LENGTH_MAX = 1_000;
 
 /** @throws InvalidOptionError */
 export function checkId(id: unknown): asserts id is string {
@@ -55,11 +54,6 @@ export function validateEvent(
   } catch (thrown) {
     return failed(textOf(thrown));
   }
-}
-
-/** Bounds a text, and makes it storable in every engine. */
-export function shortened(text: string, lengthMax = REASON_LENGTH_MAX): string {
-  return (text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text).toWellFormed();
 }
 
 const CODES: Readonly<Record<StepFailure["problem"], ActorErrorCode>> = {

@@ -6,9 +6,8 @@
  * CM2. The effects and the answer of a step follow its commit.
  */
 import { sleep } from "../../async/sleep.js";
-import { textOf } from "../../mishaps.js";
+import { shortened, textOf } from "../../mishaps.js";
 import type { ActorKey, WriteFailure } from "../state/state.js";
-import { shortened } from "./checks.js";
 import { type ShardContext, STORAGE_RETRY_DELAYS_MS, wholeNowMs } from "./context.js";
 import { deletionKey } from "./deletion-key.js";
 import type { Outbox } from "./outbox.js";

@@ -8,8 +8,8 @@ import {
   withInterruptions,
 } from "../../../machines/actors/interruptions.js";
 import { handoffOf, type Interruptions, isInvoked } from "../../../machines/actors/progress.js";
+import { shortened } from "../../mishaps.js";
 import { type InvocationEntry, invocationName } from "../../statechart/durable-persist.js";
-import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import type { ActorRecord } from "./record.js";
 

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { AnyStateNode } from "xstate";
 import { storedWakeAtMs } from "../../../machines/actors/progress.js";
-import { textOf } from "../../mishaps.js";
+import { shortened, textOf } from "../../mishaps.js";
 import type { Finding } from "../../statechart/missed-transitions.js";
 import { decodeSnapshot } from "../../statechart/snapshot-codec.js";
 import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
@@ -13,7 +13,6 @@ import type { ActorKind } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
 import type { KindStore, StoredActor } from "../state/state.js";
 import { activate, snapshotBytesMax, type Stepped, steppedBy, type Surroundings, tooNewReason } from "./activation.js";
-import { shortened } from "./checks.js";
 import { type ActorRecord, fromRow } from "./record.js";
 
 export interface DryRunOptions {

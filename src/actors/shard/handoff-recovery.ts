@@ -6,10 +6,9 @@
  */
 import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import { sleep } from "../../async/sleep.js";
-import { textOf, toError } from "../../mishaps.js";
+import { shortened, textOf, toError } from "../../mishaps.js";
 import type { HandoffType } from "../kind/handoff-logic.js";
 import type { StoredActor } from "../state/state.js";
-import { shortened } from "./checks.js";
 import type { ShardContext } from "./context.js";
 import type { HandoffRef, WaitingScan } from "./handoff-port.js";
 import { fromRow } from "./record.js";

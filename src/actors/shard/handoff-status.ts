@@ -1,8 +1,7 @@
 /** Adds to an actor's explanation what the task queue and the workflows know of its tasks and runs. */
 import { withDeadline } from "../../async/deadline.js";
-import { textOf } from "../../mishaps.js";
+import { shortened, textOf } from "../../mishaps.js";
 import type { ActorExplanation, ActorHandoff, HandoffStatus, PendingInvocation } from "../kind/views.js";
-import { shortened } from "./checks.js";
 import type { ShardContext } from "./context.js";
 import type { Handoffs } from "./handoffs.js";
 

@@ -9,13 +9,12 @@
 import { unlessAborted } from "../../async/abort.js";
 import { withDeadline } from "../../async/deadline.js";
 import { sleep } from "../../async/sleep.js";
-import { textOf, toError } from "../../mishaps.js";
+import { shortened, textOf, toError } from "../../mishaps.js";
 import type { Meta } from "../../protocol/messages.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Timer } from "../../time/clock.js";
 import type { HandoffType } from "../kind/handoff-logic.js";
 import type { ActorHandoff, HandoffStatus } from "../kind/views.js";
-import { shortened } from "./checks.js";
 import type { ShardContext } from "./context.js";
 import {
   endsIn,

@@ -6,13 +6,12 @@
 import { types } from "node:util";
 import type { AnyEventObject } from "xstate";
 import type { StoredError } from "../../../machines/state/stored-error.js";
-import { propertyOf } from "../../mishaps.js";
+import { propertyOf, shortened } from "../../mishaps.js";
 import { decodePayload, encodePayload } from "../../protocol/payload.js";
 import { toStoredError } from "../../protocol/stored-error.js";
 import { isBytes } from "../../realms.js";
 import type { ActorHistoryEntry } from "../kind/history.js";
 import type { StoredEntry } from "../state/history.js";
-import { shortened } from "./checks.js";
 
 export type Omission = NonNullable<ActorHistoryEntry["omitted"]>;
 

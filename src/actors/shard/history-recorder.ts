@@ -6,11 +6,11 @@
  * AHI2. An entry is encoded when its step is taken, before later steps can change the event's objects.
  */
 import type { AnyEventObject } from "xstate";
+import { shortened } from "../../mishaps.js";
 import type { Logger } from "../../node/options/options.js";
 import type { Clock } from "../../time/clock.js";
 import type { HistorySettings } from "../kind/history.js";
 import type { HistoryChanges, StoredEntry } from "../state/history.js";
-import { shortened } from "./checks.js";
 import { encodeEvent, type Omission } from "./history-event.js";
 import type { ShardOptions } from "./ports.js";
 import type { ActorRecord } from "./record.js";

@@ -1,6 +1,6 @@
 /** The first step of an imported actor. It restores the snapshot as an activation does, and so takes no transition. */
 import { ActorError } from "../../errors.js";
-import { textOf } from "../../mishaps.js";
+import { shortened, textOf } from "../../mishaps.js";
 import type { DurableActor, StepResult } from "../../statechart/durable-actor.js";
 import { completeImported } from "../../statechart/imported-snapshot.js";
 import { withInvokeOptions } from "../../statechart/invoke-options.js";
@@ -10,7 +10,6 @@ import { decodeSnapshot } from "../../statechart/snapshot-codec.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import { upgradeFindings } from "../../statechart/upgrade-findings.js";
 import { newActor, type Surroundings } from "./activation.js";
-import { shortened } from "./checks.js";
 
 /** Runs in the caller's process. @throws ActorError */
 export function encodeImport(kind: string, id: string, persisted: unknown): Uint8Array {

@@ -2,10 +2,9 @@
  * A shard's committed messages, in a queue for each receiving kind (`outbox-queue.ts`). Each message gets the shard's
  * next sequence number, and the receiving shard stores the highest number that it has taken from this one.
  */
-import { codeOf, textOf } from "../../mishaps.js";
+import { codeOf, shortened, textOf } from "../../mishaps.js";
 import type { UndeliveredMessages } from "../kind/views.js";
 import type { QueueTrim } from "../state/state.js";
-import { shortened } from "./checks.js";
 import type { ShardContext } from "./context.js";
 import { handoffQueueOf } from "./handoff-commands.js";
 import type { Handoffs } from "./handoffs.js";

@@ -1,7 +1,7 @@
 /** Turns a group of steps into one commit, and decides how many steps fit into it. */
+import { shortened } from "../../mishaps.js";
 import type { HistoryChanges } from "../state/history.js";
 import type { Commit, DeadLetter, QueueTrim, StoredActor, StoredKey, StoredMessage } from "../state/state.js";
-import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import { deletionKey } from "./deletion-key.js";
 import { historyChangesOf } from "./history-recorder.js";

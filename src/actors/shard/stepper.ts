@@ -7,6 +7,7 @@
  */
 import type { AnyEventObject, StateValue } from "xstate";
 import { HEALTHY_MS, isInvoked, MESSAGE_SERIAL, restartAtMs, retryOf } from "../../../machines/actors/progress.js";
+import { shortened } from "../../mishaps.js";
 import { isMeta } from "../../protocol/fields.js";
 import type { Meta } from "../../protocol/messages.js";
 import { type DurableActor, type StepInput, type StepResult, toFailure } from "../../statechart/durable-actor.js";
@@ -18,7 +19,6 @@ import { randomId } from "../../time/clock.js";
 import type { OutgoingTask } from "../kind/enqueue-action.js";
 import type { OutgoingMessage } from "../kind/send-to-actor.js";
 import { activate, newActor, type Stepped, steppedBy } from "./activation.js";
-import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import { restoreImport } from "./import.js";
 import { enqueueCommand, ENQUEUES } from "./handoff-commands.js";

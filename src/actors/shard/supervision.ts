@@ -2,10 +2,9 @@
 import { handoffOf, retryOf } from "../../../machines/actors/progress.js";
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import { retryDelayMs } from "../../../machines/workflows/retry.js";
-import { toError } from "../../mishaps.js";
+import { shortened, toError } from "../../mishaps.js";
 import { retryHintsOf, toStoredError } from "../../protocol/stored-error.js";
 import type { StepFailure } from "../../statechart/step-failure.js";
-import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import type { ActorRecord } from "./record.js";
 import type { Cause } from "./steps.js";

@@ -1,10 +1,9 @@
 /** Starts the workflow runs of schedules in this process, for as long as its node lives. */
 import { type DeliveryOutcome, type ScheduleNotice, SCHEDULES } from "../../../machines/schedules/requests.js";
 import { sleep } from "../../async/sleep.js";
-import { codeOf, surface, textOf } from "../../mishaps.js";
+import { codeOf, shortened, surface, textOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { ServiceClient } from "../client/client.js";
-import { shortText } from "../tasks/task-values.js";
 import { createRun, discardRun, type ScheduledRun, startRun, type WorkflowStarter } from "./runs.js";
 import { ask, propose, proposeUnder } from "./schedules-host.js";
 
@@ -90,7 +89,7 @@ export class Dispatcher {
     const { name, token, work } = assigned;
     const outcome = await this.#attempt(assigned).catch((error: unknown): DeliveryOutcome => {
       this.#warn(error, `schedule ${name} could not start its workflow`);
-      return { type: "failed", error: shortText(textOf(error)) };
+      return { type: "failed", error: shortened(textOf(error)) };
     });
     // The end of this node's lease hands the delivery to another process.
     if (outcome === null || (outcome.type === "failed" && this.#stopped.signal.aborted)) return;

@@ -15,12 +15,11 @@ import type {
 import { unlessAborted } from "../../async/abort.js";
 import { sleep } from "../../async/sleep.js";
 import { RequestRefusedError } from "../../errors.js";
-import { codeOf, textOf } from "../../mishaps.js";
+import { codeOf, shortened, textOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import { BatchedReads } from "./batched-reads.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
 import { reasonOf, type RemoteBoard } from "./task-board.js";
-import { shortText } from "./task-values.js";
 
 export interface HeldTasksListener {
   /** The next page is read when this resolves. */
@@ -251,5 +250,5 @@ function isTooLarge(error: unknown): boolean {
 function refused<Start extends HeldTaskStart | EnqueuedTask>(start: Start, error: unknown): Start {
   const { id, type } = start.task;
   const task = "actor" in start.task ? { id, type, actor: start.task.actor } : { id, type };
-  return { ...start, task, refusal: { code: "TOO_LARGE", message: shortText(`${UNSENDABLE}: ${textOf(error)}`) } };
+  return { ...start, task, refusal: { code: "TOO_LARGE", message: shortened(`${UNSENDABLE}: ${textOf(error)}`) } };
 }

@@ -2,6 +2,7 @@
 import type { Assignment, RequestOf } from "../../../machines/tasks/requests.js";
 import type { TaskSummary } from "../../../machines/tasks/descriptions.js";
 import type { Needs } from "../../../machines/tasks/fitting.js";
+import { shortened } from "../../mishaps.js";
 import { known, oneOf, record } from "../../option-checks.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import { type HostWaitOptions, waitOf } from "../client/client.js";
@@ -9,7 +10,6 @@ import { text } from "../client/request-checks.js";
 import type { BoardLine } from "./board-line.js";
 import { taskName } from "./task-names.js";
 import { toNeeds, toWish } from "./task-options.js";
-import { shortText } from "./task-values.js";
 
 /** The type of the tasks that helpers run. */
 export const HELP = "help";
@@ -84,7 +84,7 @@ function toRequest(
   const priority = PRIORITIES[oneOf("severity", severity, ["low", "medium", "high", "critical"])];
   const input: Blocker = { message, kind: taskName("kind", kind), severity, needs, task: claim?.id ?? null, worker };
   const task = { ...toWish({ type: HELP, input, needs, priority }), id: `${HELP}-${name}` };
-  const report = { task, message: shortText(`${kind} (${severity}): ${message}`) };
+  const report = { task, message: shortened(`${kind} (${severity}): ${message}`) };
   return claim === null
     ? { type: "worker.block", worker, ...report }
     : { type: "task.block", token: claim.token, ...report };

@@ -13,8 +13,6 @@ import { isBytes, isPlainPrototype } from "../../realms.js";
 
 /** Up to so many bytes are kept as base64: an array of bytes takes 200 more of the host's memory than a text. */
 const AS_TEXT_BYTES_MAX = 192;
-/** Of messages for people. */
-const SAID_LENGTH_MAX = 1_000;
 
 /** A value that no root accepts. `RemoteBoard.namingLimit` replaces this error by one with the root's own limit. */
 export class OversizedError extends RequestRefusedError {
@@ -71,9 +69,4 @@ export function packValue(field: string, value: unknown): unknown {
 export function unpackValue(value: unknown): unknown {
   if (typeof value === "string") return decodePayload(Buffer.from(value, "base64"), "value");
   return typeof value === "object" && value !== null && isBytes(value) ? decodePayload(value, "value") : value;
-}
-
-/** A message that can travel and be kept, whatever it was. */
-export function shortText(text: string): string {
-  return (text.length > SAID_LENGTH_MAX ? `${text.slice(0, SAID_LENGTH_MAX)}…` : text).toWellFormed();
 }

@@ -13,6 +13,7 @@ import type { Signed, TaskAnswer, TaskNotice, TaskRequest, TaskWish } from "../.
 import { fullNotice } from "../../../machines/tasks/short-forms.js";
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
+import { shortened } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
 import type { WaitOptions } from "../../node/wait.js";
 import { callable, flag, known, oneOf, record } from "../../option-checks.js";
@@ -55,7 +56,7 @@ import {
 import { taskName } from "./task-names.js";
 import { type TaskOptions, toWish, toWorkerWish, type WorkOptions } from "./task-options.js";
 import { checkTrail, TaskTrail, type TrailOptions } from "./task-trail.js";
-import { packResult, shortText, unpackValue } from "./task-values.js";
+import { packResult, unpackValue } from "./task-values.js";
 import { waitIn } from "./task-waits.js";
 import { TrailWitness, type Witness, type WitnessOptions, type WitnessSink } from "./task-witness.js";
 import type { TaskHandler, TaskWorker } from "./task-worker.js";
@@ -381,7 +382,7 @@ class TasksOfNode implements Tasks {
 
 function signed({ reason = "", by }: TaskActionOptions): Signed {
   return {
-    reason: reason === "" ? reason : shortText(text("reason", reason)),
+    reason: reason === "" ? reason : shortened(text("reason", reason)),
     ...(by !== undefined && { by: taskName("by", by) }),
   };
 }
