@@ -139,14 +139,8 @@ export class ReplicaSettings implements SettingsSource {
     }
   }
 
-  async #join(): Promise<UsedLease | null> {
-    for (;;) {
-      try {
-        return await this.#joinUnder(await this.#client.lease());
-      } catch (error) {
-        if (codeOf(error) !== "LEASE_LOST") throw error;
-      }
-    }
+  #join(): Promise<UsedLease | null> {
+    return this.#client.underAnyLease((lease) => this.#joinUnder(lease));
   }
 
   async #joinUnder(lease: UsedLease): Promise<UsedLease | null> {

@@ -1,6 +1,7 @@
 /** What all services of one node share: one lease, made for the first use, and the way of notices to them. */
 import type { Told } from "../../../machines/leases/lease-tables.js";
 import { NodeEndedError } from "../../errors.js";
+import { codeOf } from "../../mishaps.js";
 import type { Endpoint, Node } from "../../node/node.js";
 import { known } from "../../option-checks.js";
 import { firstOf } from "../../shared-listeners.js";
@@ -105,6 +106,17 @@ export class ServiceClient {
   leaseToWrite(): Promise<UsedLease> {
     if (this.#lease !== null && this.#lease.state !== "lost") return Promise.resolve(this.#lease);
     return (this.#opening ??= this.#open().finally(() => (this.#opening = null)));
+  }
+
+  /** Runs the job under a lease, and again under a new one whenever that is lost. */
+  async underAnyLease<Value>(job: (lease: UsedLease) => Promise<Value>): Promise<Value> {
+    for (;;) {
+      try {
+        return await job(await this.lease());
+      } catch (error) {
+        if (codeOf(error) !== "LEASE_LOST") throw error;
+      }
+    }
   }
 
   /** Asks what changes nothing. */

@@ -60,7 +60,7 @@ export class Chores {
       await propose(lease, "worker.attend", { types });
       if (types.length === 0) this.#letGo();
     };
-    return this.#attendances.run(() => this.#line.underAnyLease(tell));
+    return this.#attendances.run(() => this.#line.client.underAnyLease(tell));
   }
 
   #keep(lease: UsedLease): void {

@@ -167,7 +167,7 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
 
   #post(letter: Letter, options: SendOptions | undefined): Promise<readonly string[]> {
     const send = async (until: Until): Promise<readonly string[]> =>
-      propose(await this.#line.lease(), "group.send", { ...letter, group: this.#group }, until);
+      propose(await this.#line.client.lease(), "group.send", { ...letter, group: this.#group }, until);
     return this.#line.within(waitOptionsOf(options), (until) => this.#changes.run(() => send(until)));
   }
 

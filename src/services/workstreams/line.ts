@@ -31,13 +31,13 @@ export type Within = <Value>(
 
 export class Line {
   readonly node: Endpoint;
-  readonly #client: ServiceClient;
+  readonly client: ServiceClient;
   readonly #listeners = new Set<(notice: WorkstreamNotice) => void>();
 
   constructor(node: Endpoint) {
     this.node = node;
-    this.#client = clientOf(node);
-    this.#client.listen(SERVICE, (notice) =>
+    this.client = clientOf(node);
+    this.client.listen(SERVICE, (notice) =>
       this.#listeners.forEach((listener) => listener(notice as WorkstreamNotice)),
     );
   }
@@ -47,12 +47,8 @@ export class Line {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  lease(): Promise<UsedLease> {
-    return this.#client.lease();
-  }
-
   /** Bounds a call by the user's `{ timeoutMs, signal }`. @throws InvalidOptionError, WaitTimeoutError */
-  readonly within: Within = async (wait, work) => this.#client.within(waitOf(wait), work);
+  readonly within: Within = async (wait, work) => this.client.within(waitOf(wait), work);
 
   /** Asks what changes nothing. */
   async ask<Type extends RequestType>(
@@ -60,9 +56,7 @@ export class Line {
     fields: FieldsOf<Type> & object,
     until?: Until,
   ): Promise<AnswerTo<Type>> {
-    return answerOf(
-      await this.#client.ask({ service: SERVICE, request: { ...fields, type } }, until),
-    ) as AnswerTo<Type>;
+    return answerOf(await this.client.ask({ service: SERVICE, request: { ...fields, type } }, until)) as AnswerTo<Type>;
   }
 
   /** Proposes what may be decided twice, under as many leases as it takes. */
@@ -71,7 +65,7 @@ export class Line {
     fields: FieldsOf<Type> & object,
     until?: Until,
   ): Promise<AnswerTo<Type>> {
-    return this.underAnyLease((lease) => propose(lease, type, fields, until));
+    return this.client.underAnyLease((lease) => propose(lease, type, fields, until));
   }
 
   /** False once the group is removed, and for a group of another log. */
@@ -85,16 +79,6 @@ export class Line {
     }
   }
 
-  async underAnyLease<Value>(job: (lease: UsedLease) => Promise<Value>): Promise<Value> {
-    for (;;) {
-      try {
-        return await job(await this.lease());
-      } catch (error) {
-        if (codeOf(error) !== "LEASE_LOST") throw error;
-      }
-    }
-  }
-
   /** The results or partial results of these streams, by id. */
   async read(group: string, what: "result" | "partial", streams: readonly string[]): Promise<Record<string, unknown>> {
     const read = async (stream: string) =>
@@ -104,7 +88,7 @@ export class Line {
 
   /** Resolves when the group's counter may have grown, or the group has ended. */
   untilChanged(wait: FieldsOf<"group.wait">, signal: AbortSignal = new AbortController().signal): Promise<void> {
-    const changed = this.underAnyLease(async (lease) => {
+    const changed = this.client.underAnyLease(async (lease) => {
       const bell = new Bell();
       const rung = bell.next();
       using _ = this.listen((notice) =>

@@ -186,7 +186,7 @@ class WorkstreamsOfNode implements Workstreams {
     supply: Supply,
   ): Promise<void> {
     const [line, { group, stream: id }] = [this.#line, input as StreamOfTask];
-    const lease = await line.lease();
+    const lease = await line.client.lease();
     signal.throwIfAborted();
     const early: AttemptNews[] = [];
     let notify = (news: AttemptNews): void => void early.push(news);
