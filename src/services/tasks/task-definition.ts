@@ -146,10 +146,9 @@ export async function checkInput(declared: DeclaredTask<never, unknown>, input: 
 export async function taskOptionsOf<Input>(
   declared: DeclaredTask<Input, unknown>,
   input: Given<Input>,
-  options?: DeclaredTaskOptions,
 ): Promise<TaskOptions> {
   await checkInput(declared, input);
-  return mergeOptions(declared, input, options);
+  return mergeOptions(declared, input);
 }
 
 function leftOut(prefix: string, options: object, names: readonly string[]): void {
