@@ -6,12 +6,12 @@
  *
  * Elements after the known ones are ignored, so that later versions can add some; optional fields may be missing.
  */
-import { DOWN_FORMATS, estimateCommand, type MessageFormat } from "./down-formats.js";
+import { CALL_FORMATS, estimateCommand, estimateCompletion } from "./call-formats.js";
 import { estimateField, readId } from "./fields.js";
+import { formatOf, type MessageFormat } from "./formats.js";
 import { KIND_BY_NUMBERS, type Layout, LAYOUTS, layoutKey } from "./layouts.js";
 import type { Frame, Message, UnknownMessage } from "./messages.js";
 import { Reader, UNREADABLE } from "./reader.js";
-import { estimateCompletion, UP_FORMATS } from "./up-formats.js";
 import { isWellFormed } from "./well-formed.js";
 import { Writer } from "./writer.js";
 
@@ -57,7 +57,7 @@ export function encodeFrame(frame: Outgoing & { stamp?(): number | undefined }):
 function writeMessage(message: Message): void {
   const wire = WIRES[message.kind];
   const { format } = wire;
-  const optionals = format.optionals === undefined ? 0 : format.optionals(message);
+  const optionals = format.optionals(message);
   writer.list(wire.length + optionals);
   writer.int(wire.type);
   writer.int(wire.number);
@@ -168,13 +168,12 @@ interface Wire extends Layout {
   readonly format: MessageFormat<Message>;
 }
 
-const FORMATS = { ...DOWN_FORMATS, ...UP_FORMATS } as unknown as Readonly<Record<Kind, MessageFormat<Message>>>;
-
 function toWire(kind: Kind): Wire {
   const layout = LAYOUTS[kind];
   const { length } = layout.fields;
   const optionals = layout.fields.filter(([, , optional]) => optional).length;
-  return { ...layout, length: 3 + length - optionals, lengthKnown: 3 + length, format: FORMATS[kind] };
+  const format = (CALL_FORMATS[kind] ?? formatOf(kind)) as unknown as MessageFormat<Message>;
+  return { ...layout, length: 3 + length - optionals, lengthKnown: 3 + length, format };
 }
 
 const WIRES = Object.fromEntries(Object.keys(LAYOUTS).map((kind) => [kind, toWire(kind as Kind)])) as Record<

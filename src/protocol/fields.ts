@@ -4,7 +4,7 @@
 import type { Epoch } from "../../machines/node/epoch.js";
 import { isPlainPrototype } from "../realms.js";
 import type { FieldType } from "./layouts.js";
-import type { CommandRun, ErrorCommand, Meta, Origin, Ticket } from "./messages.js";
+import type { CommandRun, ErrorCommand, Meta, Origin } from "./messages.js";
 import { packr } from "./msgpack.js";
 import { isPath, PATH_LENGTH_MAX } from "./path.js";
 import { type Reader, UNREADABLE } from "./reader.js";
@@ -100,7 +100,7 @@ export function writeProvenance(writer: Writer, { origin, urgent }: Provenance, 
   if (optionals > 1) writer.bool(urgent);
 }
 
-function writeOrigin(writer: Writer, origin: Origin | null): void {
+export function writeOrigin(writer: Writer, origin: Origin | null): void {
   if (origin === null) return writer.nil();
   writer.list(3);
   if (origin.caller === null) writer.nil();
@@ -150,16 +150,6 @@ export function writeFailureDetails(writer: Writer, { retryable, details }: Fail
   if (optionals > 0) writer.bool(retryable);
   if (optionals > 1) writer.bin(details);
   if (optionals > 2) writer.bool(true);
-}
-
-export function writeTicket(writer: Writer, { name, expiresAtMs, signature }: Ticket): void {
-  writer.text(name);
-  writer.int(expiresAtMs);
-  writer.bin(signature);
-}
-
-export function readTicket(reader: Reader): Ticket {
-  return { name: readId(reader), expiresAtMs: reader.uint(), signature: reader.bin() };
 }
 
 /** What a field takes at most, bytes. */

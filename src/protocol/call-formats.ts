@@ -1,0 +1,184 @@
+/**
+ * How calls and their answers travel: their fields in the order of their layouts, written and read one by one.
+ *
+ * They are nearly all of a busy tree's messages, and the loop of `formats.ts` takes twice as long, because V8 looks up
+ * each property by its name. A test holds these functions to the layouts (decision 28).
+ */
+import {
+  countFailureDetails,
+  countProvenance,
+  estimateMeta,
+  estimateOrigin,
+  NOTHING,
+  readId,
+  readMeta,
+  readOrigin,
+  readTarget,
+  readText,
+  writeFailure,
+  writeFailureDetails,
+  writeMeta,
+  writeProvenance,
+} from "./fields.js";
+import type { MessageFormat } from "./formats.js";
+import type { CommandRun, CompleteCommand, Message } from "./messages.js";
+import { payloadBytes } from "./payload.js";
+import { TEXT_BYTES_MAX } from "./writer.js";
+
+/** Headers of texts and payloads, and numbers. */
+const COMMAND_REST_BYTES = 4 * 5 + 3 * 9 + 1;
+/** Headers of a text and a payload, and a flag. */
+const COMPLETION_REST_BYTES = 2 * 5 + 1;
+
+/** An object of a kind has its properties in the same order wherever it is made, so that V8 takes all of them for alike. */
+export const CALL_FORMATS: { readonly [K in Message["kind"]]?: MessageFormat<Extract<Message, { kind: K }>> } = {
+  "command.run": {
+    optionals: countProvenance,
+    write(writer, message, optionals) {
+      writer.text(message.commandId);
+      writer.text(message.target);
+      writer.text(message.name);
+      writer.bin(payloadBytes(message.input));
+      writer.int(message.deadlineMs);
+      writer.bool(message.idempotent);
+      writer.int(message.minSyncVersion);
+      writeMeta(writer, message.meta);
+      if (optionals > 0) writeProvenance(writer, message, optionals);
+    },
+    read: (reader, seq, optionals) => ({
+      kind: "command.run",
+      seq,
+      commandId: readId(reader),
+      target: readTarget(reader),
+      name: readId(reader),
+      input: reader.bin(),
+      deadlineMs: reader.uint(),
+      idempotent: reader.bool(),
+      minSyncVersion: reader.uint(),
+      meta: readMeta(reader),
+      origin: optionals > 0 ? readOrigin(reader) : null,
+      urgent: optionals > 1 && reader.bool(),
+    }),
+  },
+
+  "command.reply": {
+    optionals: countFailureDetails,
+    write(writer, message, optionals) {
+      writer.text(message.requestId);
+      writeFailure(writer, message);
+      writer.bin(payloadBytes(message.output));
+      writeFailureDetails(writer, message, optionals);
+    },
+    read: (reader, seq, optionals) => ({
+      kind: "command.reply",
+      seq,
+      requestId: readId(reader),
+      status: reader.uint(),
+      code: readId(reader),
+      message: readText(reader),
+      handlerCode: readText(reader),
+      output: reader.bin(),
+      retryable: optionals > 0 && reader.bool(),
+      details: optionals > 1 ? reader.bin() : NOTHING,
+      direct: optionals > 2 && reader.bool(),
+    }),
+  },
+
+  "status.request": {
+    optionals: countProvenance,
+    write(writer, message, optionals) {
+      writer.text(message.requestId);
+      writer.text(message.name);
+      writer.bin(payloadBytes(message.input));
+      writer.int(message.deadlineMs);
+      writeMeta(writer, message.meta);
+      writeProvenance(writer, message, optionals);
+    },
+    read: (reader, seq, optionals) => ({
+      kind: "status.request",
+      seq,
+      requestId: readId(reader),
+      name: readId(reader),
+      input: reader.bin(),
+      deadlineMs: reader.uint(),
+      meta: readMeta(reader),
+      origin: optionals > 0 ? readOrigin(reader) : null,
+      urgent: optionals > 1 && reader.bool(),
+    }),
+  },
+
+  "status.call": {
+    optionals: countProvenance,
+    write(writer, message, optionals) {
+      writer.text(message.requestId);
+      writer.text(message.path);
+      writer.text(message.name);
+      writer.bin(payloadBytes(message.input));
+      writer.int(message.deadlineMs);
+      writer.bool(message.idempotent);
+      writeMeta(writer, message.meta);
+      writeProvenance(writer, message, optionals);
+    },
+    read: (reader, seq, optionals) => ({
+      kind: "status.call",
+      seq,
+      requestId: readId(reader),
+      path: readTarget(reader),
+      name: readId(reader),
+      input: reader.bin(),
+      deadlineMs: reader.uint(),
+      idempotent: reader.bool(),
+      meta: readMeta(reader),
+      origin: optionals > 0 ? readOrigin(reader) : null,
+      urgent: optionals > 1 && reader.bool(),
+    }),
+  },
+
+  "error.command": {
+    optionals: countFailureDetails,
+    write(writer, message, optionals) {
+      writer.text(message.commandId);
+      writeFailure(writer, message);
+      writeFailureDetails(writer, message, optionals);
+    },
+    read: (reader, seq, optionals) => ({
+      kind: "error.command",
+      seq,
+      commandId: readId(reader),
+      status: reader.uint(),
+      code: readId(reader),
+      message: readText(reader),
+      handlerCode: readText(reader),
+      retryable: optionals > 0 && reader.bool(),
+      details: optionals > 1 ? reader.bin() : NOTHING,
+      direct: optionals > 2 && reader.bool(),
+    }),
+  },
+
+  "complete.command": {
+    optionals: ({ direct }) => (direct === true ? 1 : 0),
+    write(writer, message, optionals) {
+      writer.text(message.commandId);
+      writer.bin(payloadBytes(message.output));
+      if (optionals > 0) writer.bool(true);
+    },
+    read: (reader, seq, optionals) => ({
+      kind: "complete.command",
+      seq,
+      commandId: readId(reader),
+      output: reader.bin(),
+      direct: optionals > 0 && reader.bool(),
+    }),
+  },
+};
+
+/** What the fields take at most, bytes. */
+export function estimateCommand({ commandId, target, name, input, meta, origin }: CommandRun): number {
+  const texts = commandId.length + target.length + name.length;
+  return texts * TEXT_BYTES_MAX + input.length + COMMAND_REST_BYTES + estimateMeta(meta) + estimateOrigin(origin);
+}
+
+/** What the fields take at most, bytes. */
+export function estimateCompletion({ commandId, output }: CompleteCommand): number {
+  return commandId.length * TEXT_BYTES_MAX + output.length + COMPLETION_REST_BYTES;
+}
