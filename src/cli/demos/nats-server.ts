@@ -1,6 +1,8 @@
 /** A real nats-server for a demo: found, not installed, on a free port of this host only. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { accessSync, constants } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { endProcess, owned } from "../owned-processes.js";
 
@@ -16,9 +18,12 @@ or set NATS_SERVER to its path. Without --processes the demo needs no server.`;
 const SERVER_START_MS = 60_000;
 const LOG_LENGTH_MAX = 10_000;
 
+/** The name of a demo's tree, and of its server. */
+export const DEMO_TREE = `fractal-tree-demo-${process.pid}`;
+
 /** @throws Error that says how to install it, or why it does not start */
-export async function startNatsServer(name: string, options: readonly string[] = []): Promise<NatsServer> {
-  const child = spawnServer(findNatsServer(), ["--addr", "127.0.0.1", "--port", "-1", "--name", name, ...options]);
+export async function startNatsServer(options: readonly string[] = []): Promise<NatsServer> {
+  const child = spawnServer(findNatsServer(), ["--addr", "127.0.0.1", "--port", "-1", "--name", DEMO_TREE, ...options]);
   try {
     const port = await listeningPort(child);
     return {
@@ -30,6 +35,19 @@ export async function startNatsServer(name: string, options: readonly string[] =
     await endProcess(child);
     throw error;
   }
+}
+
+/** Runs `use` beside a server with JetStream, whose data is removed afterwards. @throws Error as `startNatsServer` */
+export async function withJetStream<Result>(use: (server: NatsServer) => Promise<Result>): Promise<Result> {
+  await using store = await temporaryFolder();
+  await using server = await startNatsServer(["--jetstream", "--store_dir", store.path]);
+  return await use(server);
+}
+
+/** Creates a folder that is removed when it is disposed of. */
+export async function temporaryFolder(): Promise<AsyncDisposable & { readonly path: string }> {
+  const path = await mkdtemp(join(tmpdir(), `${DEMO_TREE}-`));
+  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
 }
 
 function findNatsServer(): string {

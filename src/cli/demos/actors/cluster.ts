@@ -1,15 +1,11 @@
 /** Where the demo's hosts run: in this process on a log in memory, or as processes on a nats-server with JetStream. */
-import { fork } from "node:child_process";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { memoryLog, memoryTransport, type Transport } from "../../../index.js";
 import { connectNats } from "../../../nats.js";
-import { endProcess, owned } from "../../owned-processes.js";
-import { startNatsServer } from "../nats-server.js";
+import { endProcess } from "../../owned-processes.js";
+import { forkProgram } from "../forking.js";
+import { DEMO_TREE, withJetStream } from "../nats-server.js";
 import { SeverableLog } from "../severable-log.js";
 import { SeverableTransport } from "../severable-transport.js";
-import { packagePath } from "../../package-path.js";
 import { SILENCE_MS, startHost } from "./host.js";
 
 export interface DemoHost {
@@ -29,8 +25,6 @@ export interface Cluster {
 
 type Use<Result> = (cluster: Cluster) => Promise<Result>;
 
-const HOST_PROCESS = packagePath("dist/src/cli/demos/actors/host-process.js");
-
 export async function inMemory<Result>(use: Use<Result>): Promise<Result> {
   const [broker, shared] = [memoryTransport(), memoryLog()];
   const start = (name: string): DemoHost => {
@@ -47,21 +41,16 @@ export async function inMemory<Result>(use: Use<Result>): Promise<Result> {
 }
 
 /** @throws Error that says how to install the server, or why it does not start */
-export async function onProcesses<Result>(use: Use<Result>): Promise<Result> {
-  const tree = `fractal-tree-demo-${process.pid}`;
-  const store = await mkdtemp(join(tmpdir(), `${tree}-`));
-  await using _ = { [Symbol.asyncDispose]: () => rm(store, { recursive: true, force: true }) };
-  await using server = await startNatsServer(tree, ["--jetstream", "--store_dir", store]);
-  const transport = await connectNats({ servers: server.url, tree });
-  const storage = `JetStream (nats-server, process ${server.pid})`;
-  return await use({ storage, transport, startHost: (name) => forkHost(tree, server.url, name) }).finally(() =>
-    transport.close(),
-  );
+export function onProcesses<Result>(use: Use<Result>): Promise<Result> {
+  return withJetStream(async ({ url, pid }) => {
+    const transport = await connectNats({ servers: url, tree: DEMO_TREE });
+    const storage = `JetStream (nats-server, process ${pid})`;
+    return use({ storage, transport, startHost: (name) => forkHost(url, name) }).finally(() => transport.close());
+  });
 }
 
-function forkHost(tree: string, servers: string, name: string): DemoHost {
-  const stdio = ["ignore", "ignore", "inherit", "ipc"] as const;
-  const child = owned(fork(HOST_PROCESS, [tree, servers, name], { execArgv: [], stdio: [...stdio] }));
+function forkHost(servers: string, name: string): DemoHost {
+  const child = forkProgram("actors/host-process.js", [DEMO_TREE, servers, name]);
   const ready = new Promise<void>((resolve, reject) => {
     child.once("message", () => resolve());
     child.once("error", reject);

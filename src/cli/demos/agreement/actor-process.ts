@@ -1,5 +1,6 @@
 /** One actor as a process: `node actor-process.js '<Part>'`, forked by the demo. */
 import { connectNats, jetStreamLog } from "../../../nats.js";
+import { endWithDemo } from "../forking.js";
 import { type Report, stand, type Task, Writer } from "./actors.js";
 
 /** What it is told when it is started. */
@@ -17,11 +18,7 @@ export interface Part {
 const REMOTE_SILENCE_MS = 1_000;
 const REMOTE_LEASE_MS = 5_000;
 
-// The demo has ended, in whatever way: nobody needs this process any more.
-process.on("disconnect", () => process.exit());
-if (!process.connected) process.exit();
-// Ctrl-C reaches the whole process group; the demo ends its actors.
-process.on("SIGINT", () => {});
+endWithDemo();
 
 const { name, task, servers, tree, url } = JSON.parse(process.argv[2] ?? "") as Part;
 const transport = await connectNats({ servers, tree });

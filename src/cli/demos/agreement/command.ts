@@ -1,7 +1,8 @@
 /** `fractal-tree agreement`: its arguments, its output and its exit code. */
 import { formatSeconds } from "../../format.js";
-import { interruptible } from "../../interruption.js";
+import { runInterruptibly } from "../../interruption.js";
 import { parseOptions } from "../../usage.js";
+import { withJetStream } from "../nats-server.js";
 import { play, type PlayResult } from "./play.js";
 import { Story } from "./story.js";
 
@@ -33,21 +34,15 @@ export async function agreement(args: readonly string[]): Promise<number> {
     console.log(HELP);
     return 0;
   }
-  const interruption = interruptible();
-  const stream = json ? process.stderr : process.stdout;
-  const story = new Story((text) => stream.write(text));
-  try {
-    const result = await play({ processes, story, signal: interruption.signal });
+  const story = new Story((text) => (json ? process.stderr : process.stdout).write(text));
+  return runInterruptibly(async (signal) => {
+    const playing = processes
+      ? withJetStream((server) => play({ server, story, signal }))
+      : play({ server: null, story, signal });
+    const result = await playing.finally(() => story.end());
     console.log(json ? JSON.stringify({ ok: isOk(result), ...result }) : toText(result));
     return isOk(result) ? 0 : 1;
-  } catch (error) {
-    story.end();
-    if (!interruption.signal.aborted) throw error;
-    console.error("fractal-tree: interrupted");
-    return interruption.exitCode();
-  } finally {
-    interruption.end();
-  }
+  });
 }
 
 function isOk({ count, expected, lateWriteRefused }: PlayResult): boolean {

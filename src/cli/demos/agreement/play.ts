@@ -1,13 +1,15 @@
 /** The play from start to end: writers share a counter under a lock, and lose first the root, then the lock's holder. */
+import type { NatsServer } from "../nats-server.js";
 import type { Report } from "./actors.js";
 import { openCounter, writeCount } from "./counter.js";
 import { MemoryStage } from "./memory-stage.js";
-import { openProcessStage } from "./process-stage.js";
+import { ProcessStage } from "./process-stage.js";
 import type { Stage, StageOptions } from "./stage.js";
 import type { Story } from "./story.js";
 
 export interface PlayOptions {
-  readonly processes: boolean;
+  /** Null to play in one process. */
+  readonly server: NatsServer | null;
   readonly story: Story;
   /** Ends the demo early; everything that it started is ended too. */
   readonly signal: AbortSignal;
@@ -38,11 +40,11 @@ const LIMIT_MS = 120_000;
 
 type Holding = Extract<Report, { readonly type: "holds" }>;
 
-export async function play({ processes, story, signal }: PlayOptions): Promise<PlayResult> {
+export async function play({ server, story, signal }: PlayOptions): Promise<PlayResult> {
   await using counter = await openCounter();
   const reports = new Reports(story);
   const options: StageOptions = { url: counter.url, tell: (report) => reports.tell(report) };
-  await using stage = processes ? await openProcessStage(options) : new MemoryStage(options);
+  await using stage = server === null ? new MemoryStage(options) : new ProcessStage(options, server);
   using limit = limited(LIMIT_MS);
   reports.endWith(AbortSignal.any([signal, stage.broken, limit.signal]));
   story.say(`Three candidates for one root, ${stage.description}.`);

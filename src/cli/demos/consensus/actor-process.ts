@@ -1,11 +1,9 @@
 /** One actor as a process, forked by the demo: `node actor-process.js MEMBER DIR SERVERS TREE`. */
 import { connectNats } from "../../../nats.js";
+import { endWithDemo } from "../forking.js";
 import { Actor, type Cues } from "./actor.js";
 
-process.on("disconnect", () => process.exit());
-if (!process.connected) process.exit();
-// Ctrl-C reaches the whole process group; the demo ends its actors.
-process.on("SIGINT", () => {});
+endWithDemo();
 
 const [member = "", dir = "", servers = "", tree = ""] = process.argv.slice(2);
 const actor = connectNats({ servers, tree }).then((transport) => new Actor({ member, dir, transport }));

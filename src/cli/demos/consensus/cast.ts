@@ -1,9 +1,8 @@
 /** Where the demo's actors live: in this process or in one each. Their folders are real in both cases. */
-import { fork } from "node:child_process";
 import { memoryTransport } from "../../../index.js";
-import { endProcess, owned } from "../../owned-processes.js";
+import { endProcess } from "../../owned-processes.js";
+import { forkProgram } from "../forking.js";
 import { SeverableTransport } from "../severable-transport.js";
-import { packagePath } from "../../package-path.js";
 import { Actor, type Cues } from "./actor.js";
 
 export interface Player extends Pick<Actor, "perform"> {
@@ -12,8 +11,6 @@ export interface Player extends Pick<Actor, "perform"> {
 }
 
 export type Cast = (part: { readonly member: string; readonly dir: string }) => Player;
-
-const PROGRAM = packagePath("dist/src/cli/demos/consensus/actor-process.js");
 
 export function inThisProcess(): Cast {
   const broker = memoryTransport();
@@ -30,9 +27,7 @@ export function inThisProcess(): Cast {
 
 export function inProcesses({ servers, tree }: { readonly servers: string; readonly tree: string }): Cast {
   return ({ member, dir }) => {
-    const child = owned(
-      fork(PROGRAM, [member, dir, servers, tree], { stdio: ["ignore", "ignore", "inherit", "ipc"], execArgv: [] }),
-    );
+    const child = forkProgram("consensus/actor-process.js", [member, dir, servers, tree]);
     const waiting: ((answer: never) => void)[] = [];
     child.on("message", ({ id, answer }: { readonly id: number; readonly answer: never }) => waiting[id]?.(answer));
     const ended = new Promise<Error>((resolve) => {

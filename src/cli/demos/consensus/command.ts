@@ -1,12 +1,9 @@
 /** `fractal-tree consensus`, also called `raft`: the demo, or with a verb an operator's tool. */
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { Story } from "../agreement/story.js";
 import { FOLDER_HELP, FOLDER_USAGE, init, recover } from "../../backup/raft-folder.js";
 import { interruptible } from "../../interruption.js";
-import { startNatsServer } from "../nats-server.js";
+import { DEMO_TREE, startNatsServer, temporaryFolder } from "../nats-server.js";
 import { parseOptions } from "../../usage.js";
 import { inProcesses, inThisProcess } from "./cast.js";
 import { operate, OPERATOR_HELP, OPERATOR_USAGE } from "./operate.js";
@@ -44,29 +41,19 @@ export async function consensus(args: readonly string[]): Promise<number> {
   const { processes, json } = parseOptions(args, OPTIONS, USAGE);
   const { signal, exitCode, end } = interruptible();
   const story = new Story((text) => (json ? process.stderr : process.stdout).write(text));
-  const result = await show({ processes, story, signal }).finally(end);
+  const result = await show(processes, story, signal).finally(end);
   if (result === null) return exitCode();
   console.log(json ? JSON.stringify(result) : toText(result));
   return result.ok ? 0 : 1;
 }
 
 /** Null if it was interrupted. */
-async function show({
-  processes,
-  story,
-  signal,
-}: {
-  readonly processes: boolean;
-  readonly story: Story;
-  readonly signal: AbortSignal;
-}): Promise<PlayResult | null> {
+async function show(processes: boolean, story: Story, signal: AbortSignal): Promise<PlayResult | null> {
   const interrupted = once(signal, "abort").then(() => null);
-  const tree = `fractal-tree-demo-${process.pid}`;
-  const folder = await mkdtemp(join(tmpdir(), `${tree}-`));
-  await using _ = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true, force: true }) };
-  await using server = processes ? await startNatsServer(tree) : null;
-  const cast = server === null ? inThisProcess() : inProcesses({ servers: server.url, tree });
-  await using play = new Play({ cast, folder, story });
+  await using folder = await temporaryFolder();
+  await using server = processes ? await startNatsServer() : null;
+  const cast = server === null ? inThisProcess() : inProcesses({ servers: server.url, tree: DEMO_TREE });
+  await using play = new Play({ cast, folder: folder.path, story });
   return await Promise.race([play.run(), interrupted]);
 }
 

@@ -1,6 +1,6 @@
 /** `fractal-tree demo`: its arguments, its output and its exit code. */
 import { folderOf } from "../folder.js";
-import { interruptible } from "../../interruption.js";
+import { runInterruptibly } from "../../interruption.js";
 import { parseOptions } from "../../usage.js";
 import { play, type PlayResult } from "./play.js";
 import { Progress } from "./progress.js";
@@ -40,18 +40,10 @@ export async function demo(args: readonly string[]): Promise<number> {
     return 0;
   }
   const folder = folderOf(dir, USAGE);
-  const interruption = interruptible();
   const progress = new Progress(process.stderr);
-  try {
-    const onResult = (result: PlayResult): void => console.log(json ? toJson(result) : toText(result));
-    const result = await play({ folder, processes, stay, onResult, progress, signal: interruption.signal });
+  const onResult = (result: PlayResult): void => console.log(json ? toJson(result) : toText(result));
+  return runInterruptibly(async (signal) => {
+    const result = await play({ folder, processes, stay, onResult, progress, signal }).finally(() => progress.clear());
     return isOk(result) ? 0 : 1;
-  } catch (error) {
-    progress.clear();
-    if (!interruption.signal.aborted) throw error;
-    console.error("fractal-tree: interrupted");
-    return interruption.exitCode();
-  } finally {
-    interruption.end();
-  }
+  });
 }

@@ -1,26 +1,23 @@
 /** The tree with every node as a process of its own over a nats-server; the root is the demo's own process. */
-import { type ChildProcess, fork, type ForkOptions } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import type { Node, Transport } from "../../../index.js";
 import { connectNats } from "../../../nats.js";
 import { createDemoNode, type DemoTree, PATHS_BELOW_ROOT, ROOT, started } from "./demo-tree.js";
-import { type NatsServer, startNatsServer } from "../nats-server.js";
-import { endProcess, owned } from "../../owned-processes.js";
-import { packagePath } from "../../package-path.js";
+import { DEMO_TREE, type NatsServer, startNatsServer } from "../nats-server.js";
+import { endProcess } from "../../owned-processes.js";
+import { forkProgram } from "../forking.js";
 import type { Timeline } from "./timeline.js";
 import type { WorkerReport } from "./worker-report.js";
-
-const WORKER = packagePath("dist/src/cli/demos/demo/worker.js");
 
 /** What the tree gets for its ordered end, and after that whoever that did not reach, milliseconds. */
 const SHUTDOWN_MS = 1_000;
 const GRACE_MS = 300;
 
 export async function startProcessTree(timeline: Timeline): Promise<DemoTree> {
-  const name = `fractal-tree-demo-${process.pid}`;
-  const server = await startNatsServer(name);
+  const server = await startNatsServer();
   try {
-    const transport = await connectNats({ servers: server.url, tree: name });
+    const transport = await connectNats({ servers: server.url, tree: DEMO_TREE });
     return await started(new ProcessTree({ server, transport, timeline }));
   } catch (error) {
     await server[Symbol.asyncDispose]();
@@ -64,9 +61,7 @@ class ProcessTree implements DemoTree {
 
   async respawn(path: string): Promise<void> {
     const { server, transport, timeline } = this.#options;
-    // Nothing but the summary may come to stdout; a debugger's options are for this process.
-    const options: ForkOptions = { stdio: ["ignore", "ignore", "inherit", "ipc"], execArgv: [] };
-    const child = owned(fork(WORKER, [path, server.url, transport.tree], options));
+    const child = forkProgram("demo/worker.js", [path, server.url, transport.tree]);
     this.#workers.set(path, child);
     child.on("message", ({ change, atMs }: WorkerReport) => timeline.entered(change, atMs));
     child.on("exit", (code, signal) => this.#exited(path, child, signal ?? `exit code ${code}`));

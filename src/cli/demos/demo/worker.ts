@@ -1,14 +1,11 @@
 /** One node of the demo's tree as a process: `node worker.js <path> <server> <tree>`, forked by the demo. */
 import { connectNats } from "../../../nats.js";
+import { endWithDemo } from "../forking.js";
 import { createDemoNode } from "./demo-tree.js";
 import { nowMs } from "./timeline.js";
 import type { WorkerReport } from "./worker-report.js";
 
-// The demo has ended, in whatever way: nobody needs this process any more.
-process.on("disconnect", () => process.exit());
-if (!process.connected) process.exit();
-// Ctrl-C reaches the whole process group; the demo decides in what order its tree ends.
-process.on("SIGINT", () => {});
+endWithDemo();
 
 const [path = "", servers = "", tree = ""] = process.argv.slice(2);
 const transport = await connectNats({ servers, tree });

@@ -1,7 +1,4 @@
 /** What the demo's tree stands on: threads and memory, or processes and a nats-server with JetStream. */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import {
   childProcess,
   type Log,
@@ -12,7 +9,7 @@ import {
   workerThread,
 } from "../../../index.js";
 import { connectNats, jetStreamLog } from "../../../nats.js";
-import { startNatsServer } from "../nats-server.js";
+import { DEMO_TREE, withJetStream } from "../nats-server.js";
 import { packagePath } from "../../package-path.js";
 import type { DigesterData } from "./digester.js";
 
@@ -34,16 +31,14 @@ export function onThreads<Result>(folder: string, use: Use<Result>): Promise<Res
 }
 
 /** @throws Error that says how to install the server, or why it does not start */
-export async function onProcesses<Result>(folder: string, use: Use<Result>): Promise<Result> {
-  const tree = `fractal-tree-demo-${process.pid}`;
-  const store = await mkdtemp(join(tmpdir(), `${tree}-`));
-  await using _ = { [Symbol.asyncDispose]: () => rm(store, { recursive: true, force: true }) };
-  await using server = await startNatsServer(tree, ["--jetstream", "--store_dir", store]);
-  const nats = { servers: server.url, tree };
-  const transport = await connectNats(nats);
-  const start = childProcess(DIGESTER, { data: { folder, nats } satisfies DigesterData, argv: [tree], execArgv: [] });
-  const description = `in a JetStream log (nats-server, process ${server.pid})`;
-  return await use({ description, transport, log: jetStreamLog(transport, { silenceMs: 1_000 }), start }).finally(() =>
-    transport.close(),
-  );
+export function onProcesses<Result>(folder: string, use: Use<Result>): Promise<Result> {
+  return withJetStream(async ({ url, pid }) => {
+    const nats = { servers: url, tree: DEMO_TREE };
+    const transport = await connectNats(nats);
+    const data: DigesterData = { folder, nats };
+    const start = childProcess(DIGESTER, { data, argv: [DEMO_TREE], execArgv: [] });
+    const description = `in a JetStream log (nats-server, process ${pid})`;
+    const log = jetStreamLog(transport, { silenceMs: 1_000 });
+    return use({ description, transport, log, start }).finally(() => transport.close());
+  });
 }
