@@ -173,47 +173,25 @@ export interface NodeOptions {
   readonly random?: Random;
 }
 
+/** The options that are null when they are not given. */
+type WithoutDefault = "authorize" | "authorizeCacheMs" | "epochStore" | "logger" | "inspect";
+
+type Completed = Required<Omit<NodeOptions, "path" | "detection" | "children" | "supervision" | WithoutDefault>>;
+
 /** What nodes that are made alike have in common. */
-export interface ResolvedNodeOptions {
-  readonly transport: Transport;
+export interface ResolvedNodeOptions extends Completed {
   readonly children: readonly ResolvedChildSpec[];
   readonly supervision: ResolvedSupervision;
-  readonly acceptJoining: boolean;
-  readonly childrenMax: number;
-  readonly forgetJoinedAfterMs: number;
-  readonly clientsMax: number;
-  readonly version: string;
-  readonly commands: Commands;
-  readonly requests: Commands;
   readonly authorize: ((call: PassingCall) => boolean) | null;
   readonly authorizeCacheMs: number | null;
-  readonly directSessionsMax: number;
-  readonly treeId: string;
   readonly thresholds: Thresholds;
-  readonly initTimeoutMs: number;
-  readonly recoveryTimeoutMs: number | null;
-  readonly cleanupTimeoutMs: number;
-  readonly commandTimeoutMs: number;
-  readonly hopsMax: number;
-  readonly shutdownTimeoutMs: number;
   readonly backoff: BackoffOptions;
   readonly heartbeat: HeartbeatOptions;
   readonly failureDetector: DetectorOptions;
   /** The interval of beats between nodes of one thread, milliseconds. */
   readonly localIntervalMs: number;
-  readonly onFailed: FailurePolicy;
-  readonly onOrphaned: OrphanPolicy;
-  readonly concurrency: number;
-  readonly queueMax: number;
-  readonly linkQueueMax: number;
-  readonly outcomesMax: number;
-  readonly outcomesMaxBytes: number;
-  readonly handoverMs: number;
   readonly epochStore: EpochStore | null;
   readonly logger: Logger | null;
   readonly telemetry: Instruments | null;
-  readonly revealPayloads: boolean;
   readonly inspect: Inspect | null;
-  readonly clock: Clock;
-  readonly random: Random;
 }
