@@ -1,6 +1,6 @@
 /** One node, the incidents of the tree, and what is done to nodes. */
 import { CommandError, InvalidOptionError, WrongStateError } from "../errors.js";
-import { isLibraryCall } from "../node/handlers/hold.js";
+import { isReservedName } from "../protocol/direct.js";
 import { type NodeAction, type NodeDetail, nodeOperations } from "../node/operating/node-operations.js";
 import type { Operation } from "../node/options/operation.js";
 import { param } from "./params.js";
@@ -36,7 +36,7 @@ export const NODE_ACTIONS = {
     { path: param.path, name: param.text, input: param.json },
     async ({ endpoint, within }, { path, name, input }) => {
       // Whoever may send commands could otherwise take any action, under any name.
-      if (isLibraryCall(name))
+      if (isReservedName(name))
         throw new InvalidOptionError("name", name, "a command of the application, not ft.… or ft-…");
       const result = payload(await endpoint.call(path, name, input, within));
       return { effect: `${path} has completed ${name}`, result };
@@ -59,7 +59,7 @@ export async function readNode(source: Source, path: string): Promise<NodeReadin
 async function callableAt(source: Source, detail: NodeDetail): Promise<NodeDetail["operations"]> {
   const member = detail.pool ? detail.children.find(({ link }) => link === "alive") : undefined;
   const server = member === undefined ? detail : (await readNode(source, member.path)).detail;
-  return server?.operations.filter(({ command }) => !isLibraryCall(command)) ?? [];
+  return server?.operations.filter(({ command }) => !isReservedName(command)) ?? [];
 }
 
 function nodeAction(name: NodeAction) {

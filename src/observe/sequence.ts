@@ -1,5 +1,5 @@
 /** What a node has lately sent, received and decided. The node records it from the first reading on, for as long as it is read. */
-import { isLibraryCall } from "../node/handlers/hold.js";
+import { isReservedName } from "../protocol/direct.js";
 import { isText } from "../protocol/fields.js";
 import { parentPath } from "../protocol/path.js";
 import { decodePayload } from "../protocol/payload.js";
@@ -63,7 +63,7 @@ function isLookingBy(reader: string, { from, to, name = "" }: RecordedEvent): bo
  * step it is the result.
  */
 function isBeyondHiding({ kind, name = "" }: RecordedEvent): boolean {
-  return isLibraryCall(name) || (name === "steps@1.run" && (kind === "complete.command" || kind === "command.reply"));
+  return isReservedName(name) || (name === "steps@1.run" && (kind === "complete.command" || kind === "command.reply"));
 }
 
 /** A node passes on bytes without reading them, so they may be garbled. */

@@ -26,7 +26,7 @@ export interface RouteRefusal {
   readonly atMs: number;
 }
 
-/** The package's own operations, for which a pool issues no tickets. */
+/** The package's own operations: no user's handler answers them, and a pool issues no tickets for them. */
 export function isReservedName(name: string): boolean {
   return name.startsWith("ft.") || name.startsWith("ft-");
 }

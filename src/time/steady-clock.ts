@@ -2,7 +2,7 @@
  * A clock that a user gave, such that deadlines can rely on it: it never goes back, and where it fails the process's own
  * goes on in its place.
  */
-import { surface } from "../mishaps.js";
+import { surfaceOnce } from "../mishaps.js";
 import { DELAY_MAX_MS } from "../option-checks.js";
 import type { Clock, Timer } from "./clock.js";
 import { isManual } from "./manual-clock.js";
@@ -30,7 +30,7 @@ class SteadyClock implements Clock {
   #hasFailed = false;
   /** Timers that the process's own clock keeps. */
   readonly #own = new WeakSet<Timer>();
-  #isToldOf = false;
+  readonly #complain = surfaceOnce("a node's clock fails");
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -84,8 +84,7 @@ class SteadyClock implements Clock {
     try {
       return ask();
     } catch (thrown) {
-      if (!this.#isToldOf) surface(thrown, "a node's clock fails");
-      this.#isToldOf = true;
+      this.#complain(thrown);
       return null;
     }
   }

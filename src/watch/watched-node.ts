@@ -10,6 +10,7 @@
 import { compareEpochs, type Epoch, formatEpoch } from "../../machines/node/epoch.js";
 import type { ExitKind } from "../../machines/supervision/child-spec.js";
 import type { EndNotice } from "../protocol/end-notice.js";
+import { rememberLatest } from "../protocol/remember-latest.js";
 
 /** The end of one incarnation, as a watcher learned it. */
 export interface NodeEnd {
@@ -140,11 +141,7 @@ export class WatchedNode {
     const sessions = this.#sessions[direction];
     const record = sessions.get(session) ?? { firstMs: nowMs, lastMs: nowMs };
     record.lastMs = nowMs;
-    // In the order of their latest frame.
-    sessions.delete(session);
-    sessions.set(session, record);
-    const [oldest] = sessions.keys();
-    if (sessions.size > SESSIONS_MAX && oldest !== undefined) sessions.delete(oldest);
+    rememberLatest(sessions, session, record, SESSIONS_MAX);
     return record;
   }
 

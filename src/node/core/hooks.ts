@@ -5,6 +5,7 @@
  * HK2. Each hook of the end is called once, however the node ends and whatever the others do.
  * HK3. Each has an equal share of the time left. A hook that takes longer is given up, and the next one is called.
  */
+import { unlessAborted } from "../../async/abort.js";
 import { NodeNotStartedError, WaitTimeoutError, WrongStateError } from "../../errors.js";
 import { callable } from "../../option-checks.js";
 import { assertCommandName } from "../options/commands.js";
@@ -157,13 +158,4 @@ function add(hooks: NamedHook[], name: string, hook: Hook): () => void {
 /** What it throws at once is a rejection, too. */
 async function call(hook: Hook, signal: AbortSignal): Promise<void> {
   await hook({ signal });
-}
-
-/** Rejects with the signal's reason when it aborts first. What becomes of `work` then is nobody's concern. */
-function unlessAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    if (signal.aborted) reject(signal.reason as Error);
-    signal.addEventListener("abort", () => reject(signal.reason as Error), { once: true });
-    work.then(resolve, reject);
-  });
 }

@@ -1,5 +1,6 @@
 /** The calls that wait at a node because an operator holds it. They take no place in its queue, which the services still need. */
 import { type Outcome, refused } from "../../calls/call.js";
+import { isReservedName } from "../../protocol/direct.js";
 import { reserveMs } from "../../time/reserve.js";
 
 /** Who holds a node, why and since when. */
@@ -10,14 +11,9 @@ export interface NodeHold {
   readonly atMs: number;
 }
 
-/** Whether the library makes this call, and no user's handler answers it. */
-export function isLibraryCall(name: string): boolean {
-  return name.startsWith("ft-") || name.startsWith("ft.");
-}
-
 /** Locks, leases and the library's other calls are never held. Calls to durable actors are the user's work, and are held. */
 export function passesHold(name: string): boolean {
-  return isLibraryCall(name) && !name.startsWith("ft.actor.");
+  return isReservedName(name) && !name.startsWith("ft.actor.");
 }
 
 export class Hold<Call extends { readonly deadlineAtMs: number }> {

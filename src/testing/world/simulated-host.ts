@@ -1,6 +1,7 @@
 /** One simulated process: a clock view and a transport that stop with it. */
 import { PayloadTooLargeError, TransportClosedError } from "../../errors.js";
 import type { Clock, Random, Timer } from "../../time/clock.js";
+import type { OutboxMessage } from "../../transport/outbox.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "../../transport/transport.js";
 import type { SimulatedClock } from "./simulated-clock.js";
 
@@ -16,12 +17,6 @@ export interface HostOptions {
   readonly send: (subject: string, payload: Uint8Array) => void;
   /** The host begins or ceases to listen to a subject. */
   readonly listens: (subject: string, isListening: boolean) => void;
-}
-
-interface Kept {
-  readonly subject: string;
-  readonly payload: Uint8Array;
-  readonly expiresAtMs: number;
 }
 
 /** Messages kept during an outage, as real transports bound them. */
@@ -44,7 +39,7 @@ export class SimulatedHost {
   readonly #listeners = new Map<string, Set<MessageListener>>();
   readonly #connectionListeners = new Set<(connected: boolean) => void>();
   readonly #timers = new Set<Timer>();
-  #outbox: Kept[] = [];
+  #outbox: OutboxMessage[] = [];
   /** Timers that came due while paused, in order. */
   #heldTimers: (() => void)[] = [];
   /** What arrived while paused, in order. */
