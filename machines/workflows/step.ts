@@ -1,7 +1,7 @@
 /** One step of a run in memory: its record, and what follows from the records of the others. */
 import { failurePolicyOf, signalsOf, type StepDefinition } from "./definition.js";
 import type { Vertex } from "./graph.js";
-import type { Heap } from "./heap.js";
+import type { Heap } from "../state/heap.js";
 import { hasEnded } from "./lifecycles.js";
 import type { FailedChild, StepRecord } from "./records.js";
 import { emptyTally, type Tally, type Verdict, verdictOf } from "./trigger-rules.js";

@@ -4,7 +4,7 @@
  * WS1. All of it follows from plan and records: whoever loads a run knows what its writer knew.
  */
 import { graphOf, type Vertex } from "./graph.js";
-import { Heap } from "./heap.js";
+import { Heap } from "../state/heap.js";
 import { hasEnded } from "./lifecycles.js";
 import type { Plan, StepRecord, UndoStatus } from "./records.js";
 import { Step } from "./step.js";

@@ -1,4 +1,5 @@
 /** Virtual timers in the order of their times and, at one time, of their arming. */
+import { Heap } from "../../../machines/state/heap.js";
 
 export interface Entry {
   readonly atMs: number;
@@ -9,7 +10,7 @@ export interface Entry {
 }
 
 export class TimerHeap {
-  readonly #heap: Entry[] = [];
+  readonly #heap = new Heap(isBefore);
   #order = 0;
 
   /** The `order` that the next entry will get. */
@@ -19,52 +20,21 @@ export class TimerHeap {
 
   add(atMs: number, callback: () => void): Entry {
     const entry: Entry = { atMs, order: this.#order++, callback };
-    this.#heap.push(entry);
-    siftUp(this.#heap, this.#heap.length - 1);
+    this.#heap.add(entry);
     return entry;
   }
 
   /** Returns the first entry that has not been cleared. */
   peek(): Entry | undefined {
-    while (this.#heap[0]?.callback === null) this.pop();
-    return this.#heap[0];
+    while (this.#heap.first?.callback === null) this.pop();
+    return this.#heap.first;
   }
 
   pop(): void {
-    const last = this.#heap.pop();
-    if (last === undefined || this.#heap.length === 0) return;
-    this.#heap[0] = last;
-    siftDown(this.#heap);
+    this.#heap.take();
   }
 }
 
 function isBefore(a: Entry, b: Entry): boolean {
   return a.atMs === b.atMs ? a.order < b.order : a.atMs < b.atMs;
-}
-
-function siftUp(heap: Entry[], start: number): void {
-  let index = start;
-  while (index > 0) {
-    const parent = (index - 1) >> 1;
-    if (!isBefore(heap[index] as Entry, heap[parent] as Entry)) return;
-    swap(heap, index, parent);
-    index = parent;
-  }
-}
-
-function siftDown(heap: Entry[]): void {
-  let index = 0;
-  while (true) {
-    let least = index;
-    for (const child of [2 * index + 1, 2 * index + 2]) {
-      if (child < heap.length && isBefore(heap[child] as Entry, heap[least] as Entry)) least = child;
-    }
-    if (least === index) return;
-    swap(heap, index, least);
-    index = least;
-  }
-}
-
-function swap(heap: Entry[], a: number, b: number): void {
-  [heap[a], heap[b]] = [heap[b] as Entry, heap[a] as Entry];
 }
