@@ -26,10 +26,6 @@ export class TurnOrder {
     return this.#children.get(id);
   }
 
-  has({ plan }: SupervisedChild): boolean {
-    return this.#children.has(plan.id);
-  }
-
   all(): Iterable<SupervisedChild> {
     return this.#children.values();
   }

@@ -2,7 +2,7 @@
  * The wire layout of every message: type, kind number, direction, and its fields in order. The codec, its validation and
  * the tables of `docs/reference/protocol.md` all follow from here.
  */
-import { type DownMessage, type Message, Type, type UpMessage } from "./messages.js";
+import { type Message, Type, type UpMessage } from "./messages.js";
 
 /** How a field is checked when it arrives. */
 export type FieldType =
@@ -265,10 +265,6 @@ export const KIND_BY_NUMBERS: ReadonlyMap<number, Kind> = new Map(
 
 export function layoutKey(type: number, number: number): number {
   return type * 256 + number;
-}
-
-export function isDown(message: { readonly kind: string }): message is DownMessage {
-  return LAYOUTS[message.kind as Kind]?.direction === "down";
 }
 
 export function isUp(message: { readonly kind: string }): message is UpMessage {

@@ -8,7 +8,6 @@ import { isMeta } from "../../src/protocol/fields.js";
 import {
   type Field,
   type FieldType,
-  isDown,
   isUp,
   KIND_BY_NUMBERS,
   LAYOUTS,
@@ -130,10 +129,9 @@ describe("the layouts", () => {
 
   it("tell the direction of each kind and know no others", () => {
     for (const kind of KINDS) {
-      expect(isDown({ kind })).toBe(LAYOUTS[kind].direction === "down");
       expect(isUp({ kind })).toBe(LAYOUTS[kind].direction === "up");
     }
-    expect(isDown({ kind: "unknown" }) || isUp({ kind: "unknown" })).toBe(false);
+    expect(isUp({ kind: "unknown" })).toBe(false);
   });
 
   it("sequence what must arrive: the rest may be lost or repeated", () => {
