@@ -9,6 +9,8 @@ import { createPool, Database } from "../postgres/database.js";
 import { isOutage } from "../postgres/errors.js";
 import type { DatabaseIdentity } from "../postgres/identity.js";
 import { keepConnection } from "../postgres/kept-connection.js";
+import type { WorkPoll } from "../postgres/work-poll.js";
+import { workSubject } from "../protocol/subjects.js";
 import { postgresBacklog } from "../services/backlog/postgres-backlog.js";
 import { partsOf } from "../services/host/backlog/table.js";
 import { notificationArrives } from "../transport/postgres/listen-probe.js";
@@ -45,6 +47,8 @@ export async function openPostgres(
   const shared = { pool, schema, autoMigrate };
   const database = closers.add(new Database(shared, APP_LEDGER, STATEMENT_TIMEOUT_MS));
   const transport = await openTransport(address, { ...options, schema }, closers, signal);
+  // The permissions of existing NATS users would deny the subject.
+  if (transport instanceof PostgresTransport) shareActivity(database.poll, transport, closers);
   const onRenewed = (identity: DatabaseIdentity): void => {
     if (transport instanceof PostgresTransport) transport.wroteTo(identity);
   };
@@ -95,6 +99,13 @@ async function openTransport(
   const transport = await untilReachable(connect, isDown, options, signal);
   if (listenUrl !== undefined) await untilReachable(() => checkListenUrl(address, listenUrl), isDown, options, signal);
   return transport;
+}
+
+function shareActivity(poll: WorkPoll, transport: Transport, closers: Closers): void {
+  const announce = (): void => transport.publish(workSubject(transport), new Uint8Array());
+  transport.subscribe(workSubject(transport), () => poll.stayActive());
+  poll.announcers.add(announce);
+  closers.add({ close: () => Promise.resolve(poll.announcers.delete(announce)) });
 }
 
 /** In another database, the replica would miss its peers, or join an application of the same name with other data. */

@@ -6,6 +6,7 @@
  *       poll is quiet: the parts ask once a second, in one statement.
  * PWP2. If that statement fails or is slow, each part asks by itself at once, and the poll is active again. So one part's
  *       trouble delays the others by `SHARED_TIMEOUT_MS` at most, once a minute.
+ * PWP3. A process that changes runs may leave them to another, so it has the others stay active too, if it can reach them.
  */
 import { deadlineOf } from "../async/deadline.js";
 import { onAbort } from "../shared-listeners.js";
@@ -50,11 +51,14 @@ export function workPollOf(pool: SqlPool | undefined): WorkPoll {
 export class WorkPoll {
   /** How long it stays active after a sign of work, in milliseconds. */
   activeMs = ACTIVE_MS;
+  /** Each has the other replicas of one application call `stayActive`. */
+  readonly announcers = new Set<() => void>();
   readonly #waiters = new Set<() => void>();
   readonly #questions: WaitingQuestion[] = [];
   #timer: Timer | null = null;
   #dueMs = Infinity;
   #workMs = realClock.now();
+  #announcedMs = -Infinity;
 
   /** Whether the poll is quiet after this time, unless there is work before. */
   isQuietIn(delayMs: number): boolean {
@@ -64,6 +68,14 @@ export class WorkPoll {
   stayActive(): void {
     this.#workMs = realClock.now();
     if (this.#timer !== null && this.#dueMs > this.#workMs + POLL_MS) this.#schedule();
+  }
+
+  /** As `stayActive`, also for the other replicas (PWP3). */
+  announceWork(): void {
+    this.stayActive();
+    if (this.#workMs - this.#announcedMs < this.activeMs / 2) return;
+    this.#announcedMs = this.#workMs;
+    for (const announce of this.announcers) announce();
   }
 
   /** Resolves when the next poll is due, or the signal aborts. */

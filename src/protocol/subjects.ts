@@ -82,6 +82,11 @@ export function membersSubject(names: Names, pool: string): string {
   return `${names.namespace}.${names.tree}.members.${groupToken(pool)}`;
 }
 
+/** That a replica has stored work for which the others poll. Only the transport over PostgreSQL carries it. */
+export function workSubject(names: Names): string {
+  return `${names.namespace}.${names.tree}.work`;
+}
+
 /** Where the records of a log are written, with a token that each stream has of its own. */
 export function logSubject(names: Names, log: string): string {
   return `${names.namespace}.${names.tree}.log.${log}`;

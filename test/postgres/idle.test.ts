@@ -116,6 +116,19 @@ it("a sleeping run makes the poll active only shortly before it is due", async (
   expect(stayActive).toHaveBeenCalled();
 });
 
+it("a replica that changes a run ends the quiet poll of the replicas that execute runs", async () => {
+  await using worker = await openShop("announced");
+  const { pool } = countedPool(server.connectionString);
+  workPollOf(pool).activeMs = ACTIVE_MS;
+  await using web = await startApp({ name: "shop", storage: pool, schema: "announced" });
+  const steps = [...nap.steps, { id: "approve", signal: "approved", dependencies: ["sleep"] }];
+  const run = await web.workflows.start(steps);
+  await untilQuiet(worker);
+  // The run sleeps on, so the worker's own poll finds no sign of work.
+  await web.workflows.signal(run, "approved", 1);
+  await eventually(() => expect(worker.statements.map(partsIn)).toContainEqual(["workflow_survey"]));
+});
+
 it("an idle standby reads the log about once for each heartbeat, and takes over when the root stops", async () => {
   const setUp = { failoverMs: 3_000 };
   await using root = await openShop("standby", setUp);

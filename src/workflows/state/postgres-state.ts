@@ -148,7 +148,7 @@ class StateInPostgres implements PostgresState {
   }
 
   commit(commit: Commit): Promise<CommitOutcome> {
-    this.#database.poll.stayActive();
+    this.#database.poll.announceWork();
     return (commit.writes.length === 0 ? this.#group : this.#withWrites).add(commit);
   }
 
