@@ -4,7 +4,7 @@
  * types beside the entry points, and one file for each module into `dist/modules`, which only unit tests load.
  */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { isAbsolute, resolve } from "node:path";
+import { dirname, isAbsolute, resolve } from "node:path";
 import { build } from "rolldown";
 import { globSync } from "tinyglobby";
 
@@ -86,6 +86,17 @@ function bundle() {
   });
 }
 
+/** Tools for browsers warn of a source map whose sources are missing. Those of the server would add 6 MB. */
+function embedBrowserSources(output) {
+  for (const { isEntry, moduleIds, fileName } of output) {
+    if (isEntry || !moduleIds?.some((id) => loadedBy.get(id)?.has("src/browser.ts"))) continue;
+    const file = `dist/${fileName}.map`;
+    const map = JSON.parse(readFileSync(file, "utf8"));
+    map.sourcesContent = map.sources.map((source) => readFileSync(resolve(dirname(file), source), "utf8"));
+    writeFileSync(file, JSON.stringify(map));
+  }
+}
+
 /** The name of a chunk changes with its content, so each build leaves some behind. */
 function removeAllBut(output) {
   const current = new Set(output.map(({ fileName }) => `dist/${fileName}`));
@@ -108,5 +119,6 @@ function writeManifests() {
 }
 
 const { output } = await bundle();
+embedBrowserSources(output);
 removeAllBut(output);
 writeManifests();

@@ -49,6 +49,17 @@ it("exports the values of each entry point's source, under the same function and
   expect(bundled).toBe(await namesIn(ENTRIES.map((entry) => entry.replace("dist/", "dist/modules/"))));
 });
 
+it("embeds the sources of the browser's code, whose absence its tools would warn of", () => {
+  const inBrowser = new Set(loadedBy("dist/src/browser.js"));
+  const files = FILES.filter((file) => sourcesOf(file).some((source) => inBrowser.has(source)));
+  expect(files).not.toEqual([]);
+  for (const file of files) {
+    const map: unknown = JSON.parse(readFileSync(join(ROOT, `${file}.map`), "utf8"));
+    const sourcesContent = sourcesOf(file).map((source) => readFileSync(join(ROOT, source), "utf8"));
+    expect(map).toMatchObject({ sourcesContent });
+  }
+});
+
 it("leads from a stack to the line of the source", async () => {
   const program = `
     import { connectApp } from "fractal-tree/app";
