@@ -37,7 +37,10 @@ export interface CommonAppOptions<Inputs> {
    * 3,000. A silent root is replaced after about half of this time. Use the same in all replicas. @default 10_000
    */
   readonly failoverMs?: number;
-  /** How long running work may finish when the replica stops, in milliseconds. @default 15_000 */
+  /**
+   * How long the replica may take to stop its work, in milliseconds. Running tasks and workflow steps get almost three
+   * quarters of it (about 11 s by default) before their signals abort. @default 15_000
+   */
   readonly shutdownTimeoutMs?: number;
   /** How long the start waits for the storage and for a root, in milliseconds. @default 60_000, or twice `failoverMs` if that is longer */
   readonly startTimeoutMs?: number;

@@ -101,10 +101,7 @@ test("the first tutorial's server runs on a folder, on PostgreSQL and with NATS"
   const blocks = blocksOf("getting-started.md");
   const cwd = saveFiles(blocks);
   const ports: Record<string, number> = { 3000: await freePort(), 3001: await freePort() };
-  const servers: Record<string, string> = {
-    $DATABASE_URL: postgres.connectionString,
-    "nats://127.0.0.1:4333": nats.url,
-  };
+  const servers: Record<string, string> = { $DATABASE_URL: postgres.connectionString };
   const remaining = blocks
     .filter(({ language }) => language === "console")
     .map(({ code }) => code.replaceAll(/\b300[01]\b/g, (port) => String(ports[port])));
@@ -145,8 +142,13 @@ test("the first tutorial's server runs on a folder, on PostgreSQL and with NATS"
   await curl();
   await stop(green);
 
-  const onNats = [await serve(), await serve()];
-  await curl();
+  // The checklist's last step: with all replicas stopped, NATS_URL is the only change.
+  const withNats = { STORAGE: postgres.connectionString, NATS_URL: nats.url };
+  const onNats: Program[] = [];
+  for (const port of Object.values(ports)) {
+    onNats.push(await ready(run(cwd, "server.ts", { ...withNats, PORT: String(port) }, `listening on port ${port}\n`)));
+    expect(await (await fetch(`http://127.0.0.1:${port}/o-2`)).text()).toBe("paid\n");
+  }
   for (const replica of onNats) await stop(replica);
   expect(receipts(first, second, blue, green, ...onNats)).toEqual(["o-1", "o-2"]);
   expect(remaining).toEqual([]);
@@ -154,6 +156,13 @@ test("the first tutorial's server runs on a folder, on PostgreSQL and with NATS"
 
 test("the first tutorial's test passes in virtual time", async () => {
   const program = run(saveFiles(blocksOf("getting-started.md")), "--test --test-reporter=tap shop.test.ts", {});
+  const [code] = await program.closed;
+  expect({ code, output: program.output() }).toEqual({ code: 0, output: expect.stringContaining("# pass 1\n") });
+});
+
+test("the testing guide's year passes", async () => {
+  const year = blocksOf("guides/testing.md").map((block) => ({ ...block, file: "year.test.ts" }));
+  const program = run(saveFiles(year), "--test --test-reporter=tap year.test.ts", {});
   const [code] = await program.closed;
   expect({ code, output: program.output() }).toEqual({ code: 0, output: expect.stringContaining("# pass 1\n") });
 });

@@ -44,7 +44,7 @@ export class Harm {
     this.#canLose = port.stage.random() < 0.2 && port.isLogSafe !== true;
   }
 
-  /** Wall clocks may jump only where the log keeps its records: docs/concepts/guarantees.md names this assumption. */
+  /** Wall clocks may jump only where the log keeps its records: docs/concepts/tree-guarantees.md names this assumption. */
   get hostsWithFreeClocks(): readonly SimulatedHost[] {
     return this.#canLose ? [] : this.#places.map(({ host }) => host);
   }
