@@ -1,8 +1,9 @@
 /** Follows the tutorials as a reader would: saves their files, runs their commands and compares their output. */
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
 import { type CodeBlock, codeBlocksIn } from "../../docs/site/code-blocks.js";
@@ -152,6 +153,39 @@ test("the first tutorial's server runs on a folder, on PostgreSQL and with NATS"
   for (const replica of onNats) await stop(replica);
   expect(receipts(first, second, blue, green, ...onNats)).toEqual(["o-1", "o-2"]);
   expect(remaining).toEqual([]);
+});
+
+test("the backup page's commands save and restore a running application, on PostgreSQL and on a folder", async () => {
+  const programs = await findPostgres();
+  await using postgres = await startPostgres(programs);
+  const cwd = saveFiles(blocksOf("getting-started.md"));
+  const DATABASE_URL = postgres.connectionString;
+  const NEW_DATABASE_URL = DATABASE_URL.replace("/postgres?", "/restored?");
+  const env = { PATH: `${programs}:${process.env["PATH"]}`, DATABASE_URL, NEW_DATABASE_URL };
+  const cli = `"${process.execPath}" "${join(ROOT, "dist/src/cli/main.js")}"`;
+  const shell = (command: string): Promise<unknown> =>
+    promisify(execFile)("sh", ["-ec", command.replaceAll("npx fractal-tree", cli)], { cwd, env });
+  const serve = async (STORAGE: string) => {
+    const PORT = String(await freePort());
+    const program = await ready(run(cwd, "server.ts", { STORAGE, PORT }, `listening on port ${PORT}\n`));
+    const ask = async (method: string, id: string): Promise<string> =>
+      (await fetch(`http://127.0.0.1:${PORT}/${id}`, { method })).text();
+    return { program, ask };
+  };
+  const [backup = "", restore = ""] = blocksOf("operations/backup.md").map(({ code }) => code);
+
+  const originals = await Promise.all([DATABASE_URL, "file:data"].map(serve));
+  for (const { ask } of originals) await ask("POST", "before");
+  await shell(backup);
+  for (const { ask } of originals) await ask("POST", "after");
+  for (const { program } of originals) await pressCtrlC(program);
+
+  await shell('npx fractal-tree backup saved --verify; psql "$DATABASE_URL" -c "create database restored"');
+  await shell(restore);
+  for (const { program, ask } of await Promise.all([NEW_DATABASE_URL, "file:data-new"].map(serve))) {
+    expect([await ask("GET", "before"), await ask("GET", "after")]).toEqual(["unpaid\n", "no such order\n"]);
+    await pressCtrlC(program);
+  }
 });
 
 test("the first tutorial's test passes in virtual time", async () => {
