@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { createMachine, fromPromise } from "xstate";
 import { actorKind, operation, task } from "../../src/app.js";
-import { testApp } from "../../src/testing/app/test-app.js";
+import { testApp } from "../../src/testing/index.js";
 import { recorder } from "./shop.js";
 
 const read = (file: string): string => readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
