@@ -70,18 +70,18 @@ interface AppWorkflows extends Omit<WorkflowsOptions, "state"> {
 
 type NodePart = Omit<NodeOptions, "path" | "transport" | "epochStore" | "logger" | "clock">;
 
-/** The option `parts` of `startApp`. */
+/** The option `parts` of `startApp` configures the parts from which a replica is built. */
 interface AppParts {
-  /** Options of `createNode` for `app.node`. */
+  /** Options of this replica's node, `app.node`, as for `createNode`. */
   readonly node?: NodePart;
   /** Options of `createNode` for the root. */
   readonly root?: NodePart;
-  /** Options of `hosting`: the limits of tasks, locks and the store. */
+  /** The limits and retention of tasks, schedules, locks and the store, as for `hosting`. */
   readonly services?: HostingOptions;
   /** How much of the task queue the root keeps in memory, on PostgreSQL. */
   readonly backlog?: BacklogOptions;
-  /** Options of `actors(node).host`. */
+  /** This replica's limits for durable actors, as for `actors(node).host`. */
   readonly actors?: Omit<ActorHostOptions, "state" | "timeoutMs" | "signal">;
-  /** Options of `tasks(node).work`. @default { slots: 10, finishOnStop: true } */
+  /** Options of this replica's task worker, such as `slots`, as for `tasks(node).work`. @default { slots: 10, finishOnStop: true } */
   readonly tasks?: WorkOptions;
 }
