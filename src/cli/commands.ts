@@ -10,13 +10,52 @@ export interface Command {
 
 type Commands = Readonly<Record<string, Command>>;
 
-const SEEING: Commands = {
+const APPLICATIONS: Commands = {
   dashboard: {
-    summary: "shows a tree and its services in a browser",
+    summary: "shows an application or a tree in a browser",
     load: async () => (await import("./dashboard.js")).dashboardCommand,
   },
+  explain: {
+    summary: "explains what an actor, task, run, node or lock is waiting for",
+    load: async () => (await import("./terminal/explain.js")).explain,
+  },
+  actor: {
+    summary: "lists, explains, resumes, deletes and migrates durable actors, and sends them events",
+    load: async () => (await import("./terminal/actor.js")).actor,
+  },
+  task: {
+    summary: "lists, explains, retries and cancels tasks, and pauses task types",
+    load: async () => (await import("./terminal/task.js")).task,
+  },
+  run: {
+    summary: "lists, explains, signals, retries, pauses and cancels workflow runs",
+    load: async () => (await import("./terminal/run.js")).run,
+  },
+  schedule: {
+    summary: "lists, pauses, resumes, triggers and removes schedules",
+    load: async () => (await import("./terminal/schedule.js")).schedule,
+  },
+  doctor: {
+    summary: "checks the database, servers, replicas and waiting work, and says what to fix",
+    load: async () => (await import("./doctor/command.js")).doctor,
+  },
+  migrate: {
+    summary: "creates or updates an application's tables in PostgreSQL",
+    load: async () => (await import("./migrate.js")).migrateCommand,
+  },
+  backup: {
+    summary: "saves a folder, a JetStream application or one log, while it runs",
+    load: async () => (await import("./backup/backup.js")).backup,
+  },
+  restore: {
+    summary: "loads a backup into a new folder or an empty log",
+    load: async () => (await import("./backup/restore.js")).restore,
+  },
+};
+
+const TREES: Commands = {
   top: {
-    summary: "shows a tree and its services live",
+    summary: "shows the nodes, tasks, runs and locks live in the terminal",
     load: async () => (await import("./terminal/top-command.js")).top,
   },
   tree: {
@@ -27,17 +66,6 @@ const SEEING: Commands = {
     summary: "prints the changes of a subtree",
     load: async () => (await import("./terminal/tree.js")).watch,
   },
-  inspect: {
-    summary: "shows a tree in Stately's inspector",
-    load: async () => (await import("./inspect.js")).inspect,
-  },
-  explain: {
-    summary: "explains why a node, task, lock or run is waiting",
-    load: async () => (await import("./terminal/explain.js")).explain,
-  },
-};
-
-const OPERATING: Commands = {
   call: {
     summary: "calls a node or a pool",
     load: async () => (await import("./terminal/call.js")).call,
@@ -46,53 +74,25 @@ const OPERATING: Commands = {
     summary: "pauses or releases a node or a workflow run",
     load: async () => (await import("./terminal/hold.js")).hold,
   },
-  task: {
-    summary: "lists, retries and cancels tasks, and pauses task types",
-    load: async () => (await import("./terminal/task.js")).task,
-  },
-  run: {
-    summary: "lists, signals, retries and cancels workflow runs",
-    load: async () => (await import("./terminal/run.js")).run,
-  },
-  schedule: {
-    summary: "lists, pauses, resumes, triggers and removes schedules",
-    load: async () => (await import("./terminal/schedule.js")).schedule,
-  },
   machine: {
     summary: "lists and explains the nodes that run your machines, and sends them events",
     load: async () => (await import("./terminal/machine.js")).machine,
   },
-  actor: {
-    summary: "lists, explains, resumes, deletes and migrates durable actors, and sends them events",
-    load: async () => (await import("./terminal/actor.js")).actor,
+  inspect: {
+    summary: "shows a tree in Stately's inspector",
+    load: async () => (await import("./inspect.js")).inspect,
   },
   serve: {
     summary: "runs a root with all services, from a file or environment variables",
     load: async () => (await import("./serve/command.js")).serve,
   },
-  doctor: {
-    summary: "checks servers, permissions, clocks, limits and the tree, and says what to fix",
-    load: async () => (await import("./doctor/command.js")).doctor,
-  },
-  migrate: {
-    summary: "creates or updates an application's tables in PostgreSQL",
-    load: async () => (await import("./migrate.js")).migrateCommand,
-  },
-  backup: {
-    summary: "writes a checksummed copy of a running log to a file",
-    load: async () => (await import("./backup/backup.js")).backup,
-  },
-  restore: {
-    summary: "loads a backup into an empty log on any engine",
-    load: async () => (await import("./backup/restore.js")).restore,
+  raft: {
+    summary: "operates a Raft cluster: status, add, remove, replace, transfer, init, recover",
+    load: async () => (await import("./demos/consensus/command.js")).consensus,
   },
   machines: {
     summary: "exports the statecharts as JSON, Mermaid or SVG",
     load: async () => (await import("./machines/command.js")).machines,
-  },
-  raft: {
-    summary: "operates a Raft cluster: status, add, remove, replace, transfer, init, recover",
-    load: async () => (await import("./demos/consensus/command.js")).consensus,
   },
 };
 
@@ -124,7 +124,7 @@ const DEMOS: Commands = {
 };
 
 /** By the heading under which the help lists them. */
-export const SECTIONS: Readonly<Record<string, Commands>> = { See: SEEING, Operate: OPERATING, Demos: DEMOS };
+export const SECTIONS: Readonly<Record<string, Commands>> = { Applications: APPLICATIONS, Trees: TREES, Demos: DEMOS };
 
 /** The command that operates on each thing, by words that users try for it. Some of these words name demos. */
 const OPERATED_BY: ReadonlyMap<string, string> = new Map([

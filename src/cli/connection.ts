@@ -6,13 +6,13 @@ import { decodeText } from "../text-input.js";
 import { connectNats, type NatsOptions } from "../transport/connect-nats.js";
 import type { Transport } from "../transport/transport.js";
 import { environment, present } from "./environment.js";
-import { UsageError } from "./usage.js";
+import { TEXT, UsageError } from "./usage.js";
 
 const DEFAULT_SERVER = "nats://127.0.0.1:4222";
 
 /** By flag: what follows it, its environment variable, its meaning. */
 const SETTINGS = {
-  tree: ["NAME", "FRACTAL_TREE_NAME", "the tree, as given to connectNats(); required"],
+  tree: ["NAME", "FRACTAL_TREE_NAME", "the application's name, or the tree of connectNats()"],
   namespace: ["NAME", "FRACTAL_TREE_NAMESPACE", "first token of its subjects. Default: ft"],
   servers: ["URLS", "NATS_URL", `separated by commas. Default: ${DEFAULT_SERVER}`],
   user: ["NAME", "NATS_USER", "with the password in NATS_PASSWORD; a token goes in NATS_TOKEN"],
@@ -30,25 +30,19 @@ const FLAGS = Object.keys(SETTINGS) as readonly Flag[];
 export type ConnectionFlags = { readonly [Name in Flag]?: string | undefined };
 
 /** To spread into the options of `parseOptions`. */
-export const CONNECTION_OPTIONS = Object.fromEntries(FLAGS.map((flag) => [flag, { type: "string" }])) as {
-  readonly [Name in Flag]: { readonly type: "string" };
-};
+export const CONNECTION_OPTIONS = Object.fromEntries(FLAGS.map((flag) => [flag, TEXT])) as Record<Flag, typeof TEXT>;
 
 export const CONNECTION_HELP = [
-  "Connection (a flag overrides its environment variable)",
+  "A tree or an application on NATS (a flag overrides its environment variable)",
   ...Object.entries(SETTINGS).map(
     ([flag, [value, variable, meaning]]) => `  ${`--${flag} ${value}`.padEnd(21)}${variable.padEnd(24)}${meaning}`,
   ),
 ].join("\n");
 
 /** To spread into the options of a command that is a client of the tree. */
-export const CLIENT_OPTIONS = {
-  root: { type: "string" },
-  as: { type: "string" },
-  "tree-id": { type: "string" },
-} as const;
+export const CLIENT_OPTIONS = { root: TEXT, as: TEXT, "tree-id": TEXT } as const;
 
-export type ClientFlags = { readonly [Name in keyof typeof CLIENT_OPTIONS]?: string | undefined };
+type ClientFlags = { readonly [Name in keyof typeof CLIENT_OPTIONS]?: string | undefined };
 
 /** As whom a command joins which root. `tree` is the name of the connection's tree. */
 export function identityOf(flags: ClientFlags, tree: string) {
@@ -65,8 +59,15 @@ export async function openTransport(
   usage: string,
   more: Partial<NatsOptions> = {},
 ): Promise<Transport & AsyncDisposable> {
-  const transport = await connectNats({ ...natsOptionsOf(flags, usage), ...more });
-  return Object.assign(transport, { [Symbol.asyncDispose]: () => transport.close() });
+  return closing(await connectNats({ ...natsOptionsOf(flags, usage), ...more }));
+}
+
+export interface Closable {
+  close?(): Promise<void>;
+}
+
+export function closing<Open extends Closable>(open: Open): Open & AsyncDisposable {
+  return Object.assign(open, { [Symbol.asyncDispose]: async () => open.close?.() });
 }
 
 /** `fallback` counts where neither flag nor variable is set. @throws UsageError */

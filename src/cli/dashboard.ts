@@ -5,7 +5,7 @@ import { parseOptions } from "./usage.js";
 import { PAGE_HELP, PAGE_OPTIONS, pageOf } from "./web-page.js";
 
 const USAGE = "usage: fractal-tree dashboard [--port N] [--host ADDRESS] [--allow-actions] [--payloads] [--json]";
-const HELP = `Shows a tree and its services in a browser.
+const HELP = `Shows an application or a tree in a browser.
 ${PAGE_HELP}
   --allow-actions      enables the buttons that change something, such as retry and cancel. Default: read-only`;
 

@@ -1,8 +1,8 @@
 /** `fractal-tree inspect` */
 import { serveInspector } from "../dashboard.js";
 import { present } from "./environment.js";
-import { printHelp, visit, wholeNumber } from "./terminal/visit.js";
-import { parseArguments } from "./usage.js";
+import { printHelp, visit } from "./terminal/visit.js";
+import { FLAG, parseArguments, TEXT, TEXTS, wholeNumber } from "./usage.js";
 import { PAGE_HELP, PAGE_OPTIONS, pageOf } from "./web-page.js";
 
 const USAGE = "usage: fractal-tree inspect [PATH] [--actors-max N] [--heartbeats] [--port N] [--json]";
@@ -14,13 +14,7 @@ ${PAGE_HELP}
   --heartbeats         shows beats, reports and acknowledgements, too
   --inspector-url URL  default: https://stately.ai/inspect`;
 
-const OPTIONS = {
-  ...PAGE_OPTIONS,
-  "actors-max": { type: "string", default: "200" },
-  actor: { type: "string", multiple: true },
-  heartbeats: { type: "boolean" },
-  "inspector-url": { type: "string" },
-} as const;
+const OPTIONS = { ...PAGE_OPTIONS, "actors-max": TEXT, actor: TEXTS, heartbeats: FLAG, "inspector-url": TEXT } as const;
 
 export async function inspect(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 1 });
@@ -30,7 +24,7 @@ export async function inspect(args: readonly string[]): Promise<number> {
     ...page.address,
     ...page.access,
     ...present({ durableActors: flags.actor, heartbeats: flags.heartbeats, inspectorUrl: flags["inspector-url"] }),
-    actorsMax: wholeNumber("actors-max", flags["actors-max"], USAGE),
+    actorsMax: wholeNumber("actors-max", flags["actors-max"], USAGE) ?? 200,
   };
   return visit({ flags, usage: USAGE, path: words[0] }, (here) =>
     page.keepOpen("inspector", serveInspector(here.client, { ...options, path: here.path }), here),

@@ -1,6 +1,12 @@
 /** Parses the JSON that users pass to a command, as an argument or on stdin. */
+import { buffer } from "node:stream/consumers";
 import { parseJsonText } from "../text-input.js";
 import { UsageError } from "./usage.js";
+
+/** Reads stdin if `input` is `-`. @throws UsageError */
+export async function readJsonInput(input: string, usage: string): Promise<unknown> {
+  return parseJsonInput(input === "-" ? await buffer(process.stdin) : input, usage);
+}
 
 /** Warns on stderr of a value that changes by being read. @throws UsageError */
 export function parseJsonInput(input: string | Uint8Array, usage: string): unknown {

@@ -11,6 +11,7 @@ const USAGE = "usage: fractal-tree COMMAND [options] | --help | --version";
 
 const HELP = [
   USAGE,
+  "Operates the durable actors, tasks, workflows and schedules of an application, and the tree below them.\nName the application with --storage postgres://… or FRACTAL_TREE_STORAGE. On a folder, only backup and restore work.",
   ...Object.entries(SECTIONS).map(([heading, commands]) =>
     [heading, ...Object.entries(commands).map(([name, { summary }]) => `  ${name.padEnd(12)}${summary}`)].join("\n"),
   ),

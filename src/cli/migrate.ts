@@ -4,8 +4,8 @@ import { migrate, missingMigrations } from "../postgres/migrations.js";
 import { quotedSchema } from "../postgres/schema-name.js";
 import type { SqlSession } from "../postgres/session.js";
 import { LEDGERS } from "./ledgers.js";
-import { STORAGE_HELP, STORAGE_OPTIONS, storageOf, withSession } from "./storage.js";
-import { parseOptions, UsageError } from "./usage.js";
+import { folderOf, STORAGE_HELP, STORAGE_OPTIONS, storageOf, withSession } from "./storage.js";
+import { OUTPUT_OPTIONS, parseOptions, showHelp, UsageError } from "./usage.js";
 
 const USAGE = "usage: fractal-tree migrate --storage URL [--schema NAME] [--json]";
 
@@ -21,8 +21,6 @@ ${STORAGE_HELP}
 
 Exit codes: 0 done, 1 failed, 2 bad arguments.`;
 
-const OPTIONS = { ...STORAGE_OPTIONS, json: { type: "boolean" }, help: { type: "boolean", short: "h" } } as const;
-
 /** A migration may build an index on a large table. */
 const STATEMENT_TIMEOUT_MS = 24 * 3_600_000;
 
@@ -35,11 +33,10 @@ interface MigratedPart {
 
 /** Resolves to the exit code. @throws UsageError, StateManagerError */
 export async function migrateCommand(args: readonly string[]): Promise<number> {
-  const flags = parseOptions(args, OPTIONS, USAGE);
-  if (flags.help === true) {
-    console.log(HELP);
-    return 0;
-  }
+  const flags = parseOptions(args, { ...STORAGE_OPTIONS, ...OUTPUT_OPTIONS }, USAGE);
+  if (flags.help === true) return showHelp(HELP);
+  if (folderOf(flags, USAGE) !== undefined)
+    throw new UsageError("a folder has no tables to migrate; start the new release on it as it is", USAGE);
   const storage = storageOf(flags, USAGE);
   if (storage === undefined) throw new UsageError("--storage (or FRACTAL_TREE_STORAGE) is missing", USAGE);
   const { schema } = storage;

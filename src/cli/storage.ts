@@ -7,11 +7,12 @@ import { Connections } from "../postgres/connections.js";
 import { quotedSchema, schemaInUrl } from "../postgres/schema-name.js";
 import { queryJson, type SqlSession } from "../postgres/session.js";
 import type { Transport } from "../transport/transport.js";
-import { CONNECTION_OPTIONS, type ConnectionFlags } from "./connection.js";
+import { closing, CONNECTION_OPTIONS, type ConnectionFlags } from "./connection.js";
 import { describeSetting, environment } from "./environment.js";
-import { UsageError } from "./usage.js";
+import { TEXT, UsageError } from "./usage.js";
 
-export const STORAGE_OPTIONS = { storage: { type: "string" }, schema: { type: "string" } } as const;
+/** Commands that cannot use a folder take `--dir` too, in order to say what to do instead. */
+export const STORAGE_OPTIONS = { storage: TEXT, schema: TEXT, dir: TEXT } as const;
 
 export const STORAGE_HELP = `An application of startApp on PostgreSQL (a flag overrides its environment variable)
   --storage URL        FRACTAL_TREE_STORAGE    its postgres:// URL. Put a URL with a password in the variable
@@ -19,6 +20,16 @@ export const STORAGE_HELP = `An application of startApp on PostgreSQL (a flag ov
 
 const OPTION = "--storage (or FRACTAL_TREE_STORAGE)";
 const RULE = "a postgres:// URL";
+
+const IN_PROCESS = `In that process, call app.actors, app.tasks, app.workflows or app.schedules, or serve the dashboard,
+which lists what needs attention: await dashboard(app.node, { allowActions: true }).listen()`;
+
+const INSTEAD = {
+  folder: `this command cannot reach an application on a folder, which only its own process can open.\n${IN_PROCESS}
+Only backup and restore take a folder.`,
+  memory: `this command cannot reach an application in the memory of another process.\n${IN_PROCESS}`,
+  jetstream: `${OPTION} must be ${RULE}; for an application on JetStream, give --tree NAME and --servers instead`,
+};
 
 export type StorageFlags = { readonly [Name in keyof typeof STORAGE_OPTIONS | "tree"]?: string | undefined };
 
@@ -36,12 +47,13 @@ export interface Storage {
  * @throws UsageError
  */
 export function storageOf(flags: StorageFlags, usage: string, overriding: readonly string[] = []): Storage | undefined {
+  if (flags.dir !== undefined) throw new UsageError(INSTEAD.folder, usage);
   const named = namedStorageOf(flags, usage, overriding);
   if (named === undefined) {
     if (flags.schema !== undefined) throw new UsageError("--schema needs --storage", usage);
     return undefined;
   }
-  if (named.kind !== "postgres") throw new UsageError(`${OPTION} must be ${RULE}; ${adviceFor(named)}`, usage);
+  if (named.kind !== "postgres") throw new UsageError(INSTEAD[named.kind], usage);
   const given = flags.schema ?? environment("FRACTAL_TREE_SCHEMA");
   const schema = given ?? "fractal_tree";
   try {
@@ -55,12 +67,15 @@ export function storageOf(flags: StorageFlags, usage: string, overriding: readon
   return { connectionString, schema, ...(urlSchema !== null && { urlSchema }) };
 }
 
+/** As `storageOf`, for commands that need either a database or a tree on NATS. @throws UsageError */
+export function storageUnlessTree(flags: StorageFlags, usage: string): Storage | undefined {
+  const storage = storageOf(flags, usage);
+  if (storage !== undefined || (flags.tree ?? environment("FRACTAL_TREE_NAME")) !== undefined) return storage;
+  throw new UsageError(`${OPTION} is missing. Without PostgreSQL, give --tree (or FRACTAL_TREE_NAME)`, usage);
+}
+
 /** Returns the folder of `--dir`, or of a storage `file:DIR`. `overriding` is as for `storageOf`. @throws UsageError */
-export function folderOf(
-  flags: StorageFlags & { readonly dir?: string | undefined },
-  usage: string,
-  overriding: readonly string[] = [],
-): string | undefined {
+export function folderOf(flags: StorageFlags, usage: string, overriding: readonly string[] = []): string | undefined {
   const { dir } = flags;
   if (dir === undefined) {
     const named = namedStorageOf(flags, usage, overriding);
@@ -89,14 +104,9 @@ function asUsage<Result>(parse: () => Result, usage: string): Result {
   }
 }
 
-function adviceFor({ kind }: NamedStorage): string {
-  if (kind === "jetstream") return "for an application on JetStream, give --tree NAME and --servers instead";
-  return "no other process can reach an application in memory or on a folder, so mount dashboard(app.node) in it. Only backup and restore take a folder";
-}
-
 /** Runs `work` on a connection of its own. `timeoutMs` limits each statement. @throws StateManagerError */
 export async function withSession<Result>(
-  { connectionString }: Storage,
+  { connectionString }: Pick<Storage, "connectionString">,
   timeoutMs: number,
   work: (session: SqlSession) => Promise<Result>,
 ): Promise<Result> {
@@ -193,6 +203,5 @@ export async function openNotifications(
   name: string,
 ): Promise<Transport & AsyncDisposable> {
   const { postgresTransport } = await import("../transport/postgres/postgres-transport.js");
-  const transport = await postgresTransport({ connectionString, tree: name, namespace: schema });
-  return Object.assign(transport, { [Symbol.asyncDispose]: () => transport.close() });
+  return closing(await postgresTransport({ connectionString, tree: name, namespace: schema }));
 }

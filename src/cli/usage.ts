@@ -1,5 +1,6 @@
 /** Arguments that make no sense: told with a usage line, exit code 2. */
 import { parseArgs, type ParseArgsConfig } from "node:util";
+import { DELAY_MAX_MS } from "../option-checks.js";
 
 export class UsageError extends Error {
   override readonly name = "UsageError";
@@ -11,6 +12,11 @@ export class UsageError extends Error {
     this.usage = usage;
   }
 }
+
+export const TEXT = { type: "string" } as const;
+export const TEXTS = { type: "string", multiple: true } as const;
+export const FLAG = { type: "boolean" } as const;
+export const OUTPUT_OPTIONS = { json: FLAG, help: { ...FLAG, short: "h" } } as const;
 
 type Options = NonNullable<ParseArgsConfig["options"]>;
 type Config<T extends Options> = { args: string[]; options: T; strict: true; allowPositionals: false };
@@ -42,6 +48,30 @@ function explained<Parsed>(usage: string, parse: () => Parsed): Parsed {
     const [message = ""] = (error instanceof Error ? error.message : String(error)).split(". ");
     throw new UsageError(message, usage);
   }
+}
+
+/** Returns the exit code. */
+export function showHelp(text: string): number {
+  console.log(text);
+  return 0;
+}
+
+/** Returns undefined for a flag that was not given. @throws UsageError */
+export function wholeNumber(flag: string, text: string | undefined, usage: string): number | undefined {
+  if (text === undefined) return undefined;
+  if (/^\s*\d+\s*$/.test(text)) return Number(text);
+  throw new UsageError(`--${flag} must be a whole number, got '${text}'`, usage);
+}
+
+/** @throws UsageError */
+export function timeoutOf(
+  flags: { readonly "timeout-ms"?: string | undefined },
+  defaultMs: number,
+  usage: string,
+): number {
+  const timeoutMs = wholeNumber("timeout-ms", flags["timeout-ms"], usage) ?? defaultMs;
+  if (timeoutMs >= 1 && timeoutMs <= DELAY_MAX_MS) return timeoutMs;
+  throw new UsageError(`--timeout-ms must be from 1 to ${DELAY_MAX_MS}, got ${timeoutMs}`, usage);
 }
 
 /** Returns the flag for a parameter: `--waits-for` for `waitsFor`. */

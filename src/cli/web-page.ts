@@ -4,8 +4,8 @@ import { InvalidOptionError } from "../errors.js";
 import { textOf } from "../mishaps.js";
 import { onAbort } from "../shared-listeners.js";
 import { environment, present } from "./environment.js";
-import { type Visit, VISIT_OPTIONS, wholeNumber } from "./terminal/visit.js";
-import { type parseOptions, UsageError } from "./usage.js";
+import { type Visit, VISIT_OPTIONS } from "./terminal/visit.js";
+import { FLAG, type parseOptions, TEXT, TEXTS, UsageError, wholeNumber } from "./usage.js";
 
 export const PAGE_HELP = `It runs until it is interrupted, and prints the link, which holds a random token.
 A token of your own goes in FRACTAL_TREE_DASHBOARD_TOKEN, and is not printed.
@@ -16,21 +16,15 @@ A token of your own goes in FRACTAL_TREE_DASHBOARD_TOKEN, and is not printed.
   --payloads           shows inputs and results
   --hide FIELD         but not the values of this field; repeatable`;
 
-export const PAGE_OPTIONS = {
-  ...VISIT_OPTIONS,
-  port: { type: "string", default: "0" },
-  host: { type: "string", default: "127.0.0.1" },
-  origin: { type: "string", multiple: true },
-  payloads: { type: "boolean", default: false },
-  hide: { type: "string", multiple: true },
-} as const;
+export const PAGE_OPTIONS = { ...VISIT_OPTIONS, port: TEXT, host: TEXT, origin: TEXTS, payloads: FLAG, hide: TEXTS };
 
 /** @throws UsageError */
 export function pageOf(flags: ReturnType<typeof parseOptions<typeof PAGE_OPTIONS>>, usage: string) {
+  const { host = "127.0.0.1", payloads = false, hide = [] } = flags;
   const token = environment("FRACTAL_TREE_DASHBOARD_TOKEN");
   return {
-    address: { host: flags.host, port: wholeNumber("port", flags.port, usage) },
-    access: { ...present({ token, origins: flags.origin }), payloads: flags.payloads && { hide: flags.hide ?? [] } },
+    address: { host, port: wholeNumber("port", flags.port, usage) ?? 0 },
+    access: { ...present({ token, origins: flags.origin }), payloads: payloads && { hide } },
     /** Prints the link, and closes the server at the end of the visit. */
     async keepOpen(name: string, opening: Promise<Listening>, here: Visit): Promise<void> {
       await using server = await opening.catch((error: unknown) => {

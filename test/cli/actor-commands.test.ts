@@ -186,6 +186,19 @@ test("actor explain names an invocation once if its id is its source", async () 
   expect(await cli("actor explain parcel heavy")).toContain("\ninvokes: scale\n");
 });
 
+test("explain takes an actor or a machine as it takes a task", async () => {
+  const text = await cli("actor explain parcel heavy");
+  expect(await cli("explain actor parcel heavy")).toBe(text);
+  expect(JSON.parse(await cli("explain actor parcel heavy --json"))).toMatchObject({
+    kind: "actor",
+    id: "heavy",
+    lines: text.trimEnd().split("\n"),
+    facts: { kind: "parcel", id: "heavy" },
+  });
+  expect(await cli("explain actor parcel", 2)).toContain("ID is missing");
+  expect(await cli("explain machine shop.till")).toMatch(/^shop\.till is active in the state unpaid/);
+});
+
 // These waited for their whole timeout, and then blamed the root.
 test.each(["list ordre", "dead-letters ordre", "explain ordre o-1", "send ordre o-1 pay"])(
   "actor %s names the hosted kinds",

@@ -161,7 +161,7 @@ test("a wrong storage is rejected with its cause, and creates nothing", async ()
   );
   expect(await cli(`tree --storage ${urlOf()}&schema=staging`)).toMatch(/"staging".*"public".*--schema/);
   expect(await cli("tree --storage=")).toMatch(/^UsageError/);
-  expect(await cli("tree --storage file:./data")).toContain("dashboard(app.node)");
+  expect(await cli("tree --storage file:./data")).toContain("dashboard(app.node, ");
   expect(await cli("tree --schema shop", {})).toBe("UsageError: --schema needs --storage");
   expect(await cli(`tree --schema ${urlOf()}`)).toContain("lowercase letters");
   expect(await cli("tree --user ada")).toContain("--user needs --servers");

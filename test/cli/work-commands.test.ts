@@ -97,6 +97,16 @@ test("run retries and cancels what matches a filter", async () => {
   expect(await statusOf("us")).toBe("running");
 });
 
+test("task and run take explain as a subcommand, and run pauses and resumes", async () => {
+  expect(await cli("task explain scan-1")).toMatch(/^no worker .*scan/);
+  expect(JSON.parse(await cli("task explain scan-1 --json"))).toMatchObject({ kind: "task", id: "scan-1" });
+  await cli("run pause us --reason audit");
+  expect(await statusOf("us")).toBe("paused");
+  expect(await cli("run explain us")).toMatch(/is paused.*audit/s);
+  await cli("run resume us");
+  expect(await statusOf("us")).toBe("running");
+});
+
 test("run retries a failed undo", async () => {
   broken.add("flaky");
   await flows
@@ -158,6 +168,7 @@ test.each([
   ["task cancel scan-1 --all", "not both"],
   ["task retry --all --limit 5", "--limit does not apply to retry"],
   ["task retry --all --force", "--force needs one ID"],
+  ["run cancel --all --tag us --step wait", "--step needs one ID"],
   ["run cancel --all", "at least one of --status, --name, --tag, --waits-for"],
   ["run retry --all --status running", "status must be"],
   ["run signal us go {", "must be JSON"],

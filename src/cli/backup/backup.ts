@@ -19,7 +19,7 @@ import type { Transport } from "../../transport/transport.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
 import { environment, present } from "../environment.js";
 import { STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
-import { parseArguments, UsageError } from "../usage.js";
+import { FLAG, parseArguments, showHelp, TEXT, UsageError } from "../usage.js";
 import { backupSet, isFolder, type LogSet, type TakeBackup, verifySet, warnOfUnlistedSets } from "./log-sets.js";
 import { assertBacklogPresent, backlogFileOf, verifyBacklog } from "./backlog-file.js";
 import { type LogLocation, logLocationOf, withStoredLogs } from "./postgres.js";
@@ -28,12 +28,10 @@ import {
   describeBackup,
   engineOf,
   EXIT_CODES,
-  FLAG,
   JET_STREAM_OPTIONS,
   jetStreamAddressOf,
   rejectFlags,
   runOperation,
-  TEXT,
 } from "./shared.js";
 
 const USAGE =
@@ -81,10 +79,7 @@ type Flags = ReturnType<typeof parseArguments<typeof OPTIONS>>["flags"];
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function backup(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 1 });
-  if (flags.help === true) {
-    console.log(HELP);
-    return 0;
-  }
+  if (flags.help === true) return showHelp(HELP);
   const [file] = words;
   if (file === undefined) throw new UsageError("the name of the backup file is missing", USAGE);
   return runOperation(flags, USAGE, async (wait) => {

@@ -4,17 +4,8 @@ import { othersOf } from "../../raft/recovery/recover.js";
 import { present } from "../environment.js";
 import { formatCount, formatTable } from "../format.js";
 import { folderOf } from "../storage.js";
-import { parseOptions, UsageError } from "../usage.js";
-import {
-  CLUSTER_OPTIONS,
-  clusterOptionsOf,
-  COMMON_OPTIONS,
-  describeStart,
-  FLAG,
-  integerFlag,
-  runOperation,
-  TEXT,
-} from "./shared.js";
+import { FLAG, parseOptions, TEXT, UsageError, wholeNumber } from "../usage.js";
+import { CLUSTER_OPTIONS, clusterOptionsOf, COMMON_OPTIONS, describeStart, runOperation } from "./shared.js";
 
 const INIT_USAGE = "usage: fractal-tree raft init --dir FOLDER [--member NAME --members NAMES] [--cluster ID] [--json]";
 const RECOVER_USAGE = "usage: fractal-tree raft recover --dir FOLDER [--members NAMES] [--cluster ID] [--yes] [--json]";
@@ -49,7 +40,7 @@ export function recover(args: readonly string[]): Promise<number> {
   const options = { ...COMMON_OPTIONS, members: TEXT, cluster: TEXT, "clock-skew-ms": TEXT, yes: FLAG };
   const flags = parseOptions(args, options, RECOVER_USAGE);
   const dir = requiredFolder(flags, RECOVER_USAGE);
-  const skew = present({ clockSkewMs: integerFlag("clock-skew-ms", flags["clock-skew-ms"], RECOVER_USAGE) });
+  const skew = present({ clockSkewMs: wholeNumber("clock-skew-ms", flags["clock-skew-ms"], RECOVER_USAGE) });
   return runOperation(flags, RECOVER_USAGE, async ({ timeoutMs, signal }) => {
     const survivor = await inspectRaftFolder(dir, { timeoutMs, signal });
     (flags.json === true ? console.error : console.log)(`${describeRisk(survivor, dir)}\n`);

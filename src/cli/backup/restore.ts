@@ -10,7 +10,7 @@ import { restoreRaftFolderWith } from "../../raft/recovery/restore-folder.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
 import { integerVariable, present } from "../environment.js";
 import { type Storage, STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
-import { parseArguments, UsageError } from "../usage.js";
+import { FLAG, parseArguments, showHelp, TEXT, UsageError, wholeNumber } from "../usage.js";
 import { catalogsLast, expandFolders, warnOfUnlistedSets } from "./log-sets.js";
 import { logLocationOf, restoreHooksFor } from "./postgres.js";
 import {
@@ -21,13 +21,10 @@ import {
   describeStart,
   engineOf,
   EXIT_CODES,
-  FLAG,
-  integerFlag,
   JET_STREAM_OPTIONS,
   jetStreamAddressOf,
   rejectFlags,
   runOperation,
-  TEXT,
 } from "./shared.js";
 
 const USAGE =
@@ -85,17 +82,14 @@ type Options = Omit<RestoreOptions, "log"> & PartialSetOptions & { readonly hook
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function restore(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: Infinity });
-  if (flags.help === true) {
-    console.log(HELP);
-    return 0;
-  }
+  if (flags.help === true) return showHelp(HELP);
   if (words.length === 0) throw new UsageError("the name of the backup file is missing", USAGE);
   const files = await expandFolders(words);
   if (files.length > 1) rejectFlags(flags, ["log"], "with several files", USAGE);
   const own = present({
     name: flags.log,
     partial: flags.partial,
-    clockSkewMs: integerFlag("clock-skew-ms", flags["clock-skew-ms"], USAGE),
+    clockSkewMs: wholeNumber("clock-skew-ms", flags["clock-skew-ms"], USAGE),
   });
   const { dir, storage } = logLocationOf(flags, Object.keys({ ...STREAM_OPTIONS, ...CLUSTER_OPTIONS }), USAGE);
   return runOperation(flags, USAGE, async (wait) => {
@@ -141,8 +135,8 @@ async function intoJetStream(files: readonly string[], flags: Flags, options: Op
     throw new UsageError("--dir is missing: Raft is restored into the folder of one member", USAGE);
   rejectFlags(flags, Object.keys(CLUSTER_OPTIONS), "without --dir", USAGE);
   const stream = present({
-    replicas: integerFlag("replicas", flags.replicas, USAGE) ?? integerVariable("FRACTAL_TREE_REPLICAS", USAGE),
-    streamBytesMax: integerFlag("stream-bytes-max", flags["stream-bytes-max"], USAGE),
+    replicas: wholeNumber("replicas", flags.replicas, USAGE) ?? integerVariable("FRACTAL_TREE_REPLICAS", USAGE),
+    streamBytesMax: wholeNumber("stream-bytes-max", flags["stream-bytes-max"], USAGE),
   });
   await using transport = await openTransport(flags, USAGE);
   return await intoLog(files, jetStreamLog(transport, { ...stream, ...jetStreamAddressOf(flags) }), options);

@@ -8,12 +8,9 @@ import { splitList } from "../../text-input.js";
 import { environment, present } from "../environment.js";
 import { formatBytes, formatCount, formatCounted } from "../format.js";
 import { interruptible } from "../interruption.js";
-import { UsageError } from "../usage.js";
+import { OUTPUT_OPTIONS, TEXT, timeoutOf, UsageError } from "../usage.js";
 
-export const TEXT = { type: "string" } as const;
-export const FLAG = { type: "boolean" } as const;
-
-export const COMMON_OPTIONS = { dir: TEXT, "timeout-ms": TEXT, json: FLAG, help: { ...FLAG, short: "h" } } as const;
+export const COMMON_OPTIONS = { ...OUTPUT_OPTIONS, dir: TEXT, "timeout-ms": TEXT } as const;
 export const JET_STREAM_OPTIONS = { domain: TEXT, "api-prefix": TEXT } as const;
 export const CLUSTER_OPTIONS = { member: TEXT, members: TEXT, cluster: TEXT } as const;
 
@@ -30,7 +27,7 @@ export async function runOperation(
   usage: string,
   work: (options: Required<ProgressOptions>) => Promise<number>,
 ): Promise<number> {
-  const timeoutMs = integerFlag("timeout-ms", flags["timeout-ms"], usage) ?? TIMEOUT_MS;
+  const timeoutMs = timeoutOf(flags, TIMEOUT_MS, usage);
   const { signal, exitCode, end } = interruptible();
   try {
     return await work({ timeoutMs, signal, onProgress: progressPrinter() });
@@ -47,13 +44,6 @@ export async function runOperation(
   } finally {
     end();
   }
-}
-
-/** @throws UsageError */
-export function integerFlag(flag: string, text: string | undefined, usage: string): number | undefined {
-  if (text === undefined) return undefined;
-  if (/^\s*\d+\s*$/.test(text)) return Number(text);
-  throw new UsageError(`--${flag} must be a whole number, got ${text}`, usage);
 }
 
 /** Rejects flags that would have no effect. @throws UsageError */

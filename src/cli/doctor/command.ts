@@ -3,11 +3,12 @@ import { redactSecrets } from "../../text-input.js";
 import { apiPrefixOf, type JetStreamAddress } from "../../transport/jet-stream-prefix.js";
 import { clientPermissions, natsPermissions } from "../../transport/nats-permissions.js";
 import { rejectFlags } from "../backup/shared.js";
-import { CLIENT_OPTIONS, CONNECTION_HELP, CONNECTION_OPTIONS, identityOf, natsOptionsOf } from "../connection.js";
+import { CONNECTION_HELP, identityOf, natsOptionsOf } from "../connection.js";
 import { environment, present, visitedDatabase } from "../environment.js";
-import { hasNatsAddress, type Storage, STORAGE_HELP, STORAGE_OPTIONS, storageOf } from "../storage.js";
+import { hasNatsAddress, type Storage, STORAGE_HELP, storageUnlessTree } from "../storage.js";
 import { printable, toJson } from "../terminal/text.js";
-import { parseOptions, UsageError } from "../usage.js";
+import { VISIT_OPTIONS } from "../terminal/visit.js";
+import { FLAG, parseOptions, showHelp, TEXT, TEXTS, timeoutOf, UsageError } from "../usage.js";
 import { type AppExamination, examineApplication } from "./application.js";
 import { type Examination, examine } from "./examination.js";
 import type { Finding } from "./finding.js";
@@ -16,10 +17,10 @@ const USAGE = "usage: fractal-tree doctor [--storage URL] [--as NAME | --node PA
 
 const HELP = `${USAGE}
 
-Checks the servers' versions, limits and security, the root's log and its durability, the clock, this user's permissions,
-the tree, direct routes, tasks, schedules and workflow runs, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. It changes
-nothing. The server logs each probe of a permission as a "Publish Violation", and delivers none.
-With --storage it checks the database, its tables, notifications (or NATS, if an address is given) and the application.
+Says what to fix, and changes nothing. With --storage it checks the database, its tables, the replicas, actors, tasks,
+schedules and workflow runs. On NATS it checks the servers, the root's log, the clock, this user's permissions, the tree
+and direct routes, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. The NATS server logs each probe of a permission
+as a "Publish Violation", and delivers none.
 
   --root NAME          FRACTAL_TREE_ROOT. Default: the first id of --node, or the tree's name
   --as NAME            the credentials are those of this client. Default: FRACTAL_TREE_CLIENT, or cli
@@ -40,35 +41,27 @@ ${CONNECTION_HELP}
 
 Exit codes: 0 nothing failed (there may be warnings), 1 something failed, 2 bad arguments.`;
 
-const [TEXT, TEXTS, FLAG] = [{ type: "string" }, { type: "string", multiple: true }, { type: "boolean" }] as const;
 const OF_NODE = { subtree: FLAG, members: FLAG, pool: TEXTS, log: TEXTS, "raft-member": TEXT };
 const OPTIONS = {
-  ...CONNECTION_OPTIONS,
-  ...STORAGE_OPTIONS,
+  ...VISIT_OPTIONS,
   ...OF_NODE,
-  ...CLIENT_OPTIONS,
   node: TEXT,
   direct: FLAG,
   "direct-to": TEXTS,
   monitor: TEXT,
   "js-domain": TEXT,
   "js-api-prefix": TEXT,
-  "timeout-ms": TEXT,
-  json: FLAG,
-  help: { ...FLAG, short: "h" },
 };
+const TIMEOUT_MS = 5_000;
 
 type Flags = ReturnType<typeof parseOptions<typeof OPTIONS>>;
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function doctor(args: readonly string[]): Promise<number> {
   const flags = parseOptions(args, OPTIONS, USAGE);
-  if (flags.help === true) {
-    console.log(HELP);
-    return 0;
-  }
+  if (flags.help === true) return showHelp(HELP);
   const findings: Finding[] = [];
-  const storage = storageOf(flags, USAGE);
+  const storage = storageUnlessTree(flags, USAGE);
   const checks = storage === undefined ? examine(planOf(flags)) : examineApplication(appPlanOf(flags, storage));
   for await (const raw of checks) {
     const finding = redacted(raw);
@@ -90,12 +83,6 @@ function jetStreamOf(flags: Flags): JetStreamAddress {
   return present({ domain: environment("NATS_JS_DOMAIN"), apiPrefix: environment("NATS_JS_API_PREFIX") });
 }
 
-function timeoutOf({ "timeout-ms": timeout = "5000" }: Flags): number {
-  if (!/^[1-9]\d{0,8}$/.test(timeout))
-    throw new UsageError(`--timeout-ms must be an integer >= 1, got '${timeout}'`, USAGE);
-  return Number(timeout);
-}
-
 function appPlanOf(flags: Flags, storage: Storage): AppExamination {
   const hasAddress = hasNatsAddress(flags, USAGE);
   rejectFlags(flags, ["root", "js-domain", "js-api-prefix"], "with --storage", USAGE);
@@ -104,14 +91,14 @@ function appPlanOf(flags: Flags, storage: Storage): AppExamination {
   return {
     storage,
     tree: flags.tree,
-    timeoutMs: timeoutOf(flags),
+    timeoutMs: timeoutOf(flags, TIMEOUT_MS, USAGE),
     clientOf: (name) => identityOf({ ...flags, root: name }, name),
     natsOf: hasAddress ? (name) => ({ ...planOf({ ...flags, tree: name, root: name }), apiPrefix: null }) : null,
   };
 }
 
 function planOf(flags: Flags): Examination {
-  const timeoutMs = timeoutOf(flags);
+  const timeoutMs = timeoutOf(flags, TIMEOUT_MS, USAGE);
   const nats = { ...natsOptionsOf(flags, USAGE), connectTimeoutMs: timeoutMs };
   const identity = identityOf({ ...flags, root: flags.root ?? flags.node?.split(".")[0] }, nats.tree);
   return {

@@ -4,7 +4,7 @@ import { quotedSchema } from "../../postgres/schema-name.js";
 import { queryJson, type SqlSession } from "../../postgres/session.js";
 import { LEDGERS } from "../ledgers.js";
 import { formatCounted } from "../format.js";
-import { type Finding, judged } from "./finding.js";
+import { type Finding, judged, type Rule } from "./finding.js";
 
 interface Server {
   readonly version: string;
@@ -35,16 +35,35 @@ const CONNECTIONS_SHARE_MAX = 0.8;
 const NAMED_MAX = 5;
 
 export async function checkDatabase(session: SqlSession): Promise<Finding> {
-  const [server] = (await queryJson<Server>(session, SERVER)) as [Server];
+  const server = await readServer(session);
   const { version, connections, connectionsMax } = server;
   return judged(
     "postgres",
     `PostgreSQL ${version}; ${connections} of ${connectionsMax} connections are in use`,
-    [server.isStandby, "fail", "the server is a read-only standby: connect to the primary"],
-    [server.isReadOnly, "fail", "turn default_transaction_read_only off for this user and database"],
+    ...writeRulesOf(server),
     [!server.syncsToDisk, "warn", "turn fsync on: a power failure can lose confirmed writes"],
     [connections > connectionsMax * CONNECTIONS_SHARE_MAX, "warn", "raise max_connections: a deploy needs spare ones"],
   );
+}
+
+/** Checks the database in which a tree keeps its workflow runs, once its tables are known to be up to date. */
+export async function checkWritable(session: SqlSession): Promise<Finding> {
+  const server = await readServer(session);
+  const found = server.isReadOnly
+    ? "transactions are read-only, so no run can be written"
+    : "it accepts writes, and the workflow tables are up to date";
+  return judged("postgres", found, ...writeRulesOf(server));
+}
+
+async function readServer(session: SqlSession): Promise<Server> {
+  return (await queryJson<Server>(session, SERVER))[0] as Server;
+}
+
+function writeRulesOf({ isStandby, isReadOnly }: Server): readonly Rule[] {
+  return [
+    [isStandby, "fail", "the server is a read-only standby: connect to the primary"],
+    [isReadOnly, "fail", "turn default_transaction_read_only off for this user and database"],
+  ];
 }
 
 export async function checkTables(session: SqlSession, schema: string): Promise<readonly Finding[]> {

@@ -4,14 +4,15 @@ import { textOf } from "../../mishaps.js";
 import { credentials, type NatsOptions } from "../../transport/connect-nats.js";
 import { clientPermissions, type NatsPermissions } from "../../transport/nats-permissions.js";
 import { addressesOf } from "../../transport/server-list.js";
-import type { PostgresStateOptions } from "../../workflows.js";
+import { postgresState, type PostgresStateOptions } from "../../workflows/state/postgres-state.js";
 import { present } from "../environment.js";
-import { silentRootAdvice } from "../storage.js";
+import { silentRootAdvice, withSession } from "../storage.js";
+import { checkWritable } from "./database.js";
 import type { Finding } from "./finding.js";
 import { openLine } from "./line.js";
 import { checkMonitor, type Varz } from "./monitor.js";
 import { checkPermissions, refusedOf } from "./permissions.js";
-import { checkPostgres } from "./postgres.js";
+import { checkRuns } from "./runs.js";
 import { checkCluster, checkNode, checkServer } from "./servers.js";
 import { StreamChecks } from "./stream.js";
 import { checkTree } from "./tree.js";
@@ -47,6 +48,13 @@ export async function* examine(plan: Examination): AsyncIterable<Finding> {
   yield checkNode();
   yield* examineNats(plan);
   if (postgres !== undefined) yield* await attempt("postgres", () => checkPostgres(postgres, timeoutMs));
+}
+
+async function checkPostgres(options: PostgresStateOptions, timeoutMs: number): Promise<readonly Finding[]> {
+  const { connectionString = "" } = options;
+  await using state = postgresState(options);
+  await state.initialize();
+  return [await withSession({ connectionString }, timeoutMs, checkWritable), await checkRuns(state, "PostgreSQL")];
 }
 
 /** Checks the servers, and then the tree on them. */

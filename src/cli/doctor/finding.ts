@@ -9,7 +9,7 @@ export interface Finding {
 }
 
 /** A fault, and whether it is there. */
-type Rule = readonly [applies: boolean, status: "warn" | "fail", cure: string];
+export type Rule = readonly [applies: boolean, status: "warn" | "fail", cure: string];
 
 /** By the first rule that applies. */
 export function judged(check: string, found: string, ...rules: readonly Rule[]): Finding {

@@ -3,7 +3,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type Statechart, statechartOf } from "../../../machines/state/statechart.js";
 import { formatTable } from "../format.js";
-import { parseOptions, UsageError } from "../usage.js";
+import { FLAG, parseArguments, parseOptions, TEXT, UsageError } from "../usage.js";
 import { MACHINES } from "./catalogue.js";
 import { toMermaid } from "./mermaid.js";
 import { toSvg } from "./svg.js";
@@ -18,11 +18,7 @@ Lists the statecharts that the runtime runs. With export it prints the named one
   --out FOLDER      writes one file for each machine instead, and prints the files' names
   --json            prints the list, or the files' names, as JSON`;
 
-const OPTIONS = {
-  format: { type: "string", default: "json" },
-  out: { type: "string" },
-  json: { type: "boolean" },
-} as const;
+const OPTIONS = { format: { ...TEXT, default: "json" }, out: TEXT, json: FLAG } as const;
 
 const toJson = (value: unknown): string => JSON.stringify(value, null, 2);
 
@@ -42,17 +38,14 @@ export async function machines(args: readonly string[]): Promise<number> {
 }
 
 function listed(args: readonly string[]): string {
-  const { json } = parseOptions(args, { json: OPTIONS.json }, USAGE);
+  const { json } = parseOptions(args, { json: FLAG }, USAGE);
   if (json === true) return toJson(CHARTS.map(({ id, description }) => ({ id, description })));
   return formatTable(CHARTS.map(({ id, description }) => [id, description]));
 }
 
 async function exported(args: readonly string[]): Promise<string> {
-  const names = args.slice(
-    0,
-    [...args, "-"].findIndex((arg) => arg.startsWith("-")),
-  );
-  const { format, out, json } = parseOptions(args.slice(names.length), OPTIONS, USAGE);
+  const { flags, words: names } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: Infinity });
+  const { format, out, json } = flags;
   const { ending, render } = FORMATS.get(format) ?? wrong(`--format must be json, mermaid or svg, got '${format}'`);
   const charts = names.length === 0 ? CHARTS : names.map(chartNamed);
   if (out === undefined) {

@@ -14,9 +14,16 @@ import { prometheusMetrics } from "../../prometheus.js";
 import { raftLog, type RaftLogOptions } from "../../raft.js";
 import { resolveRaftOptions } from "../../raft/options.js";
 import { postgresState } from "../../workflows.js";
-import { CONNECTION_HELP, CONNECTION_OPTIONS, type ConnectionFlags, natsOptionsOf } from "../connection.js";
+import {
+  type Closable,
+  closing,
+  CONNECTION_HELP,
+  CONNECTION_OPTIONS,
+  type ConnectionFlags,
+  natsOptionsOf,
+} from "../connection.js";
 import { interruptible } from "../interruption.js";
-import { parseOptions, UsageError } from "../usage.js";
+import { FLAG, OUTPUT_OPTIONS, parseOptions, showHelp, TEXT, UsageError } from "../usage.js";
 import type { ConfigFile } from "./config-file.js";
 import { ignoredSettings, openConfigFile, readConfig, type ServeConfig, USAGE } from "./config.js";
 import { RootDashboard } from "./dashboard.js";
@@ -57,23 +64,12 @@ ${CONNECTION_HELP}
 
 Exit codes: 0 stopped in order by a signal, 1 failed, 2 bad settings.`;
 
-const [TEXT, FLAG] = [{ type: "string" }, { type: "boolean" }] as const;
-const OPTIONS = {
-  ...CONNECTION_OPTIONS,
-  config: TEXT,
-  root: TEXT,
-  check: FLAG,
-  json: FLAG,
-  help: { ...FLAG, short: "h" },
-};
+const OPTIONS = { ...CONNECTION_OPTIONS, ...OUTPUT_OPTIONS, config: TEXT, root: TEXT, check: FLAG };
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function serve(args: readonly string[]): Promise<number> {
   const flags = parseOptions(args, OPTIONS, USAGE);
-  if (flags.help === true) {
-    console.log(HELP);
-    return 0;
-  }
+  if (flags.help === true) return showHelp(HELP);
   const file = openConfigFile(flags.config);
   file.warnings.forEach(warn);
   const { signal, end } = interruptible();
@@ -167,10 +163,6 @@ async function run(
   await root.run(signal, { onError, ...(state !== null && { state }) });
 }
 
-interface Closable {
-  close?(): Promise<void>;
-}
-
 function openLog(
   { engine, ...options }: ServeConfig["log"],
   transport: Transport,
@@ -178,8 +170,4 @@ function openLog(
 ): Log & Closable {
   if (engine === "raft") return raftLog({ ...(options as RaftLogOptions), transport, onWarning });
   return engine === "jetstream" ? jetStreamLog(transport, options) : memoryLog(options);
-}
-
-function closing<Open extends Closable>(open: Open): Open & AsyncDisposable {
-  return Object.assign(open, { [Symbol.asyncDispose]: async () => open.close?.() });
 }

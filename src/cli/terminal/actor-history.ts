@@ -2,15 +2,16 @@
 import { WrongStateError } from "../../errors.js";
 import type { Read } from "../../observe/model.js";
 import { read } from "./list-page.js";
-import { type Columns, printList } from "./subcommands.js";
-import { type Visit, wholeNumber } from "./visit.js";
+import { type Columns, type ListOutput, printList } from "./subcommands.js";
+import type { Visit } from "./visit.js";
 
 type Entry = Read<"actorHistory">["items"][number];
 
-interface Flags {
-  readonly json?: boolean | undefined;
-  readonly after?: string | undefined;
-  readonly previous?: string | undefined;
+interface Query {
+  readonly kind: string;
+  readonly id: string;
+  readonly after: number;
+  readonly previous: number;
 }
 
 /** Characters of an event's data in the table. */
@@ -25,31 +26,16 @@ const COLUMNS: Columns<Entry> = {
   DATA: dataText,
 };
 
-/** @throws UsageError */
-export function historyRange({ after = "0", previous = "0" }: Flags, usage: string) {
-  return { after: wholeNumber("after", after, usage), previous: wholeNumber("previous", previous, usage) };
-}
-
-export function printHistory(
-  here: Visit,
-  output: Pick<Flags, "json"> & { readonly limit: number },
-  query: { readonly kind: string; readonly id: string } & ReturnType<typeof historyRange>,
-): Promise<void> {
-  let { after } = query;
-  const nextPage = async (range: { readonly offset: number; readonly limit: number }) => {
-    const { items, next } = await read(here, "actorHistory", { ...query, after, limit: range.limit });
-    if (items.length === 0 && range.offset === 0) await assertExists(here, query);
-    after = next ?? after;
-    return { ...range, items, hasMore: next !== null, total: null };
-  };
-  return printList(output, nextPage, COLUMNS);
+export function printHistory(here: Visit, output: ListOutput, query: Query): Promise<void> {
+  return printList(output, COLUMNS, async ({ limit }, last) => {
+    const { items, next } = await read(here, "actorHistory", { ...query, after: last?.revision ?? query.after, limit });
+    if (items.length === 0 && last === undefined) await assertExists(here, query);
+    return { items, hasMore: next !== null };
+  });
 }
 
 /** An empty table must not hide a mistyped id. A deleted actor counts if its history is kept. */
-async function assertExists(
-  here: Visit,
-  { kind, id, previous }: { readonly kind: string; readonly id: string; readonly previous: number },
-): Promise<void> {
+async function assertExists(here: Visit, { kind, id, previous }: Query): Promise<void> {
   const { items } = await read(here, "actorHistory", { kind, id, previous, limit: 1 });
   if (items.length > 0) return;
   if (previous > 0) throw new WrongStateError(`${kind} ${id} has no history for --previous ${previous}`);

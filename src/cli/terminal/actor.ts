@@ -1,15 +1,25 @@
 /** `fractal-tree actor` */
 import type { ActorHandoff } from "../../actors/kind/views.js";
-import type { Read, ReadingParams } from "../../observe/model.js";
+import type { Explanation } from "../../observe/explanations.js";
+import type { Done, Read, ReadingParams } from "../../observe/model.js";
 import { counted } from "../../observe/words.js";
-import { parseArguments } from "../usage.js";
-import { actOnMany, BULK_OPTIONS, FILTER_OPTIONS, filterOf } from "./actor-bulk.js";
-import { historyRange, printHistory } from "./actor-history.js";
+import { readJsonInput } from "../json-input.js";
+import { FLAG, parseArguments, TEXT, TEXTS, wholeNumber } from "../usage.js";
+import { printHistory } from "./actor-history.js";
 import { read, timeOf } from "./list-page.js";
-import { countText, eventData, historyLines, payloadLines } from "./machine-text.js";
-import { checkSelection, type Columns, limitOf, printAction, printList, printRows, verbOf } from "./subcommands.js";
-import { printLines, toJson } from "./text.js";
-import { printHelp, type Visit, visit, VISIT_OPTIONS } from "./visit.js";
+import { countText, historyLines, payloadLines } from "./machine-text.js";
+import {
+  type Columns,
+  type ListOutput,
+  listOutputOf,
+  printAction,
+  printList,
+  printRows,
+  VERB_OPTIONS,
+  verbOf,
+} from "./subcommands.js";
+import { printable, printLines, toJson } from "./text.js";
+import { printHelp, visit, type Visit } from "./visit.js";
 
 const USAGE =
   "usage: fractal-tree actor kinds | list KIND | explain KIND ID | history KIND ID | send KIND ID TYPE [INPUT] | resume KIND ID|--all | delete KIND ID|--all | migrate KIND | dead-letters KIND";
@@ -37,30 +47,24 @@ const HELP = `Lists and controls durable actors.
   --previous N         with history: 1 for the deleted actor that had the id before, 2 for the one before that
   --discard            with resume: drops the timer or message that paused the actor
   --reason TEXT        recorded with resume, delete and migrate`;
-const TEXT = { type: "string" } as const;
-const OPTIONS = {
-  ...VISIT_OPTIONS,
-  ...FILTER_OPTIONS,
-  ...BULK_OPTIONS,
-  limit: TEXT,
-  reason: TEXT,
-  after: TEXT,
-  previous: TEXT,
-  discard: { type: "boolean" },
-} as const;
+const FILTER_OPTIONS = { state: TEXT, status: TEXT, index: TEXTS, "updated-since": TEXT, "updated-before": TEXT };
+const BULK_OPTIONS = { all: FLAG, "per-second-max": TEXT };
+const OPTIONS = { ...VERB_OPTIONS, ...FILTER_OPTIONS, ...BULK_OPTIONS, after: TEXT, previous: TEXT, discard: FLAG };
 const FILTER = Object.keys(FILTER_OPTIONS);
-const OF_MANY = [...FILTER, ...Object.keys(BULK_OPTIONS), "reason"];
+const OF_MANY = { words: ["KIND", "[ID]"], flags: ["per-second-max", "reason"], filter: FILTER, needsFilter: true };
 const VERBS = {
   kinds: { words: [], flags: [] },
   list: { words: ["KIND"], flags: [...FILTER, "limit"] },
   explain: { words: ["KIND", "ID"], flags: [] },
   history: { words: ["KIND", "ID"], flags: ["after", "previous", "limit"] },
   send: { words: ["KIND", "ID", "TYPE", "[INPUT]"], flags: [] },
-  resume: { words: ["KIND", "[ID]"], flags: [...OF_MANY, "discard"] },
-  delete: { words: ["KIND", "[ID]"], flags: OF_MANY },
-  migrate: { words: ["KIND"], flags: ["per-second-max", "reason"] },
+  resume: { ...OF_MANY, flags: [...OF_MANY.flags, "discard"] },
+  delete: OF_MANY,
+  migrate: { words: ["KIND"], flags: OF_MANY.flags },
   "dead-letters": { words: ["KIND"], flags: ["limit"] },
 };
+
+type Flags = ReturnType<typeof parseArguments<typeof OPTIONS>>["flags"];
 
 const KIND_COLUMNS: Columns<Read<"actorKinds">[number]> = {
   KIND: ({ kind }) => kind,
@@ -91,42 +95,60 @@ export async function actor(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 5 });
   if (flags.help === true) return printHelp(USAGE, HELP);
   const verb = verbOf(VERBS, { flags, words }, USAGE);
-  const [, kind = "", id = "", type = "", input] = words;
-  const { all, discard, reason } = flags;
-  const filter = filterOf(flags);
-  if (verb === "resume" || verb === "delete") checkSelection(words[2], all, filter, USAGE);
-  if (verb === "migrate" || ((verb === "resume" || verb === "delete") && all === true))
-    return actOnMany(verb, kind, flags, USAGE);
-  const limit = limitOf(flags, USAGE);
-  const steps = historyRange(flags, USAGE);
-  const data = await eventData(input, USAGE);
+  const [, kind = "", id = "", type = "", input = "{}"] = words;
+  if (verb === "migrate" || flags.all === true) return actOnMany(verb, kind, flags);
+  const { discard, reason } = flags;
+  const output = listOutputOf(flags, USAGE);
+  const after = wholeNumber("after", flags.after, USAGE) ?? 0;
+  const previous = wholeNumber("previous", flags.previous, USAGE) ?? 0;
+  const data = await readJsonInput(input, USAGE);
   return visit({ flags, usage: USAGE }, async (here) => {
     if (verb === "kinds") return printRows(flags, await read(here, "actorKinds", {}), KIND_COLUMNS);
-    if (verb === "list") return printList({ ...flags, limit }, pagesOf(here, { kind, ...filter }), ACTOR_COLUMNS);
-    if (verb === "history") return printHistory(here, { ...flags, limit }, { kind, id, ...steps });
+    if (verb === "list") return printActors(here, output, { kind, ...filterOf(flags) });
+    if (verb === "history") return printHistory(here, output, { kind, id, after, previous });
     if (verb === "send") return printAction(here, flags, "actor.send", { kind, id, type, data });
     if (verb === "resume") return printAction(here, flags, "actor.resume", { kind, id, discard, reason });
     if (verb === "delete") return printAction(here, flags, "actor.delete", { kind, id, reason });
     if (verb === "dead-letters")
-      return printRows(flags, await read(here, "actorDeadLetters", { kind, limit }), DEAD_LETTER_COLUMNS);
-    const { chart: _, ...found } = await read(here, "actor", { kind, id });
-    printLines(flags.json === true ? [toJson(found)] : explanationOf(found));
+      return printRows(flags, await read(here, "actorDeadLetters", { kind, limit: output.limit }), DEAD_LETTER_COLUMNS);
+    const { facts, lines } = await explainActor(here, kind, id);
+    printLines(flags.json === true ? [toJson(facts)] : lines);
   });
 }
 
-/** Actors are paged by the last id. Each call of the returned function reads the next page. */
-function pagesOf(here: Visit, filter: ReadingParams<"actors">) {
-  let after: string | undefined;
-  return async (range: { readonly offset: number; readonly limit: number }) => {
-    const { items, next } = await read(here, "actors", { ...filter, after, limit: range.limit });
-    after = next ?? undefined;
-    return { ...range, items, hasMore: next !== null, total: null };
-  };
+function filterOf({ state, status, index, "updated-since": updatedSince, "updated-before": updatedBefore }: Flags) {
+  return { state, status, index, updatedSince, updatedBefore };
 }
 
-function explanationOf(found: Omit<Read<"actor">, "chart">): readonly string[] {
-  const { kind, id, status, state, summary, host, shard, revision } = found;
-  return [
+/** Resolves with the exit code, which is 1 if any actor has failed. @throws UsageError */
+async function actOnMany(verb: keyof typeof VERBS, kind: string, flags: Flags): Promise<number> {
+  const { reason, discard } = flags;
+  const common = { kind, reason, perSecondMax: wholeNumber("per-second-max", flags["per-second-max"], USAGE) };
+  const filtered = { ...common, ...filterOf(flags) };
+  let failed = 0;
+  const code = await visit({ flags, usage: USAGE }, async (here) => {
+    let done: Done<"actor.migrateAll">;
+    if (verb === "resume") done = await printAction(here, flags, "actor.resumeMany", { ...filtered, discard });
+    else if (verb === "delete") done = await printAction(here, flags, "actor.deleteMany", filtered);
+    else done = await printAction(here, flags, "actor.migrateAll", common);
+    ({ failed } = done);
+    if (flags.json === true) return;
+    for (const failure of done.failures) console.error(printable(`fractal-tree: ${failure.id}: ${failure.reason}`));
+  });
+  return code === 0 && failed > 0 ? 1 : code;
+}
+
+function printActors(here: Visit, output: ListOutput, filter: ReadingParams<"actors">): Promise<void> {
+  return printList(output, ACTOR_COLUMNS, async ({ limit }, last) => {
+    const { items, next } = await read(here, "actors", { ...filter, after: last?.id, limit });
+    return { items, hasMore: next !== null };
+  });
+}
+
+export async function explainActor(here: Visit, kind: string, id: string): Promise<Explanation> {
+  const { chart: _, ...found } = await read(here, "actor", { kind, id });
+  const { status, state, summary, host, shard, revision } = found;
+  const lines = [
     `${kind} ${id} is ${status} in the state ${state}, at revision ${revision}, on ${host} (shard ${shard})`,
     summary,
     ...payloadLines("context", found.context),
@@ -142,6 +164,7 @@ function explanationOf(found: Omit<Read<"actor">, "chart">): readonly string[] {
     ),
     ...historyLines(found),
   ];
+  return { lines, facts: found };
 }
 
 function handoffText({ type, id, state, attempts = 0, explanation }: ActorHandoff): string {

@@ -1,10 +1,9 @@
 /** `fractal-tree call`: one call to any node. */
-import { buffer } from "node:stream/consumers";
 import type { ServedOperation } from "../../index.js";
 import { isOfApplication } from "../../observe/words.js";
 import { shapeOf } from "../../observe/schemas.js";
-import { parseJsonInput } from "../json-input.js";
-import { parseArguments, UsageError } from "../usage.js";
+import { readJsonInput } from "../json-input.js";
+import { FLAG, parseArguments, TEXT, UsageError } from "../usage.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, visit, type Visit, VISIT_OPTIONS } from "./visit.js";
 
@@ -14,7 +13,7 @@ INPUT is JSON, or - to read that from stdin. Progress goes to stderr.
 
   --idempotent         it may be sent again when it is lost
   --key KEY            by which a pool chooses its member`;
-const OPTIONS = { ...VISIT_OPTIONS, idempotent: { type: "boolean" }, key: { type: "string" } } as const;
+const OPTIONS = { ...VISIT_OPTIONS, idempotent: FLAG, key: TEXT } as const;
 
 export async function call(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 3 });
@@ -23,8 +22,7 @@ export async function call(args: readonly string[]): Promise<number> {
   const { idempotent = false, key, json = false } = flags;
   if (path === undefined) throw new UsageError("PATH is missing", USAGE);
   if (name === undefined) return visit({ flags, usage: USAGE, path }, (each) => printServed(each, { json }));
-  const input =
-    given === undefined ? undefined : parseJsonInput(given === "-" ? await buffer(process.stdin) : given, USAGE);
+  const input = given === undefined ? undefined : await readJsonInput(given, USAGE);
   return visit({ flags, usage: USAGE, path }, async ({ client, within }) => {
     const options = { ...within, idempotent, onProgress, ...(key !== undefined && { key }) };
     console.log(toJson(await client.call(path, name, input, options), json ? 0 : 2));

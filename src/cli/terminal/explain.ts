@@ -1,22 +1,32 @@
 /** `fractal-tree explain` */
-import { KINDS } from "../../observe/explanations.js";
-import { parseArguments, UsageError } from "../usage.js";
+import { type Kind, KINDS } from "../../observe/explanations.js";
+import { parseArguments } from "../usage.js";
+import { explainActor } from "./actor.js";
+import { explainMachine } from "./machine.js";
+import { printExplanation, type Verb, verbOf } from "./subcommands.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
-const USAGE = `usage: fractal-tree explain ${KINDS.join("|")} ID [--json]`;
-const HELP =
-  "Explains the state of a node, task, lock, barrier, election, workstream group or workflow run, and what it waits for.\n";
+const USAGE = `usage: fractal-tree explain actor KIND ID | machine PATH | ${KINDS.join("|")} ID [--json]`;
+const HELP = `Explains the state of an actor, a task or a workflow run, and what it waits for. In a tree, it also explains a node, its
+machine, a lock, a barrier, an election or a group of workstreams.\n`;
+const VERBS: Readonly<Record<Kind | "actor" | "machine", Verb>> = {
+  ...(Object.fromEntries(KINDS.map((kind): [Kind, Verb] => [kind, { words: ["ID"], flags: [] }])) as Record<
+    Kind,
+    Verb
+  >),
+  actor: { words: ["KIND", "ID"], flags: [] },
+  machine: { words: ["PATH"], flags: [] },
+};
 
 export async function explain(args: readonly string[]): Promise<number> {
-  const { flags, words } = parseArguments(args, VISIT_OPTIONS, { usage: USAGE, wordsMax: 2 });
+  const { flags, words } = parseArguments(args, VISIT_OPTIONS, { usage: USAGE, wordsMax: 3 });
   if (flags.help === true) return printHelp(USAGE, HELP);
-  const [word = "", id] = words;
-  const kind = KINDS.find((each) => each === word);
-  if (kind === undefined) throw new UsageError(`the kind must be one of ${KINDS.join(", ")}, got '${word}'`, USAGE);
-  if (id === undefined) throw new UsageError("ID is missing", USAGE);
-  return visit({ flags, usage: USAGE, path: kind === "node" ? id : undefined }, async (here) => {
-    const explanation = await here.observer.read("explain", { kind, id }, { payloads: true });
+  const kind = verbOf(VERBS, { flags, words }, USAGE);
+  const id = words.at(-1) ?? "";
+  return visit({ flags, usage: USAGE, path: kind === "node" || kind === "machine" ? id : undefined }, async (here) => {
+    if (kind !== "actor" && kind !== "machine") return printExplanation(here, flags, kind, id);
+    const explanation = await (kind === "actor" ? explainActor(here, words[1] ?? "", id) : explainMachine(here, id));
     printLines(flags.json === true ? [toJson({ kind, id, ...explanation })] : explanation.lines);
   });
 }

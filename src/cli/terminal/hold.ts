@@ -1,5 +1,5 @@
 /** `fractal-tree hold` */
-import { parseArguments, UsageError } from "../usage.js";
+import { FLAG, parseArguments, TEXT, UsageError } from "../usage.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
@@ -9,12 +9,7 @@ const HELP = `Pauses a node or a workflow run: running work finishes, and nothin
   --step ID            only this step of a run
   --reason TEXT        recorded with the action
   --release            ends the hold`;
-const OPTIONS = {
-  ...VISIT_OPTIONS,
-  step: { type: "string" },
-  reason: { type: "string" },
-  release: { type: "boolean" },
-} as const;
+const OPTIONS = { ...VISIT_OPTIONS, step: TEXT, reason: TEXT, release: FLAG } as const;
 
 export async function hold(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 2 });

@@ -1,7 +1,5 @@
-/** The input and output that `fractal-tree machine` and `fractal-tree actor` share. */
-import { buffer } from "node:stream/consumers";
+/** The output that `fractal-tree machine` and `fractal-tree actor` share. */
 import type { Payload } from "../../observe/payloads.js";
-import { parseJsonInput } from "../json-input.js";
 import { timeOf } from "./list-page.js";
 import { toJson } from "./text.js";
 
@@ -9,12 +7,6 @@ interface History {
   readonly handled: readonly string[];
   readonly timers: readonly { readonly event: string; readonly dueAtMs: number }[];
   readonly events: readonly { readonly atMs: number; readonly event: string; readonly state: string }[];
-}
-
-/** Parses an event's fields from an argument, or from stdin if it is `-`. @throws UsageError */
-export async function eventData(input: string | undefined, usage: string): Promise<unknown> {
-  if (input === undefined) return {};
-  return parseJsonInput(input === "-" ? await buffer(process.stdin) : input, usage);
 }
 
 export function countText(byState: Readonly<Record<string, number>>): string {

@@ -1,11 +1,13 @@
 /** `fractal-tree machine` */
+import type { Explanation } from "../../observe/explanations.js";
 import type { Read } from "../../observe/model.js";
-import { parseArguments } from "../usage.js";
+import { readJsonInput } from "../json-input.js";
+import { parseArguments, TEXT } from "../usage.js";
 import { read, timeOf } from "./list-page.js";
-import { eventData, historyLines, payloadLines } from "./machine-text.js";
-import { type Columns, limitOf, printAction, printList, verbOf } from "./subcommands.js";
+import { historyLines, payloadLines } from "./machine-text.js";
+import { type Columns, listOutputOf, printAction, printList, verbOf } from "./subcommands.js";
 import { printLines, toJson } from "./text.js";
-import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
+import { printHelp, visit, type Visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE = "usage: fractal-tree machine list [PREFIX] | explain PATH | send PATH TYPE [INPUT]";
 const HELP = `Lists and controls the nodes that run a machine of your own.
@@ -15,7 +17,7 @@ const HELP = `Lists and controls the nodes that run a machine of your own.
   send PATH TYPE       sends an event. INPUT has its other fields as a JSON object, or is - to read them from stdin
 
   --limit N            how many to list. Default: 50`;
-const OPTIONS = { ...VISIT_OPTIONS, limit: { type: "string" } } as const;
+const OPTIONS = { ...VISIT_OPTIONS, limit: TEXT } as const;
 const VERBS = {
   list: { words: ["[PREFIX]"], flags: ["limit"] },
   explain: { words: ["PATH"], flags: [] },
@@ -35,24 +37,26 @@ export async function machine(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 4 });
   if (flags.help === true) return printHelp(USAGE, HELP);
   const verb = verbOf(VERBS, { flags, words }, USAGE);
-  const [, path = "", type = "", input] = words;
-  const output = { ...flags, limit: limitOf(flags, USAGE) };
-  const data = await eventData(input, USAGE);
+  const [, path = "", type = "", input = "{}"] = words;
+  const output = listOutputOf(flags, USAGE);
+  const data = await readJsonInput(input, USAGE);
   return visit({ flags, usage: USAGE, path: verb === "list" ? undefined : path }, async (here) => {
     if (verb === "list")
-      return printList(output, (range) => read(here, "machines", { prefix: path, ...range }), COLUMNS);
+      return printList(output, COLUMNS, (range) => read(here, "machines", { prefix: path, ...range }));
     if (verb === "send") return printAction(here, flags, "machine.send", { path, type, data });
-    const { chart: _, ...found } = await read(here, "machine", { path });
-    printLines(flags.json === true ? [toJson(found)] : explanationOf(found));
+    const { facts, lines } = await explainMachine(here, path);
+    printLines(flags.json === true ? [toJson(facts)] : lines);
   });
 }
 
-function explanationOf(found: Omit<Read<"machine">, "chart">): readonly string[] {
-  const { path, status, state, problem } = found;
-  return [
+export async function explainMachine(here: Visit, path: string): Promise<Explanation> {
+  const { chart: _, ...found } = await read(here, "machine", { path });
+  const { status, state, problem } = found;
+  const lines = [
     `${path} is ${status}${state === "" ? "" : ` in the state ${state}`}`,
     ...(problem === "" ? [] : [problem]),
     ...payloadLines("context", found.context),
     ...historyLines(found),
   ];
+  return { lines, facts: found };
 }

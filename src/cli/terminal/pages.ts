@@ -54,16 +54,9 @@ export function linesOf(facts: unknown): readonly string[] {
 
 /** Enter leads to all that is known of it, `e` to its explanation. */
 export function waysOf(visit: Visit, kind: Kind, id: string): Required<Pick<Item, "open" | "explain">> {
+  const read = () => visit.observer.read("explain", { kind, id }, { payloads: true });
   return {
-    open: () =>
-      textPage(visit, id, async () =>
-        linesOf((await visit.observer.read("explain", { kind, id }, { payloads: true })).facts),
-      ),
-    explain: () =>
-      textPage(
-        visit,
-        `explain ${id}`,
-        async () => (await visit.observer.read("explain", { kind, id }, { payloads: true })).lines,
-      ),
+    open: () => textPage(visit, id, async () => linesOf((await read()).facts)),
+    explain: () => textPage(visit, `explain ${id}`, async () => (await read()).lines),
   };
 }

@@ -1,20 +1,22 @@
 /** `fractal-tree run` */
-import { buffer } from "node:stream/consumers";
-import { parseJsonInput } from "../json-input.js";
-import { parseArguments, UsageError } from "../usage.js";
+import { readJsonInput } from "../json-input.js";
+import { FLAG, parseArguments, TEXT } from "../usage.js";
 import { RUN_COLUMNS } from "./columns.js";
 import { read } from "./list-page.js";
-import { checkForce, checkHasFilter, checkSelection, limitOf, printAction, printList, verbOf } from "./subcommands.js";
-import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
+import { listOutputOf, printAction, printExplanation, printList, VERB_OPTIONS, verbOf } from "./subcommands.js";
+import { printHelp, visit } from "./visit.js";
 
 const USAGE =
-  "usage: fractal-tree run list | signal ID NAME [INPUT] | retry ID|--all | cancel ID|--all | retry-undo ID";
+  "usage: fractal-tree run list | explain ID | signal ID NAME [INPUT] | retry ID|--all | cancel ID|--all | pause ID | resume ID | retry-undo ID";
 const HELP = `Lists and controls workflow runs.
 
   list                 the runs that match the filter, newest first, with their definition's version and next deadline
+  explain ID           the run's status, and what each of its steps waits for
   signal ID NAME       sends a signal. Its value, INPUT, is JSON, or - to read JSON from stdin. Default: null
   retry ID|--all       repeats the failed steps of a run, and any steps that were undone
   cancel ID|--all      cancels a run for good; its undo steps run. --all needs a filter
+  pause ID             lets running steps finish, and starts no new ones
+  resume ID            continues a paused run
   retry-undo ID        retries an undo step that has failed
 
   --status STATUS      filter: pending, running, paused, cancelling, completed, failed or cancelled
@@ -22,27 +24,21 @@ const HELP = `Lists and controls workflow runs.
   --tag TAG            filter: runs with this tag
   --waits-for WHAT     filter: such as signal:approved, sleep or retryUndo
   --all                acts on every run that matches the filter
-  --step ID            signals, retries or cancels only this step of one run
+  --step ID            acts only on this step of one run
   --force              retries one run although its actor no longer waits for it
   --limit N            how many to list. Default: 50
   --reason TEXT        recorded with the action`;
-const TEXT = { type: "string" } as const;
-const FILTER = { status: TEXT, name: TEXT, tag: TEXT, "waits-for": TEXT } as const;
-const OPTIONS = {
-  ...VISIT_OPTIONS,
-  ...FILTER,
-  step: TEXT,
-  limit: TEXT,
-  reason: TEXT,
-  all: { type: "boolean" },
-  force: { type: "boolean" },
-} as const;
-const OF_RUNS = { words: ["[ID]"], flags: [...Object.keys(FILTER), "all", "step", "reason"] };
+const FILTER_OPTIONS = { status: TEXT, name: TEXT, tag: TEXT, "waits-for": TEXT } as const;
+const OPTIONS = { ...VERB_OPTIONS, ...FILTER_OPTIONS, step: TEXT, all: FLAG, force: FLAG } as const;
+const FILTER = Object.keys(FILTER_OPTIONS);
 const VERBS = {
-  list: { words: [], flags: [...Object.keys(FILTER), "limit"] },
+  list: { words: [], flags: [...FILTER, "limit"] },
+  explain: { words: ["ID"], flags: [] },
   signal: { words: ["ID", "NAME", "[INPUT]"], flags: ["step", "reason"] },
-  retry: { ...OF_RUNS, flags: [...OF_RUNS.flags, "force"] },
-  cancel: OF_RUNS,
+  retry: { words: ["[ID]"], flags: ["step", "force", "reason"], filter: FILTER },
+  cancel: { words: ["[ID]"], flags: ["step", "reason"], filter: FILTER, needsFilter: true },
+  pause: { words: ["ID"], flags: ["step", "reason"] },
+  resume: { words: ["ID"], flags: ["step", "reason"] },
   "retry-undo": { words: ["ID"], flags: ["reason"] },
 };
 
@@ -53,15 +49,14 @@ export async function run(args: readonly string[]): Promise<number> {
   const [, id = "", name = "", input = "null"] = words;
   const { step, reason, all } = flags;
   const filter = { status: flags.status, name: flags.name, tag: flags.tag, waitsFor: flags["waits-for"] };
-  const output = { ...flags, limit: limitOf(flags, USAGE) };
-  if (verb === "retry" || verb === "cancel") checkSelection(words[1], all, filter, USAGE);
-  if (verb === "cancel" && all === true) checkHasFilter(flags, FILTER, USAGE);
-  if (all === true && step !== undefined) throw new UsageError("--step needs the ID of one run", USAGE);
-  checkForce(flags, USAGE);
-  const value = parseJsonInput(input === "-" ? await buffer(process.stdin) : input, USAGE);
+  const output = listOutputOf(flags, USAGE);
+  const value = await readJsonInput(input, USAGE);
   return visit({ flags, usage: USAGE }, (here) => {
-    if (verb === "list") return printList(output, (range) => read(here, "runs", { ...filter, ...range }), RUN_COLUMNS);
+    if (verb === "list") return printList(output, RUN_COLUMNS, (range) => read(here, "runs", { ...filter, ...range }));
     if (verb === "signal") return printAction(here, flags, "run.signal", { id, name, value, step, reason });
+    if (verb === "explain") return printExplanation(here, flags, "run", id);
+    if (verb === "pause") return printAction(here, flags, "run.hold", { id, step, reason });
+    if (verb === "resume") return printAction(here, flags, "run.release", { id, step, reason });
     if (verb === "retry-undo") return printAction(here, flags, "run.retryUndo", { id, reason });
     if (all === true) return printAction(here, flags, `run.${verb}Many`, { ...filter, reason });
     if (verb === "retry") return printAction(here, flags, "run.retry", { id, step, reason, force: flags.force });

@@ -2,8 +2,8 @@
 import { parseArguments } from "../usage.js";
 import { SCHEDULE_COLUMNS } from "./columns.js";
 import { read } from "./list-page.js";
-import { limitOf, printAction, printList, verbOf } from "./subcommands.js";
-import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
+import { listOutputOf, printAction, printList, VERB_OPTIONS, verbOf } from "./subcommands.js";
+import { printHelp, visit } from "./visit.js";
 
 const USAGE = "usage: fractal-tree schedule list [PREFIX] | pause NAME | resume NAME | run NAME | remove NAME [--json]";
 const HELP = `Lists and controls schedules.
@@ -16,25 +16,19 @@ const HELP = `Lists and controls schedules.
 
   --limit N            how many to list. Default: 50
   --reason TEXT        recorded with the action`;
-const OPTIONS = { ...VISIT_OPTIONS, limit: { type: "string" }, reason: { type: "string" } } as const;
 const ACTION = { words: ["NAME"], flags: ["reason"] };
-const VERBS = {
-  list: { words: ["[PREFIX]"], flags: ["limit"] },
-  pause: ACTION,
-  resume: ACTION,
-  run: ACTION,
-  remove: ACTION,
-};
+const LIST = { words: ["[PREFIX]"], flags: ["limit"] };
+const VERBS = { list: LIST, pause: ACTION, resume: ACTION, run: ACTION, remove: ACTION };
 
 export async function schedule(args: readonly string[]): Promise<number> {
-  const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 2 });
+  const { flags, words } = parseArguments(args, VERB_OPTIONS, { usage: USAGE, wordsMax: 2 });
   if (flags.help === true) return printHelp(USAGE, HELP);
   const verb = verbOf(VERBS, { flags, words }, USAGE);
   const [, id = ""] = words;
-  const output = { ...flags, limit: limitOf(flags, USAGE) };
+  const output = listOutputOf(flags, USAGE);
   return visit({ flags, usage: USAGE }, (here) =>
     verb === "list"
-      ? printList(output, (range) => read(here, "schedules", { prefix: id, ...range }), SCHEDULE_COLUMNS)
+      ? printList(output, SCHEDULE_COLUMNS, (range) => read(here, "schedules", { prefix: id, ...range }))
       : printAction(here, flags, `schedule.${verb}`, { id, reason: flags.reason }),
   );
 }

@@ -1,18 +1,22 @@
 /** Runs a command of the form `fractal-tree NOUN VERB …`, such as `task retry`. */
+import type { Kind } from "../../observe/explanations.js";
 import type { Window } from "../../observe/lists.js";
 import type { ActionName, ActionParams, Done } from "../../observe/model.js";
 import { LIMIT_MAX } from "../../observe/params.js";
 import type { Source } from "../../observe/source.js";
 import { formatTable } from "../format.js";
-import { UsageError } from "../usage.js";
+import { TEXT, UsageError, wholeNumber } from "../usage.js";
 import { printable, printLines, toJson } from "./text.js";
-import { type Visit, VISIT_OPTIONS, wholeNumber } from "./visit.js";
+import { type Visit, VISIT_OPTIONS } from "./visit.js";
 
 export interface Verb {
   /** The names of its arguments. Optional ones are in brackets. */
   readonly words: readonly string[];
   /** The flags that it takes, besides those of every command. */
   readonly flags: readonly string[];
+  /** The flags of a filter, if the verb takes `--all` in place of its last argument. */
+  readonly filter?: readonly string[];
+  readonly needsFilter?: boolean;
 }
 
 export type Columns<Row> = Readonly<Record<string, (row: Row) => string | number | null | undefined>>;
@@ -21,7 +25,11 @@ interface Output {
   readonly json?: boolean | undefined;
 }
 
-const LIMIT = "50";
+export type ListOutput = ReturnType<typeof listOutputOf>;
+
+export const VERB_OPTIONS = { ...VISIT_OPTIONS, limit: TEXT, reason: TEXT } as const;
+
+const LIMIT = 50;
 
 /** Rejects a flag that the verb would ignore: a filter that is ignored would act on too much. @throws UsageError */
 export function verbOf<Name extends string>(
@@ -37,39 +45,27 @@ export function verbOf<Name extends string>(
   const missing = verb.words.slice(rest.length).find((each) => !each.startsWith("["));
   if (missing !== undefined) throw new UsageError(`${missing} is missing`, usage);
   if (rest.length > verb.words.length) throw new UsageError(`Unexpected argument '${rest[verb.words.length]}'`, usage);
+  const taken = verb.filter === undefined ? verb.flags : [...verb.flags, ...verb.filter, "all"];
   for (const [flag, value] of Object.entries(flags)) {
     if (flag in VISIT_OPTIONS) continue;
-    if (!verb.flags.includes(flag)) throw new UsageError(`--${flag} does not apply to ${name}`, usage);
+    if (!taken.includes(flag)) throw new UsageError(`--${flag} does not apply to ${name}`, usage);
     if (value === "" && flag !== "reason") throw new UsageError(`--${flag} must not be empty`, usage);
   }
+  if (verb.filter !== undefined) checkSelection(verb, rest.length === verb.words.length, flags, usage);
   return name;
 }
 
-/** A retry or a cancel takes either an ID, or --all with a filter. @throws UsageError */
-export function checkSelection(
-  id: string | undefined,
-  isAll: boolean | undefined,
-  filter: object,
-  usage: string,
-): void {
-  const hasFilter = Object.values(filter).some((value) => value !== undefined);
-  if (id !== undefined && (isAll === true || hasFilter))
-    throw new UsageError("give an ID, or --all with a filter, but not both", usage);
-  if (id === undefined && isAll !== true)
-    throw new UsageError(hasFilter ? "add --all to act on everything that matches" : "ID is missing", usage);
-}
-
-/** @throws UsageError */
-export function checkForce({ all, force }: { readonly all?: boolean; readonly force?: boolean }, usage: string): void {
-  if (all === true && force === true)
-    throw new UsageError("--force needs one ID, and cannot be used with --all", usage);
-}
-
-/** `options` are the flags of the filter. @throws UsageError if none of them is given */
-export function checkHasFilter(flags: object, options: object, usage: string): void {
-  const names = Object.keys(options);
-  if (names.some((name) => name in flags)) return;
-  throw new UsageError(`--all needs at least one of ${names.map((name) => `--${name}`).join(", ")}`, usage);
+/** A verb with a filter takes either an ID or `--all`. @throws UsageError */
+function checkSelection({ filter = [], needsFilter }: Verb, hasId: boolean, flags: object, usage: string): void {
+  const isAll = "all" in flags;
+  const hasFilter = filter.some((flag) => flag in flags);
+  if (hasId && (isAll || hasFilter)) throw new UsageError("give an ID, or --all with a filter, but not both", usage);
+  if (hasId) return;
+  if (!isAll) throw new UsageError(hasFilter ? "add --all to act on everything that matches" : "ID is missing", usage);
+  if (needsFilter === true && !hasFilter)
+    throw new UsageError(`--all needs at least one of ${filter.map((flag) => `--${flag}`).join(", ")}`, usage);
+  const ofOne = ["force", "step"].find((flag) => flag in flags);
+  if (ofOne !== undefined) throw new UsageError(`--${ofOne} needs one ID, and cannot be used with --all`, usage);
 }
 
 export async function printAction<Name extends ActionName>(
@@ -97,25 +93,30 @@ function progressPrinter({ json }: Output): Source["onProgress"] {
 }
 
 /** @throws UsageError */
-export function limitOf({ limit = LIMIT }: { readonly limit?: string | undefined }, usage: string): number {
-  return Math.max(1, wholeNumber("limit", limit, usage));
+export function listOutputOf({ json, limit }: Output & { readonly limit?: string | undefined }, usage: string) {
+  return { json, limit: Math.max(1, wholeNumber("limit", limit, usage) ?? LIMIT) };
 }
 
-/** Reads pages until there are `limit` rows, and prints them as a table or as one JSON array. */
+/** Reads pages until there are `limit` rows, and prints them. `last` is the last row of the page before. */
 export async function printList<Row>(
-  { json, limit }: Output & { readonly limit: number },
-  read: (range: { readonly offset: number; readonly limit: number }) => Promise<Window<Row>>,
+  { json, limit }: ListOutput,
   columns: Columns<Row>,
+  read: (range: Pick<Window<Row>, "offset" | "limit">, last?: Row) => Promise<Pick<Window<Row>, "items" | "hasMore">>,
 ): Promise<void> {
   const rows: Row[] = [];
   let hasMore = true;
   while (hasMore && rows.length < limit) {
-    const page = await read({ offset: rows.length, limit: Math.min(LIMIT_MAX, limit - rows.length) });
+    const page = await read({ offset: rows.length, limit: Math.min(LIMIT_MAX, limit - rows.length) }, rows.at(-1));
     rows.push(...page.items);
     ({ hasMore } = page);
   }
   printRows({ json }, rows, columns);
   if (hasMore && json !== true) console.error(`fractal-tree: these are the first ${limit}; raise --limit for more`);
+}
+
+export async function printExplanation(here: Visit, { json }: Output, kind: Kind, id: string): Promise<void> {
+  const explanation = await here.observer.read("explain", { kind, id }, { payloads: true });
+  printLines(json === true ? [toJson({ kind, id, ...explanation })] : explanation.lines);
 }
 
 /** Prints a table, or one JSON array. */

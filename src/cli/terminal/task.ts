@@ -1,14 +1,16 @@
 /** `fractal-tree task` */
-import { parseArguments } from "../usage.js";
+import { FLAG, parseArguments, TEXT } from "../usage.js";
 import { PAUSED_COLUMNS, TASK_COLUMNS } from "./columns.js";
 import { read } from "./list-page.js";
-import { checkForce, checkSelection, limitOf, printAction, printList, verbOf } from "./subcommands.js";
-import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
+import { listOutputOf, printAction, printExplanation, printList, VERB_OPTIONS, verbOf } from "./subcommands.js";
+import { printHelp, visit } from "./visit.js";
 
-const USAGE = "usage: fractal-tree task list | retry ID|--all | cancel ID|--all | pause TYPE | resume TYPE | paused";
+const USAGE =
+  "usage: fractal-tree task list | explain ID | retry ID|--all | cancel ID|--all | pause TYPE | resume TYPE | paused";
 const HELP = `Lists and controls tasks.
 
   list                 the tasks that match the filter, newest first
+  explain ID           the task's state, what it waits for, and why its attempts have failed
   retry ID|--all       queues a dead, cancelled or expired task again. --all means dead tasks unless --state is given
   cancel ID|--all      cancels a task. --all needs a filter
   pause TYPE           no task of this type starts until it is resumed
@@ -22,26 +24,15 @@ const HELP = `Lists and controls tasks.
   --force              retries one task although its actor or workflow step no longer waits for it
   --limit N            how many to list. Default: 50
   --reason TEXT        recorded with the action`;
-const TEXT = { type: "string" } as const;
-const OPTIONS = {
-  ...VISIT_OPTIONS,
-  state: TEXT,
-  type: TEXT,
-  capability: TEXT,
-  limit: TEXT,
-  reason: TEXT,
-  all: { type: "boolean" },
-  force: { type: "boolean" },
-} as const;
+const OPTIONS = { ...VERB_OPTIONS, state: TEXT, type: TEXT, capability: TEXT, all: FLAG, force: FLAG } as const;
 const FILTER = ["state", "type", "capability"];
-const OF_TASKS = { words: ["[ID]"], flags: [...FILTER, "all", "reason"] };
-const OF_TYPE = { words: ["TYPE"], flags: ["reason"] };
 const VERBS = {
   list: { words: [], flags: [...FILTER, "limit"] },
-  retry: { ...OF_TASKS, flags: [...OF_TASKS.flags, "force"] },
-  cancel: OF_TASKS,
-  pause: OF_TYPE,
-  resume: OF_TYPE,
+  explain: { words: ["ID"], flags: [] },
+  retry: { words: ["[ID]"], flags: ["force", "reason"], filter: FILTER },
+  cancel: { words: ["[ID]"], flags: ["reason"], filter: FILTER, needsFilter: true },
+  pause: { words: ["TYPE"], flags: ["reason"] },
+  resume: { words: ["TYPE"], flags: ["reason"] },
   paused: { words: [], flags: ["limit"] },
 };
 
@@ -49,19 +40,18 @@ export async function task(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 2 });
   if (flags.help === true) return printHelp(USAGE, HELP);
   const verb = verbOf(VERBS, { flags, words }, USAGE);
-  const [, id] = words;
+  const [, id = ""] = words;
   const { state, type, capability, reason } = flags;
   const filter = { state, type, capability };
-  const output = { ...flags, limit: limitOf(flags, USAGE) };
-  if (verb === "retry" || verb === "cancel") checkSelection(id, flags.all, filter, USAGE);
-  checkForce(flags, USAGE);
+  const output = listOutputOf(flags, USAGE);
   return visit({ flags, usage: USAGE }, (here) => {
     if (verb === "list")
-      return printList(output, (range) => read(here, "tasks", { ...filter, ...range }), TASK_COLUMNS);
-    if (verb === "paused") return printList(output, (range) => read(here, "pausedTypes", range), PAUSED_COLUMNS);
+      return printList(output, TASK_COLUMNS, (range) => read(here, "tasks", { ...filter, ...range }));
+    if (verb === "paused") return printList(output, PAUSED_COLUMNS, (range) => read(here, "pausedTypes", range));
+    if (verb === "explain") return printExplanation(here, flags, "task", id);
     if (verb === "pause" || verb === "resume")
-      return printAction(here, flags, `task.${verb}Type`, { type: id ?? "", reason });
-    if (id === undefined) return printAction(here, flags, `task.${verb}Many`, { ...filter, reason });
+      return printAction(here, flags, `task.${verb}Type`, { type: id, reason });
+    if (flags.all === true) return printAction(here, flags, `task.${verb}Many`, { ...filter, reason });
     if (verb === "retry") return printAction(here, flags, "task.retry", { id, reason, force: flags.force });
     return printAction(here, flags, "task.cancel", { id, reason });
   });

@@ -2,9 +2,9 @@
 import type { TreeRow, TreeView } from "../../index.js";
 import { stateOf } from "../../observe/words.js";
 import { formatTable } from "../format.js";
-import { parseArguments } from "../usage.js";
+import { FLAG, parseArguments, TEXT, wholeNumber } from "../usage.js";
 import { EPOCH_COLUMN, fitted, indented, printLines, toJson, TREE_HEAD, treeCells } from "./text.js";
-import { printHelp, visit, VISIT_OPTIONS, wholeNumber } from "./visit.js";
+import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
 const TREE_USAGE = "usage: fractal-tree tree [PATH] [--depth N] [--json]";
 const WATCH_USAGE = "usage: fractal-tree watch [PATH] [--depth N] [--load] [--json]";
@@ -14,12 +14,12 @@ const WATCH_HELP = `Prints a line for each node, and then for each change, until
 
 ${DEPTH_HELP}
   --load               also when only load or lag have changed`;
-const OPTIONS = { ...VISIT_OPTIONS, depth: { type: "string" } } as const;
+const OPTIONS = { ...VISIT_OPTIONS, depth: TEXT } as const;
 
 export async function tree(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: TREE_USAGE, wordsMax: 1 });
   if (flags.help === true) return printHelp(TREE_USAGE, TREE_HELP);
-  const depth = depthOf(flags.depth, TREE_USAGE);
+  const depth = wholeNumber("depth", flags.depth, TREE_USAGE) ?? Infinity;
   return visit({ flags, usage: TREE_USAGE, path: words[0] }, async ({ client, path, within }) => {
     const rows = await client.tree(path, { depth, ...within });
     if (flags.json === true) console.log(toJson(rows));
@@ -34,17 +34,12 @@ function tableOf(rows: readonly TreeRow[], top: string): string {
 }
 
 export async function watch(args: readonly string[]): Promise<number> {
-  const options = { ...OPTIONS, load: { type: "boolean" } } as const;
-  const { flags, words } = parseArguments(args, options, { usage: WATCH_USAGE, wordsMax: 1 });
+  const { flags, words } = parseArguments(args, { ...OPTIONS, load: FLAG }, { usage: WATCH_USAGE, wordsMax: 1 });
   if (flags.help === true) return printHelp(WATCH_USAGE, WATCH_HELP);
-  const depth = depthOf(flags.depth, WATCH_USAGE);
+  const depth = wholeNumber("depth", flags.depth, WATCH_USAGE) ?? Infinity;
   return visit({ flags, usage: WATCH_USAGE, path: words[0] }, async ({ client, path, within }) => {
     await printChanges(await client.followTree(path, { depth, ...within }), flags);
   });
-}
-
-function depthOf(text: string | undefined, usage: string): number {
-  return text === undefined ? Infinity : wholeNumber("depth", text, usage);
 }
 
 export async function printChanges(view: TreeView, { json = false, load = false }): Promise<void> {

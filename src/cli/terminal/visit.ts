@@ -1,14 +1,8 @@
 /** What the commands share that look at a tree or act on it: their flags, a client, signals, and how they fail. */
 import { userInfo } from "node:os";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import {
-  type Client,
-  CommandError,
-  createClient,
-  InvalidOptionError,
-  InvalidPathError,
-  WaitTimeoutError,
-} from "../../index.js";
+import { CommandError, InvalidOptionError, InvalidPathError, WaitTimeoutError } from "../../errors.js";
+import { type Client, createClient } from "../../index.js";
 import { codeOf, textOf } from "../../mishaps.js";
 import { declineDirectRoutes } from "../../node/direct/offers.js";
 import { Observer } from "../../observe/observer.js";
@@ -16,15 +10,7 @@ import { assertPath, rootOf } from "../../protocol/path.js";
 import { redactSecrets } from "../../text-input.js";
 import type { Transport } from "../../transport/transport.js";
 import type { PostgresStateOptions, Workflows } from "../../workflows.js";
-import {
-  CLIENT_OPTIONS,
-  type ClientFlags,
-  CONNECTION_HELP,
-  CONNECTION_OPTIONS,
-  type ConnectionFlags,
-  identityOf,
-  openTransport,
-} from "../connection.js";
+import { CLIENT_OPTIONS, CONNECTION_HELP, CONNECTION_OPTIONS, identityOf, openTransport } from "../connection.js";
 import { environment, visitedDatabase } from "../environment.js";
 import { interruptible } from "../interruption.js";
 import {
@@ -35,20 +21,18 @@ import {
   silentRootAdvice,
   STORAGE_HELP,
   STORAGE_OPTIONS,
-  type StorageFlags,
-  storageOf,
+  storageUnlessTree,
   usesNats,
 } from "../storage.js";
-import { flagOf, UsageError } from "../usage.js";
+import { flagOf, OUTPUT_OPTIONS, type parseOptions, showHelp, TEXT, timeoutOf, UsageError } from "../usage.js";
 import { printable, toJson } from "./text.js";
 
 export const VISIT_OPTIONS = {
   ...CONNECTION_OPTIONS,
   ...STORAGE_OPTIONS,
   ...CLIENT_OPTIONS,
-  "timeout-ms": { type: "string" },
-  json: { type: "boolean" },
-  help: { type: "boolean", short: "h" },
+  ...OUTPUT_OPTIONS,
+  "timeout-ms": TEXT,
 } as const;
 
 const VISIT_HELP = `  --json               JSON, one value on each line; a failure is { "error": … }
@@ -60,12 +44,7 @@ const VISIT_HELP = `  --json               JSON, one value on each line; a failu
 Without --storage, runs are read from the tree's store, or FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA.
 With it, the schema names the tree, and --servers or NATS_URL is used if the replicas have the option nats.`;
 
-export type Flags = ConnectionFlags &
-  StorageFlags &
-  ClientFlags & {
-    readonly "timeout-ms"?: string | undefined;
-    readonly json?: boolean | undefined;
-  };
+type Flags = ReturnType<typeof parseOptions<typeof VISIT_OPTIONS>>;
 
 export interface Visit {
   readonly client: Client;
@@ -95,14 +74,7 @@ interface Target {
 
 /** Returns the exit code. */
 export function printHelp(usage: string, help: string): number {
-  console.log(`${usage}\n\n${help}\n${VISIT_HELP}\n\n${STORAGE_HELP}\n\n${CONNECTION_HELP}`);
-  return 0;
-}
-
-/** @throws UsageError */
-export function wholeNumber(flag: string, text: string, usage: string): number {
-  if (!/^\d{1,9}$/.test(text)) throw new UsageError(`--${flag} must be a whole number, got '${text}'`, usage);
-  return Number(text);
+  return showHelp(`${usage}\n\n${help}\n${VISIT_HELP}\n\n${STORAGE_HELP}\n\n${CONNECTION_HELP}`);
 }
 
 /** Resolves to the exit code. @throws UsageError */
@@ -121,7 +93,7 @@ export async function visit(plan: Plan, act: (visit: Visit) => Promise<unknown>)
 }
 
 async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: (visit: Visit) => Promise<unknown>) {
-  const timeoutMs = wholeNumber("timeout-ms", flags["timeout-ms"] ?? "10000", usage);
+  const timeoutMs = timeoutOf(flags, 10_000, usage);
   if (path !== undefined) assertPath("PATH", path);
   const { database, application, ...target } = await openTarget(flags, usage, timeoutMs);
   await using transport = target.transport;
@@ -169,7 +141,7 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
 }
 
 async function openTarget(flags: Flags, usage: string, timeoutMs: number): Promise<Target> {
-  const storage = storageOf(flags, usage);
+  const storage = storageUnlessTree(flags, usage);
   if (storage === undefined) return { transport: await openTransport(flags, usage), database: visitedDatabase() };
   const hasAddress = hasNatsAddress(flags, usage);
   const tree = await applicationName(storage, flags, timeoutMs);
@@ -222,7 +194,7 @@ function withFlagName(error: InvalidOptionError | InvalidPathError, flags: Flags
 
 function adviceFor(code: string, { flags, usage }: Plan): string {
   if (code === "UNKNOWN_COMMAND") return ". fractal-tree call PATH lists what is served, by its full names";
-  if (code === "WORKFLOW_NOT_FOUND" && (storageOf(flags, usage) ?? visitedDatabase()) === undefined)
+  if (code === "WORKFLOW_NOT_FOUND" && (storageUnlessTree(flags, usage) ?? visitedDatabase()) === undefined)
     return ". Only the tree's store was asked: for runs in PostgreSQL, set FRACTAL_TREE_POSTGRES_URL";
   return "";
 }
