@@ -10,9 +10,9 @@ const GROUPS: readonly { readonly folder: string; readonly title: string; readon
   {
     folder: "guides",
     title: "Guides",
-    first: "setup choosing-a-tool calls supervision pools clients locks elections barriers store tasks workflows",
+    first: "choosing-a-tool actors tasks workflows tasks-in-actors schedules transactions testing actor-hosts setup",
   },
-  { folder: "operations", title: "Operations", first: "production deploying operating credentials nats" },
+  { folder: "operations", title: "Operations", first: "production backup troubleshooting dashboard" },
   { folder: "concepts", title: "Concepts", first: "overview guarantees" },
   { folder: "reference", title: "Reference", first: "glossary errors" },
 ];
