@@ -52,6 +52,7 @@ export const ACTOR_READINGS = {
         id: actor.id,
         status: actor.status,
         state: innermostText(actor.states),
+        states: actor.states,
         version: actor.version,
         updatedAtMs: actor.updatedAtMs,
         index: Object.keys(actor.index).length === 0 ? null : payload(actor.index),

@@ -1,4 +1,4 @@
-/** Words for the states and events of users' machines, for nodes and durable actors alike. It runs in browsers, too. */
+/** Words for the states and events of users' machines, for nodes and durable actors alike. */
 import type { StateValue } from "xstate";
 import { hasTransitionFor, type MachineChart } from "../statechart/describe.js";
 import { activeStates, innermostStates } from "../statechart/view.js";

@@ -2,6 +2,7 @@
 import { ACTOR_HISTORY_READINGS } from "./actor-history.js";
 import { ACTOR_ACTIONS, ACTOR_READINGS } from "./actors.js";
 import { AGREEMENT_READINGS } from "./agreement.js";
+import { ATTENTION_READINGS } from "./attention.js";
 import { BULK_ACTOR_ACTIONS, BULK_ACTOR_READINGS } from "./bulk-actors.js";
 import { BULK_RUN_ACTIONS } from "./bulk-runs.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
@@ -27,6 +28,7 @@ export const READINGS = {
   ...ACTOR_HISTORY_READINGS,
   ...EXPLANATION_READINGS,
   ...SEQUENCE_READINGS,
+  ...ATTENTION_READINGS,
 };
 
 export const ACTIONS = {

@@ -2,6 +2,7 @@
 import type { ScheduleTiming } from "../../machines/schedules/requests.js";
 import type { NodeHold } from "../node/handlers/hold.js";
 import type { TreeRow } from "../node/view/tree-view.js";
+import type { MachineChart } from "../statechart/describe.js";
 import type { Payload } from "./payloads.js";
 
 export function holdOf({ by, reason, atMs }: NodeHold): string {
@@ -32,6 +33,19 @@ export function isOfApplication(name: string): boolean {
 /** Whether the node runs a user's machine. */
 export function runsMachine({ serves }: Pick<TreeRow, "serves">): boolean {
   return serves.includes("ft-machine@1");
+}
+
+/** What an actor in these states waits for by its chart: invocations, then timers, then events. */
+export function waitsOf(chart: MachineChart, states: readonly string[]): string[] {
+  const active = new Set(["", ...states]);
+  const invoked = chart.states.filter(({ path }) => active.has(path)).flatMap(({ invokes }) => invokes);
+  const exits = chart.transitions.filter(({ from }) => active.has(from));
+  const waits = [
+    ...invoked.map((name) => (name === "inline" ? "an invocation" : `invoked ${name}`)),
+    ...exits.filter(({ event }) => event.startsWith("xstate.after.")).map(({ label }) => `timer ${label}`),
+    ...exits.filter(({ event }) => !/^$|^xstate\./.test(event)).map(({ event }) => `event ${event}`),
+  ];
+  return [...new Set(waits)];
 }
 
 export function signedBy(by: string, reason: string | undefined): { readonly by: string; readonly reason?: string } {

@@ -1,11 +1,9 @@
 /** Users' machines in a real browser. */
-import { hostname } from "node:os";
 import { beforeAll, expect, test } from "vitest";
 import { createMachine, fromPromise } from "xstate";
 import { actorKind, actors, sendToActor } from "../../src/actors.js";
 import { memoryActors } from "../../src/actors/state/memory.js";
-import { fromTask, fromWorkflow, operation, startApp, task, workflow } from "../../src/app.js";
-import { dashboard } from "../../src/dashboard.js";
+import { fromTask, fromWorkflow, operation, task, workflow } from "../../src/app.js";
 import { TOKEN_HEADER } from "../../src/dashboard/wire.js";
 import { createNode, machineAt, type StartContext } from "../../src/index.js";
 import { workflows } from "../../src/workflows.js";
@@ -116,7 +114,7 @@ test("a kind shows its counts on the chart, and lists its actors by state and pa
   await stage.sees(/unpaid\s*18.*paid\s*5.*packing\s*4.*labelling\s*1.*shipped\s*7/s, "Statechart");
   await stage.sees(/shop\.orders\.eu-1/, "Hosts");
   expect(await litStates()).not.toContain("cancelled");
-  await stage.look("actors");
+  await stage.look("kind");
   await stage.page.getByRole("link", { name: "Next page" }).click();
   await stage.sees(/^(?!.*o-34).*o-35.*o-39/s, "Actors");
   await stage.page.getByLabel("Filter by state").selectOption("paid.packing");
@@ -260,33 +258,6 @@ test("actors are filtered by their index, and migrated, resumed and deleted in b
   expect(await stage.confirm()).toMatch(/^1 payment actor deleted/);
   const left = async () => (await payments.list()).map(({ id, states }) => `${id} ${states.join()}`);
   await expect.poll(left).toEqual(["p-0 paid", "p-2 paid", "p-3 charging"]);
-});
-
-test("the first page of an application lists its replicas by host name, and what needs attention", async () => {
-  await stage.open("tree");
-  await stage.sees("shipping", "Nodes");
-  expect(await stage.page.locator("main").innerText()).not.toContain("Needs attention");
-  const tasks = { mail: () => Promise.reject(new Error("down")) };
-  await using app = await startApp({
-    name: "chat",
-    storage: "memory",
-    actors: [actorKind("order", order)],
-    tasks,
-    workflows: {},
-  });
-  using board = dashboard(app.node);
-  await using server = await board.listen();
-  await stage.page.goto(server.url);
-  await stage.sees("Nothing needs attention", "Needs attention");
-  const host = await stage.page.locator('section[aria-label="Replicas"] td a').innerText();
-  expect(hostname()).toContain(host);
-  await (await app.tasks.create({ type: "mail", retry: { maxAttempts: 1 } })).result.catch(() => {});
-  await app.tasks.create({ type: "print" });
-  await app.workflows.run([{ id: "wait", signal: "go", timeoutMs: 1 }]).catch(() => {});
-  await stage.page.reload();
-  await stage.sees(/1 dead task\s+1 unrunnable task\s+1 failed workflow run/, "Needs attention");
-  await stage.look("application");
-  await stage.page.goto("about:blank");
 });
 
 test("an actor links to its task and its run, and they link back", async () => {

@@ -32,6 +32,9 @@ test("list and map follow load, restarts and failures", async () => {
   const { page, node } = stage;
   await stage.sees(/Healthy\s+17/);
   expect(page.url()).not.toContain(TOKEN);
+  expect((await page.locator(".side nav").innerText()).replaceAll(/\s/g, "")).toBe(
+    "Tree1Coordination2Tasks3Workstreams4Workflows5Incidents6Schedules7Machines8",
+  );
   const leaves = (await stage.client.tree("shop")).filter(({ nodes }) => nodes === 1);
   const calls = leaves.flatMap(({ path }, place) => Array<string>(20 + ((place * 37) % 90)).fill(path));
   await Promise.all(calls.map((path) => node("shop").call(path, "echo", null)));

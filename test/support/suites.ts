@@ -10,7 +10,7 @@ export const SLOW = [
   "test/cli/{actor-backup,actor-commands,compose,consensus,doctor*,runbook,serve,terminal,work-commands}.test.ts",
   "test/gateway/{current-pages,frameworks}.test.ts",
   "test/{compat/{older-root-handoffs,transactions},postgres/same-as-test-app,dashboard/operating}.test.ts",
-  "test/dashboard/{inspector,machines,nodes,services}.test.ts",
+  "test/dashboard/{application,inspector,machines,nodes,services}.test.ts",
   "test/{log/simulation/simulation,machine-node/rejected-events}.test.ts",
   "test/machines/{coordination-paths,supervisor-properties,{conflicts,tasks}/properties}.test.ts",
   "test/nats/{actor-state,actors,backup,chaos,cluster,deploys,direct-permissions,fuzz,generated-paths,half-open}.test.ts",

@@ -9,28 +9,20 @@ import { onKey, showKeys, switchTheme } from "./keys.js";
 import { dialog } from "./parts/controls.js";
 import { Badge, Heading, Icon, Notice } from "./parts/layout.js";
 import { href, route } from "./router.js";
-import { MENU, SCREENS } from "./screens.js";
+import { entryOf, menu, SCREENS } from "./screens.js";
 import { failure, liveAtMs, session, whyStale } from "./stream.js";
+import { tree } from "./tree.js";
 
 const LOGO = document.querySelector<HTMLLinkElement>("[rel=icon]")?.href;
 
 function Side() {
-  const current = SCREENS[route.value.screen]?.under ?? route.value.screen;
   return (
     <header class="side">
       <div class="brand">
         <img src={LOGO} alt="" width={24} height={24} />
         fractal-tree
       </div>
-      <nav aria-label="Screens">
-        {MENU.map(({ name, title, icon }, place) => (
-          <a key={name} href={href(name)} aria-current={name === current && "page"}>
-            <Icon path={icon} />
-            {title}
-            <kbd aria-hidden="true">{place + 1}</kbd>
-          </a>
-        ))}
-      </nav>
+      <nav aria-label="Screens">{(tree.value.top ?? whyStale.value) ? <Menu /> : null}</nav>
       <button onClick={switchTheme}>
         <Icon path="M20 14A8 8 0 1 1 10 4a7 7 0 0 0 10 10z" />
         Theme<kbd aria-hidden="true">t</kbd>
@@ -41,6 +33,29 @@ function Side() {
       </button>
       <Presence />
     </header>
+  );
+}
+
+function Menu() {
+  const { main, more } = menu();
+  const current = entryOf(route.value.screen);
+  const entry = (name: string, place: number) => (
+    <a key={name} href={href(name)} aria-current={name === current && "page"}>
+      <Icon path={SCREENS[name]?.icon ?? ""} />
+      {SCREENS[name]?.title}
+      {main.includes(name) && <kbd aria-hidden="true">{place + 1}</kbd>}
+    </a>
+  );
+  return (
+    <>
+      {main.map(entry)}
+      {more.length > 0 && (
+        <details open={more.includes(current)}>
+          <summary>More</summary>
+          {more.map(entry)}
+        </details>
+      )}
+    </>
   );
 }
 

@@ -3,11 +3,10 @@ import { effect } from "@preact/signals";
 import { dialog, Dialog, DialogButtons } from "./parts/controls.js";
 import { Facts } from "./parts/layout.js";
 import { href } from "./router.js";
-import { MENU } from "./screens.js";
+import { menu } from "./screens.js";
 import { stored } from "./stored.js";
 
 const HELP = {
-  [`1 to ${MENU.length}`]: "Go to a screen",
   "/": "Filter",
   "j, k": "Next row, previous row",
   Enter: "Open the row",
@@ -18,7 +17,6 @@ const HELP = {
 };
 
 const KEYS: Readonly<Record<string, () => void>> = {
-  ...Object.fromEntries(MENU.map(({ name }, place) => [place + 1, () => location.assign(href(name))])),
   "/": () => document.querySelector<HTMLElement>("[type=search]")?.focus(),
   "?": showKeys,
   t: switchTheme,
@@ -38,7 +36,7 @@ export function switchTheme(): void {
 export function showKeys(): void {
   dialog.value = (
     <Dialog title="Keys">
-      <Facts of={HELP} />
+      <Facts of={{ [`1 to ${menu().main.length}`]: "Go to a screen", ...HELP }} />
       <DialogButtons />
     </Dialog>
   );
@@ -58,14 +56,15 @@ export function onKey(event: KeyboardEvent): void {
     Escape: () => target.blur(),
     ...(target.matches("[type=search]") && { Enter: () => focusRow(1) }),
   };
-  const run = (target.matches("input, textarea, select") ? inField : KEYS)[event.key];
+  const screens = Object.fromEntries(menu().main.map((name, place) => [place + 1, () => location.assign(href(name))]));
+  const run = (target.matches("input, textarea, select") ? inField : { ...screens, ...KEYS })[event.key];
   if (run === undefined) return;
   event.preventDefault();
   run();
 }
 
 function focusRow(step: number): void {
-  const links = Array.from(document.querySelectorAll("tbody tr"), (row) =>
+  const links = Array.from(document.querySelectorAll("tbody tr, .concern"), (row) =>
     row.querySelector<HTMLElement>("a, button:enabled"),
   );
   const stops = [document.querySelector<HTMLElement>("[role=treegrid]"), ...links].filter((stop) => stop !== null);

@@ -26,8 +26,8 @@ export function setQuery(changes: Query): void {
 }
 
 function read(): Route {
-  const [, screen, id = "", search] = /^#\/([^/?]*)\/?([^?]*)(.*)/.exec(location.hash) ?? [];
-  return { screen: screen || "tree", id: decoded(id), query: Object.fromEntries(new URLSearchParams(search)) };
+  const [, screen = "", id = "", search] = /^#\/([^/?]*)\/?([^?]*)(.*)/.exec(location.hash) ?? [];
+  return { screen, id: decoded(id), query: Object.fromEntries(new URLSearchParams(search)) };
 }
 
 function decoded(text: string): string {

@@ -9,54 +9,64 @@ import { IncidentsScreen } from "./screens/incidents.js";
 import { MachineScreen } from "./screens/machine.js";
 import { MachinesScreen } from "./screens/machines.js";
 import { NodeScreen } from "./screens/node.js";
+import { FirstScreen } from "./screens/overview.js";
 import { RunScreen } from "./screens/run.js";
 import { SchedulesScreen } from "./screens/schedules.js";
 import { TaskScreen, TasksScreen } from "./screens/tasks.js";
 import { TreeScreen } from "./screens/tree.js";
 import { WorkflowsScreen } from "./screens/workflows.js";
 import { GroupScreen, WorkstreamsScreen } from "./screens/workstreams.js";
+import { replicaPool } from "./tree.js";
 
 interface Screen {
   readonly view: ComponentType<Route>;
-  /** Its entry in the menu, with the path of an `Icon`. */
-  readonly menu?: { readonly title: string; readonly icon: string };
-  /** Or the screen whose entry is lit for it. */
+  /** The title and the path of an `Icon`, for a screen that a menu has. */
+  readonly title?: string;
+  readonly icon?: string;
+  /** The screen whose entry is lit if the menu has none for this one. */
   readonly under?: string;
 }
 
 export const SCREENS: Readonly<Record<string, Screen>> = {
-  tree: {
-    view: TreeScreen,
-    menu: { title: "Tree", icon: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4" },
-  },
+  "": { view: FirstScreen, title: "Overview", icon: "M3 11l9-8 9 8M5 10v11h14V10M10 21v-6h4v6", under: "tree" },
+  tree: { view: TreeScreen, title: "Tree", icon: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4" },
   node: { view: NodeScreen, under: "tree" },
-  agreement: {
-    view: AgreementScreen,
-    menu: { title: "Coordination", icon: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2" },
-  },
-  tasks: { view: TasksScreen, menu: { title: "Tasks", icon: "M3 7l2 2 4-4M3 17l2 2 4-4M13 7h8M13 17h8" } },
+  agreement: { view: AgreementScreen, title: "Coordination", icon: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2" },
+  tasks: { view: TasksScreen, title: "Tasks", icon: "M3 7l2 2 4-4M3 17l2 2 4-4M13 7h8M13 17h8" },
   task: { view: TaskScreen, under: "tasks" },
   workstreams: {
     view: WorkstreamsScreen,
-    menu: { title: "Workstreams", icon: "M2 5c8 0 5 7 13 7M2 19c8 0 5-7 13-7M2 12h20M18 8l4 4-4 4" },
+    title: "Workstreams",
+    icon: "M2 5c8 0 5 7 13 7M2 19c8 0 5-7 13-7M2 12h20M18 8l4 4-4 4",
   },
   group: { view: GroupScreen, under: "workstreams" },
-  workflows: { view: WorkflowsScreen, menu: { title: "Workflows", icon: "M3 3h8v7H3zM13 14h8v7h-8zM7 10v7.5h6" } },
+  workflows: { view: WorkflowsScreen, title: "Workflows", icon: "M3 3h8v7H3zM13 14h8v7h-8zM7 10v7.5h6" },
   run: { view: RunScreen, under: "workflows" },
-  incidents: { view: IncidentsScreen, menu: { title: "Incidents", icon: "M2 12h4l3-8 6 16 3-8h4" } },
-  schedules: {
-    view: SchedulesScreen,
-    menu: { title: "Schedules", icon: "M12 3a9 9 0 1 0 0 18a9 9 0 0 0 0-18M12 7v5l3 3" },
-  },
-  machines: {
-    view: MachinesScreen,
-    menu: { title: "Machines", icon: "M3 4h8v6H3zM13 14h8v6h-8zM11 7h6v7M13 17H7v-7" },
-  },
+  incidents: { view: IncidentsScreen, title: "Incidents", icon: "M2 12h4l3-8 6 16 3-8h4" },
+  schedules: { view: SchedulesScreen, title: "Schedules", icon: "M12 3a9 9 0 1 0 0 18a9 9 0 0 0 0-18M12 7v5l3 3" },
+  machines: { view: MachinesScreen, title: "Machines", icon: "M3 4h8v6H3zM13 14h8v6h-8zM11 7h6v7M13 17H7v-7" },
   machine: { view: MachineScreen, under: "machines" },
-  actors: { view: ActorsScreen, under: "machines" },
-  actor: { view: ActorScreen, under: "machines" },
-  history: { view: ActorHistoryScreen, under: "machines" },
+  actors: {
+    view: ActorsScreen,
+    title: "Actors",
+    icon: "M12 3l8 4v10l-8 4-8-4V7zM4 7l8 4 8-4M12 11v10",
+    under: "machines",
+  },
+  actor: { view: ActorScreen, under: "actors" },
+  history: { view: ActorHistoryScreen, under: "actors" },
 };
 
-/** In the order of the keys 1, 2, 3, … */
-export const MENU = Object.entries(SCREENS).flatMap(([name, { menu }]) => (menu ? [{ name, ...menu }] : []));
+const OF_TREE = ["tree", "agreement", "tasks", "workstreams", "workflows", "incidents", "schedules", "machines"];
+const OF_APPLICATION = ["", "actors", "tasks", "workflows", "schedules", "incidents"];
+
+/** `main` is in the order of the keys 1, 2, 3, … `more` is folded away. */
+export function menu(): { readonly main: readonly string[]; readonly more: readonly string[] } {
+  const main = replicaPool() ? OF_APPLICATION : OF_TREE;
+  return { main, more: OF_TREE.filter((name) => !main.includes(name)) };
+}
+
+/** The menu's entry that is lit for a screen. */
+export function entryOf(screen: string): string {
+  const under = SCREENS[screen]?.under;
+  return under === undefined || menu().main.includes(screen) ? screen : entryOf(under);
+}

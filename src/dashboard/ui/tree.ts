@@ -19,6 +19,11 @@ export const tree = signal<{ readonly top?: Entry | undefined; readonly entries:
   entries,
 });
 
+/** The pool in which `startApp` puts its replicas. A tree that has it is an application. */
+export function replicaPool(): Entry | undefined {
+  return tree.value.top?.children.find(({ id }) => id === "replicas");
+}
+
 export function takeRows({ isFirst, changed, removed }: RowsEvent): void {
   if (isFirst) entries.clear();
   const added = applyPatches(changed);

@@ -89,6 +89,16 @@ export function ReasonField() {
   );
 }
 
+/** The JSON in a field; undefined if the field is empty. */
+export function jsonOf(form: FormData, name: string): unknown {
+  const text = (form.get(name) as string).trim();
+  try {
+    return text === "" ? undefined : JSON.parse(text);
+  } catch (cause) {
+    throw new Error(`The ${name} must be JSON, such as { "amount": 5 }: ${(cause as Error).message}`, { cause });
+  }
+}
+
 export function reasonOf(form: FormData): { readonly reason: string } {
   return { reason: form.get("reason") as string };
 }

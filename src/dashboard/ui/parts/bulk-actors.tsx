@@ -132,7 +132,6 @@ function failures(done: Done<"actor.migrateAll">) {
   return (
     <Table
       rows={done.failures}
-      empty=""
       columns={{ "Failed actor": ({ id }) => <Name of={id} />, Reason: ({ reason }) => <Prose>{reason}</Prose> }}
     />
   );

@@ -72,7 +72,7 @@ export interface TableProps<Row> {
   /** Keeps the focus with its row when rows move. */
   readonly keyOf?: (row: Row) => string | number;
   /** What is said when there are no rows. */
-  readonly empty: string;
+  readonly empty?: string | undefined;
 }
 
 export function Table<Row>({ rows, columns, keyOf, empty }: TableProps<Row>) {

@@ -1,11 +1,11 @@
 /** The statechart of a user's machine. Active states are lit, and so are the transitions that leave them. */
 import "./machine-chart.css";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import type { MachineChart } from "../../../statechart/describe.js";
-import type { Live } from "../api.js";
 import type { ChartArrow, StateBox } from "../chart-layout.js";
 import { count } from "../format.js";
 import type * as Layout from "../graph-layout.js";
+import { useLayoutScript } from "./layout-script.js";
 import { Card, type Tone } from "./layout.js";
 import { Loaded } from "./reading.js";
 
@@ -24,13 +24,7 @@ const COUNT_WIDTH = 56;
 const LINE = 15;
 
 export function MachineChartCard(props: ChartProps) {
-  const [layout, setLayout] = useState<Live<typeof Layout>>({});
-  useEffect(() => {
-    import(new URL("?file=graph-layout.js", import.meta.url).href).then(
-      (value: typeof Layout) => setLayout({ value }),
-      () => setLayout({ failure: { message: "The chart's script could not be loaded: reload the page." } }),
-    );
-  }, []);
+  const layout = useLayoutScript();
   const { version } = props.chart;
   return (
     <Card title="Statechart" tools={version && <span class="muted">version {version}</span>}>

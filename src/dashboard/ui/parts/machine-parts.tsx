@@ -1,7 +1,6 @@
 /** What the screens of machine nodes and of durable actors share. */
-import type { ComponentChildren } from "preact";
 import type { MachineChart } from "../../../statechart/describe.js";
-import { Field } from "./action.js";
+import { Field, jsonOf } from "./action.js";
 import { Badge, Card, Table, type TableProps, Time, type Tone } from "./layout.js";
 import { Deadline, Name, Prose, wordsOf } from "./services.js";
 
@@ -66,13 +65,7 @@ export function RecentEvents<Row extends Step>({ of, more }: { of: readonly Row[
 }
 
 /** The fields of the form that sends an event. Any type can be typed, because a machine may have wildcard transitions. */
-export function EventFields({
-  chart,
-  handled,
-}: {
-  chart: MachineChart;
-  handled: readonly string[];
-}): ComponentChildren {
+export function EventFields({ chart, handled }: { chart: MachineChart; handled: readonly string[] }) {
   return (
     <>
       <p>
@@ -95,10 +88,5 @@ export function EventFields({
 }
 
 export function eventParams(form: FormData): { readonly type: string; readonly data: unknown } {
-  const text = (form.get("data") as string).trim();
-  try {
-    return { type: form.get("type") as string, data: JSON.parse(text || "{}") };
-  } catch (cause) {
-    throw new Error(`The other fields must be JSON, such as { "amount": 5 }, got ${text}`, { cause });
-  }
+  return { type: form.get("type") as string, data: jsonOf(form, "data") ?? {} };
 }

@@ -53,12 +53,13 @@ export function UndoState({ of }: { of: string | undefined }) {
   return of === undefined ? null : <Badge tone={toneOfState(of)}>Undo {of}</Badge>;
 }
 
-/** A name that a user chose, of any length; with `screen` a link to what it names. */
-export function Name({ of, screen }: { of: string | null | undefined; screen?: string }) {
+/** A name that a user chose, of any length. With `screen` it links to what it names, and with `link` to that. */
+export function Name({ of, screen, link }: { of: string | null | undefined; screen?: string; link?: string }) {
   if (!of) return <span class="muted">–</span>;
+  const target = screen ? href(screen, of) : link;
   return (
     <bdi class="named" title={of}>
-      {screen ? <a href={href(screen, of)}>{of}</a> : of}
+      {target ? <a href={target}>{of}</a> : of}
     </bdi>
   );
 }
@@ -76,14 +77,8 @@ export function Owner({ of: { actor, isAwaited } }: { of: Owned }) {
   );
 }
 
-function ActorLink({ of: { kind, id } }: { of: { readonly kind: string; readonly id: string } }) {
-  return (
-    <bdi class="named">
-      <a href={href("actor", id, { kind })}>
-        {kind} {id}
-      </a>
-    </bdi>
-  );
+export function ActorLink({ of: { kind, id } }: { of: { readonly kind: string; readonly id: string } }) {
+  return <Name of={kind && `${kind} ${id}`} link={href("actor", id, { kind })} />;
 }
 
 /** A sentence in a table. */

@@ -1,5 +1,5 @@
 /** Buttons that act on more than one id: bulk retry and cancel, pausing a task type, and sending a signal. */
-import { ActionButton, Field, ReasonField, reasonOf } from "./action.js";
+import { ActionButton, Field, jsonOf, ReasonField, reasonOf } from "./action.js";
 
 type Filter = Readonly<Record<string, string | undefined>>;
 
@@ -77,8 +77,8 @@ export function PauseType({ type, isPaused }: { type: string; isPaused: boolean 
 export function SendSignal({ id, step, signals }: { id: string; step?: string; signals: readonly string[] }) {
   if (signals.length === 0) return null;
   const params = (form: FormData) => {
-    const json = (form.get("value") as string).trim();
-    return { id, step, name: form.get("name") as string, value: parsed(json), ...reasonOf(form) };
+    const value = jsonOf(form, "value") ?? null;
+    return { id, step, name: form.get("name") as string, value, ...reasonOf(form) };
   };
   return (
     <ActionButton
@@ -102,14 +102,4 @@ export function SendSignal({ id, step, signals }: { id: string; step?: string; s
       <ReasonField />
     </ActionButton>
   );
-}
-
-function parsed(json: string): unknown {
-  try {
-    return json === "" ? null : JSON.parse(json);
-  } catch (error) {
-    throw new Error(`The value must be JSON, such as {"by":"ada"} or "text": ${(error as Error).message}`, {
-      cause: error,
-    });
-  }
 }

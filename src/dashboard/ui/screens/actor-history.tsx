@@ -134,7 +134,6 @@ function Entries({ of, chosen }: { of: readonly Entry[]; chosen: Entry }) {
     <Table
       rows={of}
       keyOf={({ revision }) => revision}
-      empty=""
       columns={{
         Revision: ({ revision }) => (
           <button aria-current={revision === chosen.revision ? "step" : undefined} onClick={() => choose(revision)}>

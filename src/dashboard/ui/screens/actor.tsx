@@ -96,7 +96,6 @@ function Details({ of }: { of: Actor }) {
         <Card title="Invoked actors">
           <Table
             rows={invocations}
-            empty=""
             columns={{
               Source: ({ src }) => <Name of={src} />,
               Id: ({ path }) => <Name of={path.join(" / ")} />,
@@ -173,7 +172,6 @@ function Undelivered({ of }: { of: Actor["undelivered"] }) {
     <Card title="Undelivered messages">
       <Table
         rows={of}
-        empty=""
         columns={{
           "To kind": ({ kind }) => <Name of={kind} screen="actors" />,
           Messages: ({ count }) => count,

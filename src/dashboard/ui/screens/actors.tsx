@@ -1,6 +1,6 @@
 /** One kind of durable actor: how many are in each state, the actors, their hosts and their dead letters. */
 import type { Read } from "../../../observe/model.js";
-import { payloadText } from "../../../observe/words.js";
+import { payloadText, waitsOf } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { count } from "../format.js";
 import { actorFilter, BulkActors, FilterInputs, MigrateAll } from "../parts/bulk-actors.js";
@@ -9,21 +9,34 @@ import { hrefWith, OpenById, StateFilter, useSteady } from "../parts/lists.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
 import { Status } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
-import { age, Name, Prose } from "../parts/services.js";
+import { ActorLink, age, Chips, Name, Prose } from "../parts/services.js";
 import { href, route, type Route, setQuery } from "../router.js";
+import { Kinds } from "./machines.js";
 
 type Kind = Read<"actorKind">;
+type Listed = Read<"actors">["items"][number];
 
-export function ActorsScreen({ id: kind }: Route) {
-  const live = useReading("actorKind", { kind });
+/** Without a kind it lists the kinds, and with `show=letters` it shows only the kind's dead letters. */
+export function ActorsScreen({ id: kind, query: { show } }: Route) {
+  if (kind === "")
+    return (
+      <>
+        <Heading title="Actors" note="Choose a kind to see its statechart and its actors" />
+        <Kinds />
+      </>
+    );
   return (
     <>
-      <Heading title={`Actors of the kind ${kind}`} note={<a href={href("machines")}>All machines</a>}>
+      <Heading title={`Actors of the kind ${kind}`} note={<a href={href("actors")}>All kinds</a>}>
         <OpenById screen="actor" query={{ kind }} />
       </Heading>
-      <Loaded live={live}>{(value) => <Details of={value} />}</Loaded>
+      {show === "letters" ? <DeadLetters kind={kind} /> : <OneKind kind={kind} />}
     </>
   );
+}
+
+function OneKind({ kind }: { kind: string }) {
+  return <Loaded live={useReading("actorKind", { kind })}>{(value) => <Details of={value} />}</Loaded>;
 }
 
 function Details({ of }: { of: Kind }) {
@@ -33,7 +46,7 @@ function Details({ of }: { of: Kind }) {
     <>
       <StateFilter counts={counts.byStatus} name="status" list="after" />
       <MachineChartCard chart={chart} active={[...byState.keys()]} tone="active" counts={byState} />
-      <Actors kind={kind} byState={byState} hasOlder={hasOlderActors(of)} />
+      <Actors of={of} byState={byState} />
       <div class="columns">
         <Card title="Hosts">
           <Table
@@ -60,15 +73,8 @@ function hasOlderActors({ counts, hosts }: Kind): boolean {
   return Object.keys(counts.byVersion).some((stored) => hosts.some(({ version }) => version !== stored));
 }
 
-function Actors({
-  kind,
-  byState,
-  hasOlder,
-}: {
-  kind: string;
-  byState: ReadonlyMap<string, number>;
-  hasOlder: boolean;
-}) {
+function Actors({ of, byState }: { of: Kind; byState: ReadonlyMap<string, number> }) {
+  const { kind, chart } = of;
   const { state = "", after } = route.value.query;
   const filter = actorFilter();
   const live = useSteady("actors", { kind, ...filter, after, limit: 25 });
@@ -91,7 +97,7 @@ function Actors({
           ))}
       </select>
       <BulkActors kind={kind} filter={filter} />
-      {hasOlder && <MigrateAll kind={kind} />}
+      {hasOlderActors(of) && <MigrateAll kind={kind} />}
       {after && <a href={hrefWith({ after: "" })}>First page</a>}
       {next && <a href={hrefWith({ after: next })}>Next page</a>}
     </>
@@ -101,14 +107,15 @@ function Actors({
       <FilterInputs />
       <Loaded live={live}>
         {({ items }) => (
-          <Table<(typeof items)[number]>
+          <Table<Listed>
             rows={items}
             keyOf={({ id }) => id}
             empty="No actor matches."
             columns={{
-              Actor: ({ id }) => <ActorLink kind={kind} id={id} />,
+              Actor: ({ id }) => <Name of={id} link={href("actor", id, { kind })} />,
               Status: (actor) => <Status of={actor.status} />,
-              State: (actor) => <Prose>{actor.state}</Prose>,
+              State: (actor) => <span class="muted">{actor.state}</span>,
+              "Waits for": (actor) => <Waits of={actor} chart={chart} />,
               Version: ({ version }) => <Name of={version} />,
               ...(items.some(({ index }) => index?.kind === "shown") && {
                 Index: ({ index }) => <Prose>{payloadText(index)}</Prose>,
@@ -122,12 +129,11 @@ function Actors({
   );
 }
 
-function ActorLink({ kind, id, text = id }: { kind: string; id: string; text?: string }) {
-  return (
-    <bdi class="named" title={text}>
-      <a href={href("actor", id, { kind })}>{text}</a>
-    </bdi>
-  );
+/** By the statechart alone, so that no actor is woken. The actor's own screen has its actual timers and tasks. */
+function Waits({ of: { status, states, version }, chart }: { of: Listed; chart: Kind["chart"] }) {
+  if (status !== "active") return <span class="muted">{status === "paused" ? "an operator to resume it" : "–"}</span>;
+  const migration = version === (chart.version ?? "") ? [] : ["migration"];
+  return <Chips of={[...migration, ...waitsOf(chart, states)]} />;
 }
 
 function DeadLetters({ kind }: { kind: string }) {
@@ -141,8 +147,8 @@ function DeadLetters({ kind }: { kind: string }) {
             empty="No message between actors has been given up."
             columns={{
               Time: ({ atMs }) => <Time atMs={atMs} />,
-              From: ({ from }) => <ActorLink {...from} text={`${from.kind} ${from.id}`} />,
-              To: ({ to }) => <ActorLink {...to} text={`${to.kind} ${to.id}`} />,
+              From: ({ from }) => <ActorLink of={from} />,
+              To: ({ to }) => <ActorLink of={to} />,
               Event: ({ type, event }) => <span title={payloadText(event)}>{type}</span>,
               Reason: ({ reason }) => <Prose>{reason}</Prose>,
             }}

@@ -44,7 +44,7 @@ export function MachinesScreen({ query: { q: prefix } }: Route) {
   );
 }
 
-function Kinds() {
+export function Kinds() {
   const live = useReading("actorKinds", {});
   return (
     <Card title="Durable actors">
@@ -53,7 +53,7 @@ function Kinds() {
           <Table
             rows={kinds}
             keyOf={({ kind }) => kind}
-            empty="No node hosts durable actors. actors(node).host([kind]) starts a host."
+            empty="No kind of actor is running. Pass kinds to startApp({ actors }), or to actors(node).host()."
             columns={{
               Kind: ({ kind }) => <Name of={kind} screen="actors" />,
               Actors: ({ counts }) => counts && count(counts.total),
@@ -88,7 +88,6 @@ function NodeCounts({ of }: { of: Read<"machines">["counts"] }) {
     <Card title="Machine nodes by state">
       <Table
         rows={of}
-        empty=""
         columns={{
           Machine: ({ machine }) => <Name of={machine} />,
           States: ({ states }) => <StateChips of={states} />,

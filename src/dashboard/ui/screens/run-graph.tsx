@@ -1,11 +1,11 @@
 /** The steps of a run and what they depend on, from top to bottom. A mapped step is one box, however many elements it has. */
-import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo } from "preact/hooks";
 import type { Read } from "../../../observe/model.js";
 import { declaredId } from "../../../observe/step-id.js";
 import { toneOfState } from "../../../observe/words.js";
-import type { Live } from "../api.js";
 import { count } from "../format.js";
 import type * as Layout from "../graph-layout.js";
+import { useLayoutScript } from "../parts/layout-script.js";
 import { Card } from "../parts/layout.js";
 import { hrefWith } from "../parts/lists.js";
 import { Loaded } from "../parts/reading.js";
@@ -24,13 +24,7 @@ const ZOOM_MIN = 0.8;
 
 export function Graph(props: GraphProps) {
   const { vertices, total } = props.graph;
-  const [layout, setLayout] = useState<Live<typeof Layout>>({});
-  useEffect(() => {
-    import(new URL("?file=graph-layout.js", import.meta.url).href).then(
-      (value: typeof Layout) => setLayout({ value }),
-      () => setLayout({ failure: { message: "The graph's script could not be loaded: reload the page." } }),
-    );
-  }, []);
+  const layout = useLayoutScript();
   const note = vertices.length < total && `the nearest ${vertices.length} of ${count(total)} steps`;
   return (
     <Card title="Graph" tools={<span class="muted">{note}</span>}>

@@ -22,6 +22,7 @@ import {
 import { SendSignal } from "../parts/work-actions.js";
 import { href, route, type Route } from "../router.js";
 import { Graph } from "./run-graph.js";
+import { workflowText } from "./workflows.js";
 
 type Run = Read<"run">;
 
@@ -51,15 +52,13 @@ export function RunScreen({ id, query: { step, status, steps, events } }: Route)
   );
 }
 
-function Summary({ run: { status, undo, name, definitionVersion, counts, warnings, nowMs } }: { run: Run }) {
+function Summary({ run }: { run: Run }) {
+  const { status, undo, name, counts, warnings, nowMs } = run;
   return (
     <>
       <State of={status} />
       <UndoState of={undo} />
-      <a class="named" href={href("workflows", "", { name })}>
-        {name}
-        {definitionVersion !== undefined && ` v${definitionVersion}`}
-      </a>
+      <Name of={workflowText(run)} link={href("workflows", "", { name })} />
       {Object.entries(counts).map(
         ([each, steps]) =>
           steps > 0 && (

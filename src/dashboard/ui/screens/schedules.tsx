@@ -23,7 +23,11 @@ export function SchedulesScreen({ query: { q: prefix } }: Route) {
             name="schedules"
             live={{ value }}
             keyOf={({ name }) => name}
-            empty={prefix ? "No schedule matches." : "There are no schedules. schedules(node).declare(…) creates one."}
+            empty={
+              prefix
+                ? "No schedule matches."
+                : "There are no schedules. Pass them to startApp({ schedules }), or to schedules(node).declare()."
+            }
             columns={{
               Schedule: ({ name }) => <Name of={name} />,
               When: ({ timing, overlap, missed }) => (
@@ -51,11 +55,7 @@ function Target({ of: { name, target } }: { of: Schedule }) {
     target.kind === "task"
       ? href("tasks", "", { type: target.name })
       : href("workflows", "", { tag: `schedule:${name}` });
-  return (
-    <a class="named" href={link}>
-      {target.kind} {target.name}
-    </a>
-  );
+  return <Name of={`${target.kind} ${target.name}`} link={link} />;
 }
 
 function Next({ of: { isPaused, nextTimesMs, problem } }: { of: Schedule }) {

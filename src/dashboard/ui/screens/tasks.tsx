@@ -71,7 +71,6 @@ function PausedTypes({ of }: { of: Read<"pausedTypes">["items"] }) {
       <Table
         rows={of}
         keyOf={({ type }) => type}
-        empty=""
         columns={{
           Type: ({ type }) => typeLink(type),
           "Paused for": ({ sinceMs }) => age(sinceMs),
@@ -139,13 +138,9 @@ function Workers() {
       name="workers"
       live={useSteady("workers", rangeOf("workers"))}
       keyOf={({ id }) => id}
-      empty="No worker is registered. tasks(node).work(…) registers one."
+      empty="No worker is registered. Pass handlers to startApp({ tasks }), or to tasks(node).work()."
       columns={{
-        Worker: ({ id, path }) => (
-          <a class="named" href={href("node", path ?? "")}>
-            {id}
-          </a>
-        ),
+        Worker: ({ id, path }) => <Name of={id} link={href("node", path ?? "")} />,
         Health: ({ health }) => <State of={health} />,
         Slots: ({ used, slots }) => <Meter value={used} max={slots} state="running" />,
         Types: ({ types }) => <Chips of={types.map((type) => typeLink(type))} />,
@@ -189,11 +184,7 @@ function Tasks({ query: { state, type, capability } }: Pick<Route, "query">) {
 }
 
 function typeLink(type: string, state?: string) {
-  return (
-    <a class="named" href={href("tasks", "", { type, state })}>
-      {type}
-    </a>
-  );
+  return <Name of={type} link={href("tasks", "", { type, state })} />;
 }
 
 function Labels({ of }: { of: Read<"task">["needs"] }) {

@@ -8,7 +8,6 @@ import { Heading, Stats } from "../parts/layout.js";
 import { Ancestors, troubleOf } from "../parts/node-state.js";
 import type { Route } from "../router.js";
 import { type Entry, flatten, tree } from "../tree.js";
-import { Application } from "./application.js";
 import { SORTS, TreeGrid } from "./tree-grid.js";
 import { TreeMap } from "./tree-map.js";
 
@@ -31,7 +30,6 @@ export function TreeScreen({ id, query }: Route) {
   return (
     <>
       <Heading title={top.row.path} note={<Ancestors path={id} screen="tree" />} />
-      <Application top={top} />
       <Sums entries={all} />
       <TreeMap top={top} />
       <section class="card nodes" aria-label="Nodes">

@@ -8,6 +8,7 @@ import { ExplainButton } from "../parts/reading.js";
 import { Actions, Chips, Deadline, Hosted, Meter, Name, Owner, State, UndoState } from "../parts/services.js";
 import { BulkRuns } from "../parts/work-actions.js";
 import type { Route } from "../router.js";
+import { replicaPool } from "../tree.js";
 
 const ELSEWHERE =
   "For runs that are kept in PostgreSQL, set FRACTAL_TREE_POSTGRES_URL for the command, or pass the option runs to dashboard().";
@@ -35,6 +36,16 @@ export function WorkflowsScreen({ query: { status, name, parent, tag, waitsFor }
   );
 }
 
+export function workflowText({
+  name,
+  definitionVersion,
+}: {
+  name: string;
+  definitionVersion?: number | undefined;
+}): string {
+  return definitionVersion === undefined ? name : `${name} v${definitionVersion}`;
+}
+
 function Runs({ value, filter }: { value: Read<"runs">; filter: Route["query"] }) {
   return (
     <List
@@ -42,15 +53,14 @@ function Runs({ value, filter }: { value: Read<"runs">; filter: Route["query"] }
       name="runs"
       live={{ value }}
       keyOf={({ id }) => id}
-      empty={Object.values(value.counts).some(Boolean) ? "No run has this status." : `No run was found. ${ELSEWHERE}`}
+      empty={
+        Object.values(value.counts).some(Boolean)
+          ? "No run has this status."
+          : `No run was found. ${replicaPool() ? "" : ELSEWHERE}`
+      }
       columns={{
         Run: ({ id }) => <Name of={id} screen="run" />,
-        Workflow: ({ name, definitionVersion }) => (
-          <a class="named" href={hrefWith({ name, runs: "" })}>
-            {name}
-            {definitionVersion !== undefined && ` v${definitionVersion}`}
-          </a>
-        ),
+        Workflow: (run) => <Name of={workflowText(run)} link={hrefWith({ name: run.name, runs: "" })} />,
         Status: ({ status, undo }) => (
           <span class="row">
             <State of={status} />

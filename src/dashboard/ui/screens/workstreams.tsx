@@ -115,14 +115,7 @@ function Streams({ group: { streams, counts } }: { group: Group }) {
         keyOf={({ id }) => id}
         empty="No stream is registered yet."
         columns={{
-          Stream: ({ id, task }) =>
-            task === null ? (
-              <Name of={id} />
-            ) : (
-              <a class="named" title="Its task" href={href("task", task)}>
-                {id}
-              </a>
-            ),
+          Stream: ({ id, task }) => <Name of={id} link={task === null ? "" : href("task", task)} />,
           State: ({ state }) => <State of={state} />,
           For: ({ sinceMs }) => age(sinceMs),
           Worker: ({ worker }) => <Name of={worker} screen="node" />,
@@ -166,7 +159,6 @@ function Conflicts({ group: { conflicts } }: { group: Group }) {
     <Card title="Conflicts">
       <Table
         rows={conflicts}
-        empty=""
         columns={{
           File: ({ path }) => <Prose>{path}</Prose>,
           "Changed by": ({ streams }) => <Chips of={streams.map((id) => id ?? "a sender outside the group")} />,

@@ -1,0 +1,123 @@
+/** What needs an operator, across all services. A part that cannot be read is a concern too, never an empty list. */
+import { textOf } from "../mishaps.js";
+import type { RunQuery } from "../workflows/state/state-manager.js";
+import { ACTOR_READINGS } from "./actors.js";
+import { AGREEMENT_READINGS } from "./agreement.js";
+import { inTime } from "./in-time.js";
+import { LIMIT_MAX } from "./params.js";
+import { SCHEDULE_READINGS } from "./schedules.js";
+import { reading, type Source } from "./source.js";
+import { TASK_READINGS } from "./tasks.js";
+import { counted } from "./words.js";
+
+export interface Concern {
+  /** `unknown`: the part could not be checked. */
+  readonly state: "failed" | "blocked" | "paused" | "unknown";
+  readonly text: string;
+  /** The dashboard's screen on which the operator acts. */
+  readonly link: readonly [screen: string, id?: string, query?: Readonly<Record<string, string>>];
+}
+
+type RunFilter = { readonly status: "failed" | "paused" } | { readonly waitsFor: string };
+
+const WINDOW = { offset: 0, limit: LIMIT_MAX };
+/** Dead letters cannot be dismissed, so only recent ones count. */
+const DEAD_LETTER_MS = 86_400_000;
+/** An answer is kept for so many times as long as it took, because the overview stays open for long. */
+const KEPT_FACTOR = 20;
+
+const CHECKS = [
+  { part: "storage", screen: "agreement", check: checkStorage },
+  { part: "actors", screen: "actors", check: checkActors },
+  { part: "tasks", screen: "tasks", check: checkTasks },
+  { part: "workflow runs", screen: "workflows", check: checkRuns },
+  { part: "schedules", screen: "schedules", check: checkSchedules },
+];
+
+export const ATTENTION_READINGS = {
+  attention: reading({}, async (source) => (await Promise.all(CHECKS.map((each) => concernsOf(source, each)))).flat()),
+};
+
+/** A silent part leaves time for the others to be reported. */
+function concernsOf(source: Source, { part, screen, check }: (typeof CHECKS)[number]): Promise<Concern[]> {
+  const { clock } = source.endpoint;
+  const startMs = clock.now();
+  const keptMs = (): number => KEPT_FACTOR * (clock.now() - startMs);
+  const answer = source.memo.get(["attention", part], () => check(source), keptMs);
+  const within = { ...source.within, timeoutMs: Math.ceil(source.within.timeoutMs / 2) };
+  return inTime({ ...source, within }, "an answer", answer).catch((error: unknown) => [
+    { state: "unknown", text: `The ${part} could not be checked: ${textOf(error)}`, link: [screen] },
+  ]);
+}
+
+async function checkStorage(source: Source): Promise<Concern[]> {
+  const { isSure } = await AGREEMENT_READINGS.host.read(source, {});
+  return isSure ? [] : [{ state: "blocked", text: "The storage confirms no writes", link: ["agreement"] }];
+}
+
+async function checkActors(source: Source): Promise<Concern[]> {
+  const kinds = await ACTOR_READINGS.actorKinds.read(source, {});
+  const byKind = kinds.map(async ({ kind, counts, problem }): Promise<Concern[]> => {
+    if (counts === null) return [{ state: "unknown", text: `${kind} actors: ${problem}`, link: ["actors"] }];
+    return [
+      ...ifAny(counts.byStatus.paused, `paused ${kind} actor`, "blocked", ["actors", kind, { status: "paused" }]),
+      ...(await checkDeadLetters(source, kind)),
+    ];
+  });
+  return (await Promise.all(byKind)).flat();
+}
+
+async function checkDeadLetters(source: Source, kind: string): Promise<Concern[]> {
+  const [latest] = await ACTOR_READINGS.actorDeadLetters.read(source, { kind, limit: 1 });
+  if (latest === undefined || latest.atMs < source.endpoint.clock.wallNow() - DEAD_LETTER_MS) return [];
+  const text = `Dead letters of ${kind} actors, the latest at ${new Date(latest.atMs).toISOString()}: ${latest.reason}`;
+  return [{ state: "failed", text, link: ["actors", kind, { show: "letters" }] }];
+}
+
+async function checkTasks(source: Source): Promise<Concern[]> {
+  const { tasks, unrunnable } = await TASK_READINGS.board.read(source, {});
+  const { total } = await TASK_READINGS.pausedTypes.read(source, WINDOW);
+  return [
+    ...ifAny(tasks.dead, "dead task", "failed", ["tasks", "", { state: "dead" }]),
+    ...ifAny(unrunnable, "unrunnable task", "blocked", ["tasks"]),
+    ...ifAny(total ?? 0, "paused task type", "paused", ["tasks"]),
+  ];
+}
+
+/** Asks by status, because an old run needs an operator as much as a new one. */
+async function checkRuns(source: Source): Promise<Concern[]> {
+  const flows = await source.runs();
+  const list = (query: RunQuery) => flows.list({ ...query, limit: LIMIT_MAX });
+  const find = async (noun: string, state: Concern["state"], query: RunFilter) => {
+    const { length } = await list(query);
+    const found = ifAny(length, noun, state, ["workflows", "", query]);
+    return length < LIMIT_MAX ? found : found.map((each) => ({ ...each, text: `At least ${each.text}` }));
+  };
+  const stuck = await list({ status: ["running", "cancelling"], step: { status: "unrunnable" } });
+  const executors = new Set(stuck.flatMap(({ waitsFor }) => waitsFor.filter((wait) => wait.startsWith("executor:"))));
+  return [
+    ...(await find("failed workflow run", "failed", { status: "failed" })),
+    ...(await find("failed undo", "failed", { waitsFor: "retryUndo" })),
+    ...[...executors].map((waitsFor): Concern => {
+      const text = `Workflow runs wait for the ${waitsFor.replace(":", " ")}, which no replica has`;
+      return { state: "blocked", text, link: ["workflows", "", { waitsFor }] };
+    }),
+    ...(await find("held workflow run", "paused", { status: "paused" })),
+  ];
+}
+
+async function checkSchedules(source: Source): Promise<Concern[]> {
+  const { items, hasMore } = await SCHEDULE_READINGS.schedules.read(source, { prefix: "", ...WINDOW });
+  const link = ["schedules"] as const;
+  return [
+    ...ifAny(items.filter(({ problem }) => problem).length, "blocked schedule", "blocked", link),
+    ...ifAny(items.filter(({ isPaused }) => isPaused).length, "paused schedule", "paused", link),
+    ...(hasMore
+      ? [{ state: "unknown", text: `Only the first ${LIMIT_MAX} schedules are checked`, link } as const]
+      : []),
+  ];
+}
+
+function ifAny(count: number, noun: string, state: Concern["state"], link: Concern["link"]): Concern[] {
+  return count === 0 ? [] : [{ state, text: counted(count, noun), link }];
+}
