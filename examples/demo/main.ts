@@ -1,6 +1,6 @@
 // `npm run demo`: runs a billing application, kills it with SIGKILL, starts it again, and counts what it has done.
 // It needs no server. With `npm run demo -- --stay`, the application keeps running and serves its dashboard.
-import { type ChildProcess, fork } from "node:child_process";
+import { type ChildProcess, fork, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
@@ -13,8 +13,10 @@ import { MONTHS } from "./subscription.js";
 
 const args = process.argv.slice(2);
 if (args.some((arg) => arg !== "--stay")) {
-  console.error("usage: npm run demo [-- --stay]\nFor the demo of the tree, run: npx fractal-tree demo [options]");
-  process.exit(2);
+  // Any other flag belongs to the demo of the tree, `fractal-tree demo`.
+  const command = fileURLToPath(new URL("dist/src/cli/main.js", import.meta.resolve("fractal-tree/package.json")));
+  const { status } = spawnSync(process.execPath, [command, "demo", ...args], { stdio: "inherit" });
+  process.exit(status ?? 1);
 }
 const stays = args.length > 0;
 

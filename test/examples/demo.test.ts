@@ -72,9 +72,9 @@ test("it shows what is missing and exits with 1 if the work does not finish", as
   expect(code).toBe(1);
 });
 
-test("it points the options of the tree's demo to that demo", async () => {
-  const output = expect.stringContaining("npx fractal-tree demo") as string;
-  expect(await startDemo("--processes").ended()).toEqual({ code: 2, output });
+test("it passes other flags to the tree's demo", async () => {
+  const output = expect.stringContaining("--processes") as string;
+  expect(await startDemo("--help").ended()).toEqual({ code: 0, output });
 });
 
 test("the count finds a lost charge beside a doubled one", () => {
