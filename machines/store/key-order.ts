@@ -4,6 +4,7 @@
  * `order 0` leads from each key to the next one, `order 1` from one in four to the next of those, and so on; "" is before all.
  * How high a key reaches depends on its text alone, so that nothing is to be drawn or remembered.
  */
+import { hashOf } from "../pools/choice.js";
 import type { Draft } from "../state/draft.js";
 import type { Tables } from "../state/log-machine.js";
 
@@ -61,13 +62,4 @@ function heightOf(key: string): number {
   let height = 0;
   while (height < LEVELS.length - 1 && ((hash >>> (2 * height)) & 3) === 0) height += 1;
   return height;
-}
-
-/** FNV-1a, mixed as in MurmurHash3: its lower bits alone follow the last characters. */
-function hashOf(key: string): number {
-  let hash = 0x811c9dc5;
-  for (let place = 0; place < key.length; place += 1) hash = Math.imul(hash ^ key.charCodeAt(place), 0x01000193);
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return hash ^ (hash >>> 16);
 }
