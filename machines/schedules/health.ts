@@ -1,6 +1,7 @@
 /** Sums up all schedules for metrics and for `doctor`. */
+import { formatTime } from "../workflows/times.js";
 import { hasDispatcher, noDispatcher } from "./dispatchers.js";
-import { isoTime, type SchedulesHealth, type TickRecord, type Timetable } from "./requests.js";
+import type { SchedulesHealth, TickRecord, Timetable } from "./requests.js";
 import type { ScheduleTables, SpecRow, StateRow } from "./tables.js";
 
 const EXAMPLES_MAX = 5;
@@ -34,8 +35,10 @@ export function healthOf(tables: ScheduleTables, timetable: Timetable): Schedule
 /** Says why a tick was dropped. Returns "" for any other tick. */
 export function describeDrop({ outcome, atMs }: TickRecord): string {
   if (outcome === "overlapped")
-    return `the tick of ${isoTime(atMs)} was dropped, because the previous task or run has not ended (overlap: "skip")`;
-  return outcome === "missed" ? `ticks from ${isoTime(atMs)} on were dropped, because they were over graceMs late` : "";
+    return `the tick of ${formatTime(atMs)} was dropped, because the previous task or run has not ended (overlap: "skip")`;
+  return outcome === "missed"
+    ? `ticks from ${formatTime(atMs)} on were dropped, because they were over graceMs late`
+    : "";
 }
 
 /** A tick that waits under `overlap: "queue"` has no failures, and counts only once it is late. */

@@ -2,6 +2,7 @@
 import type { Refusal } from "../state/log-machine.js";
 import type { TaskWish } from "../tasks/requests.js";
 import { usesFairness } from "../tasks/rows.js";
+import { formatTime } from "../workflows/times.js";
 
 /** The machine's name. The prefix keeps it apart from a user's own machine called "schedules". */
 export const SCHEDULES = "ft-schedules";
@@ -199,16 +200,11 @@ export interface ScheduleRefusal extends Refusal {
 
 /** The id of the task or run of a scheduled tick. */
 export function tickId(name: string, atMs: number): string {
-  return `${name}@${isoTime(atMs).replace(".000Z", "Z")}`;
+  return `${name}@${formatTime(atMs).replace(".000Z", "Z")}`;
 }
 
 /** The time in the id of a tick that is not manual. */
 export function timeOfTick(id: string): number {
   // oxlint-disable-next-line no-restricted-globals -- parses the given time, and reads no clock
   return Date.parse(id.slice(id.lastIndexOf("@") + 1));
-}
-
-export function isoTime(atMs: number): string {
-  // oxlint-disable-next-line no-restricted-globals -- formats the given time, and reads no clock
-  return new Date(atMs).toISOString();
 }

@@ -2,7 +2,8 @@
 import type { LinkedFacts, PeerOutcome } from "../state/linked-machine.js";
 import type { Refusal } from "../state/log-machine.js";
 import type { TaskAnswer, TaskRequest, TaskWish } from "../tasks/requests.js";
-import { isoTime, type Tick } from "./requests.js";
+import { formatTime } from "../workflows/times.js";
+import type { Tick } from "./requests.js";
 
 const ENDED_STATES: ReadonlySet<string> = new Set(["completed", "dead", "cancelled", "expired"]);
 
@@ -16,7 +17,7 @@ export class TaskTicks {
 
   /** Returns why the task was rejected, or null. */
   create(name: string, wish: TaskWish, { id, atMs }: Tick, isDryRun = false): Refusal | null {
-    const meta = { ...wish.meta, schedule: name, scheduledAt: isoTime(atMs) };
+    const meta = { ...wish.meta, schedule: name, scheduledAt: formatTime(atMs) };
     const outcome = this.#send({ type: "task.create", task: { ...wish, id, meta } }, isDryRun);
     if ("refusal" in outcome) return outcome.refusal;
     const answer = outcome.answer as TaskAnswer;
