@@ -11,9 +11,7 @@
  *     the next host only through the log. It never exceeds real time, so no host ends a lease that its client trusts.
  *     An ended lease stays ended.
  */
-
-/** How much faster one clock may run than another. */
-const CLOCK_DRIFT = 0.02;
+import { CLOCK_DRIFT } from "./holding.js";
 
 /** The interval of `look`, in milliseconds. A host that is this much late has stalled, and has not read what arrived. */
 const LOOK_MS = 1_000;

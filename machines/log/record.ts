@@ -75,7 +75,7 @@ export type Verdict =
   | "odd";
 
 /** Tokens are the wall clock in milliseconds times this, and grow by one: a thousand grants a millisecond are possible. */
-const TOKENS_PER_MS = 1_000;
+export const TOKENS_PER_MS = 1_000;
 
 export function weigh(place: Place, record: LogRecord): Verdict {
   if (record.kind === "ask") return "void";

@@ -7,7 +7,7 @@
  */
 import { allLeases, endLease } from "../leases/lease-tables.js";
 import type { Change, Tables } from "../state/log-machine.js";
-import { claim, type LeadRecord, type Place } from "./record.js";
+import { claim, type LeadRecord, type Place, TOKENS_PER_MS } from "./record.js";
 
 /** The point in a log at which a backup was taken. */
 export interface LogPosition {
@@ -26,8 +26,6 @@ export const RESTORING = "$restoring";
 
 /** The owner of restored leases: a path outside the tree, so no caller matches it. */
 const NO_OWNER = "restored-lease.no-owner";
-
-const TOKENS_PER_MS = 1_000;
 
 export interface RestoreTimes {
   readonly position: LogPosition;
