@@ -41,6 +41,10 @@ export class Draft<Told> implements Tables {
     this.set(table, key, undefined);
   }
 
+  clear(table: string): void {
+    for (const [key] of this.entries(table)) this.delete(table, key);
+  }
+
   tell(lease: string, content: Told): void {
     this.#notices.push({ lease, content });
   }

@@ -33,7 +33,7 @@ export function unwatch(tables: Tables, lease: string, id: number): Effects<Stor
 
 export function endWatches(draft: Draft<StoreNotice>, lease: string): void {
   if (draft.get("watchers", lease) === undefined) return;
-  for (const [id] of draft.entries(`watches ${lease}`)) draft.delete(`watches ${lease}`, id);
+  draft.clear(`watches ${lease}`);
   draft.delete("watchers", lease);
   draft.tell(STORE_HOST, { type: "store.unwatched", lease, id: null });
 }

@@ -30,7 +30,7 @@ export function countUnfinished(board: Board, type: string, change: 1 | -1): voi
   const { tasksMax, reserveMax } = board.limits;
   if (board.size(COUNTS) === 0) {
     if (reserveMax > 0 && unfinishedOf(board) >= tasksMax) recount(board);
-  } else if (unfinishedOf(board) <= tasksMax / 2) clear(board);
+  } else if (unfinishedOf(board) <= tasksMax / 2) board.clear(COUNTS);
   else for (const key of [type, TOTAL]) add(board, key, change);
 }
 
@@ -39,16 +39,12 @@ function add(board: Board, key: string, change: number): void {
   board.set(COUNTS, key, count > 0 ? count : undefined);
 }
 
-function clear(board: Board): void {
-  for (const [key] of board.entries(COUNTS)) board.delete(COUNTS, key);
-}
-
 function recount(board: Board): void {
   const counts = new Map([[TOTAL, unfinishedOf(board)]]);
   for (const [id, row] of board.tasks.entries()) {
     const [type] = row as TaskRow;
     if (board.ends.get(id) === undefined) counts.set(type, (counts.get(type) ?? 0) + 1);
   }
-  clear(board);
+  board.clear(COUNTS);
   for (const [key, count] of counts) board.set(COUNTS, key, count);
 }

@@ -98,7 +98,6 @@ export class Desk extends Draft<WorkstreamNotice> implements Sitting {
   haveDemandsChanged = false;
   /** Somebody has ceased to wait for a message or a resource without getting it. */
   isWaitGivenUp = false;
-  #writes = 0;
 
   constructor(tables: Tables, { facts, limits, asker }: Sitting) {
     super(tables);
@@ -107,15 +106,10 @@ export class Desk extends Draft<WorkstreamNotice> implements Sitting {
     this.asker = asker;
   }
 
-  override set(table: string, key: string, value: unknown): void {
-    this.#writes++;
-    super.set(table, key, value);
-  }
-
   /** If this decision has written much, the caller is to stop: the alarm goes on at once (WG8). */
   putsOff(alarm: string): boolean {
-    if (this.#writes >= WRITES_MAX) this.wake(alarm, 0);
-    return this.#writes >= WRITES_MAX;
+    if (this.writes.count >= WRITES_MAX) this.wake(alarm, 0);
+    return this.writes.count >= WRITES_MAX;
   }
 
   /** A copy: the table may be changed while it is gone through. */
@@ -127,10 +121,6 @@ export class Desk extends Draft<WorkstreamNotice> implements Sitting {
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- whoever names a table knows what is in it
   values<Value>(table: string): readonly Value[] {
     return Array.from(this.entries(table), ([, value]) => value as Value);
-  }
-
-  clear(table: string): void {
-    for (const [key] of this.rows(table)) this.delete(table, key);
   }
 
   group(id: string): Group {

@@ -69,8 +69,7 @@ export class Window {
   }
 
   clear(): void {
-    for (const table of Object.values(TABLES))
-      for (const [key] of Array.from(this.#draft.entries(table))) this.#draft.delete(table, key);
+    for (const table of Object.values(TABLES)) this.#draft.clear(table);
   }
 
   #count(row: TaskRow, state: TaskState, sign: 1 | -1): void {
