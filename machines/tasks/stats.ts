@@ -5,7 +5,7 @@ import type { Demand } from "./crew.js";
 import type { TasksStats } from "./descriptions.js";
 import { findObstacle } from "./obstacles.js";
 import type { TaskAnswer } from "./requests.js";
-import { type EndRow, type LoadRow, type Stand, type StandRow, type TaskRow, toLoad, toStand } from "./rows.js";
+import { type EndRow, type Stand, type StandRow, type TaskRow, toStand } from "./rows.js";
 import { TASK_STATES, type TaskState } from "./task.js";
 
 export function counted(stats: TasksStats, taskType: string | undefined): TaskAnswer {
@@ -13,19 +13,14 @@ export function counted(stats: TasksStats, taskType: string | undefined): TaskAn
 }
 
 export function statsOf(board: Board, taskType?: string): TasksStats {
-  if (taskType !== undefined) return statsOfType(board, taskType);
-  const workers = { workers: board.size("workers"), ...slotsOf(board) };
-  return {
-    tasks: countStates(board),
-    unrunnable: countUnrunnable(board),
-    longestWaitMs: longestWaitMs(board),
-    ...workers,
-    ...countersOf(board),
-  };
+  const { tasks, waitMs } =
+    taskType === undefined ? { tasks: countStates(board), waitMs: longestWaitMs(board) } : tasksOfType(board, taskType);
+  const unrunnable = countUnrunnable(board, taskType);
+  return { tasks, unrunnable, longestWaitMs: waitMs, ...countWorkers(board, taskType), ...countersOf(board) };
 }
 
 /** The queue keeps no counts by type, so this looks at each task in memory. */
-function statsOfType(board: Board, type: string): TasksStats {
+function tasksOfType(board: Board, type: string): { readonly tasks: TasksStats["tasks"]; readonly waitMs: number } {
   const tasks = noTasks();
   let oldestMs = board.nowMs;
   for (const [id, row] of board.tasks.entries()) {
@@ -35,21 +30,14 @@ function statsOfType(board: Board, type: string): TasksStats {
     if (state === "waiting") oldestMs = Math.min(oldestMs, dueMs);
   }
   for (const [id] of board.dead.entries()) tasks.dead += Number(board.archived(id)?.[0][0] === type);
-  const unrunnable = countUnrunnable(board, type);
-  return {
-    tasks,
-    unrunnable,
-    longestWaitMs: board.nowMs - oldestMs,
-    ...workersOfType(board, type),
-    ...countersOf(board),
-  };
+  return { tasks, waitMs: board.nowMs - oldestMs };
 }
 
-function workersOfType(board: Board, type: string): Pick<TasksStats, "workers" | "slots" | "used"> {
+function countWorkers(board: Board, type?: string): Pick<TasksStats, "workers" | "slots" | "used"> {
   const sums = { workers: 0, slots: 0, used: 0 };
   for (const [id, value] of board.entries("workers")) {
     const { types, slots } = value as Worker;
-    if (!types.includes(type)) continue;
+    if (type !== undefined && !types.includes(type)) continue;
     sums.workers += 1;
     sums.slots += slots;
     sums.used += board.load(id).used;
@@ -82,13 +70,6 @@ function longestWaitMs(board: Board): number {
   for (const [, row] of board.entries("stands")) regard(toStand(row as StandRow));
   for (const [id] of board.entries("queues")) regard(board.stand(board.tableOf("queue", id).first() ?? ""));
   return board.nowMs - oldestMs;
-}
-
-function slotsOf(board: Board): Pick<TasksStats, "slots" | "used"> {
-  let [slots, used] = [0, 0];
-  for (const [, worker] of board.entries("workers")) slots += (worker as Worker).slots;
-  for (const [, load] of board.entries("loads")) used += toLoad(load as LoadRow).used;
-  return { slots, used };
 }
 
 /** They wait for a worker that is not there. */
