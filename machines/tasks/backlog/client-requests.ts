@@ -30,7 +30,8 @@ const SWEEP_ROWS_MAX = 400;
 /** Returns null if the request can be decided at once, as nearly all can. */
 export function lookupOf(board: Board, request: TaskRequest, lease: string): Lookup | null {
   const requests = request.type === "batch" ? request.requests.map(fullRequest) : [request];
-  const followsInbox = requests.some(joinsSequence);
+  const creations = requests.map(wishesOf).filter((wishes) => wishes !== null);
+  const followsInbox = creations.some((wishes) => wishes.some((wish) => serialLimitOf(wish) !== undefined));
   const lookup: Lookup = {
     ids: [],
     keys: [],
@@ -42,32 +43,23 @@ export function lookupOf(board: Board, request: TaskRequest, lease: string): Loo
   };
   const ownIds = `${Number(lease).toString(36)}.`;
   for (const each of requests) addNeeds(board, each, ownIds, lookup);
-  const mustWait = followsInbox || (isOutboxFull(board) && requests.some(isCreation));
+  const mustWait = followsInbox || (isOutboxFull(board) && creations.length > 0);
   return mustWait || lookup.needsInbox || lookup.ids.length + lookup.keys.length > 0 ? lookup : null;
 }
 
-function isCreation({ type }: TaskRequest): boolean {
-  return (
-    type === "task.create" ||
-    type === "task.add" ||
-    type === "task.submit" ||
-    type === "handoff.start" ||
-    type === "handoff.enqueue"
-  );
-}
-
-function joinsSequence(request: TaskRequest): boolean {
+/** Returns the tasks that a request creates, or null for a request of another kind. */
+function wishesOf(request: TaskRequest): readonly TaskWish[] | null {
   switch (request.type) {
     case "task.create":
     case "task.add":
     case "task.submit":
-      return serialLimitOf(request.task) !== undefined;
+      return [request.task];
     case "handoff.start":
-      return request.starts.some(({ task }) => serialLimitOf(task) !== undefined);
+      return request.starts.map(({ task }) => task);
     case "handoff.enqueue":
-      return request.tasks.some(({ task }) => serialLimitOf(task) !== undefined);
+      return request.tasks.map(({ task }) => task);
     default:
-      return false;
+      return null;
   }
 }
 
