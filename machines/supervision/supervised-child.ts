@@ -135,15 +135,11 @@ export function causeOf(child: SupervisedChild, exit: SupervisedExit): Supervise
   const { ending, killed } = child;
   if (ending === null || exit.kind === "dependencyDown") return exit;
   // A farewell does not say who wanted the end, and a child that took leave in order may still crash.
-  if (isOrderly(ending) && !killed) return exit;
+  if (!isFailure(ending) && !killed) return exit;
   const isCrash = exit.kind === "failed" && !killed && ending.kind !== "dependencyDown";
   return isCrash ? exit : ending;
 }
 
 export function isFailure({ kind }: SupervisedExit): boolean {
   return kind === "failed" || kind === "dependencyDown";
-}
-
-function isOrderly({ kind }: SupervisedExit): boolean {
-  return kind === "normal" || kind === "shutdown";
 }

@@ -169,7 +169,6 @@ export class Supervisor {
     child.generation++;
     this.#order.apply(child, "child.adopted");
     Object.assign(child, { readyAtMs: nowMs, deadlineAtMs: Infinity, killed: false, ending: null, trial: null });
-    this.#order.sort(child);
     this.#decide(child, { decision: "adopted" }, nowMs);
     return this.#settle(nowMs, child);
   }
@@ -312,7 +311,6 @@ export class Supervisor {
 
   #stop(child: SupervisedChild, nowMs: number): void {
     this.#order.apply(child, "child.stop");
-    this.#order.sort(child);
     const { id, shutdown } = child.plan;
     if (shutdown === "brutal_kill" && child.ending === null) return this.#kill(child, "brutal_kill", nowMs);
     const timeoutMs = typeof shutdown === "number" ? shutdown : null;
@@ -343,7 +341,6 @@ export class Supervisor {
       const reason = `not ready within ${child.plan.startTimeoutMs} ms`;
       child.ending = { kind: "failed", reason };
       this.#order.apply(child, "child.stop");
-      this.#order.sort(child);
       this.#kill(child, reason, nowMs);
     } else if (child.state === "stopping") {
       this.#kill(child, "it did not end in time", nowMs);
@@ -353,7 +350,6 @@ export class Supervisor {
   #exit(child: SupervisedChild): void {
     this.#order.apply(child, "child.exited");
     Object.assign(child, { ending: null, deadlineAtMs: Infinity });
-    this.#order.sort(child);
   }
 
   /** Ended because it was told to: by a user, with the supervisor, or with a sibling. */
