@@ -11,7 +11,7 @@
  * LK8. No wait is part of a cycle. Several locks are granted together or not at all: none is held while the others are waited for.
  * LK9. What a client held and waited for ends with its lease.
  */
-import type { Decision, Facts, LogMachine, Proposal, Refusal, Tables } from "../state/log-machine.js";
+import type { Facts, LogMachine, Proposal, Refusal } from "../state/log-machine.js";
 import { Book, type Waiter } from "./book.js";
 import { describeLock, listLocks } from "./describing.js";
 import { endDeadlocks, grant, namesOf, promote, stopWaiting, waitAlarm, withdraw } from "./granting.js";
@@ -46,21 +46,14 @@ export function createLocks(options: LocksOptions = {}): LogMachine<LockRequest,
   return {
     name: "locks",
     version: 1,
-    decide: (tables, proposal, facts) => decide(tables, proposal, facts, limits),
+    decide: (tables, proposal, facts) => {
+      const book = new Book(tables);
+      const outcome = answer(book, proposal, facts, limits);
+      return "refusal" in outcome ? outcome : book.answering(outcome);
+    },
     left: (tables, lease, facts) => endLease(new Book(tables), lease, facts, limits).effects,
     rang: (tables, key, facts) => ring(new Book(tables), key, facts).effects,
   };
-}
-
-function decide(
-  tables: Tables,
-  proposal: Proposal<LockRequest>,
-  facts: Facts,
-  limits: Limits,
-): Decision<LockAnswer, LockNotice> {
-  const book = new Book(tables);
-  const outcome = answer(book, proposal, facts, limits);
-  return "refusal" in outcome ? outcome : book.answering(outcome);
 }
 
 function answer(book: Book, { request, lease, caller }: Proposal<LockRequest>, facts: Facts, limits: Limits): Outcome {

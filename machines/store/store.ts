@@ -56,9 +56,9 @@ function decide(tables: Tables, proposal: Proposal<StoreRequest>, facts: Facts, 
     case "store.get":
       return orRefuse(refuseKey(request.key), { type: "store.got", revision, entry: latestOf(tables, request.key) });
     case "store.put":
-      return write(tables, proposal, facts, limits, { ...request, type: "put" });
+      return write(new Ledger(tables, proposal, facts), { ...request, type: "put" }, lease, limits);
     case "store.delete":
-      return write(tables, proposal, facts, limits, { ...request, type: "delete" });
+      return write(new Ledger(tables, proposal, facts), { ...request, type: "delete" }, lease, limits);
     case "store.transaction":
       return transact(new Ledger(tables, proposal, facts), request, lease, limits);
     case "store.list":
@@ -84,20 +84,10 @@ function orRefuse(refusal: Refusal | null, answer: StoreAnswer): Decided {
   return refusal === null ? { answer } : { refusal };
 }
 
-function write(
-  tables: Tables,
-  proposal: Proposal<StoreRequest>,
-  facts: Facts,
-  limits: StoreLimits,
-  operation: StoreOperation,
-): Decided {
-  const wrong = refuseOperations([operation], limits);
-  if (wrong !== null) return { refusal: wrong };
-  const ledger = new Ledger(tables, proposal, facts);
-  return settle(ledger, [operation], proposal.lease, limits, ([result], revision) => ({
-    revision,
-    ...(result as StoreResult),
-  }));
+function write(ledger: Ledger, operation: StoreOperation, lease: string, limits: StoreLimits): Decided {
+  const refusal = refuseOperations([operation], limits);
+  if (refusal !== null) return { refusal };
+  return settle(ledger, [operation], lease, limits, ([result], revision) => ({ revision, ...(result as StoreResult) }));
 }
 
 function transact(ledger: Ledger, request: Of<"store.transaction">, lease: string, limits: StoreLimits): Decided {

@@ -22,7 +22,6 @@ import {
   limitAt,
   linesAt,
   mayDeadlock,
-  nextAt,
   swapPlaces,
 } from "./limit-lines.js";
 import { findPredecessor } from "./predecessors.js";
@@ -30,7 +29,7 @@ import { dequeue, givePermitBack, takePermit } from "./queues.js";
 import { nextThrottled, returnAllowances, takeAllowance, throttledTable } from "./rate-limits.js";
 import type { RateLimit, TaskLimit } from "./requests.js";
 import { isRate, limitsOf, type Stand, type Task, usesFairness } from "./rows.js";
-import { endTurn } from "./turns.js";
+import { endTurn, nextTurn } from "./turns.js";
 
 /** How many fair keys a gate passes over because their next tasks are in an overflow. */
 const SKIPPED_MAX = 16;
@@ -136,7 +135,7 @@ function freeGates(board: Board, gates: readonly Gate[]): void {
 function placeInTurns(board: Board, gate: Gate): void {
   let skipped = 0;
   while (!board.isFull) {
-    const turn = nextAt(board, gate);
+    const turn = nextTurn(board, linesAt(board, gate));
     if (turn === null) return;
     const next = letThrough(board, gate, turn.task);
     if (next === "closed" || (next === "skipped" && ++skipped > SKIPPED_MAX)) return;

@@ -125,16 +125,12 @@ function withDelay(wish: TaskWish, createdMs: number): TaskWish & { readonly has
 }
 
 /** Returns the task's type if it differs from the requested one. `mail`, `mail@1` and `mail@2` count as the same. */
-function otherTypeOf(board: Board, id: string, requested: string): string | undefined {
-  return otherTypeIn(board.row(id)[0], requested);
-}
-
 export function otherTypeIn(type: string, requested: string): string | undefined {
   return type.replace(VERSION, "") === requested.replace(VERSION, "") ? undefined : type;
 }
 
 function knownTask(board: Board, id: string, requestedType: string): TaskOutcome {
-  const otherType = otherTypeOf(board, id, requestedType);
+  const otherType = otherTypeIn(board.row(id)[0], requestedType);
   if (otherType !== undefined) return { type: "task.known", id, otherType };
   const needsWorker = board.end(id) === undefined && board.stand(id).state !== "running";
   const obstacle = needsWorker ? findObstacle(board, board.task(id)) : null;
@@ -173,7 +169,7 @@ function withPushTimeout({ limits }: Board, wish: TaskWish): TaskWish {
 
 /** Has the client told how it ends, or tells it now. */
 export function followTask(board: Board, { id, taskType }: RequestOf<"task.follow">): TaskOutcome {
-  const otherType = taskType === undefined ? undefined : otherTypeOf(board, id, taskType);
+  const otherType = taskType === undefined ? undefined : otherTypeIn(board.row(id)[0], taskType);
   if (otherType !== undefined) return { type: "task.followed", round: board.stand(id).round, end: null, otherType };
   const end = board.end(id);
   if (end !== undefined) return { type: "task.followed", round: end.round, end: shortEnd(board, end) };

@@ -11,7 +11,7 @@ import { type Board, weigh } from "./board.js";
 import { throttledTable } from "./rate-limits.js";
 import type { RateLimit, TaskLimit } from "./requests.js";
 import { isRate, limitsOf, type Task } from "./rows.js";
-import { joinTurns, leaveTurns, nextTurn, type Turn } from "./turns.js";
+import { joinTurns, leaveTurns } from "./turns.js";
 
 /** Also the key of the alarm that goes on with the gate's tasks. */
 export type Gate = `${"permit" | "throttle"} ${string}`;
@@ -80,10 +80,6 @@ export function linesAt(board: Board, gate: Gate): readonly string[] {
 /** Returns the first of the task's limits for which tasks wait. */
 export function contendedLimitOf(board: Board, task: Task): TaskLimit | RateLimit | undefined {
   return limitsOf(task).find((limit) => linesAt(board, gateOf(limit)).length > 0);
-}
-
-export function nextAt(board: Board, gate: Gate): Turn | null {
-  return nextTurn(board, linesAt(board, gate));
 }
 
 export function joinLine(board: Board, task: Task, wait: GateWait): void {

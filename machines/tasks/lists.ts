@@ -85,8 +85,7 @@ export function listQueues(board: Board, request: RequestOf<"queue.list">, queue
 }
 
 export function listBlockers(board: Board, request: PageWish): TaskAnswer {
-  const ids = keysOf(board, "blocks");
-  const page = pageOf(ids, request, (id) => {
+  const page = pageOf(board.entries("blocks"), request, ([id]) => {
     const task = board.task(id);
     return { ...summaryOf(board, id), explanation: explain(board, id), input: task.input };
   });
@@ -94,12 +93,7 @@ export function listBlockers(board: Board, request: PageWish): TaskAnswer {
 }
 
 export function listWorkers(board: Board, request: PageWish): TaskAnswer {
-  const ids = keysOf(board, "workers");
-  return { type: "worker.listed", ...pageOf(ids, request, (id) => describeWorker(board, id)) };
-}
-
-function* keysOf(board: Board, table: string): Iterable<string> {
-  for (const [key] of board.entries(table)) yield key;
+  return { type: "worker.listed", ...pageOf(board.workers.entries(), request, ([id]) => describeWorker(board, id)) };
 }
 
 function pageOf<Id, Item>(ids: Iterable<Id>, { offset, limit }: PageWish, describe: (id: Id) => Item | null) {

@@ -36,16 +36,13 @@ function nameOf(sort: LaneSort, type: string, terms: TaskRow[1]): string {
   return `${sort} ${sort === "due" ? laneOf(type, terms) : groupOf(type, terms)}`;
 }
 
-function hasLanes(board: Board): boolean {
-  return board.size(LANES) > 0;
-}
-
 export function laneAt(board: Board, number: number): Lane | undefined {
   return board.get(LANES, String(number)) as Lane | undefined;
 }
 
 export function findLane(board: Board, sort: LaneSort, [type, terms]: TaskRow): Lane | undefined {
-  const number = hasLanes(board) ? (board.get(NAMES, nameOf(sort, type, terms)) as number | undefined) : undefined;
+  if (board.size(LANES) === 0) return undefined;
+  const number = board.get(NAMES, nameOf(sort, type, terms)) as number | undefined;
   return number === undefined ? undefined : laneAt(board, number);
 }
 
