@@ -1,8 +1,7 @@
 /** `fractal-tree actors`: its arguments, its output and its exit code. */
 import { formatCount, formatSeconds } from "../../format.js";
-import { runInterruptibly } from "../../interruption.js";
-import { parseOptions } from "../../usage.js";
-import { Story } from "../agreement/story.js";
+import { FLAG, OUTPUT_OPTIONS, parseOptions, showHelp } from "../../usage.js";
+import { narrate } from "../agreement/story.js";
 import { inMemory, onProcesses } from "./cluster.js";
 import { type ActorsResult, playActors } from "./play.js";
 
@@ -22,22 +21,14 @@ Options
 
 Exit codes: 0 every event and timer was applied once, 1 not so, 2 bad arguments.`;
 
-const FLAG = { type: "boolean", default: false } as const;
-const OPTIONS = { processes: FLAG, json: FLAG, help: { ...FLAG, short: "h" } } as const;
+const OPTIONS = { ...OUTPUT_OPTIONS, processes: FLAG };
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function actorsDemo(args: readonly string[]): Promise<number> {
-  const given = parseOptions(args, OPTIONS, USAGE);
-  if (given.help) {
-    console.log(HELP);
-    return 0;
-  }
-  const story = new Story((text) => (given.json ? process.stderr : process.stdout).write(text));
-  return runInterruptibly(async (signal) => {
-    const result = await (given.processes ? onProcesses : inMemory)((cluster) => playActors(cluster, story, signal));
-    console.log(given.json ? JSON.stringify(result) : toText(result));
-    return result.ok ? 0 : 1;
-  });
+  const flags = parseOptions(args, OPTIONS, USAGE);
+  if (flags.help === true) return showHelp(HELP);
+  const on = flags.processes === true ? onProcesses : inMemory;
+  return narrate(flags, toText, (story, signal) => on((cluster) => playActors(cluster, story, signal)));
 }
 
 function toText(result: ActorsResult): string {

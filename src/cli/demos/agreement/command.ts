@@ -1,10 +1,9 @@
 /** `fractal-tree agreement`: its arguments, its output and its exit code. */
 import { formatSeconds } from "../../format.js";
-import { runInterruptibly } from "../../interruption.js";
-import { parseOptions } from "../../usage.js";
+import { FLAG, OUTPUT_OPTIONS, parseOptions, showHelp } from "../../usage.js";
 import { withJetStream } from "../nats-server.js";
 import { play, type PlayResult } from "./play.js";
-import { Story } from "./story.js";
+import { narrate } from "./story.js";
 
 const USAGE = "usage: fractal-tree agreement [--processes] [--json] [--help]";
 
@@ -21,42 +20,24 @@ Options
 
 Exit codes: 0 the count is right, 1 it is not or the demo failed, 2 bad arguments.`;
 
-const OPTIONS = {
-  processes: { type: "boolean", default: false },
-  json: { type: "boolean", default: false },
-  help: { type: "boolean", short: "h", default: false },
-} as const;
+const OPTIONS = { ...OUTPUT_OPTIONS, processes: FLAG };
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function agreement(args: readonly string[]): Promise<number> {
-  const { processes, json, help } = parseOptions(args, OPTIONS, USAGE);
-  if (help) {
-    console.log(HELP);
-    return 0;
-  }
-  const story = new Story((text) => (json ? process.stderr : process.stdout).write(text));
-  return runInterruptibly(async (signal) => {
-    const playing = processes
+  const flags = parseOptions(args, OPTIONS, USAGE);
+  if (flags.help === true) return showHelp(HELP);
+  return narrate(flags, toText, (story, signal) =>
+    flags.processes === true
       ? withJetStream((server) => play({ server, story, signal }))
-      : play({ server: null, story, signal });
-    const result = await playing.finally(() => story.end());
-    console.log(json ? JSON.stringify({ ok: isOk(result), ...result }) : toText(result));
-    return isOk(result) ? 0 : 1;
-  });
+      : play({ server: null, story, signal }),
+  );
 }
 
-function isOk({ count, expected, lateWriteRefused }: PlayResult): boolean {
-  return count === expected && lateWriteRefused;
-}
-
-function toText(result: PlayResult): string {
-  const { count, expected, takeoverMs, releaseMs, totalMs } = result;
-  const rows = [
-    ["count", `${count}, expected ${expected}`],
-    ["next root", `after ${formatSeconds(takeoverMs)}`],
-    ["lock free", `${formatSeconds(releaseMs)} after its holder was killed`],
-    ["time", formatSeconds(totalMs)],
-    ["result", isOk(result) ? "ok" : "NOT ok"],
-  ];
-  return `\n${rows.map(([name = "", value]) => `  ${name.padEnd(12)}${value}`).join("\n")}`;
+function toText({ ok, count, expected, takeoverMs, releaseMs, totalMs }: PlayResult): string {
+  return `
+  count       ${count}, expected ${expected}
+  next root   after ${formatSeconds(takeoverMs)}
+  lock free   ${formatSeconds(releaseMs)} after its holder was killed
+  time        ${formatSeconds(totalMs)}
+  result      ${ok ? "ok" : "NOT ok"}`;
 }

@@ -16,6 +16,7 @@ export interface PlayOptions {
 }
 
 export interface PlayResult {
+  readonly ok: boolean;
   /** What the counter says in the end, and how often one was added to it. */
   readonly count: number;
   readonly expected: number;
@@ -53,7 +54,8 @@ export async function play({ server, story, signal }: PlayOptions): Promise<Play
   const loss = await loseHolder(stage, story, reports, counter.url);
   await reports.until(() => reports.added === EXPECTED);
   story.say(`All writers have finished: the counter is ${counter.count}.`);
-  return { count: counter.count, expected: EXPECTED, takeoverMs, ...loss, totalMs: story.elapsedMs };
+  const ok = counter.count === EXPECTED && loss.lateWriteRefused;
+  return { ok, count: counter.count, expected: EXPECTED, takeoverMs, ...loss, totalMs: story.elapsedMs };
 }
 
 async function begin(stage: Stage, story: Story, reports: Reports): Promise<void> {

@@ -4,7 +4,7 @@ import { Story } from "../agreement/story.js";
 import { FOLDER_HELP, FOLDER_USAGE, init, recover } from "../../backup/raft-folder.js";
 import { interruptible } from "../../interruption.js";
 import { DEMO_TREE, startNatsServer, temporaryFolder } from "../nats-server.js";
-import { parseOptions } from "../../usage.js";
+import { parseOptions, showHelp } from "../../usage.js";
 import { inProcesses, inThisProcess } from "./cast.js";
 import { operate, OPERATOR_HELP, OPERATOR_USAGE } from "./operate.js";
 import { Play, type PlayResult } from "./play.js";
@@ -31,10 +31,7 @@ const OPTIONS = { processes: { type: "boolean", default: false }, json: { type: 
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function consensus(args: readonly string[]): Promise<number> {
-  if (args.includes("--help") || args.includes("-h")) {
-    console.log(HELP);
-    return 0;
-  }
+  if (args.includes("--help") || args.includes("-h")) return showHelp(HELP);
   if (args[0] === "init") return init(args.slice(1));
   if (args[0] === "recover") return recover(args.slice(1));
   if (args[0]?.startsWith("-") === false) return operate(args);

@@ -1,7 +1,7 @@
 /** `fractal-tree demo`: its arguments, its output and its exit code. */
 import { folderOf } from "../folder.js";
 import { runInterruptibly } from "../../interruption.js";
-import { parseOptions } from "../../usage.js";
+import { FLAG, OUTPUT_OPTIONS, parseOptions, showHelp, TEXT } from "../../usage.js";
 import { play, type PlayResult } from "./play.js";
 import { Progress } from "./progress.js";
 import { isOk, toJson, toText } from "./summary.js";
@@ -24,21 +24,12 @@ Options
 
 Exit codes: 0 the results are the same, 1 they differ or the demo failed, 2 bad arguments.`;
 
-const OPTIONS = {
-  dir: { type: "string" },
-  processes: { type: "boolean", default: false },
-  stay: { type: "boolean", default: false },
-  json: { type: "boolean", default: false },
-  help: { type: "boolean", short: "h", default: false },
-} as const;
+const OPTIONS = { ...OUTPUT_OPTIONS, dir: TEXT, processes: FLAG, stay: FLAG };
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function demo(args: readonly string[]): Promise<number> {
-  const { dir, processes, stay, json, help } = parseOptions(args, OPTIONS, USAGE);
-  if (help) {
-    console.log(HELP);
-    return 0;
-  }
+  const { dir, processes = false, stay = false, json = false, help = false } = parseOptions(args, OPTIONS, USAGE);
+  if (help) return showHelp(HELP);
   const folder = folderOf(dir, USAGE);
   const progress = new Progress(process.stderr);
   const onResult = (result: PlayResult): void => console.log(json ? toJson(result) : toText(result));

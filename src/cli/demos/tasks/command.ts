@@ -1,10 +1,9 @@
 /** `fractal-tree tasks`: its arguments, its environment, its output and its exit code. */
-import { Story } from "../agreement/story.js";
+import { narrate } from "../agreement/story.js";
 import { boardLimits } from "../../environment.js";
 import { folderOf } from "../folder.js";
 import { formatCount, formatSeconds } from "../../format.js";
-import { runInterruptibly } from "../../interruption.js";
-import { parseOptions } from "../../usage.js";
+import { FLAG, OUTPUT_OPTIONS, parseOptions, showHelp, TEXT } from "../../usage.js";
 import { onProcesses, onThreads } from "./ground.js";
 import { playTasks, type TasksResult } from "./play.js";
 
@@ -29,24 +28,17 @@ Environment
 
 Exit codes: 0 every task was completed once and the digests are the same, 1 not so, 2 bad arguments.`;
 
-const FLAG = { type: "boolean", default: false } as const;
-const OPTIONS = { dir: { type: "string" }, processes: FLAG, json: FLAG, help: { ...FLAG, short: "h" } } as const;
+const OPTIONS = { ...OUTPUT_OPTIONS, dir: TEXT, processes: FLAG };
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function tasksDemo(args: readonly string[]): Promise<number> {
-  const given = parseOptions(args, OPTIONS, USAGE);
-  if (given.help) {
-    console.log(HELP);
-    return 0;
-  }
-  const [folder, limits] = [folderOf(given.dir, USAGE), boardLimits(USAGE)];
-  const story = new Story((text) => (given.json ? process.stderr : process.stdout).write(text));
-  return runInterruptibly(async (signal) => {
-    const on = given.processes ? onProcesses : onThreads;
-    const result = await on(folder, (ground) => playTasks(ground, { folder, limits, story, signal }));
-    console.log(given.json ? JSON.stringify(result) : toText(result));
-    return result.ok ? 0 : 1;
-  });
+  const flags = parseOptions(args, OPTIONS, USAGE);
+  if (flags.help === true) return showHelp(HELP);
+  const [folder, limits] = [folderOf(flags.dir, USAGE), boardLimits(USAGE)];
+  const on = flags.processes === true ? onProcesses : onThreads;
+  return narrate(flags, toText, (story, signal) =>
+    on(folder, (ground) => playTasks(ground, { folder, limits, story, signal })),
+  );
 }
 
 function toText(result: TasksResult): string {

@@ -1,11 +1,10 @@
 /** `fractal-tree workflow`: its arguments, its output and its exit code. */
 import { randomBytes } from "node:crypto";
-import { Story } from "../agreement/story.js";
+import { narrate } from "../agreement/story.js";
 import { folderOf } from "../folder.js";
 import { formatSeconds } from "../../format.js";
-import { runInterruptibly } from "../../interruption.js";
 import { packagePath } from "../../package-path.js";
-import { parseOptions } from "../../usage.js";
+import { OUTPUT_OPTIONS, parseOptions, showHelp, TEXT } from "../../usage.js";
 import { play } from "./play.js";
 
 const USAGE = "usage: fractal-tree workflow [--dir FOLDER] [--postgres URL] [--json] [--help]";
@@ -23,42 +22,22 @@ Options
 
 Exit codes: 0 effects and digest are right, 1 they are not or the demo failed, 2 bad arguments.`;
 
-const OPTIONS = {
-  dir: { type: "string", default: packagePath("dist/src") },
-  postgres: { type: "string" },
-  json: { type: "boolean", default: false },
-  help: { type: "boolean", short: "h", default: false },
-} as const;
+const OPTIONS = { ...OUTPUT_OPTIONS, dir: TEXT, postgres: TEXT };
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function workflow(args: readonly string[]): Promise<number> {
-  const { dir, postgres = null, json, help } = parseOptions(args, OPTIONS, USAGE);
-  if (help) {
-    console.log(HELP);
-    return 0;
-  }
+  const flags = parseOptions(args, OPTIONS, USAGE);
+  if (flags.help === true) return showHelp(HELP);
   const setting = {
-    folder: folderOf(dir, USAGE),
-    connectionString: postgres,
+    folder: folderOf(flags.dir ?? packagePath("dist/src"), USAGE),
+    connectionString: flags.postgres ?? null,
     schema: `demo_${randomBytes(4).toString("hex")}`,
   };
-  const story = new Story((text) => (json ? process.stderr : process.stdout).write(text));
-  return runInterruptibly(async (signal) => {
-    const result = await play({ setting, story, signal });
-    console.log(json ? JSON.stringify(result) : toText(result));
-    return result.ok ? 0 : 1;
-  });
+  return narrate(flags, toText, (story, signal) => play({ setting, story, signal }));
 }
 
-function toText({
-  ok,
-  steps,
-  effects,
-  resumedAfterMs,
-  files,
-  bytes,
-  sha256,
-}: Awaited<ReturnType<typeof play>>): string {
+function toText(result: Awaited<ReturnType<typeof play>>): string {
+  const { ok, steps, effects, resumedAfterMs, files, bytes, sha256 } = result;
   const rows = [
     [],
     ["step", "status", "failures", "interrupted", "effects"],
