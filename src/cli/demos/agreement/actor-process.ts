@@ -1,7 +1,7 @@
 /** One actor as a process: `node actor-process.js '<Part>'`, forked by the demo. */
 import { connectNats, jetStreamLog } from "../../../nats.js";
-import { endWithDemo } from "../forking.js";
-import { type Report, stand, type Task, Writer } from "./actors.js";
+import { endWithDemo, tellDemo } from "../forking.js";
+import { stand, type Task, Writer } from "./actors.js";
 
 /** What it is told when it is started. */
 export interface Part {
@@ -23,17 +23,8 @@ endWithDemo();
 const { name, task, servers, tree, url } = JSON.parse(process.argv[2] ?? "") as Part;
 const transport = await connectNats({ servers, tree });
 if (task === null) {
-  await stand({
-    name,
-    transport,
-    log: jetStreamLog(transport, { silenceMs: REMOTE_SILENCE_MS }),
-    leaseMs: REMOTE_LEASE_MS,
-    tell,
-  });
+  const log = jetStreamLog(transport, { silenceMs: REMOTE_SILENCE_MS });
+  await stand({ name, transport, log, leaseMs: REMOTE_LEASE_MS, tell: tellDemo });
 } else {
-  await new Writer({ name, transport, url, task, tell }).run();
-}
-
-function tell(report: Report): void {
-  if (process.connected) process.send?.(report);
+  await new Writer({ name, transport, url, task, tell: tellDemo }).run();
 }

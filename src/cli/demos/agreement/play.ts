@@ -3,7 +3,7 @@ import type { NatsServer } from "../nats-server.js";
 import type { Report } from "./actors.js";
 import { openCounter, writeCount } from "./counter.js";
 import { MemoryStage } from "./memory-stage.js";
-import { ProcessStage } from "./process-stage.js";
+import { processStage } from "./process-stage.js";
 import type { Stage, StageOptions } from "./stage.js";
 import type { Story } from "./story.js";
 
@@ -45,7 +45,7 @@ export async function play({ server, story, signal }: PlayOptions): Promise<Play
   await using counter = await openCounter();
   const reports = new Reports(story);
   const options: StageOptions = { url: counter.url, tell: (report) => reports.tell(report) };
-  await using stage = server === null ? new MemoryStage(options) : new ProcessStage(options, server);
+  await using stage = server === null ? new MemoryStage(options) : processStage(options, server);
   using limit = limited(LIMIT_MS);
   reports.endWith(AbortSignal.any([signal, stage.broken, limit.signal]));
   story.say(`Three candidates for one root, ${stage.description}.`);

@@ -25,6 +25,11 @@ export interface Cues {
   readonly meet: number;
 }
 
+export interface Part {
+  readonly member: string;
+  readonly dir: string;
+}
+
 export class Actor {
   readonly #log: RaftLog;
   readonly #node: Node;
@@ -32,15 +37,7 @@ export class Actor {
   #root: Node | null = null;
   #term: Term | null = null;
 
-  constructor({
-    member,
-    dir,
-    transport,
-  }: {
-    readonly member: string;
-    readonly dir: string;
-    readonly transport: Transport;
-  }) {
+  constructor({ member, dir }: Part, transport: Transport) {
     this.#log = raftLog({ member, members: MEMBERS, dir, transport, leaseMs: LEASE_MS });
     this.#node = createNode({ path: `${ROOT}.${member}`, transport, logger: SILENT });
     this.#started = this.#node.start();

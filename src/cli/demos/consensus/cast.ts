@@ -3,20 +3,20 @@ import { memoryTransport } from "../../../index.js";
 import { endProcess } from "../../owned-processes.js";
 import { forkProgram } from "../forking.js";
 import { SeverableTransport } from "../severable-transport.js";
-import { Actor, type Cues } from "./actor.js";
+import { Actor, type Cues, type Part } from "./actor.js";
 
 export interface Player extends Pick<Actor, "perform"> {
   /** Ends it at once, without a goodbye; resolves when its folder is free. */
   kill(): Promise<void>;
 }
 
-export type Cast = (part: { readonly member: string; readonly dir: string }) => Player;
+export type Cast = (part: Part) => Player;
 
 export function inThisProcess(): Cast {
   const broker = memoryTransport();
   return (part) => {
     const transport = new SeverableTransport(broker);
-    const actor = new Actor({ ...part, transport });
+    const actor = new Actor(part, transport);
     const kill = (): Promise<void> => {
       transport.sever();
       return actor.end();

@@ -1,6 +1,6 @@
 /** The tree in one process: every node with a memory connection of its own, so that one can die alone. */
 import { memoryTransport, type Node, type Transport } from "../../../index.js";
-import { createDemoNode, type DemoTree, ROOT, started } from "./demo-tree.js";
+import { createDemoNode, type DemoTree, ROOT } from "./demo-tree.js";
 import { SeverableTransport } from "../severable-transport.js";
 import type { Timeline } from "./timeline.js";
 
@@ -16,11 +16,7 @@ const SHUTDOWN_MS = 1_000;
 /** A dead node's object only has to end its timers: nobody hears it. */
 const BURIAL_MS = 1;
 
-export function startMemoryTree(timeline: Timeline): Promise<DemoTree> {
-  return started(new MemoryTree(timeline));
-}
-
-class MemoryTree implements DemoTree {
+export class MemoryTree implements DemoTree {
   readonly description = "in one process, over memory";
   readonly root: Node;
   readonly broken = new AbortController().signal;
