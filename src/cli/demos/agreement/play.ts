@@ -1,4 +1,6 @@
 /** The play from start to end: writers share a counter under a lock, and lose first the root, then the lock's holder. */
+import { Deadline } from "../../../async/deadline.js";
+import { realClock } from "../../../time/real-clock.js";
 import type { NatsServer } from "../nats-server.js";
 import type { Report } from "./actors.js";
 import { openCounter, writeCount } from "./counter.js";
@@ -46,8 +48,10 @@ export async function play({ server, story, signal }: PlayOptions): Promise<Play
   const reports = new Reports(story);
   const options: StageOptions = { url: counter.url, tell: (report) => reports.tell(report) };
   await using stage = server === null ? new MemoryStage(options) : processStage(options, server);
-  using limit = limited(LIMIT_MS);
-  reports.endWith(AbortSignal.any([signal, stage.broken, limit.signal]));
+  const timedOut = (): Error => new Error(`the demo was not done within ${LIMIT_MS} ms`);
+  using limit = new Deadline({ clock: realClock, timeoutMs: LIMIT_MS, signal, timedOut });
+  limit.follow(stage.broken);
+  reports.endWith(limit.signal);
   story.say(`Three candidates for one root, ${stage.description}.`);
   await begin(stage, story, reports);
   const takeoverMs = await loseRoot(stage, story, reports);
@@ -150,12 +154,4 @@ export class Reports {
     for (const resolve of this.#waiting) resolve();
     this.#waiting.clear();
   }
-}
-
-/** Not AbortSignal.timeout(): Node 20 may collect one that only AbortSignal.any() refers to, and it never fires. */
-function limited(limitMs: number) {
-  const controller = new AbortController();
-  const reason = new Error(`the demo was not done within ${limitMs} ms`);
-  const timer = setTimeout(() => controller.abort(reason), limitMs);
-  return { signal: controller.signal, [Symbol.dispose]: () => clearTimeout(timer) };
 }

@@ -1,6 +1,9 @@
 /** One mid-level node is killed and a moment later started anew; everything else is the tree's own doing. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { unlessAborted } from "../../../async/abort.js";
+import { Deadline } from "../../../async/deadline.js";
 import type { Node } from "../../../index.js";
+import { realClock } from "../../../time/real-clock.js";
 import { type DemoTree, type Identity, LEAF_IDS } from "./demo-tree.js";
 import type { Progress } from "./progress.js";
 import type { Timeline } from "./timeline.js";
@@ -76,34 +79,20 @@ function isBack(root: Node, victim: string, epochBefore: string): boolean {
 }
 
 async function recovered(root: Node, condition: () => boolean, signal: AbortSignal): Promise<void> {
-  // Not AbortSignal.timeout(): Node 20 may collect one that only AbortSignal.any() refers to, and it never fires.
-  const limit = new AbortController();
-  const reason = new Error(`${root.path} was not SYNCHRONIZED again within ${RECOVERY_LIMIT_MS} ms`);
-  const timer = setTimeout(() => limit.abort(reason), RECOVERY_LIMIT_MS);
-  await until(root, condition, AbortSignal.any([signal, limit.signal])).finally(() => clearTimeout(timer));
+  const timedOut = (): Error => new Error(`${root.path} was not SYNCHRONIZED again within ${RECOVERY_LIMIT_MS} ms`);
+  using limit = new Deadline({ clock: realClock, timeoutMs: RECOVERY_LIMIT_MS, signal, timedOut });
+  await until(root, condition, limit.signal);
 }
 
 /** Resolves once a change at the root or one of its links makes the condition true. */
 function until(root: Node, condition: () => boolean, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const look = (): void => {
-      if (!condition()) return;
-      for (const undo of undos) undo();
-      resolve();
-    };
-    const abort = (): void => {
-      for (const undo of undos) undo();
-      reject(signal.reason as Error);
-    };
-    const undos = [
-      root.on("state.changed", look),
-      root.on("child.changed", look),
-      () => signal.removeEventListener("abort", abort),
-    ];
-    signal.addEventListener("abort", abort, { once: true });
-    if (signal.aborted) abort();
-    else look();
+  const undos: (() => void)[] = [];
+  const met = new Promise<void>((resolve) => {
+    const look = (): void => (condition() ? resolve() : undefined);
+    undos.push(root.on("state.changed", look), root.on("child.changed", look));
+    look();
   });
+  return unlessAborted(met, signal).finally(() => undos.forEach((undo) => undo()));
 }
 
 async function findSurvivors({ tree, victim, identities, signal }: IncidentOptions): Promise<readonly Survivor[]> {
