@@ -74,12 +74,6 @@ function leafCommands(): Commands {
 }
 
 async function digestFiles({ folder, files }: DigestInput, { signal }: HandlerContext): Promise<DigestOutput> {
-  const digester = new FileDigester(folder);
-  const digests: [string, string, number][] = [];
-  for (const path of files) {
-    signal.throwIfAborted();
-    const { sha256, bytes } = await digester.digest(path);
-    digests.push([path, sha256, bytes]);
-  }
-  return digests;
+  const digests = await new FileDigester(folder).digestEach(files, signal);
+  return Array.from(digests, ([path, { sha256, bytes }]) => [path, sha256, bytes] as const);
 }

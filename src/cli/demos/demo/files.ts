@@ -57,19 +57,31 @@ export class FileDigester {
     return named(path, () => this.#digest(path));
   }
 
+  /** Digests the files in this order, and tells `onDigest` of each. */
+  async digestEach(
+    paths: readonly string[],
+    signal: AbortSignal,
+    onDigest?: (digest: FileDigest) => void,
+  ): Promise<FileDigests> {
+    const digests = new Map<string, FileDigest>();
+    for (const path of paths) {
+      signal.throwIfAborted();
+      const digest = await this.digest(path);
+      digests.set(path, digest);
+      onDigest?.(digest);
+    }
+    return digests;
+  }
+
   async #digest(path: string): Promise<FileDigest> {
     const hash = createHash("sha256");
-    const file = await open(join(this.#folder, path));
+    await using file = await open(join(this.#folder, path));
     let bytes = 0;
-    try {
-      while (true) {
-        const { bytesRead } = await file.read(this.#piece, 0, PIECE_BYTES);
-        if (bytesRead === 0) return { sha256: hash.digest("hex"), bytes };
-        hash.update(this.#piece.subarray(0, bytesRead));
-        bytes += bytesRead;
-      }
-    } finally {
-      await file.close();
+    while (true) {
+      const { bytesRead } = await file.read(this.#piece, 0, PIECE_BYTES);
+      if (bytesRead === 0) return { sha256: hash.digest("hex"), bytes };
+      hash.update(this.#piece.subarray(0, bytesRead));
+      bytes += bytesRead;
     }
   }
 }
@@ -93,11 +105,8 @@ export async function changedSince(
 ): Promise<readonly string[]> {
   const changed: string[] = [];
   for (const path of paths) {
-    const ctimeMs = await lstat(join(folder, path)).then(
-      (stats) => stats.ctimeMs,
-      () => Infinity,
-    );
-    if (ctimeMs >= sinceMs) changed.push(path);
+    const stats = await lstat(join(folder, path)).catch(() => null);
+    if (stats === null || stats.ctimeMs >= sinceMs) changed.push(path);
   }
   return changed;
 }

@@ -31,10 +31,7 @@ export interface PlayResult {
   readonly changedMeanwhile: readonly string[];
   readonly incident: Incident;
   readonly timeline: Timeline;
-  readonly files: number;
-  readonly bytes: number;
-  readonly commands: number;
-  readonly retries: number;
+  readonly work: Work;
   /** From the start of the tree until its work was done and it had recovered, milliseconds. */
   readonly treeMs: number;
   readonly plainMs: number;
@@ -56,7 +53,27 @@ export async function play(options: PlayOptions): Promise<PlayResult> {
   await using tree = await (options.processes ? startProcessTree(timeline) : started(new MemoryTree(timeline)));
   await using server = await dashboard(tree.root, { allowActions: stay, payloads: stay }).listen();
   progress.say(`dashboard: ${server.url}${stay ? "" : " (ends with the demo; --stay keeps it)"}`);
-  const result = await playAndCompare(options, { tree, files, timeline, startMs });
+  const { work, incident } = await playTree(options, tree, files, timeline);
+  const treeEndMs = timeline.elapsedMs();
+  const plain = await plainDigest(options, files.length);
+  const totalMs = timeline.elapsedMs();
+  const comparison = compareDigests(work.digests, work.doubled, plain);
+  const changedMeanwhile = await changedSince(
+    folder,
+    [...comparison.lost, ...comparison.differing],
+    timeline.startedAtMs,
+  );
+  const times = { treeMs: treeEndMs - startMs, plainMs: totalMs - treeEndMs, totalMs };
+  const result = {
+    description: tree.description,
+    folder,
+    comparison,
+    changedMeanwhile,
+    incident,
+    timeline,
+    work,
+    ...times,
+  };
   options.onResult(result);
   if (!stay || signal.aborted) return result;
   progress.say(`\nThe tree stays until Ctrl-C: ${server.url}`);
@@ -64,46 +81,13 @@ export async function play(options: PlayOptions): Promise<PlayResult> {
   return result;
 }
 
-interface Stage {
-  readonly tree: DemoTree;
-  readonly files: readonly ListedFile[];
-  readonly timeline: Timeline;
-  /** When the tree was started, on the timeline. */
-  readonly startMs: number;
-}
-
-async function playAndCompare(options: PlayOptions, stage: Stage): Promise<PlayResult> {
-  const { folder } = options;
-  const { files, timeline, startMs } = stage;
-  const { work, incident, description, treeMs } = await playTree(options, stage);
-  const plainStartMs = timeline.elapsedMs();
-  const plain = await plainDigest(options, files.length);
-  const totalMs = timeline.elapsedMs();
-  const comparison = compareDigests(work.digests, work.doubled, plain);
-  const suspects = [...comparison.lost, ...comparison.differing];
-  const { bytes, commands, retries, digests } = work;
-  return {
-    description,
-    folder,
-    incident,
-    timeline,
-    bytes,
-    commands,
-    retries,
-    comparison,
-    changedMeanwhile: await changedSince(folder, suspects, timeline.startedAtMs),
-    files: digests.size,
-    treeMs: treeMs - startMs,
-    plainMs: totalMs - plainStartMs,
-    totalMs,
-  };
-}
-
-async function playTree(options: PlayOptions, { tree, files, timeline }: Stage) {
+async function playTree(options: PlayOptions, tree: DemoTree, files: readonly ListedFile[], timeline: Timeline) {
   const { folder, progress } = options;
   const failure = new AbortController();
-  const signal = sharedSignal(options.signal, tree.broken, failure.signal);
-  const { root, description } = tree;
+  const signal = AbortSignal.any([options.signal, tree.broken, failure.signal]);
+  // For any number of waits at once: Node takes more than ten for a leak.
+  setMaxListeners(0, signal);
+  const { root } = tree;
   await root.until("SYNCHRONIZED", { signal, timeoutMs: START_LIMIT_MS });
   const identities = await identify(root, LEAVES, signal);
   progress.begin({ label: "tree", files: files.length });
@@ -119,14 +103,7 @@ async function playTree(options: PlayOptions, { tree, files, timeline }: Stage) 
   });
   timeline.close();
   progress.clear();
-  return { work, incident: outcome, description, treeMs: timeline.elapsedMs() };
-}
-
-/** For any number of waits at once: Node takes more than ten for a leak. */
-function sharedSignal(...signals: readonly AbortSignal[]): AbortSignal {
-  const signal = AbortSignal.any([...signals]);
-  setMaxListeners(0, signal);
-  return signal;
+  return { work, incident: outcome };
 }
 
 /** The node whose death interrupts most. */
@@ -137,17 +114,14 @@ function busiest(work: Work): string {
 
 /** What the tree's result is held against: one file after the other, in this process. */
 async function plainDigest({ folder, progress, signal }: PlayOptions, expected: number): Promise<FileDigests> {
-  const digests = new Map<string, { sha256: string; bytes: number }>();
-  const digester = new FileDigester(folder);
-  let bytes = 0;
+  let [files, bytes] = [0, 0];
   progress.begin({ label: "plain digest", files: expected });
-  for (const { path } of await listFiles(folder, signal)) {
-    signal.throwIfAborted();
-    const digest = await digester.digest(path);
-    digests.set(path, digest);
+  const paths = (await listFiles(folder, signal)).map(({ path }) => path);
+  const digests = await new FileDigester(folder).digestEach(paths, signal, (digest) => {
+    files += 1;
     bytes += digest.bytes;
-    progress.update(digests.size, bytes);
-  }
+    progress.update(files, bytes);
+  });
   progress.clear();
   return digests;
 }

@@ -2,7 +2,9 @@
 import { ROOT } from "./demo-tree.js";
 import { formatBytes, formatCount, formatSeconds } from "../../format.js";
 import type { PlayResult } from "./play.js";
-import type { NoteEntry, StateEntry, Timeline } from "./timeline.js";
+import type { Timeline } from "./timeline.js";
+
+type Row = readonly [name: string, value: string];
 
 const STATE_WIDTH = "SYNCHRONIZED".length;
 
@@ -16,21 +18,13 @@ export function isOk({ comparison, incident }: PlayResult): boolean {
 
 /** One line. */
 export function toJson(result: PlayResult): string {
-  const { comparison, incident, files, bytes, retries, totalMs } = result;
+  const { comparison, incident, work, totalMs } = result;
   const { digest, plainDigest } = comparison;
+  const { bytes, retries, files } = work;
   const { recoveryMs } = incident;
   const timeline = result.timeline.states().map(({ atMs, path, state }) => ({ atMs, path, state }));
-  return JSON.stringify({
-    ok: isOk(result),
-    files,
-    bytes,
-    digest,
-    plainDigest,
-    retries,
-    recoveryMs,
-    totalMs,
-    timeline,
-  });
+  const ok = isOk(result);
+  return JSON.stringify({ ok, files, bytes, digest, plainDigest, retries, recoveryMs, totalMs, timeline });
 }
 
 export function toText(result: PlayResult): string {
@@ -48,7 +42,8 @@ export function toText(result: PlayResult): string {
 
 function timelineLines(timeline: Timeline): readonly string[] {
   const entries = timeline.all();
-  const readyAtMs = entries.find((entry) => entry.path === ROOT && stateOf(entry) === "SYNCHRONIZED")?.atMs ?? 0;
+  const readyAtMs =
+    entries.find((entry) => entry.path === ROOT && "state" in entry && entry.state === "SYNCHRONIZED")?.atMs ?? 0;
   // Of the start, that of the root: thirteen times the same says no more.
   const shown = entries.filter(({ path, atMs }) => path === ROOT || atMs > readyAtMs);
   const width = Math.max(...shown.map(({ path }) => path.length));
@@ -58,12 +53,9 @@ function timelineLines(timeline: Timeline): readonly string[] {
   });
 }
 
-function stateOf(entry: StateEntry | NoteEntry): string | null {
-  return "state" in entry ? entry.state : null;
-}
-
-function summaryRows(result: PlayResult): readonly (readonly [name: string, value: string])[] {
-  const { comparison, changedMeanwhile, incident, files, bytes, commands, retries, treeMs, plainMs, totalMs } = result;
+function summaryRows(result: PlayResult): readonly Row[] {
+  const { comparison, changedMeanwhile, incident, work, treeMs, plainMs, totalMs } = result;
+  const { files, bytes, commands, retries } = work;
   const { lost, doubled, differing, digest, plainDigest } = comparison;
   const counts = `${lost.length} lost, ${doubled.length} doubled, ${differing.length} different`;
   return [
@@ -83,11 +75,7 @@ function summaryRows(result: PlayResult): readonly (readonly [name: string, valu
   ];
 }
 
-function nameRow(
-  name: string,
-  paths: readonly string[],
-  intro = "",
-): readonly (readonly [name: string, value: string])[] {
+function nameRow(name: string, paths: readonly string[], intro = ""): readonly Row[] {
   if (paths.length === 0) return [];
   const more = paths.length > NAMES_MAX ? `, and ${paths.length - NAMES_MAX} more` : "";
   return [[name, intro + paths.slice(0, NAMES_MAX).join(", ") + more]];

@@ -32,11 +32,16 @@ export class Work {
   readonly #options: WorkOptions;
   readonly #queue: (readonly string[])[];
   readonly #milestones: { readonly files: number; readonly resolve: () => void }[] = [];
-  readonly #pending = new Map<string, number>();
+  /** The leaf of each command that is under way. */
+  readonly #pending: string[] = [];
 
   constructor(options: WorkOptions) {
     this.#options = options;
     this.#queue = [...options.batches];
+  }
+
+  get files(): number {
+    return this.digests.size;
   }
 
   /** Resolves once so many files have their result. */
@@ -47,8 +52,7 @@ export class Work {
 
   /** Commands under way at leaves whose path starts so. */
   pendingBelow(path: string): number {
-    const counts = Array.from(this.#pending, ([leaf, count]) => (leaf.startsWith(`${path}.`) ? count : 0));
-    return counts.reduce((sum, count) => sum + count, 0);
+    return this.#pending.filter((leaf) => leaf.startsWith(`${path}.`)).length;
   }
 
   /**
@@ -71,11 +75,11 @@ export class Work {
   async #digest(leaf: string, files: readonly string[], signal: AbortSignal): Promise<CommandOutcome<DigestOutput>> {
     const { root, folder } = this.#options;
     const input: DigestInput = { folder, files };
-    this.#count(leaf, 1);
+    this.#pending.push(leaf);
     try {
       return await root.tryCommand<DigestOutput>(leaf, "digest", input, { ...COMMAND_OPTIONS, signal });
     } finally {
-      this.#count(leaf, -1);
+      this.#pending.splice(this.#pending.indexOf(leaf), 1);
     }
   }
 
@@ -90,14 +94,6 @@ export class Work {
       this.bytes += bytes;
     }
     this.#options.onResults(this);
-    this.#tellMilestones();
-  }
-
-  #tellMilestones(): void {
-    for (const { files, resolve } of this.#milestones) if (this.digests.size >= files) resolve();
-  }
-
-  #count(leaf: string, by: number): void {
-    this.#pending.set(leaf, (this.#pending.get(leaf) ?? 0) + by);
+    for (const { files, resolve } of this.#milestones) if (this.files >= files) resolve();
   }
 }

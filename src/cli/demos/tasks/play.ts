@@ -100,11 +100,7 @@ async function byHand(board: Tasks, paths: readonly string[], { folder, signal }
   const { id, result } = await board.create<string>({ type: "compare" });
   await using task = await worker.claim(id);
   if (task === null) throw new Error("another worker has claimed the comparison");
-  const [digester, digests] = [new FileDigester(folder), new Map<string, FileDigest>()];
-  for (const path of paths) {
-    signal.throwIfAborted();
-    digests.set(path, await digester.digest(path));
-  }
+  const digests = await new FileDigester(folder).digestEach(paths, signal);
   await task.complete(digestOfAll(digests));
   return await result;
 }
