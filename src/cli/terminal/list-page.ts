@@ -3,16 +3,15 @@ import type { Window } from "../../observe/lists.js";
 import type { ActionName, ActionParams, Read, ReadingName, ReadingParams } from "../../observe/model.js";
 import { toneOfState } from "../../observe/words.js";
 import type { Action, Page } from "./page.js";
-import { type Items, linesOf, ReadPage, textPage } from "./pages.js";
+import { factsPage, type Items, ReadPage } from "./pages.js";
 import type { Tone } from "./screen.js";
+import type { Columns } from "./subcommands.js";
 import type { Visit } from "./visit.js";
-
-type Cell = string | number | null | undefined;
 
 interface List<Row> {
   read(offset: number): Promise<Pick<Window<Row>, "items" | "hasMore">>;
   /** The cell of a row, by the head of its column. */
-  readonly columns: Readonly<Record<string, (row: Row) => Cell>>;
+  readonly columns: Columns<Row>;
   /** By default a row is known by its place, and Enter shows all of it. */
   item?(row: Row): Partial<Items[number]>;
 }
@@ -40,20 +39,17 @@ export function read<Name extends ReadingName>(
 }
 
 /** One window of a list. If there is more, its last row leads to the next window. */
-export function listPage<Row>(visit: Visit, title: string, list: List<Row>, offset = 0): Page {
+export function listPage<Row>(title: string, list: List<Row>, offset = 0): Page {
   const toItem = (row: Row, place: number): Items[number] => ({
     id: String(place),
     cells: Object.values(list.columns).map((cell) => String(cell(row) ?? "") || "-"),
-    open: () => textPage(visit, "details", () => Promise.resolve(linesOf(row))),
+    open: () => factsPage("details", () => row),
     ...list.item?.(row),
   });
-  return new ReadPage(visit, offset === 0 ? title : `${title} from ${offset + 1}`, {
-    head: Object.keys(list.columns),
-    async read() {
-      const { items, hasMore } = await list.read(offset);
-      const more = { id: "", cells: ["more…"], open: () => listPage(visit, title, list, offset + items.length) };
-      return [...items.map(toItem), ...(hasMore ? [more] : [])];
-    },
+  return new ReadPage(offset === 0 ? title : `${title} from ${offset + 1}`, Object.keys(list.columns), async () => {
+    const { items, hasMore } = await list.read(offset);
+    const more = { id: "", cells: ["more…"], open: () => listPage(title, list, offset + items.length) };
+    return [...items.map(toItem), ...(hasMore ? [more] : [])];
   });
 }
 
@@ -67,7 +63,7 @@ export function menu(
   id: string,
   pages: Readonly<Record<string, (visit: Visit, id: string) => Page>>,
 ): Page {
-  return listPage(visit, id, {
+  return listPage(id, {
     read: () => Promise.resolve(whole(Object.entries(pages))),
     columns: { VIEW: ([name]) => name },
     item: ([, page]) => ({ open: () => page(visit, id) }),

@@ -4,7 +4,7 @@ import { shapeOf } from "../../observe/schemas.js";
 import { holdOf, stateOf } from "../../observe/words.js";
 import { timeOf } from "./list-page.js";
 import type { Item, Page } from "./page.js";
-import { type Items, linesOf, ReadPage, textPage, waysOf } from "./pages.js";
+import { factsPage, type Items, ReadPage, waysOf } from "./pages.js";
 import type { Tone } from "./screen.js";
 import { locks } from "./service-pages.js";
 import type { Visit } from "./visit.js";
@@ -30,7 +30,7 @@ const TONES: Readonly<Record<IncidentKind | LoggedEvent["level"], Tone>> = {
 export function nodeWays(visit: Visit, path: string): Required<Pick<Item, "open" | "explain" | "actions">> {
   const { observer, who } = visit;
   return {
-    open: () => new ReadPage(visit, path, { head: ["PART", "NAME", "DETAIL"], read: () => nodeItems(visit, path) }),
+    open: () => new ReadPage(path, ["PART", "NAME", "DETAIL"], () => nodeItems(visit, path)),
     explain: waysOf(visit, "node", path).explain,
     actions: Object.entries(ACTION_KEYS).map(([key, name]) => ({
       key,
@@ -47,15 +47,15 @@ export function incidentsPage(visit: Visit): Page {
       id: incident.id,
       cells: [timeOf(incident), incident.kind, incident.path, `${incident.by && `${incident.by}: `}${incident.text}`],
       tone: TONES[incident.kind],
-      open: factsPage(visit, incident.kind, incident),
+      open: () => factsPage(incident.kind, () => incident),
       explain: waysOf(visit, "node", incident.path).explain,
     }));
-  return new ReadPage(visit, "incidents", { head: ["TIME", "KIND", "NODE", "WHAT"], read });
+  return new ReadPage("incidents", ["TIME", "KIND", "NODE", "WHAT"], read);
 }
 
 async function nodeItems(visit: Visit, path: string): Promise<Items> {
   const { detail, unseen } = await visit.observer.read("node", { path });
-  const own = { id: path, ...nodeWays(visit, path), open: factsPage(visit, "all", detail ?? unseen) };
+  const own = { id: path, ...nodeWays(visit, path), open: () => factsPage("all", () => detail ?? unseen) };
   if (detail === null) return [{ ...own, cells: ["node", path, unseen], tone: "bad" }];
   const { children, calls, operations, events } = detail;
   const rest: readonly (Item & { readonly id?: string })[] = [
@@ -81,12 +81,12 @@ function operationItem(visit: Visit, path: string, operation: ServedOperation): 
       { who: visit.who, payloads: true },
     );
     const shown = result?.kind === "shown" ? result.value : result;
-    return { effect, ...(result !== null && { page: factsPage(visit, `result of ${name}`, shown)() }) };
+    return { effect, ...(result !== null && { page: factsPage(`result of ${name}`, () => shown) }) };
   };
   return {
     id: `${name} at ${path}`,
     cells: ["serves", name, schema === null ? "" : shapeOf(schema)],
-    open: factsPage(visit, name, operation),
+    open: () => factsPage(name, () => operation),
     actions: [{ key: "x", name: "call", takesInput: true, run }],
   };
 }
@@ -121,8 +121,4 @@ function callCells({ state, name, peer, remainingMs }: CallUnderWay): readonly s
 
 function eventCells({ atMs, event, text, count }: LoggedEvent): readonly string[] {
   return ["event", event, `${timeOf({ atMs })} ${text}${count > 1 ? ` (${count} times)` : ""}`];
-}
-
-function factsPage(visit: Visit, title: string, facts: unknown): () => Page {
-  return () => textPage(visit, title, () => Promise.resolve(linesOf(facts)));
 }

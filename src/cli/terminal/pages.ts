@@ -7,25 +7,18 @@ import type { Visit } from "./visit.js";
 
 export type Items = readonly (Item & { readonly id: string })[];
 
-interface Listing {
-  readonly head: readonly string[];
-  read(visit: Visit): Promise<Items>;
-}
-
 export class ReadPage implements Page {
   readonly title: string;
   readonly head: readonly string[];
   ids: readonly string[] = [];
   problem = "reading";
-  readonly #visit: Visit;
-  readonly #listing: Listing;
+  readonly #read: () => Promise<Items>;
   #items = new Map<string, Item>();
 
-  constructor(visit: Visit, title: string, listing: Listing) {
+  constructor(title: string, head: readonly string[], read: () => Promise<Items>) {
     this.title = title;
-    this.head = listing.head;
-    this.#visit = visit;
-    this.#listing = listing;
+    this.head = head;
+    this.#read = read;
   }
 
   item(id: string): Item {
@@ -34,7 +27,7 @@ export class ReadPage implements Page {
 
   async refresh(): Promise<void> {
     try {
-      this.#items = new Map((await this.#listing.read(this.#visit)).map((item) => [item.id, item]));
+      this.#items = new Map((await this.#read()).map((item) => [item.id, item]));
       this.ids = [...this.#items.keys()];
       this.problem = "";
     } catch (error) {
@@ -43,20 +36,20 @@ export class ReadPage implements Page {
   }
 }
 
-export function textPage(visit: Visit, title: string, read: () => Promise<readonly string[]>): Page {
-  const items = async (): Promise<Items> => (await read()).map((line, at) => ({ id: String(at), cells: [line] }));
-  return new ReadPage(visit, title, { head: [""], read: items });
+function textPage(title: string, read: () => Promise<readonly string[]>): Page {
+  return new ReadPage(title, [""], async () => (await read()).map((line, at) => ({ id: String(at), cells: [line] })));
 }
 
-export function linesOf(facts: unknown): readonly string[] {
-  return toJson(facts, 2).split("\n");
+/** Shows as JSON what `read` returns or resolves to. */
+export function factsPage(title: string, read: () => unknown): Page {
+  return textPage(title, async () => toJson(await read(), 2).split("\n"));
 }
 
 /** Enter leads to all that is known of it, `e` to its explanation. */
 export function waysOf(visit: Visit, kind: Kind, id: string): Required<Pick<Item, "open" | "explain">> {
   const read = () => visit.observer.read("explain", { kind, id }, { payloads: true });
   return {
-    open: () => textPage(visit, id, async () => linesOf((await read()).facts)),
-    explain: () => textPage(visit, `explain ${id}`, async () => (await read()).lines),
+    open: () => factsPage(id, async () => (await read()).facts),
+    explain: () => textPage(`explain ${id}`, async () => (await read()).lines),
   };
 }

@@ -7,13 +7,13 @@ import { countsText, isWait } from "../../observe/words.js";
 import { RUN_COLUMNS } from "./columns.js";
 import { actionsOf, listPage, menu, read, timeOf, toneOf, whole } from "./list-page.js";
 import type { Action, Page } from "./page.js";
-import { linesOf, textPage, waysOf } from "./pages.js";
+import { factsPage, waysOf } from "./pages.js";
 import type { Visit } from "./visit.js";
 
 const TIMELINE_COLUMNS = 24;
 
 export function runs(visit: Visit): Page {
-  return listPage(visit, "runs", {
+  return listPage("runs", {
     read: (offset) => read(visit, "runs", { offset, limit }),
     columns: RUN_COLUMNS,
     item: ({ id, status, actions }) => ({
@@ -28,9 +28,8 @@ export function runs(visit: Visit): Page {
 
 /** Enter unfolds a mapped step, and shows all of any other. */
 function timeline(visit: Visit, id: string, unfolded = ""): Page {
-  const detail = (step: string) =>
-    textPage(visit, step, async () => linesOf((await read(visit, "run", { id, step })).selected));
-  return listPage(visit, unfolded || "timeline", {
+  const detail = (step: string) => factsPage(step, async () => (await read(visit, "run", { id, step })).selected);
+  return listPage(unfolded || "timeline", {
     async read(offset) {
       const run = await read(visit, "run", { id, step: unfolded, offset, limit });
       return mapped(run.steps, (step) => ({ ...step, bar: barOf(run, step.spans) }));
@@ -74,7 +73,7 @@ function barOf({ createdMs, endedMs, nowMs }: Read<"run">, spans: readonly Span[
 }
 
 function graph(visit: Visit, id: string): Page {
-  return listPage(visit, "graph", {
+  return listPage("graph", {
     read: async () => whole((await read(visit, "run", { id })).graph.vertices),
     columns: {
       STEP: (step) => step.id,
@@ -85,7 +84,7 @@ function graph(visit: Visit, id: string): Page {
 }
 
 function runEvents(visit: Visit, id: string): Page {
-  return listPage(visit, "events", {
+  return listPage("events", {
     read: async (eventOffset) => (await read(visit, "run", { id, eventOffset, limit })).events,
     columns: {
       TIME: timeOf,

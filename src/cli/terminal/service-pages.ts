@@ -5,7 +5,7 @@ import { countsText, payloadText } from "../../observe/words.js";
 import { PAUSED_COLUMNS, SCHEDULE_COLUMNS, TASK_COLUMNS } from "./columns.js";
 import { actionsOf, listPage, menu, read, timeOf, toneOf, whole } from "./list-page.js";
 import type { Page } from "./page.js";
-import { linesOf, textPage, waysOf } from "./pages.js";
+import { factsPage, waysOf } from "./pages.js";
 import { runs } from "./run-pages.js";
 import type { Visit } from "./visit.js";
 
@@ -32,7 +32,7 @@ export function servicePages(visit: Visit): Readonly<Record<string, () => Page>>
 // Agreement
 
 function host(visit: Visit): Page {
-  return listPage(visit, "host", {
+  return listPage("host", {
     read: async () => whole([await read(visit, "host", {})]),
     columns: {
       LOG: ({ log }) => log,
@@ -46,7 +46,7 @@ function host(visit: Visit): Page {
 
 /** Of the whole tree, or those that one node holds or waits for. */
 export function locks(visit: Visit, node?: string): Page {
-  return listPage(visit, "locks", {
+  return listPage("locks", {
     read: (offset) => read(visit, "locks", { node, offset, limit }),
     columns: {
       LOCK: ({ name }) => name,
@@ -59,7 +59,7 @@ export function locks(visit: Visit, node?: string): Page {
 }
 
 function barriers(visit: Visit): Page {
-  return listPage(visit, "barriers", {
+  return listPage("barriers", {
     read: (offset) => read(visit, "barriers", { offset, limit }),
     columns: {
       BARRIER: ({ name }) => name,
@@ -71,7 +71,7 @@ function barriers(visit: Visit): Page {
 }
 
 function elections(visit: Visit): Page {
-  return listPage(visit, "elections", {
+  return listPage("elections", {
     read: (offset) => read(visit, "elections", { offset, limit }),
     columns: {
       ELECTION: ({ name }) => name,
@@ -85,7 +85,7 @@ function elections(visit: Visit): Page {
 // Tasks
 
 function board(visit: Visit): Page {
-  return listPage(visit, "board", {
+  return listPage("board", {
     async read() {
       const stats = await read(visit, "board", {});
       return whole(Object.entries({ ...stats.tasks, unrunnable: stats.unrunnable }));
@@ -96,21 +96,21 @@ function board(visit: Visit): Page {
 }
 
 function tasks(visit: Visit, filter: ReadingParams<"tasks"> = {}): Page {
-  return listPage(visit, [...Object.values(filter), "tasks"].join(" "), {
+  return listPage([...Object.values(filter), "tasks"].join(" "), {
     read: (offset) => read(visit, "tasks", { ...filter, offset, limit }),
     columns: TASK_COLUMNS,
     item: ({ id, state, actions }) => ({
       id,
       tone: toneOf(state),
       ...waysOf(visit, "task", id),
-      open: () => textPage(visit, id, async () => linesOf(await read(visit, "task", { id }))),
+      open: () => factsPage(id, () => read(visit, "task", { id })),
       actions: actionsOf(visit, actions, { id }),
     }),
   });
 }
 
 function queues(visit: Visit): Page {
-  return listPage(visit, "queues", {
+  return listPage("queues", {
     read: (offset) => read(visit, "queues", { offset, limit }),
     columns: {
       TYPE: ({ type }) => type,
@@ -130,7 +130,7 @@ function queues(visit: Visit): Page {
 }
 
 function workers(visit: Visit): Page {
-  return listPage(visit, "workers", {
+  return listPage("workers", {
     read: (offset) => read(visit, "workers", { offset, limit }),
     columns: {
       WORKER: ({ id }) => id,
@@ -146,7 +146,7 @@ function workers(visit: Visit): Page {
 }
 
 function blockers(visit: Visit): Page {
-  return listPage(visit, "blockers", {
+  return listPage("blockers", {
     read: (offset) => read(visit, "blockers", { offset, limit }),
     columns: {
       BLOCKED: ({ task, worker }) => task ?? worker,
@@ -158,7 +158,7 @@ function blockers(visit: Visit): Page {
 }
 
 function paused(visit: Visit): Page {
-  return listPage(visit, "paused task types", {
+  return listPage("paused task types", {
     read: (offset) => read(visit, "pausedTypes", { offset, limit }),
     columns: PAUSED_COLUMNS,
     item: ({ type }) => ({ id: type, actions: actionsOf(visit, ["task.resumeType"], { type }) }),
@@ -166,7 +166,7 @@ function paused(visit: Visit): Page {
 }
 
 function schedules(visit: Visit): Page {
-  return listPage(visit, "schedules", {
+  return listPage("schedules", {
     read: (offset) => read(visit, "schedules", { offset, limit }),
     columns: SCHEDULE_COLUMNS,
     item: ({ name: id, isPaused, problem, actions }) => ({
@@ -180,7 +180,7 @@ function schedules(visit: Visit): Page {
 // Workstreams
 
 function groups(visit: Visit): Page {
-  return listPage(visit, "groups", {
+  return listPage("groups", {
     read: (offset) => read(visit, "groups", { offset }),
     columns: {
       GROUP: ({ name }) => name,
@@ -199,7 +199,7 @@ function groups(visit: Visit): Page {
 }
 
 function streams(visit: Visit, id: string): Page {
-  return listPage(visit, "streams", {
+  return listPage("streams", {
     read: async () => whole((await read(visit, "group", { id })).streams),
     columns: {
       STREAM: (stream) => stream.id,
@@ -212,7 +212,7 @@ function streams(visit: Visit, id: string): Page {
 }
 
 function contentions(visit: Visit, id: string): Page {
-  return listPage(visit, "contentions", {
+  return listPage("contentions", {
     read: async () => whole((await read(visit, "group", { id })).contentions),
     columns: {
       RESOURCE: ({ resource }) => resource,
@@ -223,7 +223,7 @@ function contentions(visit: Visit, id: string): Page {
 }
 
 function changes(visit: Visit, id: string): Page {
-  return listPage(visit, "changes", {
+  return listPage("changes", {
     read: (offset) => read(visit, "group.changes", { id, offset, limit }),
     columns: {
       TIME: timeOf,
@@ -235,7 +235,7 @@ function changes(visit: Visit, id: string): Page {
 }
 
 function groupEvents(visit: Visit, id: string): Page {
-  return listPage(visit, "events", {
+  return listPage("events", {
     read: (offset) => read(visit, "group.events", { id, offset, limit }),
     columns: {
       TIME: timeOf,
