@@ -1,10 +1,11 @@
 /** The play from start to end: writers share a counter under a lock, and lose first the root, then the lock's holder. */
+import { unlessAborted } from "../../../async/abort.js";
 import { Deadline } from "../../../async/deadline.js";
 import { realClock } from "../../../time/real-clock.js";
 import type { NatsServer } from "../nats-server.js";
 import type { Report } from "./actors.js";
 import { openCounter, writeCount } from "./counter.js";
-import { MemoryStage } from "./memory-stage.js";
+import { memoryStage } from "./memory-stage.js";
 import { processStage } from "./process-stage.js";
 import type { Stage, StageOptions } from "./stage.js";
 import type { Story } from "./story.js";
@@ -47,11 +48,11 @@ export async function play({ server, story, signal }: PlayOptions): Promise<Play
   await using counter = await openCounter();
   const reports = new Reports(story);
   const options: StageOptions = { url: counter.url, tell: (report) => reports.tell(report) };
-  await using stage = server === null ? new MemoryStage(options) : processStage(options, server);
+  await using stage = server === null ? memoryStage(options) : processStage(options, server);
   const timedOut = (): Error => new Error(`the demo was not done within ${LIMIT_MS} ms`);
   using limit = new Deadline({ clock: realClock, timeoutMs: LIMIT_MS, signal, timedOut });
   limit.follow(stage.broken);
-  reports.endWith(limit.signal);
+  reports.signal = limit.signal;
   story.say(`Three candidates for one root, ${stage.description}.`);
   await begin(stage, story, reports);
   const takeoverMs = await loseRoot(stage, story, reports);
@@ -110,10 +111,11 @@ export class Reports {
   /** How often somebody has begun to lead. */
   terms = 0;
   holding: Holding | null = null;
+  /** No wait outlives it. */
+  signal: AbortSignal = new AbortController().signal;
   readonly #story: Story;
   readonly #added: string[] = [];
-  readonly #waiting = new Set<() => void>();
-  #signal: AbortSignal = new AbortController().signal;
+  readonly #waiting: (() => void)[] = [];
 
   constructor(story: Story) {
     this.#story = story;
@@ -127,12 +129,6 @@ export class Reports {
     return this.#added.filter((each) => each === name).length;
   }
 
-  /** No wait outlives the signal. */
-  endWith(signal: AbortSignal): void {
-    this.#signal = signal;
-    signal.addEventListener("abort", () => this.#look(), { once: true });
-  }
-
   tell(report: Report): void {
     if (report.type === "holds") this.holding = report;
     else if (report.type === "leads") [this.leader, this.terms] = [report.name, this.terms + 1];
@@ -140,18 +136,10 @@ export class Reports {
       this.#added.push(report.name);
       this.#story.mark(report.name.toUpperCase());
     }
-    this.#look();
+    for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
   async until(condition: () => boolean): Promise<void> {
-    while (!condition()) {
-      this.#signal.throwIfAborted();
-      await new Promise<void>((resolve) => this.#waiting.add(resolve));
-    }
-  }
-
-  #look(): void {
-    for (const resolve of this.#waiting) resolve();
-    this.#waiting.clear();
+    while (!condition()) await unlessAborted(new Promise<void>((resolve) => this.#waiting.push(resolve)), this.signal);
   }
 }

@@ -19,7 +19,7 @@ const BURIAL_MS = 1;
 export class MemoryTree implements DemoTree {
   readonly description = "in one process, over memory";
   readonly root: Node;
-  readonly broken = new AbortController().signal;
+  readonly broken: AbortSignal = new AbortController().signal;
   readonly #broker: Transport = memoryTransport({ tree: ROOT });
   readonly #timeline: Timeline;
   readonly #members = new Map<string, Member>();
