@@ -50,7 +50,7 @@ async function show(processes: boolean, story: Story, signal: AbortSignal): Prom
   await using folder = await temporaryFolder();
   await using server = processes ? await startNatsServer() : null;
   const cast = server === null ? inThisProcess() : inProcesses({ servers: server.url, tree: DEMO_TREE });
-  await using play = new Play({ cast, folder: folder.path, story });
+  await using play = new Play(cast, folder.path, story);
   return await Promise.race([play.run(), interrupted]);
 }
 

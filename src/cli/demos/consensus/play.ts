@@ -20,26 +20,22 @@ export interface PlayResult {
   readonly totalMs: number;
 }
 
-export interface PlayOptions {
-  readonly cast: Cast;
-  readonly folder: string;
-  readonly story: Story;
-}
-
 type View = Cues["look"];
 
 const LOOK_MS = 10;
 
 export class Play implements AsyncDisposable {
-  readonly #options: PlayOptions;
+  readonly #cast: Cast;
+  readonly #folder: string;
   readonly #story: Story;
   readonly #players = new Map<string, Player>();
   readonly #ends: Promise<void>[] = [];
   readonly #over = new AbortController();
 
-  constructor(options: PlayOptions) {
-    this.#options = options;
-    this.#story = options.story;
+  constructor(cast: Cast, folder: string, story: Story) {
+    this.#cast = cast;
+    this.#folder = folder;
+    this.#story = story;
   }
 
   async run(): Promise<PlayResult> {
@@ -154,7 +150,7 @@ export class Play implements AsyncDisposable {
 
   #start(member: string): void {
     this.#over.signal.throwIfAborted();
-    this.#players.set(member, this.#options.cast({ member, dir: join(this.#options.folder, member) }));
+    this.#players.set(member, this.#cast({ member, dir: join(this.#folder, member) }));
   }
 
   #kill(member: string): void {

@@ -66,20 +66,14 @@ export class Work {
   }
 
   async #lane(leaf: string, signal: AbortSignal): Promise<void> {
+    const { root, folder } = this.#options;
     for (let files = this.#queue.shift(); files !== undefined; files = this.#queue.shift()) {
       signal.throwIfAborted();
-      this.#note(await this.#digest(leaf, files, signal), signal);
-    }
-  }
-
-  async #digest(leaf: string, files: readonly string[], signal: AbortSignal): Promise<CommandOutcome<DigestOutput>> {
-    const { root, folder } = this.#options;
-    const input: DigestInput = { folder, files };
-    this.#pending.push(leaf);
-    try {
-      return await root.tryCommand<DigestOutput>(leaf, "digest", input, { ...COMMAND_OPTIONS, signal });
-    } finally {
+      const input: DigestInput = { folder, files };
+      this.#pending.push(leaf);
+      const outcome = await root.tryCommand<DigestOutput>(leaf, "digest", input, { ...COMMAND_OPTIONS, signal });
       this.#pending.splice(this.#pending.indexOf(leaf), 1);
+      this.#note(outcome, signal);
     }
   }
 
