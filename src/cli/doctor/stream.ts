@@ -96,14 +96,8 @@ export class StreamChecks {
 
   async clock(): Promise<Finding> {
     const cure = "give --monitor http://HOST:8222";
-    return (
-      (await this.#readClock().catch(() => null)) ?? {
-        check: "clock",
-        status: "skip",
-        found: "the server has not reported its time",
-        cure,
-      }
-    );
+    const finding = await this.#readClock().catch(() => null);
+    return finding ?? { check: "clock", status: "skip", found: "the server has not reported its time", cure };
   }
 
   /** Version 2.9 tells only the times of records, so the holder's next one is awaited. */

@@ -1,6 +1,6 @@
 /** Checks of the tree that runs, as a client sees it. */
 import { withDeadline } from "../../async/deadline.js";
-import { type Client, type ClientOptions, createClient, type Endpoint, type TreeRow } from "../../index.js";
+import { type ClientOptions, createClient, type Endpoint, type TreeRow } from "../../index.js";
 import { codeOf, textOf } from "../../mishaps.js";
 import { tasks } from "../../services/tasks/tasks.js";
 import { realClock } from "../../time/real-clock.js";
@@ -26,7 +26,10 @@ export async function checkTree(
   { timeoutMs, deniedSubjects, isApplication = false }: TreeCheck,
 ): Promise<readonly Finding[]> {
   await using client = createClient({ ...options, shutdownTimeoutMs: 1_000 });
-  await untilAnswered(client, timeoutMs, isApplication);
+  await client.ready({ timeoutMs }).catch((error: unknown) => {
+    if (isApplication) rewordSilence(error, timeoutMs);
+    throw error;
+  });
   const rows = await client.tree(options.root, { timeoutMs });
   const unwell = rows.filter(({ state }) => state !== "SYNCHRONIZED");
   const found = `${rows.length - unwell.length} of ${rows.length} nodes are SYNCHRONIZED`;
@@ -38,15 +41,6 @@ export async function checkTree(
     ...(await checkServices(client, timeoutMs)),
     ...(await checkActors(client, timeoutMs)),
   ];
-}
-
-async function untilAnswered(client: Client, timeoutMs: number, isApplication: boolean): Promise<void> {
-  try {
-    await client.ready({ timeoutMs });
-  } catch (error) {
-    if (isApplication) rewordSilence(error, timeoutMs);
-    throw error;
-  }
 }
 
 function troubleOf({ path, state, problem, reasons }: TreeRow): string {
