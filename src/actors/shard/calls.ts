@@ -157,7 +157,8 @@ function notFound(kind: string, id: string): ActorError {
     code: "ACTOR_NOT_FOUND",
     kind,
     id,
-    reason: "it does not exist; check the id, or create the actor first",
+    reason:
+      "it does not exist; check the id, or create the actor first (right after a create in a transaction, use post)",
   });
 }
 

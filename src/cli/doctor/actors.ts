@@ -1,4 +1,5 @@
 /** Finds durable actors that cannot continue until an operator acts. */
+import { compareVersions } from "../../../machines/actors/versions.js";
 import { actors, type KindInfo } from "../../actors.js";
 import type { Endpoint } from "../../index.js";
 import { codeOf, textOf } from "../../mishaps.js";
@@ -26,11 +27,18 @@ async function checkKind(client: Endpoint, { kind, hosts }: KindInfo, timeoutMs:
   const paused = total === 0 ? [] : await handle.list({ status: "paused", limit: NAMED_MAX, timeoutMs });
   const named = paused.map(({ id }) => id).join(", ");
   const cure = `see why with "fractal-tree actor explain ${kind} ID", fix the cause, then resume them: ${named}`;
-  return judged("actors", `${kind}: ${formatCounted(hosts.length, "host")}; ${formatCount(total)} paused`, [
-    total > 0,
-    "warn",
-    cure,
-  ]);
+  // Counting all actors of a large kind can take too long, which is no fault of the kind.
+  const counts = await handle.count({ timeoutMs }).catch(() => null);
+  const tooNew = Object.keys(counts?.byVersion ?? {}).filter((stored) =>
+    hosts.every(({ version }) => compareVersions(version, stored) < 0),
+  );
+  const found = `${kind}: ${formatCounted(hosts.length, "host")}; ${formatCount(total)} paused`;
+  return judged(
+    "actors",
+    counts === null ? `${found}; versions not checked` : found,
+    [tooNew.length > 0, "fail", `deploy version ${tooNew.join(", ")} again: no running host can load its actors`],
+    [total > 0, "warn", cure],
+  );
 }
 
 function unanswered(kind: string, error: unknown): Finding {

@@ -13,7 +13,7 @@ const EXPLANATIONS: Readonly<Record<FallbackReason, readonly [level: "debug" | "
   authorizeNotCached: ["warn", "an authorize rule on the way has no authorizeCacheMs"],
   noSession: [
     "warn",
-    "members do not answer directly: check that they run, and the NATS permissions for direct routes",
+    "members do not answer directly: check that they run and, with NATS, the permissions for direct routes",
   ],
 };
 
