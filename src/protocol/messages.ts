@@ -44,50 +44,6 @@ export interface Origin {
   readonly hops: number;
 }
 
-interface Sequenced {
-  /** Above 0: place in the unicast sequence. Below 0: place in the broadcast sequence. 0: unsequenced. */
-  seq: number;
-}
-
-// Down
-
-/** A starting parent calls the children that are there; also sent to one child whose session it does not know. */
-export interface InitProbe extends Sequenced {
-  readonly kind: "init.probe";
-  readonly treeId: string;
-  readonly parentBoot: string;
-  readonly parentEpoch: Epoch;
-  readonly versionMin: number;
-  readonly versionMax: number;
-}
-
-/** Opens a session; the answer to one attempt of READY.announce. */
-export interface InitOpen extends Sequenced {
-  readonly kind: "init.open";
-  readonly treeId: string;
-  readonly parentBoot: string;
-  readonly parentEpoch: Epoch;
-  /** The boot id that this grant is for: another process at the same path ignores it. */
-  readonly childBoot: string;
-  readonly attempt: number;
-  readonly session: string;
-  /** The child's epoch for as long as it lives. */
-  readonly epoch: Epoch;
-  readonly version: number;
-  readonly broadcastSession: string;
-  /** The broadcast sequence starts after this number. */
-  readonly broadcastSeq: number;
-  readonly initBudgetMs: number;
-  readonly nextInMs: number;
-  readonly syncVersion: number;
-  /** The parent starts it again when it ends: it does not recover by itself. */
-  readonly owned: boolean;
-  /** From a direct pool: the secret with which the member verifies tickets. Empty or absent otherwise. */
-  readonly ticketKey?: Uint8Array;
-  /** With `ticketKey`: the pool's monotonic time, by which tickets expire. */
-  readonly ticketClockMs?: number;
-}
-
 /** Lets one caller call one operation of one direct group until a time on the issuer's clock. */
 export interface Ticket {
   readonly name: string;
@@ -95,362 +51,344 @@ export interface Ticket {
   readonly signature: Uint8Array;
 }
 
-/** A caller asks a member for a direct session. */
-export interface InitConnect extends Sequenced, Ticket {
-  readonly kind: "init.connect";
-  readonly callerBoot: string;
-  /** Grows with each session that this process asks for; READY.session repeats it. */
-  readonly attempt: number;
+/** The fields of each kind that travels down. */
+interface DownFields {
+  /** A starting parent calls the children that are there; also sent to one child whose session it does not know. */
+  "init.probe": {
+    readonly treeId: string;
+    readonly parentBoot: string;
+    readonly parentEpoch: Epoch;
+    readonly versionMin: number;
+    readonly versionMax: number;
+  };
+
+  /** Opens a session; the answer to one attempt of READY.announce. */
+  "init.open": {
+    readonly treeId: string;
+    readonly parentBoot: string;
+    readonly parentEpoch: Epoch;
+    /** The boot id that this grant is for: another process at the same path ignores it. */
+    readonly childBoot: string;
+    readonly attempt: number;
+    readonly session: string;
+    /** The child's epoch for as long as it lives. */
+    readonly epoch: Epoch;
+    readonly version: number;
+    readonly broadcastSession: string;
+    /** The broadcast sequence starts after this number. */
+    readonly broadcastSeq: number;
+    readonly initBudgetMs: number;
+    readonly nextInMs: number;
+    readonly syncVersion: number;
+    /** The parent starts it again when it ends: it does not recover by itself. */
+    readonly owned: boolean;
+    /** From a direct pool: the secret with which the member verifies tickets. Empty or absent otherwise. */
+    readonly ticketKey?: Uint8Array;
+    /** With `ticketKey`: the pool's monotonic time, by which tickets expire. */
+    readonly ticketClockMs?: number;
+  };
+
+  /** A caller asks a member for a direct session. */
+  "init.connect": Ticket & {
+    readonly callerBoot: string;
+    /** Grows with each session that this process asks for; READY.session repeats it. */
+    readonly attempt: number;
+  };
+
+  /** Presents the ticket for the calls that follow in this direct session. */
+  "command.ticket": Ticket;
+
+  /** Why the process with this boot id gets no session; it may go on announcing itself. */
+  "init.refuse": {
+    readonly boot: string;
+    readonly reason: string;
+  };
+
+  "command.run": {
+    readonly commandId: string;
+    /** Path below the receiver, or empty for the receiver itself. */
+    readonly target: string;
+    readonly name: string;
+    readonly input: Payload;
+    /** Time left, milliseconds, recomputed at every hop. */
+    readonly deadlineMs: number;
+    readonly idempotent: boolean;
+    readonly minSyncVersion: number;
+    readonly meta: Meta | null;
+    /** Null: the parent itself made the call, and none led to it. */
+    readonly origin: Origin | null;
+    /** It goes before others, and is taken when there is no room for them. */
+    readonly urgent: boolean;
+  };
+
+  "command.cancel": {
+    readonly commandId: string;
+  };
+
+  /** The answer to STATUS.request. */
+  "command.reply": {
+    readonly requestId: string;
+    readonly status: number;
+    readonly code: string;
+    readonly message: string;
+    readonly handlerCode: string;
+    readonly output: Payload;
+    readonly retryable: boolean;
+    readonly details: Uint8Array;
+    /** The target offers a direct route for this operation. */
+    readonly direct?: boolean;
+  };
+
+  "sync.full": {
+    readonly version: number;
+    readonly document: Uint8Array;
+  };
+
+  "heartbeat.beat": {
+    /** Promise of the next sign of life, milliseconds. */
+    readonly nextInMs: number;
+    readonly localHealth: number;
+  };
+
+  /** Carries nothing but the frame's header: acknowledgement and credit. */
+  "heartbeat.ack": object;
+
+  /** Acknowledges many children at once. */
+  "heartbeat.acks": {
+    /** Sessions, each before the number that a frame of it would acknowledge. */
+    readonly acks: readonly (string | number)[];
+  };
+
+  "heartbeat.unsupported": {
+    readonly type: number;
+    readonly unknownKind: number;
+  };
+
+  /** Stop this subtree. */
+  "shutdown.stop": {
+    readonly remainingMs: number;
+    readonly reason: string;
+  };
+
+  /** The parent goes; children of others follow their orphan policy. */
+  "shutdown.leaving": {
+    readonly reason: string;
+  };
+
+  /** The process with this boot id was superseded. */
+  "shutdown.fenced": {
+    readonly boot: string;
+    readonly epoch: Epoch;
+  };
+
+  /** The process with this boot id is refused: too many takeovers of its path. */
+  "shutdown.duplicate": {
+    readonly boot: string;
+  };
 }
 
-/** Presents the ticket for the calls that follow in this direct session. */
-export interface CommandTicket extends Sequenced, Ticket {
-  readonly kind: "command.ticket";
+/** The fields of each kind that travels up. */
+interface UpFields {
+  "ack.frame": object;
+
+  "ack.shutdown": object;
+
+  /** How the sender and its subtree are, and its promise of the next sign of life. */
+  "status.report": {
+    readonly nextInMs: number;
+    readonly localHealth: number;
+    /** Index in `STATES`. */
+    readonly state: number;
+    /** Bits: 1 children, 2 uplink, 4 draining, 8 leaving. */
+    readonly reasons: number;
+    /** Handlers running. */
+    readonly running: number;
+    /** Commands queued. */
+    readonly queued: number;
+    /** Nodes of the subtree, the sender included. */
+    readonly nodes: number;
+    /** Of those, SYNCHRONIZED or DEGRADED. */
+    readonly available: number;
+    readonly syncVersion: number;
+    /** Grows with each call that ended, and with each step that the node itself reported. */
+    readonly progress: number;
+    /** Children that it knows of, also those that are not there. */
+    readonly children: number;
+    /** Stands for its version and what it serves: see `profileNumber`. */
+    readonly profile: number;
+  };
+
+  "status.progress": {
+    readonly commandId: string;
+    readonly value: Uint8Array;
+  };
+
+  "status.leaving": {
+    readonly reason: string;
+  };
+
+  "status.syncRequest": {
+    readonly version: number;
+  };
+
+  /** Asks the nearest ancestor that serves `name`. */
+  "status.request": {
+    readonly requestId: string;
+    readonly name: string;
+    readonly input: Payload;
+    readonly deadlineMs: number;
+    readonly meta: Meta | null;
+    /** Null: the child itself made the call, and none led to it. */
+    readonly origin: Origin | null;
+    /** As in `command.run`. */
+    readonly urgent: boolean;
+  };
+
+  /** For a node that is not below the sender: over the nearest ancestor that both have. Answered as a request is. */
+  "status.call": {
+    readonly requestId: string;
+    /** From the root. */
+    readonly path: string;
+    readonly name: string;
+    readonly input: Payload;
+    readonly deadlineMs: number;
+    readonly idempotent: boolean;
+    readonly meta: Meta | null;
+    /** As in `status.request`. */
+    readonly origin: Origin | null;
+    readonly urgent: boolean;
+  };
+
+  "status.cancelRequest": {
+    readonly requestId: string;
+  };
+
+  /** Data of the child's own, for its parent. */
+  "status.data": {
+    readonly data: Uint8Array;
+  };
+
+  /** Incidents of the child's subtree: a payload with a list of `Incident`. */
+  "status.incidents": {
+    readonly data: Uint8Array;
+  };
+
+  "error.command": {
+    readonly commandId: string;
+    /** Index in `STATUSES`. */
+    readonly status: number;
+    readonly code: string;
+    readonly message: string;
+    readonly handlerCode: string;
+    /** The same call may succeed later. */
+    readonly retryable: boolean;
+    /** What the handler told about its failure, a payload. */
+    readonly details: Uint8Array;
+    /** The target offers a direct route for this operation. */
+    readonly direct?: boolean;
+  };
+
+  /** The process with this boot id was superseded as a parent. */
+  "error.fenced": {
+    readonly boot: string;
+    readonly epoch: Epoch;
+  };
+
+  "error.unsupported": {
+    readonly type: number;
+    readonly unknownKind: number;
+  };
+
+  /** The sender is FAILED. */
+  "error.node": {
+    readonly reason: string;
+    /** It lacks something that is not its own fault. */
+    readonly dependencyDown: boolean;
+  };
+
+  "error.duplicate": {
+    readonly boot: string;
+  };
+
+  /** A member does not know this direct session. That says nothing about the calls that were sent in it. */
+  "error.session": {
+    readonly session: string;
+  };
+
+  /** A member opens no direct session for this INIT.connect. */
+  "error.connect": {
+    readonly callerBoot: string;
+    readonly attempt: number;
+    readonly reason: string;
+  };
+
+  /** Opens a direct session; the answer to INIT.connect. */
+  "ready.session": {
+    readonly callerBoot: string;
+    readonly attempt: number;
+    readonly session: string;
+    /** Calls that may be unanswered at one time. */
+    readonly window: number;
+  };
+
+  "ready.announce": {
+    readonly treeId: string;
+    readonly childBoot: string;
+    /** Grows with each announcement of a boot; INIT.open repeats it. */
+    readonly attempt: number;
+    /** Empty for a process that was granted none yet. */
+    readonly epoch: Epoch;
+    /** Epoch of the last parent; empty when there was none. */
+    readonly parentEpoch: Epoch;
+    readonly versionMin: number;
+    readonly versionMax: number;
+  };
+
+  "ready.subtree": {
+    readonly state: number;
+  };
+
+  "complete.command": {
+    readonly commandId: string;
+    readonly output: Payload;
+    /** The target offers a direct route for this operation. */
+    readonly direct?: boolean;
+  };
+
+  "complete.shutdown": object;
 }
 
-/** Why the process with this boot id gets no session; it may go on announcing itself. */
-export interface InitRefuse extends Sequenced {
-  readonly kind: "init.refuse";
-  readonly boot: string;
-  readonly reason: string;
+type Fields = DownFields & UpFields;
+
+interface Envelope<Kind> {
+  readonly kind: Kind;
+  /** Above 0: place in the unicast sequence. Below 0: place in the broadcast sequence. 0: unsequenced. */
+  seq: number;
 }
 
-export interface CommandRun extends Sequenced {
-  readonly kind: "command.run";
-  readonly commandId: string;
-  /** Path below the receiver, or empty for the receiver itself. */
-  readonly target: string;
-  readonly name: string;
-  readonly input: Payload;
-  /** Time left, milliseconds, recomputed at every hop. */
-  readonly deadlineMs: number;
-  readonly idempotent: boolean;
-  readonly minSyncVersion: number;
-  readonly meta: Meta | null;
-  /** Null: the parent itself made the call, and none led to it. */
-  readonly origin: Origin | null;
-  /** It goes before others, and is taken when there is no room for them. */
-  readonly urgent: boolean;
-}
+type MessageOf<Kind extends keyof Fields> = Kind extends unknown ? Envelope<Kind> & Fields[Kind] : never;
 
-export interface CommandCancel extends Sequenced {
-  readonly kind: "command.cancel";
-  readonly commandId: string;
-}
-
-/** The answer to STATUS.request. */
-export interface CommandReply extends Sequenced {
-  readonly kind: "command.reply";
-  readonly requestId: string;
-  readonly status: number;
-  readonly code: string;
-  readonly message: string;
-  readonly handlerCode: string;
-  readonly output: Payload;
-  readonly retryable: boolean;
-  readonly details: Uint8Array;
-  /** The target offers a direct route for this operation. */
-  readonly direct?: boolean;
-}
-
-export interface SyncFull extends Sequenced {
-  readonly kind: "sync.full";
-  readonly version: number;
-  readonly document: Uint8Array;
-}
-
-export interface HeartbeatBeat extends Sequenced {
-  readonly kind: "heartbeat.beat";
-  /** Promise of the next sign of life, milliseconds. */
-  readonly nextInMs: number;
-  readonly localHealth: number;
-}
-
-/** Carries nothing but the frame's header: acknowledgement and credit. */
-export interface HeartbeatAck extends Sequenced {
-  readonly kind: "heartbeat.ack";
-}
-
-/** Acknowledges many children at once. */
-export interface HeartbeatAcks extends Sequenced {
-  readonly kind: "heartbeat.acks";
-  /** Sessions, each before the number that a frame of it would acknowledge. */
-  readonly acks: readonly (string | number)[];
-}
-
-export interface HeartbeatUnsupported extends Sequenced {
-  readonly kind: "heartbeat.unsupported";
-  readonly type: number;
-  readonly unknownKind: number;
-}
-
-/** Stop this subtree. */
-export interface ShutdownStop extends Sequenced {
-  readonly kind: "shutdown.stop";
-  readonly remainingMs: number;
-  readonly reason: string;
-}
-
-/** The parent goes; children of others follow their orphan policy. */
-export interface ShutdownLeaving extends Sequenced {
-  readonly kind: "shutdown.leaving";
-  readonly reason: string;
-}
-
-/** The process with this boot id was superseded. */
-export interface ShutdownFenced extends Sequenced {
-  readonly kind: "shutdown.fenced";
-  readonly boot: string;
-  readonly epoch: Epoch;
-}
-
-/** The process with this boot id is refused: too many takeovers of its path. */
-export interface ShutdownDuplicate extends Sequenced {
-  readonly kind: "shutdown.duplicate";
-  readonly boot: string;
-}
-
-// Up
-
-export interface AckFrame extends Sequenced {
-  readonly kind: "ack.frame";
-}
-
-export interface AckShutdown extends Sequenced {
-  readonly kind: "ack.shutdown";
-}
-
-/** How the sender and its subtree are, and its promise of the next sign of life. */
-export interface StatusReport extends Sequenced {
-  readonly kind: "status.report";
-  readonly nextInMs: number;
-  readonly localHealth: number;
-  /** Index in `STATES`. */
-  readonly state: number;
-  /** Bits: 1 children, 2 uplink, 4 draining, 8 leaving. */
-  readonly reasons: number;
-  /** Handlers running. */
-  readonly running: number;
-  /** Commands queued. */
-  readonly queued: number;
-  /** Nodes of the subtree, the sender included. */
-  readonly nodes: number;
-  /** Of those, SYNCHRONIZED or DEGRADED. */
-  readonly available: number;
-  readonly syncVersion: number;
-  /** Grows with each call that ended, and with each step that the node itself reported. */
-  readonly progress: number;
-  /** Children that it knows of, also those that are not there. */
-  readonly children: number;
-  /** Stands for its version and what it serves: see `profileNumber`. */
-  readonly profile: number;
-}
-
-export interface StatusProgress extends Sequenced {
-  readonly kind: "status.progress";
-  readonly commandId: string;
-  readonly value: Uint8Array;
-}
-
-export interface StatusLeaving extends Sequenced {
-  readonly kind: "status.leaving";
-  readonly reason: string;
-}
-
-export interface StatusSyncRequest extends Sequenced {
-  readonly kind: "status.syncRequest";
-  readonly version: number;
-}
-
-/** Asks the nearest ancestor that serves `name`. */
-export interface StatusRequest extends Sequenced {
-  readonly kind: "status.request";
-  readonly requestId: string;
-  readonly name: string;
-  readonly input: Payload;
-  readonly deadlineMs: number;
-  readonly meta: Meta | null;
-  /** Null: the child itself made the call, and none led to it. */
-  readonly origin: Origin | null;
-  /** As in `command.run`. */
-  readonly urgent: boolean;
-}
-
-/** For a node that is not below the sender: over the nearest ancestor that both have. Answered as a request is. */
-export interface StatusCall extends Sequenced {
-  readonly kind: "status.call";
-  readonly requestId: string;
-  /** From the root. */
-  readonly path: string;
-  readonly name: string;
-  readonly input: Payload;
-  readonly deadlineMs: number;
-  readonly idempotent: boolean;
-  readonly meta: Meta | null;
-  /** As in `status.request`. */
-  readonly origin: Origin | null;
-  readonly urgent: boolean;
-}
-
-export interface StatusCancelRequest extends Sequenced {
-  readonly kind: "status.cancelRequest";
-  readonly requestId: string;
-}
-
-/** Data of the child's own, for its parent. */
-export interface StatusData extends Sequenced {
-  readonly kind: "status.data";
-  readonly data: Uint8Array;
-}
-
-/** Incidents of the child's subtree: a payload with a list of `Incident`. */
-export interface StatusIncidents extends Sequenced {
-  readonly kind: "status.incidents";
-  readonly data: Uint8Array;
-}
-
-export interface ErrorCommand extends Sequenced {
-  readonly kind: "error.command";
-  readonly commandId: string;
-  /** Index in `STATUSES`. */
-  readonly status: number;
-  readonly code: string;
-  readonly message: string;
-  readonly handlerCode: string;
-  /** The same call may succeed later. */
-  readonly retryable: boolean;
-  /** What the handler told about its failure, a payload. */
-  readonly details: Uint8Array;
-  /** The target offers a direct route for this operation. */
-  readonly direct?: boolean;
-}
-
-/** The process with this boot id was superseded as a parent. */
-export interface ErrorFenced extends Sequenced {
-  readonly kind: "error.fenced";
-  readonly boot: string;
-  readonly epoch: Epoch;
-}
-
-export interface ErrorUnsupported extends Sequenced {
-  readonly kind: "error.unsupported";
-  readonly type: number;
-  readonly unknownKind: number;
-}
-
-/** The sender is FAILED. */
-export interface ErrorNode extends Sequenced {
-  readonly kind: "error.node";
-  readonly reason: string;
-  /** It lacks something that is not its own fault. */
-  readonly dependencyDown: boolean;
-}
-
-export interface ErrorDuplicate extends Sequenced {
-  readonly kind: "error.duplicate";
-  readonly boot: string;
-}
-
-/** A member does not know this direct session. That says nothing about the calls that were sent in it. */
-export interface ErrorSession extends Sequenced {
-  readonly kind: "error.session";
-  readonly session: string;
-}
-
-/** A member opens no direct session for this INIT.connect. */
-export interface ErrorConnect extends Sequenced {
-  readonly kind: "error.connect";
-  readonly callerBoot: string;
-  readonly attempt: number;
-  readonly reason: string;
-}
-
-/** Opens a direct session; the answer to INIT.connect. */
-export interface ReadySession extends Sequenced {
-  readonly kind: "ready.session";
-  readonly callerBoot: string;
-  readonly attempt: number;
-  readonly session: string;
-  /** Calls that may be unanswered at one time. */
-  readonly window: number;
-}
-
-export interface ReadyAnnounce extends Sequenced {
-  readonly kind: "ready.announce";
-  readonly treeId: string;
-  readonly childBoot: string;
-  /** Grows with each announcement of a boot; INIT.open repeats it. */
-  readonly attempt: number;
-  /** Empty for a process that was granted none yet. */
-  readonly epoch: Epoch;
-  /** Epoch of the last parent; empty when there was none. */
-  readonly parentEpoch: Epoch;
-  readonly versionMin: number;
-  readonly versionMax: number;
-}
-
-export interface ReadySubtree extends Sequenced {
-  readonly kind: "ready.subtree";
-  readonly state: number;
-}
-
-export interface CompleteCommand extends Sequenced {
-  readonly kind: "complete.command";
-  readonly commandId: string;
-  readonly output: Payload;
-  /** The target offers a direct route for this operation. */
-  readonly direct?: boolean;
-}
-
-export interface CompleteShutdown extends Sequenced {
-  readonly kind: "complete.shutdown";
-}
-
-export type DownMessage =
-  | InitProbe
-  | InitOpen
-  | InitRefuse
-  | InitConnect
-  | CommandRun
-  | CommandCancel
-  | CommandReply
-  | CommandTicket
-  | SyncFull
-  | HeartbeatBeat
-  | HeartbeatAck
-  | HeartbeatAcks
-  | HeartbeatUnsupported
-  | ShutdownStop
-  | ShutdownLeaving
-  | ShutdownFenced
-  | ShutdownDuplicate;
-
-export type UpMessage =
-  | AckFrame
-  | AckShutdown
-  | StatusReport
-  | StatusProgress
-  | StatusLeaving
-  | StatusSyncRequest
-  | StatusRequest
-  | StatusCall
-  | StatusCancelRequest
-  | StatusData
-  | StatusIncidents
-  | ErrorCommand
-  | ErrorFenced
-  | ErrorUnsupported
-  | ErrorNode
-  | ErrorDuplicate
-  | ErrorSession
-  | ErrorConnect
-  | ReadyAnnounce
-  | ReadySubtree
-  | ReadySession
-  | CompleteCommand
-  | CompleteShutdown;
-
+export type DownMessage = MessageOf<keyof DownFields>;
+export type UpMessage = MessageOf<keyof UpFields>;
 export type Message = DownMessage | UpMessage;
+
+export type InitProbe = MessageOf<"init.probe">;
+export type InitOpen = MessageOf<"init.open">;
+export type InitConnect = MessageOf<"init.connect">;
+export type CommandRun = MessageOf<"command.run">;
+export type CommandReply = MessageOf<"command.reply">;
+export type SyncFull = MessageOf<"sync.full">;
+export type HeartbeatAcks = MessageOf<"heartbeat.acks">;
+export type StatusReport = MessageOf<"status.report">;
+export type StatusRequest = MessageOf<"status.request">;
+export type StatusCall = MessageOf<"status.call">;
+export type ErrorCommand = MessageOf<"error.command">;
+export type ErrorFenced = MessageOf<"error.fenced">;
+export type ErrorNode = MessageOf<"error.node">;
+export type ErrorDuplicate = MessageOf<"error.duplicate">;
+export type ReadySession = MessageOf<"ready.session">;
+export type ReadyAnnounce = MessageOf<"ready.announce">;
+export type CompleteCommand = MessageOf<"complete.command">;
 
 /** A message of a type or kind that this version does not know: answered with "unsupported", never an error. */
 export interface UnknownMessage {
@@ -476,7 +414,7 @@ export interface Frame {
   readonly writtenAtMs?: number | undefined;
 }
 
-/** `StatusReport.state` and `ReadySubtree.state`. */
+/** `state` of STATUS.report and READY.subtree. */
 export const STATES = ["DISCONNECTED", "CONNECTING", "SYNCHRONIZED", "DEGRADED", "FAILED"] as const;
 
 /** `ErrorCommand.status` and `CommandReply.status`. */
