@@ -1,7 +1,7 @@
 /** Converts what a task handler or a workflow step threw into the form that is stored. */
 import { types } from "node:util";
 import type { StoredError } from "../../machines/state/stored-error.js";
-import { codeOf, propertyOf, textOf } from "../mishaps.js";
+import { codeOf, propertyOf, shortened, textOf } from "../mishaps.js";
 import { DURATION_MAX_MS } from "../option-checks.js";
 import { isDate } from "../realms.js";
 
@@ -70,9 +70,9 @@ function describe(thrown: unknown, budget: Budget, stackMax: number): StoredErro
   const message = textOf(thrown);
   const hasNoMessage = isRecord && details !== undefined && message.includes("[object Object]");
   return {
-    ...(typeof name === "string" && { name: cut(name, NAME_MAX) }),
-    message: cut(hasNoMessage || (isRecord && message === "unknown error") ? jsonOf(details) : message, TEXT_MAX),
-    ...(code !== "" && { code: cut(code, NAME_MAX) }),
+    ...(typeof name === "string" && { name: shortened(name, NAME_MAX) }),
+    message: shortened(hasNoMessage || (isRecord && message === "unknown error") ? jsonOf(details) : message, TEXT_MAX),
+    ...(code !== "" && { code: shortened(code, NAME_MAX) }),
     ...(typeof stack === "string" && { stack: cutStack(stack, message, stackMax) }),
     ...(details !== undefined && { details }),
   };
@@ -102,7 +102,7 @@ function copyOf(value: unknown, budget: Budget, depth: number): unknown {
   budget.left -= ITEM_COST;
   if (value === null || typeof value === "boolean" || Number.isFinite(value)) return value;
   if (typeof value !== "object" || isError(value)) {
-    const text = cut(textOf(value), TEXT_MAX);
+    const text = shortened(textOf(value), TEXT_MAX);
     budget.left -= text.length;
     return text;
   }
@@ -125,7 +125,7 @@ function copyFields(record: object, budget: Budget, depth: number): object {
   const copy: Record<string, unknown> = {};
   for (const key of Object.keys(record)) {
     if (budget.left <= 0) return { ...copy, [OMITTED]: OMITTED };
-    const name = cut(key, NAME_MAX);
+    const name = shortened(key, NAME_MAX);
     budget.left -= name.length;
     const field = SECRET_FIELD.test(name) ? "[redacted]" : copyOf(propertyOf(record, key), budget, depth);
     if (field !== undefined && name !== "__proto__") copy[name] = field;
@@ -135,12 +135,9 @@ function copyFields(record: object, budget: Budget, depth: number): object {
 
 /** A stack starts with the message. A long one must not crowd out the frames. */
 function cutStack(stack: string, message: string, lengthMax: number): string {
-  const short = message.length > lengthMax / 2 ? stack.replace(message, () => cut(message, lengthMax / 4)) : stack;
-  return cut(short, lengthMax);
-}
-
-function cut(text: string, lengthMax: number): string {
-  return (text.length > lengthMax ? text.slice(0, lengthMax) + OMITTED : text).toWellFormed();
+  const short =
+    message.length > lengthMax / 2 ? stack.replace(message, () => shortened(message, lengthMax / 4)) : stack;
+  return shortened(short, lengthMax);
 }
 
 /** Getters and proxies of a thrown value may throw. */
