@@ -21,67 +21,33 @@ export async function shrink(
   options: SimulationOptions,
   { runsMax = 150 }: ShrinkOptions = {},
 ): Promise<SimulationResult> {
-  const first = await simulate(options);
-  if (first.broken.length === 0) return first;
-  const search = new Search(options, first, runsMax);
-  await search.withoutFaults();
-  await search.withCalmNetwork();
-  await search.withShorterFaults();
-  return search.smallest;
-}
-
-class Search {
-  smallest: SimulationResult;
-  readonly #options: SimulationOptions;
-  readonly #invariant: string | undefined;
-  #runsLeft: number;
-
-  constructor(options: SimulationOptions, first: SimulationResult, runsMax: number) {
-    this.#options = options;
-    this.smallest = first;
-    this.#invariant = first.broken[0]?.invariant;
-    this.#runsLeft = runsMax;
-  }
-
-  get #faults(): readonly Fault[] {
-    return this.smallest.schedule.faults;
-  }
-
-  async withoutFaults(): Promise<void> {
-    for (let part = Math.ceil(this.#faults.length / 2); part >= 1; part = part === 1 ? 0 : Math.ceil(part / 2)) {
-      for (let from = 0; from < this.#faults.length && this.#runsLeft > 0;) {
-        const rest = this.#faults.filter((_, index) => index < from || index >= from + part);
-        if (!(await this.#stillBreaks({ ...this.smallest.schedule, faults: rest }))) from += part;
-      }
-    }
-  }
-
-  async withCalmNetwork(): Promise<void> {
-    const calm: readonly Partial<FaultSchedule["network"]>[] = [{ duplicate: 0 }, { drop: 0 }, { reorder: false }];
-    for (const change of calm) {
-      const { network, faults } = this.smallest.schedule;
-      await this.#stillBreaks({ faults, network: { ...network, ...change } });
-    }
-  }
-
-  async withShorterFaults(): Promise<void> {
-    for (const index of this.#faults.keys()) {
-      while (await this.#stillBreaksWithHalf(index));
-    }
-  }
-
-  async #stillBreaksWithHalf(index: number): Promise<boolean> {
-    const forMs = Math.floor((this.#faults[index]?.forMs ?? 0) / 2);
-    if (forMs < 100) return false;
-    const faults = this.#faults.map((fault, at) => (at === index ? { ...fault, forMs } : fault));
-    return this.#stillBreaks({ ...this.smallest.schedule, faults });
-  }
-
-  async #stillBreaks(schedule: FaultSchedule): Promise<boolean> {
-    if (this.#runsLeft-- <= 0) return false;
-    const result = await simulate({ ...this.#options, schedule });
-    const breaks = result.broken.some(({ invariant }) => invariant === this.#invariant);
-    if (breaks) this.smallest = result;
+  let smallest = await simulate(options);
+  const [first] = smallest.broken;
+  if (first === undefined) return smallest;
+  let runsLeft = runsMax;
+  const faults = (): readonly Fault[] => smallest.schedule.faults;
+  /** Keeps the change if the invariant still breaks with it. */
+  const stillBreaks = async (change: Partial<FaultSchedule>): Promise<boolean> => {
+    if (runsLeft-- <= 0) return false;
+    const result = await simulate({ ...options, schedule: { ...smallest.schedule, ...change } });
+    const breaks = result.broken.some(({ invariant }) => invariant === first.invariant);
+    if (breaks) smallest = result;
     return breaks;
+  };
+  const hasRuns = (): boolean => runsLeft > 0;
+
+  for (let part = Math.ceil(faults().length / 2); part >= 1; part = part === 1 ? 0 : Math.ceil(part / 2)) {
+    for (let from = 0; from < faults().length && hasRuns();) {
+      if (!(await stillBreaks({ faults: faults().toSpliced(from, part) }))) from += part;
+    }
   }
+  for (const calm of [{ duplicate: 0 }, { drop: 0 }, { reorder: false }]) {
+    await stillBreaks({ network: { ...smallest.schedule.network, ...calm } });
+  }
+  for (const [index, fault] of faults().entries()) {
+    for (let forMs = Math.floor(fault.forMs / 2); forMs >= 100; forMs = Math.floor(forMs / 2)) {
+      if (!(await stillBreaks({ faults: faults().with(index, { ...fault, forMs }) }))) break;
+    }
+  }
+  return smallest;
 }
