@@ -3,28 +3,7 @@ import { seededRandom } from "../world/prng.js";
 import type { NetworkFaults } from "../world/simulated-network.js";
 import { canHandOver, type TreePlan } from "./plan.js";
 
-export type FaultKind =
-  | "kill"
-  | "killAtMessage"
-  | "massKill"
-  | "storm"
-  | "pause"
-  | "stall"
-  | "slow"
-  | "disconnect"
-  | "hold"
-  | "blackout"
-  | "partition"
-  | "rival"
-  | "rollout"
-  | "usurp"
-  | "feud"
-  | "redeploy"
-  | "shutdown"
-  | "fail"
-  | "dependencyDown"
-  | "recover"
-  | "child";
+export type FaultKind = keyof typeof WEIGHTS | "rollout";
 
 /** One harm, done at a time and undone after a while. */
 export interface Fault {
@@ -42,7 +21,7 @@ export interface FaultSchedule {
 }
 
 /** How often each kind is drawn, of their sum; rollouts are drawn apart. */
-const WEIGHTS: Readonly<Record<Exclude<FaultKind, "rollout">, number>> = {
+const WEIGHTS = {
   kill: 24,
   killAtMessage: 8,
   massKill: 2,
