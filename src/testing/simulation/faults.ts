@@ -21,7 +21,7 @@ export class Faults {
     this.#tree = tree;
     this.#workload = workload;
     tree.network.setFaults(schedule.network);
-    for (const fault of schedule.faults) this.#later(fault.atMs, () => this.#do(fault), false);
+    for (const fault of schedule.faults) this.#later(fault.atMs, () => this.#acts[fault.kind](fault), false);
   }
 
   /** Ends all faults now: who is dead is started again, who is paused continues, the network is good. */
@@ -49,33 +49,37 @@ export class Faults {
     this.#tree.clock.setTimeout(once, afterMs);
   }
 
-  #do(fault: Fault): void {
-    if (!this.#isOver) this.#acts[fault.kind](fault);
-  }
-
   readonly #acts: Readonly<Record<FaultKind, (fault: Fault) => void>> = {
     kill: ({ path, forMs }) => this.#kill(this.#tree.holder(path), forMs),
-    killAtMessage: (fault) => this.#killAtMessage(fault),
+    killAtMessage: this.#ifActive((process, fault) => this.#killAtMessage(process, fault)),
     massKill: (fault) => this.#massKill(fault),
     storm: (fault) => this.#storm(fault),
     pause: ({ path, forMs }) => this.#pause(this.#active(path), forMs),
     stall: ({ path, forMs }) => this.#repeat(path, { times: 4, everyMs: 700, pauseMs: Math.min(forMs, 650) }),
     slow: ({ path }) => this.#repeat(path, { times: 20, everyMs: 120, pauseMs: 90 }),
-    disconnect: ({ path, forMs }) => this.#disconnect(this.#active(path), forMs),
-    hold: ({ path, forMs }) => this.#hold(path, forMs),
+    disconnect: this.#ifActive((process, { forMs }) => this.#disconnect(process, forMs)),
+    hold: this.#ifActive((process, { forMs }) => this.#hold(process, forMs)),
     blackout: ({ forMs }) => this.#blackout(forMs),
     partition: (fault) => this.#partition(fault),
     rival: ({ path }) => this.#rival(path),
     rollout: (fault) => this.#rollout(fault),
-    usurp: (fault) => this.#usurp(fault),
+    usurp: this.#ifActive((process, fault) => this.#usurp(process, fault)),
     feud: ({ path }) => this.#feud(path),
-    redeploy: ({ path, forMs }) => this.#redeploy(path, forMs),
-    shutdown: ({ path, forMs }) => this.#shutdown(path, forMs),
-    fail: ({ path }) => this.#fail(path, { dependencyDown: false }),
-    dependencyDown: ({ path }) => this.#fail(path, { dependencyDown: true }),
+    redeploy: this.#ifActive((process, { forMs }) => this.#redeploy(process, forMs)),
+    shutdown: this.#ifActive((process, { forMs }) => this.#shutdown(process, forMs)),
+    fail: this.#ifActive((process) => this.#fail(process, { dependencyDown: false })),
+    dependencyDown: this.#ifActive((process) => this.#fail(process, { dependencyDown: true })),
     recover: ({ path }) => this.#active(path)?.node.recover(),
-    child: (fault) => this.#child(fault),
+    child: this.#ifActive((process, fault) => this.#child(process, fault)),
   };
+
+  /** A fault that does nothing unless a process at its path can act. */
+  #ifActive(act: (process: SimulatedProcess, fault: Fault) => void): (fault: Fault) => void {
+    return (fault) => {
+      const process = this.#active(fault.path);
+      if (process !== undefined) act(process, fault);
+    };
+  }
 
   #active(path: string): SimulatedProcess | undefined {
     return this.#tree.claimants(path).findLast(isActive);
@@ -92,9 +96,7 @@ export class Faults {
   }
 
   /** Just before it sends, or reads, its next message but some. */
-  #killAtMessage({ path, forMs, draw }: Fault): void {
-    const process = this.#active(path);
-    if (process === undefined) return;
+  #killAtMessage(process: SimulatedProcess, { forMs, draw }: Fault): void {
     const nth = 1 + Math.floor(draw * 20);
     const direction = (draw * 1_000) % 1 < 0.5 ? "sent" : "received";
     this.#note(`kill ${process.name} at its message ${nth} ${direction}`);
@@ -133,8 +135,7 @@ export class Faults {
     }
   }
 
-  #disconnect(process: SimulatedProcess | undefined, forMs: number): void {
-    if (process === undefined) return;
+  #disconnect(process: SimulatedProcess, forMs: number): void {
     this.#note(`disconnect ${process.name} for ${forMs}`);
     process.host.disconnect();
     const heal = this.#cutOff([process]);
@@ -145,9 +146,7 @@ export class Faults {
   }
 
   /** What it sends and is sent comes late, all at once. */
-  #hold(path: string, forMs: number): void {
-    const process = this.#active(path);
-    if (process === undefined) return;
+  #hold(process: SimulatedProcess, forMs: number): void {
     this.#note(`hold messages of ${process.name} for ${forMs}`);
     const heal = this.#cutOff([process]);
     const release = this.#tree.network.hold(process.host.name);
@@ -214,9 +213,7 @@ export class Faults {
   }
 
   /** A process stands still, another one takes its place meanwhile, and it wakes. */
-  #usurp({ path, forMs, draw }: Fault): void {
-    const process = this.#active(path);
-    if (process === undefined) return;
+  #usurp(process: SimulatedProcess, { path, forMs, draw }: Fault): void {
     this.#pause(process, 2_500 + forMs);
     this.#later(100 + draw * 1_000, () => this.#rival(path), false);
   }
@@ -237,35 +234,27 @@ export class Faults {
     join();
   }
 
-  #redeploy(path: string, forMs: number): void {
-    const process = this.#active(path);
-    if (process === undefined) return;
+  #redeploy(process: SimulatedProcess, forMs: number): void {
     this.#note(`redeploy ${process.name}`);
     process.isDismissed = true;
     this.#endWithin(process, 2_000, process.node.stop({ timeoutMs: 2_000 }));
-    this.#later(forMs, () => this.#tree.reviveOne(path));
+    this.#later(forMs, () => this.#tree.reviveOne(process.path));
   }
 
-  #shutdown(path: string, forMs: number): void {
-    const process = this.#active(path);
-    if (process === undefined) return;
+  #shutdown(process: SimulatedProcess, forMs: number): void {
     this.#note(`shut down below ${process.name}`);
     process.isDismissed = true;
     this.#endWithin(process, 3_000, process.node.shutdownTree({ timeoutMs: 3_000 }));
     this.#later(forMs, () => this.#tree.revive());
   }
 
-  #fail(path: string, options: { readonly dependencyDown: boolean }): void {
-    const process = this.#active(path);
-    if (process === undefined) return;
+  #fail(process: SimulatedProcess, options: { readonly dependencyDown: boolean }): void {
     this.#note(`fail ${process.name}`);
     process.node.fail("the test says so", options);
   }
 
   /** A child that comes and goes at run time. */
-  #child({ path, draw }: Fault): void {
-    const process = this.#active(path);
-    if (process === undefined) return;
+  #child(process: SimulatedProcess, { draw }: Fault): void {
     this.#note(`child at ${process.name}`);
     void comeAndGo(this.#tree, process, seededRandom(Math.floor(draw * 2 ** 31)));
   }
