@@ -1,5 +1,4 @@
 /** Watches that no supervisor restarts more often than it was told to, by counting its decisions anew. */
-import type { SupervisionEvent } from "../../node/core/events.js";
 import type { SimulatedProcess } from "./process.js";
 import type { SimulatedTree } from "./simulated-tree.js";
 
@@ -12,48 +11,32 @@ const SUPERVISOR_INTENSITY_MIN = 10;
 const PERIOD_MS = 30_000;
 
 export function watchBudgets(tree: SimulatedTree): void {
-  tree.spawned.push((process) => new BudgetWatch(tree, process));
+  tree.spawned.push((process) => watchBudget(tree, process));
 }
 
-class BudgetWatch {
-  readonly #tree: SimulatedTree;
-  readonly #process: SimulatedProcess;
-  #restarts: { readonly id: string; readonly atMs: number }[] = [];
-
-  constructor(tree: SimulatedTree, process: SimulatedProcess) {
-    this.#tree = tree;
-    this.#process = process;
-    process.node.on("supervision.decided", (event) => this.#decided(event));
-    process.node.on("state.changed", ({ state }) => {
-      // Another attempt begins with a clean count.
-      if (state === "CONNECTING") this.#restarts = [];
-    });
-  }
-
-  #decided({ id, decision, exit, reason, atMs }: SupervisionEvent): void {
-    if (decision === "cooling") this.#restarts = [];
-    // Forgotten with its declaration.
-    if (decision === "finished" || decision === "terminated") this.#forget(id);
+function watchBudget({ plan, journal }: SimulatedTree, { path, name, node }: SimulatedProcess): void {
+  const { supervision = {} } = plan.byPath.get(path) ?? {};
+  const { periodMs = PERIOD_MS, childIntensity = CHILD_INTENSITY } = supervision;
+  const violated = (what: string): void =>
+    journal.violated("restart-budget", `${name} restarted ${what} within its period`);
+  let restarts: { id: string; readonly atMs: number }[] = [];
+  node.on("supervision.decided", ({ id, decision, exit, reason, atMs }) => {
+    if (decision === "cooling") restarts = [];
+    // A child of the same id that is declared anew has a count of its own; the supervisor's goes on.
+    if (decision === "finished" || decision === "terminated") {
+      for (const restart of restarts) if (restart.id === id) restart.id = `${id} before`;
+    }
     if (decision !== "restarting" || exit === "dependencyDown" || UNCOUNTED.has(reason)) return;
-    const { supervision } = this.#tree.plan.byPath.get(this.#process.path) ?? {};
-    const { periodMs = PERIOD_MS, childIntensity = CHILD_INTENSITY } = supervision ?? {};
-    const declared = this.#process.node.whichChildren().filter(({ remote }) => !remote).length;
-    const intensity = supervision?.intensity ?? Math.max(SUPERVISOR_INTENSITY_MIN, declared);
-    this.#restarts = this.#restarts.filter((restart) => atMs - restart.atMs <= periodMs);
-    this.#restarts.push({ id, atMs });
-    const ofChild = this.#restarts.filter((restart) => restart.id === id).length;
-    if (ofChild > childIntensity) this.#violated(`${id} ${ofChild} times`);
-    if (this.#restarts.length > intensity) this.#violated(`children ${this.#restarts.length} times`);
-  }
-
-  /** A child of the same id that is declared anew has a count of its own; the supervisor's goes on. */
-  #forget(id: string): void {
-    this.#restarts = this.#restarts.map((restart) =>
-      restart.id === id ? { ...restart, id: `${id} before` } : restart,
-    );
-  }
-
-  #violated(what: string): void {
-    this.#tree.journal.violated("restart-budget", `${this.#process.name} restarted ${what} within its period`);
-  }
+    const declared = node.whichChildren().filter(({ remote }) => !remote).length;
+    const intensity = supervision.intensity ?? Math.max(SUPERVISOR_INTENSITY_MIN, declared);
+    restarts = restarts.filter((restart) => atMs - restart.atMs <= periodMs);
+    restarts.push({ id, atMs });
+    const ofChild = restarts.filter((restart) => restart.id === id).length;
+    if (ofChild > childIntensity) violated(`${id} ${ofChild} times`);
+    if (restarts.length > intensity) violated(`children ${restarts.length} times`);
+  });
+  node.on("state.changed", ({ state }) => {
+    // Another attempt begins with a clean count.
+    if (state === "CONNECTING") restarts = [];
+  });
 }

@@ -7,15 +7,7 @@ import type { ChildChange, StateChange } from "../../node/core/events.js";
 import { isLiving, pausedMs, type SimulatedProcess } from "./process.js";
 import type { SimulatedTree } from "./simulated-tree.js";
 
-export function watchFalseDeaths(tree: SimulatedTree): void {
-  const { heartbeat, failureDetector } = tree.plan.options;
-  const deadMs = failureDetector?.deadMs ?? 0;
-  const forgivenMs = forgivenStallMs(heartbeat?.maxMs ?? 0, { deadMs, pauseMs: failureDetector?.pauseMs ?? 0 });
-  const watch = new FalseDeathWatch(tree, { forgivenMs, windowMs: 2 * deadMs });
-  if (forgivenMs > 0) tree.spawned.push((process) => watch.add(process));
-}
-
-class FalseDeathWatch {
+export class FalseDeathWatch {
   readonly #tree: SimulatedTree;
   readonly #forgivenMs: number;
   /** Time before a death in which what explains it has happened, milliseconds. */
@@ -26,16 +18,16 @@ class FalseDeathWatch {
    */
   readonly #attachedSinceMs = new Map<SimulatedProcess, number>();
 
-  constructor(
-    tree: SimulatedTree,
-    { forgivenMs, windowMs }: { readonly forgivenMs: number; readonly windowMs: number },
-  ) {
+  constructor(tree: SimulatedTree) {
+    const { heartbeat, failureDetector } = tree.plan.options;
+    const { deadMs = 0, pauseMs = 0 } = failureDetector ?? {};
     this.#tree = tree;
-    this.#forgivenMs = forgivenMs;
-    this.#windowMs = windowMs;
+    this.#forgivenMs = forgivenStallMs(heartbeat?.maxMs ?? 0, { deadMs, pauseMs });
+    this.#windowMs = 2 * deadMs;
+    if (this.#forgivenMs > 0) tree.spawned.push((process) => this.#watch(process));
   }
 
-  add(process: SimulatedProcess): void {
+  #watch(process: SimulatedProcess): void {
     process.node.on("state.changed", (change) => this.#noteState(process, change));
     /** When each child was killed: its session ends with it. */
     const killedAtMs = new Map<string, number>();

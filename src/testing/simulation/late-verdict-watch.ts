@@ -24,34 +24,27 @@ export function watchLateVerdicts(tree: SimulatedTree): void {
       const nowMs = tree.nowMs;
       // The decision about an exit follows the end of the session.
       tree.clock.defer(() => {
-        if (decidedAtMs.get(change.id) !== change.atMs) check(tree, { parent: process, change, nowMs });
+        if (decidedAtMs.get(change.id) !== change.atMs) check(tree, process, change, nowMs);
       });
     });
   });
 }
 
-interface Verdict {
-  readonly parent: SimulatedProcess;
-  readonly change: ChildChange;
-  readonly nowMs: number;
-}
-
-function check(tree: SimulatedTree, { parent, change: { id, epoch }, nowMs }: Verdict): void {
+function check(tree: SimulatedTree, parent: SimulatedProcess, { id, epoch }: ChildChange, nowMs: number): void {
   const stall = parent.pauses.find(([, endMs]) => endMs === nowMs);
   const child = tree.processes.findLast(({ path, node }) => path === `${parent.path}.${id}` && node.epoch === epoch);
-  if (stall === undefined || child === undefined || !hasSpoken(tree, { parent, child, stall })) return;
+  if (stall === undefined || child === undefined || !hasSpoken(tree, parent, child, stall)) return;
   const what = `${parent.name} woke and judges ${child.name} before it has read what that sent`;
   tree.journal.violated("no-late-verdict", what);
 }
 
-interface Stall {
-  readonly parent: SimulatedProcess;
-  readonly child: SimulatedProcess;
-  readonly stall: Span;
-}
-
 /** Whether the child could speak for long enough while its parent stood still, and was well before. */
-function hasSpoken(tree: SimulatedTree, { parent, child, stall: [fromMs, untilMs] }: Stall): boolean {
+function hasSpoken(
+  tree: SimulatedTree,
+  parent: SimulatedProcess,
+  child: SimulatedProcess,
+  [fromMs, untilMs]: Span,
+): boolean {
   if (!isLiving(child) || child.isDismissed || child.node.state === "FAILED") return false;
   const hindrances = [...tree.cutOffs, ...parent.cutOffs, ...child.cutOffs, ...child.pauses];
   const settledMs = fromMs - SETTLE_MS;

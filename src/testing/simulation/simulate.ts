@@ -1,7 +1,7 @@
 /** One seed: a tree under work and faults, then quiet, then an ordered end. */
 import { watchChains } from "./chains.js";
 import { watchBudgets } from "./budget-watch.js";
-import { watchFalseDeaths } from "./false-death-watch.js";
+import { FalseDeathWatch } from "./false-death-watch.js";
 import { Faults } from "./faults.js";
 import { checkDocuments, checkRest, checkRivals, checkRuns, Watch } from "./invariants.js";
 import type { Violation } from "./journal.js";
@@ -90,7 +90,7 @@ async function run(tree: SimulatedTree, schedule: FaultSchedule, faultsMs: numbe
   try {
     void new Watch(tree);
     watchBudgets(tree);
-    watchFalseDeaths(tree);
+    void new FalseDeathWatch(tree);
     watchLateVerdicts(tree);
     watchStrategies(tree);
     watchChains(tree);
