@@ -2,7 +2,8 @@
  * Starts children in simulated processes of their own, as a fork would: it takes a while, may fail, and the exit is told to
  * the parent a little later and only while that runs.
  */
-import type { ChildExit, StartContext, StartedChild, Starter } from "../../supervision/starter.js";
+import { exitOfEnd } from "../../supervision/exit.js";
+import type { ChildExit, StartedChild, Starter } from "../../supervision/starter.js";
 import { isLiving, type SimulatedProcess } from "./process.js";
 import type { SimulatedHost } from "../world/simulated-host.js";
 
@@ -41,17 +42,12 @@ export function simulatedProcess(tree: Forks, { parent, isDetached }: Fork): Sta
       await new Promise<void>((resolve) => owner.host.clock.setTimeout(resolve, tree.random() * SPAWN_MS));
       context.signal.throwIfAborted();
       tree.mayStart(owner, context.path);
-      return run(tree, context, { owner, isDetached });
+      return run(tree, owner, tree.make(context.path, { host: tree.newHost(context.path), owner, isDetached }));
     },
   };
 }
 
-function run(
-  tree: Forks,
-  { path }: StartContext,
-  { owner, isDetached }: { readonly owner: SimulatedProcess; readonly isDetached: boolean },
-): StartedChild {
-  const child = tree.make(path, { host: tree.newHost(path), owner, isDetached });
+function run(tree: Forks, owner: SimulatedProcess, child: SimulatedProcess): StartedChild {
   const { host, node } = child;
   void node.start();
   const exited = new Promise<ChildExit>((resolve) => {
@@ -72,15 +68,5 @@ function run(
 }
 
 function exitOf({ endReason }: SimulatedProcess): ChildExit {
-  switch (endReason) {
-    case null:
-      return { kind: "failed", reason: "SIGKILL" };
-    case "stopped":
-      return { kind: "normal", reason: "stopped" };
-    case "shutdown":
-    case "dependencyDown":
-      return { kind: endReason, reason: endReason };
-    default:
-      return { kind: "failed", reason: endReason };
-  }
+  return exitOfEnd(endReason ?? "SIGKILL", { failure: null });
 }

@@ -120,8 +120,7 @@ export class SimulatedTree implements Forks {
   make(path: string, { host, owner, isDetached }: Place): SimulatedProcess {
     const number = this.processes.length;
     const name = `${path}#${number}`;
-    const holder: { process: SimulatedProcess | null } = { process: null };
-    const node = this.#createNode(path, { host, number, self: () => holder.process as SimulatedProcess });
+    const node = this.#createNode(path, host, () => process);
     const process: SimulatedProcess = {
       path,
       number,
@@ -140,9 +139,8 @@ export class SimulatedTree implements Forks {
       cutOffs: [],
       open: 0,
     };
-    holder.process = process;
     this.processes.push(process);
-    this.#claimantsOf(path).push(process);
+    this.#byPath.set(path, [...(this.#byPath.get(path) ?? []), process]);
     this.journal.note(`spawn ${name}${owner === null ? "" : ` by ${owner.name}`}`);
     this.#watch(process);
     for (const tell of this.spawned) tell(process);
@@ -249,26 +247,13 @@ export class SimulatedTree implements Forks {
     return this.#latestEpoch;
   }
 
-  #claimantsOf(path: string): SimulatedProcess[] {
-    let claimants = this.#byPath.get(path);
-    if (claimants === undefined) this.#byPath.set(path, (claimants = []));
-    return claimants;
-  }
-
-  #createNode(
-    path: string,
-    {
-      host,
-      number,
-      self,
-    }: { readonly host: SimulatedHost; readonly number: number; readonly self: () => SimulatedProcess },
-  ): Node {
+  #createNode(path: string, host: SimulatedHost, self: () => SimulatedProcess): Node {
     const { byPath, children, options } = this.plan;
     const ids = children.get(path) ?? [];
     const listed = ids
       .map((id) => byPath.get(`${path}.${id}`))
       .filter((child): child is PlannedNode => child?.isListed === true);
-    const work = (input: SentInput, context: HandlerContext): unknown => this.#work(host, number, input, context);
+    const work = (input: SentInput, context: HandlerContext): unknown => this.#work(self(), input, context);
     const nodeOptions: NodeOptions = {
       ...options,
       path,
@@ -375,13 +360,14 @@ export class SimulatedTree implements Forks {
     }
   }
 
-  async #work(host: SimulatedHost, process: number, input: SentInput, context: HandlerContext): Promise<unknown> {
+  async #work(process: SimulatedProcess, input: SentInput, context: HandlerContext): Promise<unknown> {
     const { path, commandId, epoch } = context;
-    const run = { id: commandId, value: input.value, path, process, epoch: epoch, hasEnded: false };
+    const { host, node } = process;
+    const run = { id: commandId, value: input.value, path, process: process.number, epoch, hasEnded: false };
     this.journal.ran(run);
-    checkPlace(this, this.processes[process] as SimulatedProcess, run);
+    checkPlace(this, process, run);
     for (const watch of this.handled) watch("begins", input, context);
-    const { count = 0 } = (this.processes[process]?.node.synced?.document ?? {}) as Partial<Document>;
+    const { count = 0 } = (node.synced?.document ?? {}) as Partial<Document>;
     if (count < input.minCount) {
       this.journal.violated("sync-before-run", `${host.name} ran ${input.value} with the document ${count}`);
     }
