@@ -43,36 +43,15 @@ export function memoryTransport(options: MemoryTransportOptions = {}): Transport
 type Listeners = ListenerSet<Letter>;
 
 /** On its way to those that listened when it was published: listeners that came after its stamp leave it. */
-class Message {
-  readonly #letter: Letter;
-  readonly #subject: string;
-  readonly #stamp: number;
-  readonly #exact: Listeners | undefined;
-  readonly #wildcard: Listeners | undefined;
-  readonly #tails: readonly Listeners[];
-
-  constructor(letter: Letter, stamp: number, { subject, exact, wildcard, tails }: Audience) {
-    this.#letter = letter;
-    this.#subject = subject;
-    this.#stamp = stamp;
-    this.#exact = exact;
-    this.#wildcard = wildcard;
-    this.#tails = tails;
-  }
-
-  deliver(): void {
-    this.#exact?.deliver(this.#letter, this.#subject, this.#stamp);
-    this.#wildcard?.deliver(this.#letter, this.#subject, this.#stamp);
-    for (const tail of this.#tails) tail.deliver(this.#letter, this.#subject, this.#stamp);
-  }
+interface Message extends Pick<MemoryRoute, "subject" | "exact" | "wildcard" | "tails"> {
+  readonly letter: Letter;
+  readonly stamp: number;
 }
 
-/** Who listens to a subject. */
-interface Audience {
-  readonly subject: string;
-  readonly exact: Listeners | undefined;
-  readonly wildcard: Listeners | undefined;
-  readonly tails: readonly Listeners[];
+function deliver({ letter, subject, stamp, exact, wildcard, tails }: Message): void {
+  exact?.deliver(letter, subject, stamp);
+  wildcard?.deliver(letter, subject, stamp);
+  for (const tail of tails) tail.deliver(letter, subject, stamp);
 }
 
 /** Patterns with `>` that are sooner tried one by one than looked up. */
@@ -80,25 +59,8 @@ const FEW_TAILS = 4;
 
 const NONE: readonly Listeners[] = [];
 
-/** What was published. */
-class Bytes implements Letter {
-  readonly #bytes: Uint8Array;
-
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
-  }
-
-  get bytesMax(): number {
-    return this.#bytes.length;
-  }
-
-  toBytes(): Uint8Array {
-    return this.#bytes;
-  }
-}
-
 /** Who listens to a subject: looked up again when that may have changed. */
-class MemoryRoute implements Route, Audience {
+class MemoryRoute implements Route {
   readonly #broker: MemoryTransport;
   readonly subject: string;
   #version = -1;
@@ -160,7 +122,8 @@ class MemoryTransport implements Transport {
   }
 
   publish(subject: string, payload: Uint8Array): void {
-    this.post(new MemoryRoute(this, subject), new Bytes(new Uint8Array(payload)));
+    const bytes = new Uint8Array(payload);
+    this.post(new MemoryRoute(this, subject), { bytesMax: bytes.length, toBytes: () => bytes });
   }
 
   route(subject: string): Route {
@@ -172,7 +135,8 @@ class MemoryTransport implements Transport {
     if (this.#closed) throw new TransportClosedError();
     if (letter.bytesMax > this.maxPayloadBytes) this.#assertFits(letter.toBytes());
     if (!route.find(this.#version)) return;
-    const message = new Message(letter, this.#subscriptions.stamp(), route);
+    const { subject, exact, wildcard, tails } = route;
+    const message = { letter, subject, stamp: this.#subscriptions.stamp(), exact, wildcard, tails };
     if (this.#queue.push(message) === 1) this.#clock.defer(() => this.#drain()); // M1, T4
   }
 
@@ -220,9 +184,9 @@ class MemoryTransport implements Transport {
   #drain(): void {
     const queue = this.#queue;
     const published = [...queue];
-    for (const message of published) message.deliver();
+    for (const message of published) deliver(message);
     this.#queue = []; // M2
-    for (const answer of queue.slice(published.length)) answer.deliver();
+    for (const answer of queue.slice(published.length)) deliver(answer);
   }
 
   #changed({ subject }: Listeners, note: () => void): void {
