@@ -8,7 +8,7 @@
 import { PayloadTooLargeError, TransportClosedError } from "../errors.js";
 import { isBytes } from "../realms.js";
 import { ConnectionListeners } from "./connection-listeners.js";
-import { type ListenerSet, SubscriptionTable } from "./subscriptions.js";
+import { SubscriptionTable } from "./subscriptions.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "./transport.js";
 
 /** One end of a channel that carries structured clones in order. */
@@ -90,18 +90,11 @@ export class PortTransport implements Transport {
   readonly tree: string;
   readonly maxPayloadBytes: number;
   readonly #flow: Flow;
-  readonly #sets = new Map<string, ListenerSet>();
   readonly #connectionListeners = new ConnectionListeners();
   readonly #unlisten: () => void;
   readonly #subscriptions = new SubscriptionTable({
-    opened: (set) => {
-      this.#sets.set(set.subject, set);
-      this.#flow.control("subscribe", set.subject);
-    },
-    closed: ({ subject }) => {
-      this.#sets.delete(subject);
-      this.#flow.control("unsubscribe", subject);
-    },
+    opened: ({ subject }) => this.#flow.control("subscribe", subject),
+    closed: ({ subject }) => this.#flow.control("unsubscribe", subject),
   });
   #connected: boolean;
   #closed = false;
@@ -163,7 +156,7 @@ export class PortTransport implements Transport {
 
   #deliver(subject: unknown, payload: unknown, pattern: unknown): void {
     this.#flow.received(payload);
-    const set = typeof pattern === "string" ? this.#sets.get(pattern) : undefined;
+    const set = typeof pattern === "string" ? this.#subscriptions.get(pattern) : undefined;
     if (set === undefined || typeof subject !== "string" || !isBytes(payload)) return;
     set.deliver(payload, subject, this.#subscriptions.stamp());
   }
@@ -179,20 +172,17 @@ export class PortTransport implements Transport {
 export function lendTransport(port: MessagePort, transport: Transport): () => void {
   const flow = new Flow(port);
   const subscriptions = new Map<string, Subscription>();
-  const ends = new Set<() => void>();
   const lend = (kind: string, args: readonly unknown[]): void => {
     if (kind === "publish") flow.received(args[1]);
     if (Object.hasOwn(LENDING, kind)) LENDING[kind]?.({ flow, transport, subscriptions }, args);
   };
   const connection = transport.onConnection((connected) => flow.control("connected", connected));
-  ends.add(() => connection.unsubscribe());
-  ends.add(
-    port.listen((message) => {
-      if (isPart(message)) lend(message[1], message.slice(2));
-    }),
-  );
+  const unlisten = port.listen((message) => {
+    if (isPart(message)) lend(message[1], message.slice(2));
+  });
   return () => {
-    for (const end of ends) end();
+    connection.unsubscribe();
+    unlisten();
     for (const subscription of subscriptions.values()) subscription.unsubscribe();
     subscriptions.clear();
   };
