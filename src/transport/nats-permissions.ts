@@ -205,16 +205,15 @@ function publishedByNode(names: Names, path: string): string[] {
 }
 
 function publishedBySubtree(names: Names, path: string): string[] {
+  const ends = [endSubject(names, path), endSubject(names, `${path}.>`)];
+  return [...upward(names, path), ...withinSubtree(names, path), ...ends];
+}
+
+/** What the nodes of a subtree say to each other. */
+function withinSubtree(names: Names, path: string): string[] {
   const below = `${path}.>`;
-  return [
-    ...upward(names, path),
-    upSubject(names, below),
-    downSubject(names, below),
-    broadcastSubject(names, path),
-    broadcastSubject(names, below),
-    endSubject(names, path),
-    endSubject(names, below),
-  ];
+  const broadcasts = [broadcastSubject(names, path), broadcastSubject(names, below)];
+  return [upSubject(names, below), downSubject(names, below), ...broadcasts];
 }
 
 /** A root has nobody above, but clients, and maybe others that claim its path. */
@@ -229,14 +228,7 @@ function heardByNode(names: Names, path: string): string[] {
 }
 
 function heardBySubtree(names: Names, path: string): string[] {
-  const below = `${path}.>`;
-  return [
-    ...heardFromAbove(names, path),
-    upSubject(names, below),
-    downSubject(names, below),
-    broadcastSubject(names, path),
-    broadcastSubject(names, below),
-  ];
+  return [...heardFromAbove(names, path), ...withinSubtree(names, path)];
 }
 
 function heardFromAbove(names: Names, path: string): string[] {
