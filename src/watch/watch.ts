@@ -83,14 +83,7 @@ export function watchNode(options: WatchNodeOptions): NodeWatch {
   return new Watch({ transport, path, clock, subtree, silenceMs, signal: signal ?? null });
 }
 
-interface ResolvedWatchOptions {
-  readonly transport: Transport;
-  readonly path: string;
-  readonly clock: Clock;
-  readonly subtree: boolean;
-  readonly silenceMs: number;
-  readonly signal: AbortSignal | null;
-}
+type ResolvedWatchOptions = Required<Omit<WatchNodeOptions, "signal">> & { readonly signal: AbortSignal | null };
 
 class Watch implements NodeWatch {
   readonly path: string;
