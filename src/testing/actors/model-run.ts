@@ -63,15 +63,9 @@ export class ModelRun {
   get running(): readonly RunningInvocation[] {
     return this.plain.invocations.flatMap((standIn) => {
       const { failures = 0, inMs = 0 } = this.#retryOf(standIn) ?? {};
-      return inMs > 0
-        ? []
-        : [
-            {
-              standIn,
-              attempt: (this.#resumed.get(standIn) ?? 0) + failures + 1,
-              wasResumed: this.#resumed.has(standIn),
-            },
-          ];
+      if (inMs > 0) return [];
+      const attempt = (this.#resumed.get(standIn) ?? 0) + failures + 1;
+      return [{ standIn, attempt, wasResumed: this.#resumed.has(standIn) }];
     });
   }
 
