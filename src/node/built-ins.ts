@@ -2,20 +2,14 @@
 import { SEQUENCE } from "../protocol/sequence.js";
 import { PROFILE, VIEW } from "../protocol/view.js";
 import { MACHINE_BUILT_INS } from "./machine/built-ins.js";
-import type { OperatedNode } from "./operating/operated-node.js";
 import { OPERATOR_BUILT_INS } from "./operating/operator-built-ins.js";
 import type { BuiltInContext } from "./routing/built-in-lane.js";
-import { censusOf, type CensusPort } from "./view/census.js";
+import { censusOf } from "./view/census.js";
 import { recordingOf } from "./view/recording.js";
-import type { Work } from "./work.js";
-
-/** The parts of the node that they read, or act on. */
-export interface BuiltInsPort extends CensusPort, OperatedNode {
-  readonly work: Work;
-}
+import type { NodeParts } from "./node-parts.js";
 
 /** Its input is whatever the caller sent. */
-type BuiltIn = (node: BuiltInsPort, input: unknown, context: BuiltInContext) => unknown;
+type BuiltIn = (node: NodeParts, input: unknown, context: BuiltInContext) => unknown;
 
 export const BUILT_INS: Readonly<Record<string, BuiltIn>> = {
   ...OPERATOR_BUILT_INS,

@@ -14,37 +14,19 @@ import {
   type UnknownMessage,
 } from "../protocol/messages.js";
 import { decodePayload } from "../protocol/payload.js";
-import { type ExitsPort, tellDeath } from "./caller/exits.js";
+import { tellDeath } from "./caller/exits.js";
 import type { ChildLink } from "./children/child-link.js";
 import type { ChildrenPort } from "./children/children.js";
-import type { Rivalry } from "./children/rivalry.js";
-import type { Ending } from "./ending/ending.js";
-import type { Pulse } from "./heartbeat/pulse.js";
 import { holdAgain } from "./operating/child-actions.js";
-import type { OperatedNode } from "./operating/operated-node.js";
 import { witnessFencing, witnessLink } from "./operating/witness.js";
-import type { Work } from "./work.js";
+import type { NodeParts } from "./node-parts.js";
 
 const ACKS = LAYOUTS["heartbeat.acks"];
 
-/** The parts of the node that its children's words concern. */
-export interface ChildInboxPort extends OperatedNode, ExitsPort {
-  readonly work: Work;
-  readonly pulse: Pulse;
-  readonly rivalry: Rivalry;
-  readonly ending: Ending;
-  /** How many children are in which state has changed. */
-  scheduleCounts(): void;
-  /** Of the node of a pool: a child may have begun to drain, or been held or released. */
-  membersChanged?(): void;
-  /** Of the node of a direct pool: the key with which its members verify tickets. */
-  readonly ticketKey?: Uint8Array | undefined;
-}
-
 export class ChildInbox implements ChildrenPort {
-  readonly #port: ChildInboxPort;
+  readonly #port: NodeParts;
 
-  constructor(port: ChildInboxPort) {
+  constructor(port: NodeParts) {
     this.#port = port;
   }
 

@@ -1,32 +1,10 @@
 /** What a node does when its transport is cut off from the server, or is back. */
 import type { Subscription } from "../transport/transport.js";
-import type { Children } from "./children/children.js";
-import type { ClientDesk } from "./clients/client-desk.js";
-import type { Coordinator } from "./coordination/coordinator.js";
-import type { NodeCore, Phase } from "./core/core.js";
-import type { DirectRoutes } from "./direct/direct-routes.js";
-import type { Pulse } from "./heartbeat/pulse.js";
-import type { Incidents } from "./operating/incidents.js";
 import { witnessRootConnection } from "./operating/witness.js";
-import type { OwnedChildren } from "./owned-children/owned-children.js";
-import type { Uplink } from "./parent/uplink.js";
-
-export interface ConnectionPort {
-  readonly core: NodeCore;
-  readonly phase: Phase;
-  readonly uplink: Uplink | null;
-  readonly children: Children;
-  readonly clients: ClientDesk | null;
-  readonly owned: OwnedChildren;
-  readonly coordinator: Coordinator;
-  readonly pulse: Pulse;
-  readonly incidents: Incidents | null;
-  readonly direct: DirectRoutes | null;
-  needIncidents(): Incidents;
-}
+import type { NodeParts } from "./node-parts.js";
 
 /** Subscribes the node to its transport's connection changes and to its server's errors. */
-export function followTransport(node: ConnectionPort): Subscription {
+export function followTransport(node: NodeParts): Subscription {
   const { log, path, options } = node.core;
   const changes = options.transport.onConnection(connectionChanged.bind(null, node));
   if (options.transport.onRejection === undefined) return changes;
@@ -36,7 +14,7 @@ export function followTransport(node: ConnectionPort): Subscription {
   return { unsubscribe: () => [changes, rejections].forEach((each) => each.unsubscribe()) };
 }
 
-function connectionChanged(node: ConnectionPort, connected: boolean): void {
+function connectionChanged(node: NodeParts, connected: boolean): void {
   const { core } = node;
   core.disconnectedAtMs = connected ? null : (core.disconnectedAtMs ?? core.now());
   tell(node, connected);
@@ -48,7 +26,7 @@ function connectionChanged(node: ConnectionPort, connected: boolean): void {
   if (connected && node.phase === "running") catchUp(node);
 }
 
-function tell(node: ConnectionPort, connected: boolean): void {
+function tell(node: NodeParts, connected: boolean): void {
   const { log, path, emitter } = node.core;
   if (connected) log.info({ event: "transport.reconnected", path }, "the transport is connected again");
   else
@@ -62,7 +40,7 @@ function tell(node: ConnectionPort, connected: boolean): void {
 }
 
 /** Repeats what may have been lost in the outage. */
-function catchUp({ owned, children, coordinator, uplink, pulse }: ConnectionPort): void {
+function catchUp({ owned, children, coordinator, uplink, pulse }: NodeParts): void {
   owned.reconnected();
   for (const link of children.open()) link.channel?.reconnected();
   // A child that gave us up meanwhile would wait for its next announcement otherwise.

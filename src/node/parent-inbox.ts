@@ -1,39 +1,15 @@
 /** What comes of what the parent says within its session, and of the session's beginning and end. */
 import { type Epoch, formatEpoch } from "../../machines/node/epoch.js";
 import { type Message, type SyncFull, type UnknownMessage, VERSION_WITH_ORIGINS } from "../protocol/messages.js";
-import type { Coordinator } from "./coordination/coordinator.js";
-import type { NodeCore } from "./core/core.js";
-import type { DirectRoutes } from "./direct/direct-routes.js";
 import type { PeerClock } from "../session/peer-clock.js";
-import type { Ending } from "./ending/ending.js";
 import { reserveMs } from "../time/reserve.js";
-import type { Lease } from "./heartbeat/lease.js";
-import type { Pulse } from "./heartbeat/pulse.js";
-import type { Reporter } from "./heartbeat/reporter.js";
-import type { Uplink, UplinkPort } from "./parent/uplink.js";
-import type { Incidents } from "./operating/incidents.js";
-import type { Work } from "./work.js";
-
-/** The parts of the node that the parent's word concerns. */
-export interface ParentInboxPort {
-  readonly core: NodeCore;
-  readonly incidents: Incidents | null;
-  readonly uplink: Uplink | null;
-  readonly work: Work;
-  readonly reporter: Reporter;
-  readonly coordinator: Coordinator;
-  readonly ending: Ending;
-  readonly lease: Lease;
-  readonly pulse: Pulse;
-  needDirect(): DirectRoutes;
-  shutDown(timeoutMs: number, why: string): void;
-  requestCoordination(budgetMs?: number): void;
-}
+import type { UplinkPort } from "./parent/uplink.js";
+import type { NodeParts } from "./node-parts.js";
 
 export class ParentInbox implements UplinkPort {
-  readonly #port: ParentInboxPort;
+  readonly #port: NodeParts;
 
-  constructor(port: ParentInboxPort) {
+  constructor(port: NodeParts) {
     this.#port = port;
   }
 

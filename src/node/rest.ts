@@ -9,30 +9,18 @@
  * Q5. A node that leaves waits for handlers whose callers have given up, too: they may write to what is closed after it.
  * Q6. Its parent learns at once that it takes nothing new, unless it leaves at once.
  */
-import type { Children } from "./children/children.js";
 import { tellRefusingCommands } from "./core/background-work.js";
-import type { NodeCore } from "./core/core.js";
 import { isReachable, POLL_MS, untilTrue } from "./ending/shutdown.js";
 import { isAwaitedByHandler } from "./handlers/waiting-handlers.js";
-import type { Reporter } from "./heartbeat/reporter.js";
-import type { Uplink } from "./parent/uplink.js";
-import type { Work } from "./work.js";
-
-export interface RestPort {
-  readonly core: NodeCore;
-  readonly children: Children;
-  readonly uplink: Uplink | null;
-  readonly work: Work;
-  readonly reporter: Reporter;
-}
+import type { NodeParts } from "./node-parts.js";
 
 /** Tells whether the node has come to rest. */
 export type IsAtRest = () => boolean;
 
 export class Rest {
-  readonly #port: RestPort;
+  readonly #port: NodeParts;
 
-  constructor(port: RestPort) {
+  constructor(port: NodeParts) {
     this.#port = port;
   }
 

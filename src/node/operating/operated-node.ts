@@ -1,7 +1,7 @@
 /** The parts of a node that operators read and act on. */
 import type { Children } from "../children/children.js";
 import type { Coordinator } from "../coordination/coordinator.js";
-import type { Phase } from "../core/core.js";
+import type { NodeCore, Phase } from "../core/core.js";
 import type { Executor } from "../handlers/executor.js";
 import type { Reporter } from "../heartbeat/reporter.js";
 import type { ChildOperations } from "../owned-children/child-operations.js";
@@ -9,9 +9,12 @@ import type { Uplink } from "../parent/uplink.js";
 import type { BuiltInLane } from "../routing/built-in-lane.js";
 import type { Requests } from "../routing/requests.js";
 import type { Way } from "../routing/way.js";
-import type { WitnessPort } from "./witness.js";
+import type { OwnedChildren } from "../owned-children/owned-children.js";
+import type { Incidents } from "./incidents.js";
 
-export interface OperatedNode extends WitnessPort {
+export interface OperatedNode {
+  readonly core: NodeCore;
+  readonly owned: OwnedChildren;
   readonly phase: Phase;
   readonly isRunning: boolean;
   readonly coordinator: Coordinator;
@@ -26,6 +29,9 @@ export interface OperatedNode extends WitnessPort {
     readonly requests: Requests;
     needLane(): BuiltInLane;
   };
+  /** Null until the first one. */
+  readonly incidents: Incidents | null;
+  needIncidents(): Incidents;
   /** Only the node of a pool has it. */
   readonly pool?: Way;
 }

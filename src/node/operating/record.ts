@@ -3,7 +3,7 @@ import { InvalidOptionError } from "../../errors.js";
 import { flag, record } from "../../option-checks.js";
 import { assertPath, pathBelow } from "../../protocol/path.js";
 import type { ActionRecord, NodeActionInput } from "./node-operations.js";
-import type { WitnessPort } from "./witness.js";
+import type { OperatedNode } from "./operated-node.js";
 
 export const LABEL_LENGTH_MAX = 200;
 const NOTE_LENGTH_MAX = 1_024;
@@ -29,7 +29,7 @@ export function toActionRecord(input: unknown, top: string): Required<ActionReco
 }
 
 export function recordAction(
-  node: WitnessPort,
+  node: OperatedNode,
   { action, target, path, by, reason, done, text }: Required<ActionRecord>,
   caller: string | null,
 ): void {

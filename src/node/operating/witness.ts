@@ -5,21 +5,12 @@ import type { IncidentKind } from "../../protocol/incident.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { NodeCore } from "../core/core.js";
 import type { StateChange } from "../core/events.js";
-import type { OwnedChildren } from "../owned-children/owned-children.js";
-import type { Incidents } from "./incidents.js";
-
-export interface WitnessPort {
-  readonly core: NodeCore;
-  readonly owned: OwnedChildren;
-  /** Null until the first one. */
-  readonly incidents: Incidents | null;
-  needIncidents(): Incidents;
-}
+import type { OperatedNode } from "./operated-node.js";
 
 type Subject = ChildLink | NodeCore;
 
 /** Of a child that the node starts itself, the supervisor's decision tells more than the end of its link. */
-export function witnessLink(node: WitnessPort, link: ChildLink): void {
+export function witnessLink(node: OperatedNode, link: ChildLink): void {
   if (link.succession.displaced !== null) witnessFencing(node, link);
   if (link.state === "alive") return recovered(node, link);
   if (node.owned.has(link.id)) return;
@@ -27,11 +18,11 @@ export function witnessLink(node: WitnessPort, link: ChildLink): void {
   if (link.state === "failed") troubled(node, link, "failure", `failed: ${link.endedWhy}`);
 }
 
-export function witnessFencing(node: WitnessPort, { path }: ChildLink): void {
+export function witnessFencing(node: OperatedNode, { path }: ChildLink): void {
   node.needIncidents().note("fencing", path, "a newer process has taken its path, and the older one is fenced");
 }
 
-export function witnessDecision(node: WitnessPort, link: ChildLink, decided: SupervisionDecision): void {
+export function witnessDecision(node: OperatedNode, link: ChildLink, decided: SupervisionDecision): void {
   const { decision, reason, exit, delayMs } = decided;
   if (decision === "restarting" || decision === "cooling") {
     troubled(node, link, "restart", `restarts${delayMs ? ` in ${Math.round(delayMs)} ms` : ""}: ${reason}`);
@@ -44,22 +35,22 @@ export function witnessDecision(node: WitnessPort, link: ChildLink, decided: Sup
   }
 }
 
-export function witnessRootState(root: WitnessPort, { state, failure }: StateChange): void {
+export function witnessRootState(root: OperatedNode, { state, failure }: StateChange): void {
   if (state === "FAILED") troubled(root, root.core, "failure", `failed: ${failure}`);
   if (state === "SYNCHRONIZED" || state === "DEGRADED") recovered(root, root.core);
 }
 
-export function witnessRootConnection(root: WitnessPort, { connected }: { readonly connected: boolean }): void {
+export function witnessRootConnection(root: OperatedNode, { connected }: { readonly connected: boolean }): void {
   if (connected) root.needIncidents().note("recovery", root.core.path, "its transport is connected again");
   else root.needIncidents().note("outage", root.core.path, "its transport is disconnected");
 }
 
-function troubled(node: WitnessPort, subject: Subject, kind: IncidentKind, text: string): void {
+function troubled(node: OperatedNode, subject: Subject, kind: IncidentKind, text: string): void {
   const incidents = node.needIncidents();
   incidents.troubled.add(subject);
   incidents.note(kind, subject.path, text);
 }
 
-function recovered({ incidents }: WitnessPort, subject: Subject): void {
+function recovered({ incidents }: OperatedNode, subject: Subject): void {
   if (incidents?.troubled.delete(subject) === true) incidents.note("recovery", subject.path, "ready again");
 }

@@ -1,0 +1,32 @@
+/** A running node as seen by code that spans its parts, such as the inboxes. No part imports it. */
+import type { Caller } from "./caller/caller.js";
+import type { Rivalry } from "./children/rivalry.js";
+import type { ClientDesk } from "./clients/client-desk.js";
+import type { DirectRoutes } from "./direct/direct-routes.js";
+import type { Ending } from "./ending/ending.js";
+import type { Lease } from "./heartbeat/lease.js";
+import type { Pulse } from "./heartbeat/pulse.js";
+import type { OperatedNode } from "./operating/operated-node.js";
+import type { Work } from "./work.js";
+
+export interface NodeParts extends OperatedNode {
+  readonly isStarted: boolean;
+  readonly isRoot: boolean;
+  readonly clients: ClientDesk | null;
+  readonly rivalry: Rivalry;
+  readonly pulse: Pulse;
+  readonly lease: Lease;
+  readonly work: Work;
+  readonly caller: Caller;
+  readonly ending: Ending;
+  readonly direct: DirectRoutes | null;
+  needDirect(): DirectRoutes;
+  requestCoordination(budgetMs?: number): void;
+  shutDown(timeoutMs: number, why: string): void;
+  /** How many children are in which state has changed. */
+  scheduleCounts(): void;
+  /** Of the node of a pool: a child may have begun to drain, or been held or released. */
+  membersChanged?(): void;
+  /** Of the node of a direct pool: the key with which its members verify tickets. */
+  readonly ticketKey?: Uint8Array | undefined;
+}
