@@ -4,7 +4,6 @@
  * Each part is made when it is needed first: ten thousand idle leaves hold none of them.
  */
 import { InvalidOptionError } from "../errors.js";
-import type { UpMessage } from "../protocol/messages.js";
 import { pathBelow } from "../protocol/path.js";
 import { type Profile, profileNumber } from "../protocol/view.js";
 import type { ChildLink } from "./children/child-link.js";
@@ -24,6 +23,7 @@ import type { Destination, Way } from "./routing/way.js";
 export interface WorkPort extends ExecutorPort, CommandRouterPort, BuiltInLanePort {
   readonly pulse: { enliven(): void };
   readonly phase: Phase;
+  readonly work: Work;
   /** Of the node of a pool: it takes the calls for the node's own path. */
   readonly pool?: Way;
 }
@@ -234,18 +234,8 @@ export class Work implements Workload {
   }
 
   #newRequests(): Requests {
-    const { core, uplink } = this.#port;
-    const sendUp = (message: UpMessage): void => uplink?.send(message);
-    const requests = new Requests({
-      core,
-      executor: this.requesting,
-      hasUplink: uplink !== null,
-      takesRequests: () => this.#port.phase !== "leaving",
-      sendUp,
-      parentVersion: () => uplink?.channel?.version ?? 0,
-      wayTo: (path, name) => this.wayTo(path, name),
-      absence: () => core.outage || (uplink?.absence ?? ""),
-    });
+    const { uplink } = this.#port;
+    const requests = new Requests(this.#port);
     // The session may have been opened long before the first request.
     if (uplink?.channel) requests.calls.opened({ sameExecutor: true });
     requests.calls.grant(uplink?.channel?.peerCredit ?? 0);

@@ -1,17 +1,7 @@
 /** The census of the children, kept up to date with each change instead of counted anew. */
 import type { LinkState } from "../../../machines/node/link.js";
 import { type ChildCounts, NO_CHILDREN } from "../../../machines/node/thresholds.js";
-
-/** What the tally needs of a link. */
-interface Counted {
-  readonly state: LinkState;
-  readonly critical: boolean;
-  readonly listed: boolean;
-  /** It has been ready since it came. */
-  readonly proven: boolean;
-  /** It is to be there. */
-  readonly wanted: boolean;
-}
+import type { ChildLink } from "./child-link.js";
 
 export class ChildTally {
   #counts = { ...NO_CHILDREN };
@@ -20,20 +10,20 @@ export class ChildTally {
     return { ...this.#counts };
   }
 
-  add(link: Counted): void {
+  add(link: ChildLink): void {
     this.#count(link, link.state, 1);
   }
 
-  change(link: Counted, from: LinkState): void {
+  change(link: ChildLink, from: LinkState): void {
     this.#count(link, from, -1);
     this.#count(link, link.state, 1);
   }
 
-  remove(link: Counted): void {
+  remove(link: ChildLink): void {
     this.#count(link, link.state, -1);
   }
 
-  #count(link: Counted, state: LinkState, by: 1 | -1): void {
+  #count(link: ChildLink, state: LinkState, by: 1 | -1): void {
     if (!link.wanted) return;
     const ready = state === "alive";
     if (!link.listed && !ready) return this.#countJoined(link, state, by);
@@ -46,7 +36,7 @@ export class ChildTally {
   }
 
   /** A child that came by itself and is not ready: missed if it was ready before, and did not leave in order. */
-  #countJoined(link: Counted, state: LinkState, by: 1 | -1): void {
+  #countJoined(link: ChildLink, state: LinkState, by: 1 | -1): void {
     if (link.proven && state !== "left") this.#counts.joinedMissing += by;
   }
 }

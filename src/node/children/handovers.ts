@@ -12,6 +12,7 @@ import type { CallTable } from "../../calls/call-table.js";
 import type { NodeCore } from "../core/core.js";
 import type { ChildLink } from "./child-link.js";
 import type { Voice } from "./voice.js";
+import type { AdmissionPort } from "./admission.js";
 
 export interface HandoverHost {
   readonly core: NodeCore;
@@ -20,11 +21,7 @@ export interface HandoverHost {
   get(id: string): ChildLink | undefined;
 }
 
-export interface HandoversPort {
-  /** Whether sessions may be opened. */
-  isCoordinating(): boolean;
-  /** Whether the node itself starts the child again. */
-  owns(id: string): boolean;
+export interface HandoversPort extends Pick<AdmissionPort, "isCoordinating" | "owns"> {
   /** A process that a newer one followed has left its path, or is lost. */
   formerEnded(link: ChildLink): void;
 }

@@ -2,22 +2,19 @@
  * Processes that speak outside of a present session: a child that was superseded, one that has left and waits for our last word,
  * one that obeys another parent, or one that we do not know. Made for the first of them: most nodes hear none.
  */
-import { compareEpochs, type Epoch, isEpochPossible } from "../../../machines/node/epoch.js";
+import { compareEpochs, isEpochPossible } from "../../../machines/node/epoch.js";
 import type { ErrorDuplicate, ErrorFenced, Frame, Message, UnknownMessage } from "../../protocol/messages.js";
 import { rememberLatest } from "../../protocol/remember-latest.js";
 import { RateLimit } from "../../time/rate-limit.js";
 import type { NodeCore } from "../core/core.js";
 import type { ChildLink } from "./child-link.js";
 import type { Voice } from "./voice.js";
+import type { AdmissionPort } from "./admission.js";
 
 /** What they bring about at the node. */
-export interface StrangersPort {
-  /** Whether sessions may be opened. */
-  isCoordinating(): boolean;
+export interface StrangersPort extends Pick<AdmissionPort, "isCoordinating" | "newerParentSeen"> {
   /** A child refuses us: too many parents claim our path. */
   refusedAsDuplicate(): void;
-  /** A child has seen a newer parent of our path. */
-  newerParentSeen(epoch: Epoch, isCertain: boolean): boolean;
 }
 
 /** How they are answered. */

@@ -27,7 +27,6 @@ import {
   type StatusCall,
   STATUSES,
   type StatusRequest,
-  type UpMessage,
   VERSION_WITH_ORIGINS,
   VERSION_WITH_ROUTES,
 } from "../../protocol/messages.js";
@@ -35,28 +34,19 @@ import { isPath, pathBelow } from "../../protocol/path.js";
 import { randomId } from "../../time/clock.js";
 import { reserveMs } from "../../time/reserve.js";
 import type { ChildLink } from "../children/child-link.js";
-import type { NodeCore } from "../core/core.js";
+import type { NodeCore, Phase } from "../core/core.js";
 import type { Executor } from "../handlers/executor.js";
 import { refusalBy } from "./authorization.js";
 import { onlyLooks } from "./built-in-lane.js";
 import { checkTicketRequest, refuseOldRelease } from "./ticket-requests.js";
 import type { Destination, Way } from "./way.js";
+import type { Uplink } from "../parent/uplink.js";
 
 export interface RequestsPort {
   readonly core: NodeCore;
-  /** Runs the handlers of `options.requests`. */
-  readonly executor: Executor;
-  /** Whether there is a parent to pass on to. */
-  readonly hasUplink: boolean;
-  /** Whether new ones are still passed on. */
-  takesRequests(): boolean;
-  sendUp(message: UpMessage): void;
-  /** Of the protocol that the parent speaks; 0 while there is no session with it. */
-  parentVersion(): number;
-  /** The way to a path from the root. */
-  wayTo(path: string, name: string): Destination;
-  /** Why the parent is not there, for people; empty while it is. */
-  absence(): string;
+  readonly uplink: Uplink | null;
+  readonly phase: Phase;
+  readonly work: { readonly requesting: Executor; wayTo(path: string, name: string): Destination };
 }
 
 interface Relayed {
@@ -89,20 +79,20 @@ export class Requests implements Way {
       // A parent that only broadcasts grants nothing: the first request makes it answer, and the answer grants the rest.
       firstCredit: 1,
       get absence() {
-        return port.absence();
+        return port.core.outage || (port.uplink?.absence ?? "");
       },
       hasHadOthers: false,
       get takesUrgent() {
-        return port.parentVersion() >= VERSION_WITH_ORIGINS;
+        return (port.uplink?.channel?.version ?? 0) >= VERSION_WITH_ORIGINS;
       },
       transmit: (call) => this.#transmit(call),
-      transmitCancel: (requestId) => port.sendUp({ kind: "status.cancelRequest", seq: 0, requestId }),
+      transmitCancel: (requestId) => port.uplink?.send({ kind: "status.cancelRequest", seq: 0, requestId }),
     });
   }
 
   /** Asks upward: the nearest ancestor that serves the name if `target` is empty, else the node at that path from the root. */
   submit(call: OutgoingCall, target: string): void {
-    if (!this.#port.hasUplink) return call.sink.settle(this.#unreachable(call, target), call.id);
+    if (this.#port.uplink === null) return call.sink.settle(this.#unreachable(call, target), call.id);
     call.target = target;
     this.calls.submit(call);
   }
@@ -119,7 +109,8 @@ export class Requests implements Way {
   receive(link: ChildLink, message: StatusRequest): void {
     link.requestsTaken++;
     const sink = this.#replyDown(link, message.requestId);
-    const { executor, hasUplink } = this.#port;
+    const executor = this.#port.work.requesting;
+    const hasUplink = this.#port.uplink !== null;
     const { requestId, name } = message;
     const key = requestKey(link, requestId);
     // Wherever it is: what is served here may have changed since it came first.
@@ -177,12 +168,12 @@ export class Requests implements Way {
 
   #passOnCall(link: ChildLink, message: StatusCall, sink: CallSink): void {
     const { requestId, path, name } = message;
-    const to = this.#port.wayTo(path, name);
+    const to = this.#port.work.wayTo(path, name);
     this.#passOn(link, message, sink, { id: idWithin(to.isElsewhere ? link.id : link.path, requestId), to });
   }
 
   #passOn(link: ChildLink, message: FromBelow, sink: CallSink, on: Pick<Relayed, "id" | "to">): void {
-    if (this.#port.takesRequests()) this.#relay(link, message, sink, on);
+    if (this.#port.phase !== "leaving") this.#relay(link, message, sink, on);
     else sink.settle(refused("DRAINING", `${this.#port.core.path} is stopping`), message.requestId);
   }
 
@@ -247,7 +238,7 @@ export class Requests implements Way {
     const key = requestKey(link, requestId);
     const relayed = this.#relayed.get(key);
     if (relayed !== undefined) return this.#cancelRelayed(relayed, link, requestId);
-    const outcome = this.#memory.recall(key, sessionOf(link)) ?? this.#port.executor.cancel(key);
+    const outcome = this.#memory.recall(key, sessionOf(link)) ?? this.#port.work.requesting.cancel(key);
     if (outcome !== undefined) this.#replyDown(link, requestId).settle(outcome, requestId);
   }
 
@@ -279,9 +270,9 @@ export class Requests implements Way {
     const origin = originAbove(core.path, content.origin);
     const msLeft = (): number => timeLeftMs(outgoing, core.now());
     const call = { seq: 0, requestId: id, name, input, meta, origin, urgent };
-    if (target === "") port.sendUp(withTimeLeft({ kind: "status.request", ...call }, msLeft));
-    else if (port.parentVersion() < VERSION_WITH_ORIGINS) this.calls.answered(id, OLD_PARENT);
-    else port.sendUp(withTimeLeft({ kind: "status.call", ...call, path: target, idempotent }, msLeft));
+    if (target === "") port.uplink?.send(withTimeLeft({ kind: "status.request", ...call }, msLeft));
+    else if ((port.uplink?.channel?.version ?? 0) < VERSION_WITH_ORIGINS) this.calls.answered(id, OLD_PARENT);
+    else port.uplink?.send(withTimeLeft({ kind: "status.call", ...call, path: target, idempotent }, msLeft));
   }
 
   #replyDown(link: ChildLink, requestId: string): CallSink {
