@@ -1,7 +1,5 @@
 /** The calls that a node's user makes: commands down, fan-outs, requests up. */
-import type { OutgoingCall } from "../../calls/call-entry.js";
 import { CallIds, idWithin } from "../../calls/call-ids.js";
-import type { CallSink } from "../../calls/call.js";
 import { type CommandError, InvalidOptionError, NodeEndedError, WrongStateError } from "../../errors.js";
 import type { Origin } from "../../protocol/messages.js";
 import { assertPath } from "../../protocol/path.js";
@@ -14,7 +12,7 @@ import type { CommandOptions, CommandOutcome, FanOut, FanOutOptions, RequestOpti
 import { assertCommandName } from "../options/commands.js";
 import type { CommandRouter } from "../routing/command-router.js";
 import type { Requests } from "../routing/requests.js";
-import type { Destination, Way } from "../routing/way.js";
+import type { Destination } from "../routing/way.js";
 import { Dispatch, type DispatchPort, type DispatchTaker } from "./dispatch.js";
 import { completionsNeeded, type FanOutCalls, runFanOut } from "./fan-out.js";
 import { measureFanOut } from "./measured-calls.js";
@@ -108,7 +106,7 @@ export class Caller implements DispatchPort {
   ): void {
     const call = prepareCall(this.core, requireTarget(target), name, input, options, origin);
     this.#requireStarted();
-    new Dispatch(this, call, target, call.key ?? this.#ids.next(), taker).startRoutable(options.signal);
+    new Dispatch(this, call, this.#below(target), call.key ?? this.#ids.next(), taker).startRoutable(options.signal);
   }
 
   fanOut<Output>(
@@ -145,7 +143,8 @@ export class Caller implements DispatchPort {
       const call = prepareCall(this.core, "", name, input, options, origin, IGNORED_BY_REQUESTS);
       this.#requireStarted();
       const taker = new ValuePromise(null, resolve, reject, options.signal);
-      new Dispatch(this.#requestPort(), call, "", this.#ids.next(), taker).start(options.signal);
+      const up = { way: this.#port.work.requests, target: "", isElsewhere: true };
+      new Dispatch(this, call, up, this.#ids.next(), taker).start(options.signal);
     });
   }
 
@@ -160,34 +159,19 @@ export class Caller implements DispatchPort {
     return new Promise((resolve: (value: Output) => void, reject) => {
       assertPath("path", path);
       assertCommandName("name", name);
-      const { way, target, isElsewhere } = this.#port.work.wayTo(path, name);
+      const to = this.#port.work.wayTo(path, name);
       const taker = new ValuePromise(this, resolve, reject, options.signal);
-      if (way === this.#port.work.router) return this.#command(target, name, input, options, origin, taker);
+      if (to.way === this.#port.work.router) return this.#command(to.target, name, input, options, origin, taker);
       const call = prepareCall(this.core, path, name, input, options, origin);
       this.#requireStarted();
-      const port = new WayPort(this, way, isElsewhere);
       // On its way it is known by its id alone, and one key may be given to several nodes.
       const id = call.key === null ? this.#ids.next() : idWithin(path, call.key);
-      new Dispatch(port, call, target, id, taker).startRoutable(options.signal);
+      new Dispatch(this, call, to, id, taker).startRoutable(options.signal);
     });
   }
 
-  /** For people, of a target of a command. */
-  addressOf(target: string): string {
-    return `${this.core.path}.${target}`;
-  }
-
-  lineOf(target: string): string {
-    return target;
-  }
-
-  /** Hands a command to the child that leads to its target. */
-  submit(call: OutgoingCall, target: string): void {
-    this.#port.work.router.submit(call, target);
-  }
-
-  cancel(id: string, target: string, sink: CallSink): void {
-    this.#port.work.router.cancel(id, target, sink);
+  #below(target: string): Destination {
+    return { way: this.#port.work.router, target, isElsewhere: false };
   }
 
   #requireStarted(): void {
@@ -195,10 +179,6 @@ export class Caller implements DispatchPort {
     if (phase === "created")
       throw new WrongStateError(`node ${this.#port.core.path} is not started; await start() first`);
     if (phase === "ended") throw new NodeEndedError(this.#port.core.path, "create a new one");
-  }
-
-  #requestPort(): DispatchPort {
-    return new WayPort(this, this.#port.work.requests, true);
   }
 
   /**
@@ -220,7 +200,7 @@ export class Caller implements DispatchPort {
       // Targets behind one child share links on the way, so each call needs an id of its own.
       calls: (done) => {
         const taker = new OutcomeTaker(this, done);
-        return paths.map((path) => new Dispatch(this, content, path, this.#ids.next(), taker));
+        return paths.map((path) => new Dispatch(this, content, this.#below(path), this.#ids.next(), taker));
       },
       start: (dispatch, place) => {
         const link = links[place];
@@ -237,7 +217,7 @@ export class Caller implements DispatchPort {
     return {
       calls: (done) => {
         const taker = new OutcomeTaker(this, done);
-        return links.map((link) => new Dispatch(this, content, link.id, id, taker));
+        return links.map((link) => new Dispatch(this, content, this.#below(link.id), id, taker));
       },
       start: (dispatch, place) => {
         if (place === 0) this.#port.children.broadcaster.send(toCommandRun({ id, target: "", content }, this.core));
@@ -259,53 +239,6 @@ export class Caller implements DispatchPort {
       else log.warn(fields, error.message);
       emitter.emit("command.undelivered", { path: error.path, name, error });
     });
-  }
-}
-
-/** Calls that go to the parent, or to this node's own handlers. */
-class WayPort implements DispatchPort {
-  readonly #caller: Caller;
-  readonly #way: Way;
-  readonly #isUp: boolean;
-
-  constructor(caller: Caller, way: Way, isUp: boolean) {
-    this.#caller = caller;
-    this.#way = way;
-    this.#isUp = isUp;
-  }
-
-  get core(): NodeCore {
-    return this.#caller.core;
-  }
-
-  get retries(): Retries {
-    return this.#caller.retries;
-  }
-
-  get direct(): DirectRoutes | null {
-    return this.#caller.direct;
-  }
-
-  needDirect(): DirectRoutes {
-    return this.#caller.needDirect();
-  }
-
-  addressOf(target: string): string {
-    if (target === "") return this.core.path;
-    return this.#isUp ? target : this.#caller.addressOf(target);
-  }
-
-  /** Begins with a dot, as no child's does: it goes on when the parent is there. */
-  lineOf(target: string): string {
-    return this.#isUp && target !== "" ? `.${target}` : target;
-  }
-
-  submit(call: OutgoingCall, target: string): void {
-    this.#way.submit(call, target);
-  }
-
-  cancel(id: string, target: string, sink: CallSink): void {
-    this.#way.cancel(id, target, sink);
   }
 }
 

@@ -16,19 +16,15 @@ import type { DirectRoutes } from "../direct/direct-routes.js";
 import type { Measured } from "../options/instruments.js";
 import { beginCall, endCall, withHeaders } from "./measured-calls.js";
 import { isLoop, type PreparedCall, type Uncompleted } from "./prepared-call.js";
-import type { Way } from "../routing/way.js";
+import type { Destination, Way } from "../routing/way.js";
 import type { Retries, Waiting } from "./retries.js";
 
-export interface DispatchPort extends Way {
+export interface DispatchPort {
   readonly core: NodeCore;
   readonly retries: Retries;
   /** Null while the node knows no direct group. */
   readonly direct: DirectRoutes | null;
   needDirect(): DirectRoutes;
-  /** Where a target is, from the root, for people. */
-  addressOf(target: string): string;
-  /** The line in which calls to a target wait to be sent again. */
-  lineOf(target: string): string;
 }
 
 /** Gets what a dispatched call came to: one of the two, once. */
@@ -61,8 +57,10 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   readonly content: PreparedCall;
   readonly #taker: DispatchTaker;
   readonly id: string;
-  /** Path below this node. */
+  /** The target, as `Destination` has it. */
   readonly path: string;
+  readonly #way: Way;
+  readonly #isElsewhere: boolean;
   readonly #port: DispatchPort;
   /** Among which it counts. */
   readonly #ownCalls: OwnCalls;
@@ -86,13 +84,15 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   directCall: DirectCall | null = null;
   #mayGoDirect = false;
 
-  constructor(port: DispatchPort, content: PreparedCall, path: string, id: string, taker: DispatchTaker) {
+  constructor(port: DispatchPort, content: PreparedCall, to: Destination, id: string, taker: DispatchTaker) {
     this.id = id;
-    this.path = path;
+    this.path = to.target;
+    this.#way = to.way;
+    this.#isElsewhere = to.isElsewhere;
     this.#port = port;
     if (port.core.options.telemetry !== null && content.isMeasured !== true)
-      this.#measured = beginCall(port.core, "call", content, path === "" ? "" : port.addressOf(path));
-    this.content = withHeaders(port.core, content, path, this.#measured);
+      this.#measured = beginCall(port.core, "call", content, this.path === "" ? "" : this.#address);
+    this.content = withHeaders(port.core, content, this.path, this.#measured);
     this.#taker = taker;
     this.#ownCalls = port.core.ownCalls;
     this.#ownCalls.underWay++;
@@ -104,7 +104,8 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
 
   /** Where it waits to be sent again. One that needs a document may be refused for that alone: it holds up only its like. */
   get #line(): string {
-    const line = this.#port.lineOf(this.path);
+    // A line upward begins with a dot, as no child's does: it goes on when the parent is there.
+    const line = this.#isElsewhere && this.path !== "" ? `.${this.path}` : this.path;
     return this.content.minSyncVersion === 0 ? line : `${line}.`;
   }
 
@@ -140,7 +141,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
     if (this.#isDone) return;
     this.#finish(this.#isUnderWay || this.#mayHaveBegun ? CANCELLED : CANCELLED_UNSENT);
     if (this.directCall !== null) this.directCall.cancel();
-    else if (this.#isStarted) this.#port.cancel(this.id, this.path, this);
+    else if (this.#isStarted) this.#way.cancel(this.id, this.path, this);
   }
 
   sent(): void {
@@ -177,11 +178,13 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   #submit(): void {
     this.#isStarted = true;
     const route = this.#mayGoDirect ? this.#port.direct?.routeTo(this.#address) : undefined;
-    if (route?.submit(this) !== true) this.#port.submit(this, this.path);
+    if (route?.submit(this) !== true) this.#way.submit(this, this.path);
   }
 
+  /** Where the target is, from the root. */
   get #address(): string {
-    return this.#port.addressOf(this.path);
+    if (this.path === "") return this.#port.core.path;
+    return this.#isElsewhere ? this.path : `${this.#port.core.path}.${this.path}`;
   }
 
   #isToWait({ status, code }: Outcome): boolean {
@@ -270,7 +273,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
       status,
       code: code === "" ? "HANDLER_FAILED" : code,
       message: code === "DEADLINE_EXCEEDED" ? `no result within ${timeoutMs} ms: ${message}` : message,
-      path: this.#port.addressOf(this.path),
+      path: this.#address,
       name: this.content.name,
       commandId: this.content.key ?? this.id,
       handlerCode,
