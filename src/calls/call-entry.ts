@@ -1,7 +1,7 @@
 /** One call under way over one link, and who waits for it. */
 import type { CommandState } from "../../machines/node/command.js";
 import type { Meta, Origin } from "../protocol/messages.js";
-import type { CallSink, Outcome } from "./call.js";
+import { type CallSink, type Outcome, refused, uncompleted } from "./call.js";
 import type { Payload } from "../protocol/payload.js";
 
 /** What a call says to whomever it goes. */
@@ -46,6 +46,10 @@ export function timeLeftMs({ content, heir }: Omit<OutgoingCall, "sink">, nowMs:
   return Math.max(0, Math.ceil(content.deadlineAtMs - nowMs));
 }
 
+export const EXPIRED = uncompleted("timedOut", "DEADLINE_EXCEEDED", "the deadline passed");
+export const CANCELLED = uncompleted("cancelled", "CANCELLED", "cancelled by the caller");
+export const CANCELLED_UNSENT = refused("CANCELLED", "cancelled before it was sent");
+
 export class CallEntry {
   call: OutgoingCall;
   state: CommandState = "queued";
@@ -72,11 +76,13 @@ export class CallEntry {
     this.#callers = [...this.callers, call];
   }
 
-  part(call: OutgoingCall): void {
+  /** One of several callers gets its outcome; the call goes on for the others. */
+  part(call: OutgoingCall, outcome: Outcome): void {
     this.#callers = this.callers.filter((caller) => caller !== call);
     // What is sent says how much time is left to those who still wait.
     this.call = this.#callers[0] ?? this.call;
     if (call !== this.call) call.heir = this.call;
+    call.sink.settle(outcome, call.id);
   }
 
   sent(): void {

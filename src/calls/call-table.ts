@@ -9,7 +9,7 @@ import { type CommandEventType, type CommandState, commandTable } from "../../ma
 import type { Clock } from "../time/clock.js";
 import { Alarm, type AlarmPort } from "../time/alarm.js";
 import { type CallSink, type Outcome, refused, uncompleted, URGENT_CALLS_MAX, withoutCertainty } from "./call.js";
-import { CallEntry, type OutgoingCall } from "./call-entry.js";
+import { CallEntry, CANCELLED, CANCELLED_UNSENT, EXPIRED, type OutgoingCall } from "./call-entry.js";
 import { Registry } from "./registry.js";
 
 export interface CallTablePort {
@@ -168,7 +168,7 @@ export class CallTable implements AlarmPort {
     if (caller === undefined) return;
     const { state } = entry;
     const outcome = state === "queued" ? CANCELLED_UNSENT : CANCELLED;
-    if (entry.isShared) return this.#part(entry, caller, outcome);
+    if (entry.isShared) return entry.part(caller, outcome);
     this.#advance(entry, "command.cancel");
     entry.call.heir = null;
     if (state !== "queued") this.#sendCancel(entry);
@@ -298,12 +298,6 @@ export class CallTable implements AlarmPort {
     this.#alarm.coverUntil(call.content.deadlineAtMs);
   }
 
-  /** A caller gets its outcome. */
-  #part(entry: CallEntry, caller: OutgoingCall, outcome: Outcome): void {
-    entry.part(caller);
-    caller.sink.settle(outcome, caller.id);
-  }
-
   /** Ends what has expired, for the alarm. */
   wake(nowMs: number): number {
     for (const entry of this.#entries.values()) {
@@ -322,7 +316,7 @@ export class CallTable implements AlarmPort {
     const { absence } = this.#port;
     const expired = entry.state === "queued" ? EXPIRED_UNSENT : EXPIRED;
     const outcome = absence === "" ? expired : { ...expired, message: absence };
-    if (entry.isShared) return this.#part(entry, caller, outcome);
+    if (entry.isShared) return entry.part(caller, outcome);
     const wasSent = entry.state === "sent";
     const state = this.#advance(entry, "command.expired");
     // First: handlers of this very node confirm a cancel at once.
@@ -456,10 +450,7 @@ function expiryOf({ state }: CallEntry, { content }: OutgoingCall): number {
   return state === "queued" ? (content.sendUntilMs ?? content.deadlineAtMs) : content.deadlineAtMs;
 }
 
-const EXPIRED = uncompleted("timedOut", "DEADLINE_EXCEEDED", "the deadline passed");
 const EXPIRED_UNSENT = refused("DEADLINE_EXCEEDED", "the deadline passed before it could be sent");
-const CANCELLED = uncompleted("cancelled", "CANCELLED", "cancelled by the caller");
-const CANCELLED_UNSENT = refused("CANCELLED", "cancelled before it was sent");
 
 const EVENT_BY_STATUS: Readonly<Record<Outcome["status"], CommandEventType>> = {
   completed: "command.completed",

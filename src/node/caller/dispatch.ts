@@ -2,7 +2,7 @@
  * Calls from the user's side: one command with its retries, deadline and cancellation, as a promise or an outcome.
  */
 import { nextBackoffMs } from "../../../machines/supervision/backoff.js";
-import type { OutgoingCall } from "../../calls/call-entry.js";
+import { CANCELLED, CANCELLED_UNSENT, type OutgoingCall } from "../../calls/call-entry.js";
 import { type CallSink, type Outcome, refused, uncompleted, withoutCertainty } from "../../calls/call.js";
 import { CommandError, type CommandErrorCode } from "../../errors.js";
 import { callUser } from "../../mishaps.js";
@@ -42,8 +42,6 @@ const RETRYABLE: ReadonlySet<CommandErrorCode | ""> = new Set<CommandErrorCode>(
   "EXECUTOR_LOST",
 ]);
 
-const CANCELLED = uncompleted("cancelled", "CANCELLED", "cancelled by the caller");
-const CANCELLED_UNSENT = refused("CANCELLED", "cancelled before it was sent");
 const BEHIND_OTHERS = refused("UNAVAILABLE", "earlier calls wait to be sent again");
 
 function looping(hopsMax: number): Outcome {

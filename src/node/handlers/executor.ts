@@ -32,6 +32,7 @@ import { guardSignal } from "../../guarded-signal.js";
 import { Hold, type NodeHold, passesHold } from "./hold.js";
 import { toldBy } from "./told-failure.js";
 import { waitingFor } from "./waiting-handlers.js";
+import { CANCELLED, EXPIRED } from "../../calls/call-entry.js";
 
 /** What a prepared handler gets; the node adds its own parts for the user. */
 export interface Invocation {
@@ -285,22 +286,21 @@ export class Executor implements AlarmPort {
    * way: the caller may have missed that.
    */
   cancel(id: string): Outcome | undefined {
-    const outcome = uncompleted("cancelled", "CANCELLED", "cancelled by the caller");
     const entry = this.#known.add(id) ? undefined : this.#calls.get(id);
     if (entry !== undefined) {
-      this.#cancel(entry, outcome);
+      this.#cancel(entry);
       return undefined;
     }
-    if (this.#known.outcomeOf(id) === undefined) this.#known.ended(id, outcome);
+    if (this.#known.outcomeOf(id) === undefined) this.#known.ended(id, CANCELLED);
     return this.#known.outcomeOf(id);
   }
 
   /** Those that wait may be cancelled next: none is started before that was read. */
-  #cancel(entry: Entry, outcome: Outcome): void {
+  #cancel(entry: Entry): void {
     const wasPumping = this.#isPumping;
     this.#isPumping = true;
     try {
-      this.#finish(entry, outcome);
+      this.#finish(entry, CANCELLED);
     } finally {
       this.#isPumping = wasPumping;
     }
@@ -577,8 +577,6 @@ export class Executor implements AlarmPort {
     if (this.#queue.size > 0) this.#pump();
   }
 }
-
-const EXPIRED = uncompleted("timedOut", "DEADLINE_EXCEEDED", "the deadline passed");
 
 const AWAITS_PARENT = refused("NOT_READY", "the node starts no handler until it has heard from its parent");
 

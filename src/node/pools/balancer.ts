@@ -17,7 +17,7 @@ import {
   URGENT_CALLS_MAX,
   withRouteOffer,
 } from "../../calls/call.js";
-import type { CallContent, OutgoingCall } from "../../calls/call-entry.js";
+import { type CallContent, CANCELLED, CANCELLED_UNSENT, EXPIRED, type OutgoingCall } from "../../calls/call-entry.js";
 import { OutcomeCache } from "../../calls/outcome-cache.js";
 import { Registry } from "../../calls/registry.js";
 import { isReservedName, TICKET_REQUEST } from "../../protocol/direct.js";
@@ -114,7 +114,7 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
     const entry = this.#calls.get(id);
     const caller = entry?.callers.find((each) => each.sink === sink);
     if (entry === undefined || caller === undefined) return;
-    if (entry.isShared) return this.#part(entry, caller, CANCELLED);
+    if (entry.isShared) return entry.part(caller, CANCELLED);
     entry.isCancelled = true;
     if (entry.attempt === null) this.#finish(entry, CANCELLED_UNSENT);
     else entry.attempt.cancel();
@@ -149,7 +149,7 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
       for (const caller of entry.callers) {
         const atMs = expiryOf(entry, caller);
         if (atMs > nowMs) nextMs = Math.min(nextMs, atMs);
-        else if (entry.isShared) this.#part(entry, caller, EXPIRED);
+        else if (entry.isShared) entry.part(caller, EXPIRED);
         else if (entry.attempt !== null) this.#finish(entry, EXPIRED);
         else this.#finish(entry, refused("DEADLINE_EXCEEDED", this.#obstacle()));
       }
@@ -235,12 +235,6 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
     }
   }
 
-  /** One of several callers gets its outcome; the call goes on for the others. */
-  #part(entry: PoolCall, caller: OutgoingCall, outcome: Outcome): void {
-    entry.part(caller);
-    caller.sink.settle(outcome, caller.id);
-  }
-
   #finish(entry: PoolCall, outcome: Outcome): void {
     const { call } = entry;
     if (!this.#calls.delete(call.id)) return;
@@ -291,7 +285,3 @@ function mayComeTwice({ content }: OutgoingCall): boolean {
 function expiryOf({ attempt }: PoolCall, { content }: OutgoingCall): number {
   return attempt === null ? (content.sendUntilMs ?? content.deadlineAtMs) : content.deadlineAtMs;
 }
-
-const EXPIRED = uncompleted("timedOut", "DEADLINE_EXCEEDED", "the deadline passed");
-const CANCELLED = uncompleted("cancelled", "CANCELLED", "cancelled by the caller");
-const CANCELLED_UNSENT = refused("CANCELLED", "cancelled before it was sent");

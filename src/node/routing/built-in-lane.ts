@@ -5,7 +5,7 @@
  * BL1. A call is sent down once. It ends with the session that it was sent in, or at its deadline.
  * BL2. The calls under way are bounded.
  */
-import type { OutgoingCall } from "../../calls/call-entry.js";
+import { CANCELLED, EXPIRED, type OutgoingCall } from "../../calls/call-entry.js";
 import { type CallSink, completed, detailsMaxBytes, type Outcome, refused, uncompleted } from "../../calls/call.js";
 import { textOf } from "../../mishaps.js";
 import { splitTarget } from "../../protocol/path.js";
@@ -117,7 +117,7 @@ export class BuiltInLane implements Way {
   cancel(id: string, _target: string, sink: CallSink): boolean {
     const entry = this.#calls.get(id);
     if (entry?.call.sink !== sink) return false;
-    this.#giveUp(entry, uncompleted("cancelled", "CANCELLED", "cancelled by the caller"));
+    this.#giveUp(entry, CANCELLED);
     return true;
   }
 
@@ -146,7 +146,7 @@ export class BuiltInLane implements Way {
     for (const entry of this.#calls.values()) {
       const { deadlineAtMs } = entry.call.content;
       if (deadlineAtMs > nowMs) nextMs = Math.min(nextMs, deadlineAtMs);
-      else this.#giveUp(entry, uncompleted("timedOut", "DEADLINE_EXCEEDED", "the deadline passed"));
+      else this.#giveUp(entry, EXPIRED);
     }
     return nextMs;
   }

@@ -1,14 +1,7 @@
 /** Commands that come from the parent: run here, or passed on to the child that leads to their target. */
-import type { OutgoingCall } from "../../calls/call-entry.js";
+import { CANCELLED, type OutgoingCall } from "../../calls/call-entry.js";
 import { callCountIn } from "../../calls/call-ids.js";
-import {
-  type CallSink,
-  isOfItsSession,
-  type Outcome,
-  refused,
-  uncompleted,
-  withFittingDetails,
-} from "../../calls/call.js";
+import { type CallSink, isOfItsSession, type Outcome, refused, withFittingDetails } from "../../calls/call.js";
 import { noteTarget } from "../../calls/lost-answers.js";
 import { Registry } from "../../calls/registry.js";
 import { RelayMemory } from "../../calls/relay-memory.js";
@@ -350,8 +343,6 @@ function isRefusedBelow(link: ChildLink, { id, content }: OutgoingCall, rest: st
   if (content.idempotent || !link.isOpen || !link.refuses(rest)) return false;
   return callCountIn(id, BOOT_LENGTH) !== -1 && !link.keepsCalls();
 }
-
-const CANCELLED = uncompleted("cancelled", "CANCELLED", "cancelled by the caller");
 
 /** The message that tells a caller the outcome of its command. */
 export function toAnswer(commandId: string, outcome: Outcome, maxBytes: number): UpMessage {

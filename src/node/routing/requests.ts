@@ -2,7 +2,7 @@
  * What goes up: requests, answered by the nearest ancestor that serves the name, and calls for nodes elsewhere, which turn
  * at the nearest ancestor that both have. Each parent writes who called: a child can name nobody but itself and those below.
  */
-import { type OutgoingCall, timeLeftMs } from "../../calls/call-entry.js";
+import { CANCELLED, type OutgoingCall, timeLeftMs } from "../../calls/call-entry.js";
 import { idWithin } from "../../calls/call-ids.js";
 import { CallTable } from "../../calls/call-table.js";
 import {
@@ -342,7 +342,6 @@ function originAbove(path: string, origin: Origin | null): Origin | null {
   return { ...origin, caller: pathBelow(path, origin.caller) };
 }
 
-const CANCELLED = uncompleted("cancelled", "CANCELLED", "cancelled by the caller");
 const NO_TICKET = refused("UNKNOWN_COMMAND", "a ticket is asked for by a call to a path, not by a request");
 const TOO_LARGE = refused("TOO_LARGE_FOR_HOP", "the call is larger than what the transport carries by now");
 const OLD_PARENT = refused(
