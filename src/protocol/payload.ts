@@ -85,6 +85,15 @@ export function decodePayload(payload: Payload, field: string): unknown {
   }
 }
 
+/** Null for a garbled payload. */
+export function decodeOrNull(payload: Payload): unknown {
+  try {
+    return decodePayload(payload, "payload");
+  } catch {
+    return null;
+  }
+}
+
 /** Payloads with dates or bigints, and what is none. */
 function decodeRarely(bytes: Uint8Array, field: string): unknown {
   const { end, hasBinary } = survey(bytes, 0, PAYLOADS);

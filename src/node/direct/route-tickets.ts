@@ -9,7 +9,7 @@ import type { CallContent } from "../../calls/call-entry.js";
 import type { Outcome } from "../../calls/call.js";
 import { isTicketGrant, OPERATION_HEADER, TICKET_REQUEST, type TicketGrant } from "../../protocol/direct.js";
 import type { Ticket } from "../../protocol/messages.js";
-import { decodePayload, UNDEFINED_PAYLOAD } from "../../protocol/payload.js";
+import { decodeOrNull, UNDEFINED_PAYLOAD } from "../../protocol/payload.js";
 import { NEVER_MS, randomId } from "../../time/clock.js";
 import type { NodeCore } from "../core/core.js";
 import type { FallbackReason } from "../options/activity.js";
@@ -124,8 +124,8 @@ export class RouteTickets {
     const { status, code } = outcome;
     this.#isAsking = false;
     if (this.#port.core.isOver) return;
-    const grant = status === "completed" ? grantIn(outcome) : null;
-    if (grant !== null) this.#take(grant);
+    const grant = status === "completed" ? decodeOrNull(outcome.output) : null;
+    if (isTicketGrant(grant)) this.#take(grant);
     else if (status === "completed" || code === "FORBIDDEN" || code === "UNKNOWN_COMMAND") this.#denied(outcome); // DK2
     else this.#retryLater();
     this.#port.wakeAt(this.#dueAtMs);
@@ -155,14 +155,5 @@ export class RouteTickets {
     // A request that has waited in vain is followed at once, so that one is always on its way when the root returns.
     this.#dueAtMs = this.#askedAtMs + exponentialDelayMs(RETRY_MIN_MS, 2_000, this.#failures);
     this.#failures += 1;
-  }
-}
-
-function grantIn({ output }: Outcome): TicketGrant | null {
-  try {
-    const grant = decodePayload(output, "ticket");
-    return isTicketGrant(grant) ? grant : null;
-  } catch {
-    return null;
   }
 }

@@ -6,7 +6,7 @@
  * DR3. A route that is not used ends by itself, with its sessions, subscriptions and timers.
  */
 import { isMemberList, isReservedName, type TicketGrant } from "../../protocol/direct.js";
-import { decodePayload } from "../../protocol/payload.js";
+import { decodeOrNull } from "../../protocol/payload.js";
 import { membersSubject } from "../../protocol/subjects.js";
 import { Alarm, type AlarmPort } from "../../time/alarm.js";
 import type { Clock } from "../../time/clock.js";
@@ -164,7 +164,7 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
   }
 
   #receiveList(bytes: Uint8Array): void {
-    const list = decoded(bytes);
+    const list = decodeOrNull(bytes);
     if (!isMemberList(list)) return this.core.drop(this.#group, "bad member list");
     this.members.update(list, "published");
     this.#followIssuer();
@@ -182,12 +182,4 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
 function pinnedReason({ content: { key = null, minSyncVersion } }: RoutableCall): FallbackReason | null {
   if (key !== null) return "commandId";
   return minSyncVersion > 0 ? "minSyncVersion" : null;
-}
-
-function decoded(bytes: Uint8Array): unknown {
-  try {
-    return decodePayload(bytes, "members");
-  } catch {
-    return null;
-  }
 }

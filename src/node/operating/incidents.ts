@@ -12,7 +12,7 @@ import { sendableText } from "../../protocol/fields.js";
 import { type Incident, type IncidentKind, toIncident } from "../../protocol/incident.js";
 import { VERSION_WITH_ORIGINS } from "../../protocol/messages.js";
 import { pathBelow } from "../../protocol/path.js";
-import { decodePayload, encodePayload } from "../../protocol/payload.js";
+import { decodeOrNull, encodePayload } from "../../protocol/payload.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { NodeCore } from "../core/core.js";
 import type { Uplink } from "../parent/uplink.js";
@@ -58,8 +58,8 @@ export class Incidents {
   }
 
   receive(link: ChildLink, data: Uint8Array): void {
-    const told = decoded(data);
-    if (told === null) return this.#port.core.drop(link.id, "garbled incidents");
+    const told = decodeOrNull(data);
+    if (!Array.isArray(told)) return this.#port.core.drop(link.id, "garbled incidents");
     for (const incident of told.map(toIncident)) {
       if (incident === null || pathBelow(link.path, incident.path) === null) continue; // IN2
       const atMs = Math.min(incident.atMs, this.#nowMs);
@@ -114,13 +114,4 @@ export class Incidents {
 /** With the path, since ids can be foreseen: a child could use up those of other branches (IN2). */
 function keyOf({ path, id }: Incident): string {
   return `${path} ${id}`;
-}
-
-function decoded(data: Uint8Array): readonly unknown[] | null {
-  try {
-    const value = decodePayload(data, "data");
-    return Array.isArray(value) ? value : null;
-  } catch {
-    return null;
-  }
 }

@@ -1,7 +1,7 @@
 /** The calls of a view. They are none of the user's: no node waits for them when it leaves, or logs that one was refused. */
 import type { CallSink, Outcome } from "../../calls/call.js";
 import { CommandError } from "../../errors.js";
-import { decodePayload } from "../../protocol/payload.js";
+import { decodeOrNull } from "../../protocol/payload.js";
 import { randomId } from "../../time/clock.js";
 import { prepareCall } from "../caller/prepared-call.js";
 import type { NodeCore } from "../core/core.js";
@@ -68,15 +68,7 @@ function answerIn<Answer>(outcome: Outcome, question: Question<Answer>, commandI
   const { status, code, message } = outcome;
   const call = { path: question.path, name: question.name, commandId };
   if (status !== "completed") return new CommandError({ ...call, status, code: code || "HANDLER_FAILED", message });
-  const value = decoded(outcome);
+  const value = decodeOrNull(outcome.output);
   if (question.isAnswer(value)) return value;
   return new CommandError({ ...call, status: "failed", code: "INVALID_RESULT", message: "its answer is garbled" });
-}
-
-function decoded({ output }: Outcome): unknown {
-  try {
-    return decodePayload(output, "result");
-  } catch {
-    return null;
-  }
 }
