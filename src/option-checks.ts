@@ -50,6 +50,11 @@ export function notBoth(option: string, value: unknown, oldOption: string, oldVa
 }
 
 /** Strict, because it travels as a boolean. */
+export function boundedText<Text extends string>(option: string, value: Text, lengthMax: number): Text {
+  if (typeof value === "string" && value.length >= 1 && value.length <= lengthMax && value.isWellFormed()) return value;
+  throw new InvalidOptionError(option, value, `a well-formed string of 1 to ${lengthMax} characters`);
+}
+
 export function flag(option: string, value: boolean): boolean {
   if (typeof value !== "boolean") throw new InvalidOptionError(option, value, "true or false");
   return value;

@@ -5,6 +5,7 @@ import { InvalidOptionError, PayloadTooLargeError } from "../../errors.js";
 import {
   abortSignal,
   atLeast,
+  boundedText,
   callable,
   delay,
   flag,
@@ -83,7 +84,7 @@ export function prepareCall(
   const { idempotent = false, minSyncVersion = 0 } = options;
   const headers = options.meta ?? null;
   const meta = copyMeta(options.key === undefined ? headers : withKey(headers, options.key));
-  assertCommandId(given.commandId);
+  if (given.commandId !== undefined) boundedText("commandId", given.commandId, 64);
   if (options.signal !== undefined) abortSignal("signal", options.signal);
   if (!Number.isSafeInteger(minSyncVersion) || minSyncVersion < 0) {
     throw new InvalidOptionError("minSyncVersion", minSyncVersion, "an integer >= 0");
@@ -126,12 +127,6 @@ function copyMeta(given: Meta | null): Meta | null {
   if (copy === null || !isMeta(copy))
     throw new InvalidOptionError("meta", given, "a map of at most 32 well-formed texts");
   return copy;
-}
-
-function assertCommandId(given: unknown): void {
-  if (given === undefined) return;
-  if (typeof given === "string" && given.length >= 1 && given.length <= 64 && given.isWellFormed()) return;
-  throw new InvalidOptionError("commandId", given, "a well-formed string of 1 to 64 characters");
 }
 
 function resolveRetry(options: CommandOptions, idempotent: boolean): RetryOptions {

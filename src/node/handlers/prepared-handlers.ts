@@ -4,7 +4,7 @@ import { callable, known, record } from "../../option-checks.js";
 import type { Commands, Handler, ValidatedHandler } from "../options/commands.js";
 import type { Contract, ServedOperation, ServiceHandlers } from "../options/contract.js";
 import type { Operation } from "../options/operation.js";
-import { describeIssues } from "../options/schema-issues.js";
+import { describeIssues, validate } from "../options/schema-issues.js";
 import { contextOf } from "./call-context.js";
 import { type Handlers, InvalidInput, InvalidResult, type PreparedHandler } from "./executor.js";
 
@@ -47,7 +47,7 @@ function prepare(command: Handler | ValidatedHandler): PreparedHandler {
     return (input, invocation, environment) => command(input as never, contextOf(invocation, environment));
   }
   const handler: PreparedHandler = async (input, invocation, environment) => {
-    const value = await validate(command.input, input);
+    const value = await validate(command.input, input, (issues) => new InvalidInput(issues));
     return command.run(value as never, contextOf(invocation, environment));
   };
   schemas.set(handler, { input: command.input, output: null });
@@ -82,10 +82,4 @@ function prepareOperation({ input, output }: Operation<never, unknown, unknown, 
   };
   schemas.set(checked, { input, output });
   return checked;
-}
-
-async function validate(schema: StandardSchemaV1, input: unknown): Promise<unknown> {
-  const result = await schema["~standard"].validate(input);
-  if (result.issues === undefined) return result.value;
-  throw new InvalidInput(describeIssues(result.issues));
 }

@@ -1,7 +1,7 @@
 /** Handlers of commands and requests as users declare them, and what a handler knows of its call. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { InvalidOptionError } from "../../errors.js";
-import { record } from "../../option-checks.js";
+import { boundedText, record } from "../../option-checks.js";
 import type { Meta } from "../../protocol/messages.js";
 import type { Calls } from "./calls.js";
 
@@ -100,7 +100,5 @@ export function assertSchema(option: string, given: unknown): void {
 }
 
 export function assertCommandName(option: string, name: unknown): asserts name is string {
-  if (typeof name !== "string" || name.length < 1 || name.length > NAME_LENGTH_MAX || !name.isWellFormed()) {
-    throw new InvalidOptionError(option, name, `a well-formed string of 1 to ${NAME_LENGTH_MAX} characters`);
-  }
+  boundedText(option, name as string, NAME_LENGTH_MAX);
 }

@@ -1,7 +1,6 @@
 /** How a handler says what went wrong so that callers can decide by it. */
 import { brandClasses } from "../../browser/brand.js";
-import { InvalidOptionError } from "../../errors.js";
-import { flag } from "../../option-checks.js";
+import { boundedText, flag } from "../../option-checks.js";
 
 export interface HandlerErrorOptions<Details = unknown> extends ErrorOptions {
   /** For people. @default the code */
@@ -53,8 +52,5 @@ brandClasses({ HandlerError });
 
 /** @throws InvalidOptionError */
 export function assertCode<Code extends string>(code: Code): Code {
-  if (typeof code === "string" && code.length >= 1 && code.length <= CODE_LENGTH_MAX && code.isWellFormed()) {
-    return code;
-  }
-  throw new InvalidOptionError("code", code, `a well-formed string of 1 to ${CODE_LENGTH_MAX} characters`);
+  return boundedText("code", code, CODE_LENGTH_MAX);
 }

@@ -1,7 +1,7 @@
 /** What users declare of a pool, and how a call names its key. */
 import type { SpareOptions } from "../../../machines/pools/sparing.js";
 import { InvalidOptionError } from "../../errors.js";
-import { atLeast, delay, flag, known, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { atLeast, boundedText, delay, flag, known, oneOf, positiveInteger, record } from "../../option-checks.js";
 import type { Meta } from "../../protocol/messages.js";
 import { POOL_DEFAULTS } from "./defaults.js";
 
@@ -82,9 +82,7 @@ const KEY_LENGTH_MAX = 256;
 
 /** @throws InvalidOptionError */
 export function withKey(meta: Meta | null, key: string): Meta {
-  if (typeof key !== "string" || key === "" || key.length > KEY_LENGTH_MAX || !key.isWellFormed()) {
-    throw new InvalidOptionError("key", key, `a well-formed string of 1 to ${KEY_LENGTH_MAX} characters`);
-  }
+  boundedText("key", key, KEY_LENGTH_MAX);
   return { ...record("meta", meta ?? {}), [KEY_HEADER]: key };
 }
 

@@ -5,6 +5,7 @@ import { InvalidOptionError } from "../../errors.js";
 import {
   assertThreshold,
   atLeast,
+  boundedText,
   callable,
   delay,
   delayOrNone,
@@ -226,7 +227,5 @@ function assertRelations(options: ResolvedNodeOptions): void {
     const rule = `> heartbeat.maxMs + failureDetector.pauseMs (${suspicionMs})`;
     throw new InvalidOptionError("failureDetector.deadMs", failureDetector.deadMs, rule);
   }
-  if (typeof treeId !== "string" || treeId.length < 1 || treeId.length > 64 || !treeId.isWellFormed()) {
-    throw new InvalidOptionError("treeId", treeId, "a well-formed string of 1 to 64 characters");
-  }
+  boundedText("treeId", treeId, 64);
 }
