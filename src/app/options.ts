@@ -2,7 +2,7 @@
 import { checkKinds } from "../actors/cluster/host.js";
 import { InvalidOptionError } from "../errors.js";
 import { WARNING_NAME } from "../mishaps.js";
-import { GuardedLogger } from "../node/options/guarded.js";
+import { guardedLogger } from "../node/options/guarded.js";
 import type { Logger } from "../node/options/options.js";
 import { memberPath } from "../node/pools/member-path.js";
 import {
@@ -89,7 +89,7 @@ export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
     shutdownTimeoutMs: delay("shutdownTimeoutMs", shutdownTimeoutMs),
     startTimeoutMs: delay("startTimeoutMs", startTimeoutMs),
     clock,
-    logger: new GuardedLogger(withMethods("logger", logger, ["debug", "info", "warn", "error"])),
+    logger: guardedLogger(withMethods("logger", logger, ["debug", "info", "warn", "error"])),
     parts,
   };
 }

@@ -12,13 +12,10 @@ import {
   type CommandRun,
   type Frame,
   type Message,
-  type Meta,
-  type Origin,
   type Ticket,
   type UnknownMessage,
   VERSION_WITH_ROUTES,
 } from "../../protocol/messages.js";
-import type { Payload } from "../../protocol/payload.js";
 import { rememberLatest } from "../../protocol/remember-latest.js";
 import { Channel, type ChannelPort } from "../../session/channel.js";
 import type { FrameLetter } from "../../session/frame-letter.js";
@@ -114,12 +111,12 @@ export class MemberSession implements ChannelPort {
     return acknowledgedSeq < this.#leavingSeq - 1 && mayListen;
   }
 
-  answer(commandId: string, outcome: Outcome): void {
+  #answer(commandId: string, outcome: Outcome): void {
     this.#answered++;
     this.channel.send(toAnswer(commandId, outcome, this.#core.maxBodyBytes()), true);
   }
 
-  progress(commandId: string, value: Uint8Array): void {
+  #progress(commandId: string, value: Uint8Array): void {
     if (value.length > this.#core.maxBodyBytes()) return;
     this.channel.send({ kind: "status.progress", seq: 0, commandId, value });
   }
@@ -183,13 +180,17 @@ export class MemberSession implements ChannelPort {
     const { executor } = this.#port;
     // A call that was too large to send has no name, and the executor says so.
     const denial = message.name === "" ? null : this.#denialOf(message.name); // DS1
-    if (denial !== null) return this.answer(message.commandId, denial);
+    if (denial !== null) return this.#answer(message.commandId, denial);
     const id = idWithin(caller, message.commandId);
-    const call = new IncomingCall(this, message, caller);
-    if (executor.join(id, call, call)) return;
+    const call = toCall(message, caller);
+    const sink: CallSink = {
+      progress: (value) => this.#progress(message.commandId, value),
+      settle: (outcome) => this.#answer(message.commandId, outcome),
+    };
+    if (executor.join(id, call, sink)) return;
     const refusal = this.#port.refusal();
-    if (refusal === null) executor.acceptNew(id, call, call, message.deadlineMs);
-    else call.settle(refusal);
+    if (refusal === null) executor.acceptNew(id, call, sink, message.deadlineMs);
+    else sink.settle(refusal, id);
   }
 
   #denialOf(name: string): Outcome | null {
@@ -207,37 +208,8 @@ export class MemberSession implements ChannelPort {
   }
 }
 
-class IncomingCall implements Call, CallSink {
-  readonly name: string;
-  readonly input: Payload;
-  readonly meta: Meta | null;
-  readonly origin: Origin;
-  readonly urgent: boolean;
-  readonly arrivesOnce: boolean;
-  readonly #session: MemberSession;
-  readonly #commandId: string;
-
-  constructor(session: MemberSession, message: CommandRun, caller: string) {
-    const { commandId, origin } = message;
-    this.name = message.name;
-    this.input = message.input;
-    this.meta = message.meta;
-    this.origin = { caller, correlationId: origin?.correlationId ?? commandId, hops: origin?.hops ?? 0 }; // DS2
-    this.urgent = message.urgent;
-    this.arrivesOnce = !message.idempotent;
-    this.#session = session;
-    this.#commandId = commandId;
-  }
-
-  get isDirect(): true {
-    return true;
-  }
-
-  progress(value: Uint8Array): void {
-    this.#session.progress(this.#commandId, value);
-  }
-
-  settle(outcome: Outcome): void {
-    this.#session.answer(this.#commandId, outcome);
-  }
+function toCall(message: CommandRun, caller: string): Call {
+  const { commandId, name, input, meta, urgent, idempotent } = message;
+  const origin = { caller, correlationId: message.origin?.correlationId ?? commandId, hops: message.origin?.hops ?? 0 }; // DS2
+  return { name, input, meta, origin, urgent, isDirect: true, arrivesOnce: !idempotent };
 }

@@ -7,35 +7,13 @@ import { callUser, surfaceOnce } from "../../mishaps.js";
 import type { Random } from "../../time/clock.js";
 import type { Inspect, Logger } from "./options.js";
 
-type Level = "debug" | "info" | "warn" | "error";
-
-export class GuardedLogger implements Logger {
-  readonly #logger: Logger;
-  readonly #complain = surfaceOnce("a node's logger fails");
-
-  constructor(logger: Logger) {
-    this.#logger = logger;
-  }
-
-  debug(fields: object, message: string): void {
-    this.#write("debug", fields, message);
-  }
-
-  info(fields: object, message: string): void {
-    this.#write("info", fields, message);
-  }
-
-  warn(fields: object, message: string): void {
-    this.#write("warn", fields, message);
-  }
-
-  error(fields: object, message: string): void {
-    this.#write("error", fields, message);
-  }
-
-  #write(level: Level, fields: object, message: string): void {
-    callUser((logger) => logger[level](fields, message), this.#logger, this.#complain);
-  }
+export function guardedLogger(logger: Logger): Logger {
+  const complain = surfaceOnce("a node's logger fails");
+  const guarded =
+    (level: keyof Logger) =>
+    (fields: object, message: string): void =>
+      callUser(() => logger[level](fields, message), null, complain);
+  return { debug: guarded("debug"), info: guarded("info"), warn: guarded("warn"), error: guarded("error") };
 }
 
 export function guardedInspect(inspect: Inspect): (event: InspectionEvent) => void {

@@ -25,7 +25,7 @@ import { assertTransport } from "../../transport/transport.js";
 import { assertProgress, resolveChildSpec, resolveSupervision } from "./child-options.js";
 import { assertCommands } from "./commands.js";
 import { DETECTION_PRESETS, NODE_DEFAULTS } from "./defaults.js";
-import { GuardedLogger, guardedInspect, guardedRandom } from "./guarded.js";
+import { guardedInspect, guardedLogger, guardedRandom } from "./guarded.js";
 import { resolveTelemetry } from "./instruments.js";
 import type { NodeOptions, ResolvedNodeOptions } from "./options.js";
 import { sharedOptions, shareOptions } from "./shared-options.js";
@@ -116,7 +116,7 @@ function resolveAnew(options: NodeOptions & { readonly telemetry?: unknown }): R
     onFailed: oneOf("onFailed", options.onFailed ?? NODE_DEFAULTS.onFailed, ["recover", "end"]),
     onOrphaned: oneOf("onOrphaned", options.onOrphaned ?? NODE_DEFAULTS.onOrphaned, ["continue", "pause", "stop"]),
     epochStore: options.epochStore ? withMethods("epochStore", options.epochStore, ["next"]) : null,
-    logger: options.logger ? new GuardedLogger(withMethods("logger", options.logger, LOGGER_METHODS)) : null,
+    logger: options.logger ? guardedLogger(withMethods("logger", options.logger, LOGGER_METHODS)) : null,
     telemetry: resolveTelemetry(options.telemetry, clock),
     revealPayloads: flag("revealPayloads", options.revealPayloads ?? false),
     inspect: options.inspect ? guardedInspect(options.inspect) : null,
