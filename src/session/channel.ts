@@ -47,12 +47,12 @@ export interface ChannelPort {
   drop(reason: string): void;
   /** How many calls of this session we take in all, counted from its start. */
   credit(): number;
-  /** What the channel owes is due at this time, unless something else tells it. */
-  awaitAck(channel: Channel, atMs: number): void;
+  /** What the channel owes is due at this time, unless something else tells it. Without this it wakes itself. */
+  awaitAck?(channel: Channel, atMs: number): void;
   /** Whether other calls over this link are under way, so that a message has company if it waits. */
   isBusy(): boolean;
   /** The peer acknowledged or granted credit. */
-  onHeader(frame: Frame): void;
+  onHeader?(frame: Frame): void;
   /** The peer speaks and acknowledges nothing: the session is to end. */
   overrun(): void;
 }
@@ -178,7 +178,7 @@ export class Channel implements AlarmPort, SequenceSenderPort {
     try {
       this.takeAck(frame.ack);
       this.peerCredit = Math.max(this.peerCredit, frame.credit);
-      this.#port.onHeader(frame);
+      this.#port.onHeader?.(frame);
       const lateMs = this.#latenessOf(frame);
       for (const message of frame.messages) this.#handle(delayed(message, lateMs)); // H6
     } finally {
@@ -195,7 +195,7 @@ export class Channel implements AlarmPort, SequenceSenderPort {
   receiveBroadcast(frame: Frame): void {
     this.#holdAnswers();
     try {
-      this.#sender?.heard();
+      this.#sender?.heard?.();
       const lateMs = this.#latenessOf(frame);
       for (const message of frame.messages) {
         if (message.seq === 0 || this.#isConfirmed) this.#handle(delayed(message, lateMs)); // H6
@@ -242,7 +242,7 @@ export class Channel implements AlarmPort, SequenceSenderPort {
 
   /** The transport is back: what was sent into the outage may be lost. */
   reconnected(): void {
-    if (!this.#closed) this.#sender?.reconnected();
+    if (!this.#closed) this.#sender?.reconnected?.();
   }
 
   /** Asks the peer for a sign of life: sends, or repeats, an empty message that it has to acknowledge. */
@@ -330,7 +330,7 @@ export class Channel implements AlarmPort, SequenceSenderPort {
     const [whole] = messages;
     const short = whole === undefined ? whole : abridged(whole);
     if (short === undefined || short === whole) return;
-    if (short.seq > 0) this.#sender?.replace(short);
+    if (short.seq > 0) this.#sender?.replace?.(short);
     this.#write([short]);
   }
 
@@ -421,7 +421,9 @@ export class Channel implements AlarmPort, SequenceSenderPort {
    * since its next frame comes in another turn.
    */
   #awaitAnswer(): void {
-    if (this.ackAtMs !== null && this.#outgoing.length === 0 && !this.#closed) this.#port.awaitAck(this, this.ackAtMs);
+    if (this.ackAtMs === null || this.#outgoing.length > 0 || this.#closed) return;
+    if (this.#port.awaitAck === undefined) this.wakeAt(this.ackAtMs);
+    else this.#port.awaitAck(this, this.ackAtMs);
   }
 
   /**
@@ -454,7 +456,7 @@ export class Channel implements AlarmPort, SequenceSenderPort {
       this.ackAtMs = null;
       this.acknowledge();
     }
-    const againAtMs = Math.min(this.ackAtMs ?? Infinity, this.#sender?.wake(nowMs) ?? Infinity);
+    const againAtMs = Math.min(this.ackAtMs ?? Infinity, this.#sender?.wake?.(nowMs) ?? Infinity);
     if (againAtMs < Infinity) this.wakeAt(againAtMs);
     return Infinity;
   }

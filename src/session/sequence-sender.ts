@@ -40,16 +40,16 @@ export interface SequenceSender {
   /** Numbers a message and keeps it. */
   take(message: Message): void;
   /** From now on this message is repeated in place of the one that has its number. */
-  replace(message: Message): void;
+  replace?(message: Message): void;
   /** A frame was written in which this is the last of our numbers. */
   written(lastSeq: number, nowMs: number): void;
   acknowledge(seq: number): void;
   /** The peer was heard: it is there. */
-  heard(): void;
+  heard?(): void;
   /** The transport is back: what was sent into the outage may be lost. */
-  reconnected(): void;
+  reconnected?(): void;
   /** Repeats what is due and returns when to look again; Infinity for never. */
-  wake(nowMs: number): number;
+  wake?(nowMs: number): number;
   close(): void;
 }
 
@@ -187,7 +187,7 @@ export function isQuestion({ kind }: Message | UnknownMessage): boolean {
   return kind === "ack.frame" || kind === "heartbeat.ack";
 }
 
-/** To a peer of our thread, which has what was written once the turn is over. Only a question waits for its answer. */
+/** To a peer of our thread, which has what was written once the turn is over. Nothing is repeated; only a question waits for its answer. */
 export class LocalSender implements SequenceSender {
   sentSeq = 0;
   readonly #port: SequenceSenderPort;
@@ -224,10 +224,6 @@ export class LocalSender implements SequenceSender {
     if (isQuestion(message)) this.#question = message;
   }
 
-  replace(): void {
-    // Nothing is repeated.
-  }
-
   written(lastSeq: number): void {
     if (lastSeq <= this.#writtenSeq) return;
     const turn = presentTurn(this.#port.clock);
@@ -238,18 +234,6 @@ export class LocalSender implements SequenceSender {
 
   acknowledge(seq: number): void {
     if (this.#question !== null && seq >= this.#question.seq) this.#question = null;
-  }
-
-  heard(): void {
-    // Nothing is repeated.
-  }
-
-  reconnected(): void {
-    // Within a thread nothing is cut off but by its end.
-  }
-
-  wake(): number {
-    return Infinity;
   }
 
   close(): void {

@@ -181,10 +181,6 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
     return 0;
   }
 
-  awaitAck(channel: Channel, atMs: number): void {
-    channel.wakeAt(atMs);
-  }
-
   isBusy(): boolean {
     return this.calls.size > 1;
   }

@@ -151,16 +151,8 @@ export class MemberSession implements ChannelPort {
     return this.#answered + this.#port.window; // DS4
   }
 
-  awaitAck(channel: Channel, atMs: number): void {
-    channel.wakeAt(atMs);
-  }
-
   isBusy(): boolean {
     return this.#received - this.#answered > 1;
-  }
-
-  onHeader(): void {
-    // A caller grants no credit.
   }
 
   overrun(): void {

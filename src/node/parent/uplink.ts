@@ -202,10 +202,6 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     else this.#port.deliver(message);
   }
 
-  awaitAck(channel: Channel, atMs: number): void {
-    channel.wakeAt(atMs);
-  }
-
   drop(reason: string): void {
     this.core.drop(this.#parentPath, reason);
   }
