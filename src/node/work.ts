@@ -73,7 +73,7 @@ export class Work implements Workload {
 
   get profile(): Profile {
     const { version, commands } = this.#port.core.options;
-    return { version, serves: contractsOf(this.#executor?.names ?? Object.keys(commands)) };
+    return { version, serves: contractsOf(this.#executor?.handlers.keys() ?? Object.keys(commands)) };
   }
 
   get profileNumber(): number {

@@ -222,10 +222,6 @@ export class Executor implements AlarmPort {
     return this.#handlers.has(name);
   }
 
-  get names(): Iterable<string> {
-    return this.#handlers.keys();
-  }
-
   /** Adds handlers. Nodes that were made alike share those that they were made with. */
   serve(handlers: Handlers): void {
     this.#handlers = new Map([...this.#handlers, ...handlers]);

@@ -1,11 +1,5 @@
 /** How a child's silence is judged: when it is overdue, and whether it is to be taken for suspect or dead. */
-import {
-  excuse,
-  forgive,
-  judge as judgeSilence,
-  overdueAfterMs,
-  type Verdict,
-} from "../../../machines/node/failure-detector.js";
+import { judge as judgeSilence, overdueAfterMs, type Verdict } from "../../../machines/node/failure-detector.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { NodeCore } from "../core/core.js";
 
@@ -30,13 +24,4 @@ export function verdictOn(link: ChildLink, nowMs: number, core: NodeCore): Verdi
 /** Its farewell may just be on its way. */
 function verdictOnGone({ state }: ChildLink): Verdict {
   return state === "alive" ? "suspect" : "dead";
-}
-
-export function forgiveSilence({ detector }: ChildLink, nowMs: number): void {
-  if (detector !== null) forgive(detector, nowMs);
-}
-
-/** We stood still ourselves for so long. */
-export function excuseSilence({ detector }: ChildLink, nowMs: number, stalledMs: number): void {
-  if (detector !== null) excuse(detector, nowMs, stalledMs);
 }

@@ -6,12 +6,18 @@
  * J3. Silence is counted in time during which this process ran: while it stood still it asked nobody and heard nothing.
  * J4. Before anybody is taken for dead the transport has found out whether its own connection is.
  */
-import { isMassSilence, probeIntervalMs, type Verdict } from "../../../machines/node/failure-detector.js";
+import {
+  excuse,
+  forgive,
+  isMassSilence,
+  probeIntervalMs,
+  type Verdict,
+} from "../../../machines/node/failure-detector.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
 import type { NodeCore } from "../core/core.js";
 import type { Uplink } from "../parent/uplink.js";
-import { excuseSilence, forgiveSilence, isOverdue, verdictOn } from "./child-silence.js";
+import { isOverdue, verdictOn } from "./child-silence.js";
 
 /** Children asked at one look: when thousands fall silent together, each is asked more rarely. */
 const ASKED_MAX = 500;
@@ -56,7 +62,7 @@ export class SilenceJudge {
 
   /** Forgives everyone's silence: our own connection was down. */
   forgive(nowMs: number): void {
-    for (const link of this.#children.open()) forgiveSilence(link, nowMs);
+    for (const { detector } of this.#children.open()) if (detector !== null) forgive(detector, nowMs);
     this.#children.absentees?.excuse(nowMs);
     this.#uplink?.forgive(nowMs);
   }
@@ -65,7 +71,7 @@ export class SilenceJudge {
   noteStall(stalledMs: number): void {
     if (stalledMs <= this.#probeIntervalMs) return;
     const nowMs = this.#core.now();
-    for (const link of this.#children.open()) excuseSilence(link, nowMs, stalledMs); // J3
+    for (const { detector } of this.#children.open()) if (detector !== null) excuse(detector, nowMs, stalledMs); // J3
   }
 
   #judgeChildren(nowMs: number): void {
