@@ -4,7 +4,14 @@
 import type { CommandStatus } from "../../machines/node/command.js";
 import type { CommandErrorCode } from "../errors.js";
 import { sendableText } from "../protocol/fields.js";
-import type { Meta, Origin } from "../protocol/messages.js";
+import {
+  type CommandReply,
+  type CompleteCommand,
+  type ErrorCommand,
+  type Meta,
+  type Origin,
+  STATUSES,
+} from "../protocol/messages.js";
 import { detached, type Payload, payloadBytes, UNDEFINED_PAYLOAD } from "../protocol/payload.js";
 
 /** What a call says to its executor, as the message has it that brought it. */
@@ -117,6 +124,14 @@ export function uncompleted(
 ): Outcome {
   const texts = { message: sendableText(message), handlerCode: sendableText(handlerCode.slice(0, CODE_LENGTH_MAX)) };
   return { status, code, ...texts, output: UNDEFINED_PAYLOAD, retryable, details };
+}
+
+/** What an answer says; null if its status is not one that it can have. */
+export function outcomeIn(answer: CompleteCommand | ErrorCommand | CommandReply): Outcome | null {
+  if (answer.kind === "complete.command") return completed(answer.output);
+  const status = STATUSES[answer.status];
+  if (status === "completed") return answer.kind === "command.reply" ? completed(answer.output) : null;
+  return status === undefined ? null : uncompleted(status, answer.code as CommandErrorCode, answer.message, answer);
 }
 
 /** Marks a handler's answer with the offer of a direct route. Other outcomes do not show that the operation is served. */

@@ -5,8 +5,8 @@
  *
  * Only the end of a session adds to this memory, and only `outcomesMaxBytes` bounds it.
  */
-import { type Message, STATUSES } from "../protocol/messages.js";
-import { completed, type Outcome, uncompleted } from "./call.js";
+import type { Message } from "../protocol/messages.js";
+import { type Outcome, outcomeIn } from "./call.js";
 import { RelayMemory } from "./relay-memory.js";
 
 /** Where a relayed command went. Its answer does not say, and a user may give one id to several nodes. */
@@ -32,8 +32,11 @@ export class LostAnswers {
   /** Keeps the answers that `peer` has not acknowledged. `peer` is a child's id, or empty for the parent. */
   keep(peer: string, { unacknowledged }: EndingSession): void {
     for (const message of unacknowledged) {
-      const answer = answerIn(message);
-      if (answer !== null) this.note(peer, answer.id, answer.outcome, targets.get(message));
+      if (message.kind !== "complete.command" && message.kind !== "error.command" && message.kind !== "command.reply")
+        continue;
+      const id = message.kind === "command.reply" ? message.requestId : message.commandId;
+      const outcome = outcomeIn(message);
+      if (outcome !== null) this.note(peer, id, outcome, targets.get(message));
     }
   }
 
@@ -46,13 +49,4 @@ export class LostAnswers {
   recall(peer: string, id: string, session: number | string, target = ""): Outcome | undefined {
     return this.#memory?.recall(`${peer}/${id}`, session, target);
   }
-}
-
-function answerIn(message: Message): { readonly id: string; readonly outcome: Outcome } | null {
-  if (message.kind === "complete.command") return { id: message.commandId, outcome: completed(message.output) };
-  if (message.kind !== "error.command" && message.kind !== "command.reply") return null;
-  const status = STATUSES[message.status] ?? "unknown";
-  const id = message.kind === "command.reply" ? message.requestId : message.commandId;
-  if (status === "completed") return "output" in message ? { id, outcome: completed(message.output) } : null;
-  return { id, outcome: uncompleted(status, message.code as Exclude<Outcome["code"], "">, message.message, message) };
 }

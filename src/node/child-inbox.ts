@@ -1,7 +1,7 @@
 /** What comes of what children say within their sessions, and of their coming and going. */
 import { type Epoch, formatEpoch } from "../../machines/node/epoch.js";
 import type { LinkState } from "../../machines/node/link.js";
-import { completed, type Outcome, uncompleted, withRouteOffer } from "../calls/call.js";
+import { outcomeIn, withRouteOffer } from "../calls/call.js";
 import { LAYOUTS } from "../protocol/layouts.js";
 import {
   type CompleteCommand,
@@ -9,7 +9,6 @@ import {
   type ErrorNode,
   type Message,
   STATES,
-  STATUSES,
   type StatusReport,
   type UnknownMessage,
 } from "../protocol/messages.js";
@@ -38,9 +37,9 @@ export class ChildInbox implements ChildrenPort {
       case "ready.subtree":
         return this.#ready(link, message.state);
       case "complete.command":
-        return this.#answered(link, message, completed(message.output));
+
       case "error.command":
-        return this.#commandFailed(link, message);
+        return this.#answered(link, message);
       case "status.progress":
         return link.calls.progress(message.commandId, message.value);
       case "status.request":
@@ -170,16 +169,12 @@ export class ChildInbox implements ChildrenPort {
     if (before?.nodes !== report.nodes || before.available !== report.available) this.#port.reporter.schedule();
   }
 
-  #answered(link: ChildLink, { commandId: id, direct }: CompleteCommand | ErrorCommand, answer: Outcome): void {
+  #answered(link: ChildLink, message: CompleteCommand | ErrorCommand): void {
+    const { commandId: id, direct } = message;
+    const answer = outcomeIn(message);
+    if (answer === null) return this.#port.core.drop(link.id, "bad status");
     const outcome = direct === true ? withRouteOffer(answer) : answer;
     if (this.#port.work.lane?.answered(link, id, outcome) !== true) link.calls.answered(id, outcome);
-  }
-
-  #commandFailed(link: ChildLink, message: Extract<Message, { kind: "error.command" }>): void {
-    const status = STATUSES[message.status];
-    if (status === undefined || status === "completed") return this.#port.core.drop(link.id, "bad status");
-    const { code, message: text } = message;
-    this.#answered(link, message, uncompleted(status, code as Exclude<Outcome["code"], "">, text, message));
   }
 
   #failed(link: ChildLink, { reason, dependencyDown }: ErrorNode): void {

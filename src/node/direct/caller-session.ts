@@ -7,13 +7,13 @@
  */
 import type { OutgoingCall } from "../../calls/call-entry.js";
 import { CallTable, type CallTablePort } from "../../calls/call-table.js";
-import { completed, type Outcome, uncompleted } from "../../calls/call.js";
+import { outcomeIn } from "../../calls/call.js";
 import {
+  type CompleteCommand,
   type ErrorCommand,
   type Frame,
   type Message,
   type ReadySession,
-  STATUSES,
   type Ticket,
   type UnknownMessage,
   VERSION_WITH_ROUTES,
@@ -146,9 +146,8 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
   deliver(message: Message | UnknownMessage): void {
     switch (message.kind) {
       case "complete.command":
-        return this.calls.answered(message.commandId, completed(message.output));
       case "error.command":
-        return this.#failed(message);
+        return this.#answered(message);
       case "status.progress":
         return this.calls.progress(message.commandId, message.value);
       case "status.leaving":
@@ -234,10 +233,9 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
     this.channel?.send({ kind: "command.ticket", seq: 0, ...ticket });
   }
 
-  #failed(message: ErrorCommand): void {
-    const status = STATUSES[message.status];
-    if (status === undefined || status === "completed") return this.drop("bad status");
-    const code = message.code as Exclude<Outcome["code"], "">;
-    this.calls.answered(message.commandId, uncompleted(status, code, message.message, message));
+  #answered(message: CompleteCommand | ErrorCommand): void {
+    const outcome = outcomeIn(message);
+    if (outcome === null) this.drop("bad status");
+    else this.calls.answered(message.commandId, outcome);
   }
 }

@@ -8,9 +8,9 @@ import { CallTable } from "../../calls/call-table.js";
 import {
   type Call,
   type CallSink,
-  completed,
   isOfItsSession,
   type Outcome,
+  outcomeIn,
   refused,
   uncompleted,
   withFittingDetails,
@@ -252,13 +252,8 @@ export class Requests implements Way {
 
   /** The parent's answer. */
   replied(message: CommandReply): void {
-    const status = STATUSES[message.status];
-    if (status === undefined) return;
-    const { code, message: text, output } = message;
-    const outcome =
-      status === "completed"
-        ? completed(output)
-        : uncompleted(status, code as Exclude<Outcome["code"], "">, text, message);
+    const outcome = outcomeIn(message);
+    if (outcome === null) return;
     this.calls.answered(message.requestId, message.direct === true ? withRouteOffer(outcome) : outcome);
   }
 
