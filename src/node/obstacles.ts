@@ -1,17 +1,7 @@
 /** What keeps a node from the state that somebody waits for, for people: who is missing, and the last that is known of why. */
 import type { Children } from "./children/children.js";
-import type { Coordinator } from "./coordination/coordinator.js";
-import type { NodeCore } from "./core/core.js";
 import { failedReadinessCheck } from "./core/readiness.js";
-import type { Uplink } from "./parent/uplink.js";
-
-export interface ObstaclesPort {
-  readonly core: NodeCore;
-  readonly coordinator: Coordinator;
-  readonly children: Children;
-  readonly uplink: Uplink | null;
-  readonly isStarted: boolean;
-}
+import type { NodeParts } from "./node-parts.js";
 
 /** What health endpoints tell. */
 export interface Health {
@@ -23,12 +13,7 @@ export interface Health {
   readonly why: string;
 }
 
-interface HealthPort extends ObstaclesPort {
-  readonly work: { readonly isDraining: boolean };
-  readonly direct: { readonly hasUsableRoute: boolean } | null;
-}
-
-export function healthOf(node: HealthPort): Health {
+export function healthOf(node: NodeParts): Health {
   const { core, coordinator, uplink, work } = node;
   if (core.isOver) return { live: false, ready: false, why: "it has ended" };
   if (work.isDraining) return { live: true, ready: false, why: core.isLeaving ? "it is stopping" : "it drains" };
@@ -41,7 +26,7 @@ export function healthOf(node: HealthPort): Health {
 /** Children that are named. */
 const NAMED_MAX = 5;
 
-export function obstaclesOf({ core, coordinator, children, uplink, isStarted }: ObstaclesPort): string {
+export function obstaclesOf({ core, coordinator, children, uplink, isStarted }: NodeParts): string {
   if (!isStarted) return "it was not started: call start()";
   const { state, failure } = coordinator;
   const obstacles = [

@@ -194,7 +194,7 @@ export class Caller implements DispatchPort {
   }
 
   /** A message for each. `links` are those of all children, if all are meant and may be sent it. */
-  #each(content: PreparedCall, paths: readonly string[], links: readonly ChildLink[]): FanOutCalls<Dispatch> {
+  #each(content: PreparedCall, paths: readonly string[], links: readonly ChildLink[]): FanOutCalls {
     const { router } = this.#port.work;
     return {
       // Targets behind one child share links on the way, so each call needs an id of its own.
@@ -212,7 +212,7 @@ export class Caller implements DispatchPort {
   }
 
   /** Hands one call to all links as sent, and publishes once. What is sent again goes to one child alone. */
-  #broadcast(content: PreparedCall, links: readonly ChildLink[]): FanOutCalls<Dispatch> {
+  #broadcast(content: PreparedCall, links: readonly ChildLink[]): FanOutCalls {
     const id = this.#ids.next();
     return {
       calls: (done) => {

@@ -2,6 +2,7 @@
 import { CommandError, InvalidOptionError } from "../../errors.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { CommandOutcome, FanOut, FanOutOptions } from "../options/calls.js";
+import type { Dispatch } from "./dispatch.js";
 
 /** How many completions decide; null for waiting for all. `targets` is Infinity where their number is not the caller's. */
 export function completionsNeeded(until: FanOutOptions["until"], targets: number): number | null {
@@ -14,13 +15,13 @@ export function completionsNeeded(until: FanOutOptions["until"], targets: number
 }
 
 /** What a fan-out is made of: a call for each target, or one for all. */
-export interface FanOutCalls<Call extends FanOutCall> {
+export interface FanOutCalls {
   /** The calls, none of them started; each tells `done` how its target ended. */
-  readonly calls: (done: (outcome: CommandOutcome) => void) => readonly Call[];
-  readonly start: (call: Call, place: number) => void;
+  readonly calls: (done: (outcome: CommandOutcome) => void) => readonly Dispatch[];
+  readonly start: (call: Dispatch, place: number) => void;
 }
 
-export interface FanOutPlan<Call extends FanOutCall = FanOutCall> extends FanOutCalls<Call> {
+export interface FanOutPlan extends FanOutCalls {
   readonly name: string;
   readonly path: string;
   /** How many targets there are. */
@@ -29,11 +30,7 @@ export interface FanOutPlan<Call extends FanOutCall = FanOutCall> extends FanOut
   readonly signal: AbortSignal | undefined;
 }
 
-interface FanOutCall {
-  abort(): void;
-}
-
-export function runFanOut<Call extends FanOutCall>(plan: FanOutPlan<Call>): FanOut<never> {
+export function runFanOut(plan: FanOutPlan): FanOut<never> {
   const run = new FanOutRun(plan);
   run.start();
   // Users who iterate instead need not handle this promise.
@@ -41,20 +38,20 @@ export function runFanOut<Call extends FanOutCall>(plan: FanOutPlan<Call>): FanO
   return run as FanOut as FanOut<never>;
 }
 
-class FanOutRun<Call extends FanOutCall> implements FanOut {
+class FanOutRun implements FanOut {
   readonly outcomes: Promise<readonly CommandOutcome[]>;
-  readonly #plan: FanOutPlan<Call>;
+  readonly #plan: FanOutPlan;
   readonly #arrived: CommandOutcome[] = [];
   readonly #wakes = new Set<() => void>();
   /** Enough completed, or enough no longer can, or the user aborted: what is under way is cancelled. */
   #isStopped = false;
   #completions = 0;
   #forgetSignal: (() => void) | null = null;
-  #calls: readonly Call[] = [];
+  #calls: readonly Dispatch[] = [];
   #resolve: (outcomes: readonly CommandOutcome[]) => void = () => {};
   #reject: (reason: unknown) => void = () => {};
 
-  constructor(plan: FanOutPlan<Call>) {
+  constructor(plan: FanOutPlan) {
     this.#plan = plan;
     this.outcomes = new Promise((resolve, reject) => {
       this.#resolve = resolve;

@@ -35,10 +35,12 @@ export interface ChildLinkPort {
   readonly path: string;
   deliver(link: ChildLink, message: Message | UnknownMessage): void;
   changed(link: ChildLink, from: LinkState): void;
-  /** What a channel owes is due at this time, unless something else tells it. */
-  awaitAck(channel: Channel, atMs: number): void;
-  /** It has got broadcasts that it was sent again. */
-  refilled(link: ChildLink): void;
+  readonly broadcaster: {
+    /** What a channel owes is due at this time, unless something else tells it. */
+    awaitAck(channel: Channel, atMs: number): void;
+    /** It has got broadcasts that it was sent again. */
+    refilled(link: ChildLink): void;
+  };
   /** Upward requests that we take from this child in all. */
   requestCredit(link: ChildLink): number;
 }
@@ -351,7 +353,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   }
 
   awaitAck(channel: Channel, atMs: number): void {
-    this.#port.awaitAck(channel, atMs);
+    this.#port.broadcaster.awaitAck(channel, atMs);
   }
 
   drop(reason: string): void {
@@ -373,7 +375,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
 
   #broadcastsAcknowledged(seq: number): void {
     this.broadcastAck = seq;
-    if (this.refills > 0) this.#port.refilled(this);
+    if (this.refills > 0) this.#port.broadcaster.refilled(this);
   }
 
   overrun(): void {

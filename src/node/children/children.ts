@@ -12,7 +12,6 @@ import { type ChildCounts, NO_CHILDREN } from "../../../machines/node/thresholds
 import type { DownMessage, Message, UnknownMessage } from "../../protocol/messages.js";
 import { CLIENTS_ID } from "../../protocol/client-path.js";
 import { childrenSubject, senderId } from "../../protocol/subjects.js";
-import type { Channel } from "../../session/channel.js";
 import type { Subscription } from "../../transport/transport.js";
 import type { NodeCore } from "../core/core.js";
 import { Absentees, type AbsenteesHost } from "./absentees.js";
@@ -330,14 +329,6 @@ export class Children
     this.#tally?.change(link, from);
     if (!link.listed) this.#absentees?.note(link);
     this.#port.linkChanged(link, from);
-  }
-
-  awaitAck(channel: Channel, atMs: number): void {
-    this.broadcaster.awaitAck(channel, atMs);
-  }
-
-  refilled(link: ChildLink): void {
-    this.broadcaster.refilled(link);
   }
 
   requestCredit(link: ChildLink): number {

@@ -233,11 +233,6 @@ export class Executor implements AlarmPort {
     this.#handlers = new Map([...this.#handlers].filter(([name, handler]) => handlers.get(name) !== handler));
   }
 
-  /** Takes a call, or answers it at once: from the cache, or because it cannot be taken. */
-  accept(id: string, call: Call & { readonly deadlineMs: number }, sink: CallSink): void {
-    if (!this.rejoin(id, sink)) this.acceptNew(id, call, sink, call.deadlineMs);
-  }
-
   /** Takes a call that is not known and has so much time left, milliseconds, or refuses it. */
   acceptNew(id: string, call: Call, sink: CallSink, deadlineMs: number): void {
     const handler = this.#handlers.get(call.name) ?? this.#port.ownHandler(call.name, this.#handlers);
