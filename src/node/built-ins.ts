@@ -1,19 +1,24 @@
 /** The operations that every node has. They are called by `call`, and travel as `routing/built-in-lane.ts` says. */
 import { SEQUENCE } from "../protocol/sequence.js";
 import { PROFILE, VIEW } from "../protocol/view.js";
-import { MACHINE_BUILT_INS } from "./machine/built-ins.js";
-import { OPERATOR_BUILT_INS } from "./operating/operator-built-ins.js";
-import type { BuiltInContext } from "./routing/built-in-lane.js";
+import { type BuiltIn, OPERATOR_BUILT_INS } from "./operating/operator-built-ins.js";
 import { censusOf } from "./view/census.js";
 import { recordingOf } from "./view/recording.js";
+import { historyOf, machineFailure } from "./machine/history.js";
+import { answerForAbsent } from "./machine/last-views.js";
+import { type DetailQuestion, FOLLOW_MACHINE, type FollowQuestion, MACHINE_DETAIL } from "./machine/operations.js";
 import type { NodeParts } from "./node-parts.js";
 
-/** Its input is whatever the caller sent. */
-type BuiltIn = (node: NodeParts, input: unknown, context: BuiltInContext) => unknown;
-
-export const BUILT_INS: Readonly<Record<string, BuiltIn>> = {
+export const BUILT_INS: Readonly<Record<string, BuiltIn<NodeParts>>> = {
   ...OPERATOR_BUILT_INS,
-  ...MACHINE_BUILT_INS,
+  [FOLLOW_MACHINE.command]: (node, input, { signal, child }) => {
+    if (child !== undefined) return answerForAbsent(node, child);
+    const history = historyOf(node.core);
+    if (history === undefined) throw machineFailure("MACHINE_NOT_FOUND", "the node was created without a machine");
+    return history.follow(input as FollowQuestion, signal);
+  },
+  [MACHINE_DETAIL.command]: ({ core }, input) => historyOf(core)?.detail(input as DetailQuestion) ?? null,
+
   [SEQUENCE]: (node, input) => recordingOf(node).answer(input),
   [VIEW]: (node, input, context) => censusOf(node).answer(input, context),
   [PROFILE]: ({ work }) => work.profile,

@@ -13,7 +13,8 @@ import { nodeOperations } from "./node-operations.js";
 import type { OperatedNode } from "./operated-node.js";
 import { recordAction, toActionRecord } from "./record.js";
 
-type BuiltIn = (node: OperatedNode, input: unknown, context: BuiltInContext) => unknown;
+/** Its input is whatever the caller sent. */
+export type BuiltIn<Parts = OperatedNode> = (node: Parts, input: unknown, context: BuiltInContext) => unknown;
 
 export const OPERATOR_BUILT_INS: Readonly<Record<string, BuiltIn>> = {
   [nodeOperations.detail.command]: detailOf,
