@@ -146,18 +146,26 @@ async function restore(world: World): Promise<void> {
   await settle(world);
 }
 
-/** Applies the remedies and reads, until no work is unfinished or the unfinished work has long been the same. */
+/**
+ * Applies the remedies and reads, until no work is unfinished or there has long been no progress. A restored queue first
+ * repeats tasks that have already ended once, so the first start of any work since then is progress too.
+ */
 async function settle({ plan, fleet, folder, journal }: World): Promise<void> {
   const stuckMs = 15_000 + 5 * plan.failoverMs;
-  const limitMs = sharedNowMs() + PATIENCE_MS + stuckMs;
-  let least = { count: Infinity, sinceMs: 0 };
+  const beganMs = sharedNowMs();
+  const limitMs = beganMs + 3 * PATIENCE_MS + stuckMs;
+  let progress = { count: Infinity, started: 0, atMs: 0 };
   for (; ; await sleep(READ_PAUSE_MS)) {
     const atMs = sharedNowMs();
     for (const remedy of REMEDIES) await fleet.askAny(remedy);
     await fleet.askAny("lookAtSettings");
     const read = { type: "read", stored: (await fleet.askAny("readStored")) as Stored } as const;
-    const count = unfinishedIn([...readJournals<AppEvent>(folder), { ...read, atMs: sharedNowMs(), process: "" }]);
-    if (count < least.count) least = { count, sinceMs: sharedNowMs() };
-    if (count === 0 || atMs > least.sinceMs + stuckMs || atMs > limitMs) return journal.write(read);
+    const records = readJournals<AppEvent>(folder);
+    const count = unfinishedIn([...records, { ...read, atMs: sharedNowMs(), process: "" }]);
+    const works = records.flatMap((each) => (each.type === "started" && each.atMs > beganMs ? each.work : []));
+    const started = new Set(works).size;
+    if (count < progress.count || started > progress.started)
+      progress = { count: Math.min(count, progress.count), started, atMs: sharedNowMs() };
+    if (count === 0 || atMs > progress.atMs + stuckMs || atMs > limitMs) return journal.write(read);
   }
 }
