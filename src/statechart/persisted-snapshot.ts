@@ -4,6 +4,7 @@
  */
 import { propertyOf } from "../mishaps.js";
 import { isPlainPrototype } from "../realms.js";
+import { copyWith } from "./plain-context.js";
 import { type ActorPath, encodeSnapshot, type StoredReference } from "./snapshot-codec.js";
 import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";
 import { definedFields } from "./undefined-fields.js";
@@ -32,8 +33,7 @@ class Reference {
 }
 
 const STATUSES: ReadonlySet<unknown> = new Set(["active", "done", "error", "stopped"]);
-/** Deeper values are left to the encoder, which rejects them. */
-const DEPTH_MAX = 128;
+const CHILD_DEPTH_MAX = 128;
 
 /** `id` is that of the durable actor. @throws InvalidSnapshot, StepFailure if a value cannot be stored */
 export function encodePersisted(id: string, persisted: unknown): Uint8Array {
@@ -52,8 +52,8 @@ function convert(place: Place): object {
   const { snapshot } = place;
   const { status, value } = snapshot;
   if (!STATUSES.has(status)) throw invalid(place, "the snapshot has no status");
-  if (place.path.length > DEPTH_MAX) throw invalid(place, "the children are nested too deeply");
-  const data = (part: unknown): unknown => withReferences(part, place, new Map(), 0);
+  if (place.path.length > CHILD_DEPTH_MAX) throw invalid(place, "the children are nested too deeply");
+  const data = (part: unknown): unknown => withReferences(part, place);
   const isMachine = isStateValue(value) && (place.parent === null || "children" in snapshot);
   if (!isMachine) return definedFields(data(snapshot) as Fields);
   const [context, output, error] = [snapshot["context"] ?? {}, snapshot["output"], snapshot["error"]].map(data);
@@ -91,20 +91,14 @@ function entriesOf(place: Place, field: string): readonly (readonly [string, unk
   return Object.entries(value);
 }
 
-/** Returns a copy. A cycle stays a cycle, which the encoder rejects. */
-function withReferences(value: unknown, place: Place, copies: Map<object, unknown>, depth: number): unknown {
-  if (typeof value !== "object" || value === null || depth > DEPTH_MAX) return value;
-  if (copies.has(value)) return copies.get(value);
-  copies.set(value, value);
-  const copyPart = (part: unknown): unknown => withReferences(part, place, copies, depth + 1);
-  const id = referencedId(value);
-  let copy: unknown = value;
-  if (id !== null) copy = new Reference(locate(id, place));
-  else if (Array.isArray(value)) copy = value.map(copyPart);
-  else if (isPlainPrototype(Object.getPrototypeOf(value)))
-    copy = Object.fromEntries(Object.entries(value).map(([name, part]) => [name, copyPart(part)]));
-  copies.set(value, copy);
-  return copy;
+function withReferences(root: unknown, place: Place): unknown {
+  return copyWith(root, (value, copyPart) => {
+    const id = referencedId(value);
+    if (id !== null) return new Reference(locate(id, place));
+    if (Array.isArray(value)) return value.map(copyPart);
+    if (!isPlainPrototype(Object.getPrototypeOf(value))) return value;
+    return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, copyPart(part)]));
+  });
 }
 
 /** XState replaces the actors in a context by markers, but leaves those in the input of an invocation as they are. */

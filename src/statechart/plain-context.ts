@@ -10,14 +10,23 @@ const NESTING_MAX = 128;
 const LARGE_SIZE = 64;
 const knownData = new WeakSet<object>();
 
+/** Calls `copyObject` once for each object that it reaches. A cycle stays a cycle, which the payload codec rejects. */
+export function copyWith(root: unknown, copyObject: typeof copyOf): unknown {
+  const copies = new Map<object, unknown>();
+  const visit = (value: unknown, depth: number): unknown => {
+    if (typeof value !== "object" || value === null || depth > NESTING_MAX) return value;
+    if (copies.has(value)) return copies.get(value);
+    copies.set(value, value);
+    const copy = copyObject(value, (part) => visit(part, depth + 1));
+    if (copy !== value) copies.set(value, copy);
+    return copy;
+  };
+  return visit(root, 0);
+}
+
 /** Returns a copy in which each actor is `{ id }` and each error is `{ name, message, code }`, as durable actors send them. */
-export function asPlainData(value: unknown, copies = new Map<object, unknown>(), depth = 0): unknown {
-  if (typeof value !== "object" || value === null || depth > NESTING_MAX) return value;
-  if (copies.has(value)) return copies.get(value);
-  copies.set(value, value); // A cycle stays a cycle, which the payload codec rejects.
-  const copy = copyOf(value, (part) => asPlainData(part, copies, depth + 1));
-  copies.set(value, copy);
-  return copy;
+export function asPlainData(value: unknown): unknown {
+  return copyWith(value, copyOf);
 }
 
 function copyOf(value: object, copyPart: (part: unknown) => unknown): unknown {

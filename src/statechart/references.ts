@@ -15,13 +15,11 @@ import { isPlainPrototype } from "../realms.js";
 import { aliases, type Member, members, newMember, trim, trimmedOf } from "./durable-logic.js";
 import { findMember, optionsOf } from "./durable-persist.js";
 import { Handle, type Listener } from "./handle.js";
+import { copyWith } from "./plain-context.js";
 import type { ActorPath } from "./snapshot-codec.js";
 import type { ListingSystem } from "./system-ids.js";
 
 type AnySnapshot = Snapshot<unknown>;
-
-/** Deeper values cannot be stored. */
-const DEPTH_MAX = 128;
 
 /** Replaces the methods of a new actor through which the user's code sees it. */
 export function exposeActor(member: Member): void {
@@ -129,18 +127,11 @@ function counterpart(root: Member, { tree, ref, path, handle, endOrder }: Member
 
 /** Replaces each reference for which `replace` returns another one. Only what contains such a reference is copied. */
 export function mapReferences<Value>(value: Value, replace: (member: Member) => AnyActorRef | undefined): Value {
-  const seen = new Map<object, unknown>();
-  const map = (part: unknown, depth: number): unknown => {
-    if (typeof part !== "object" || part === null || depth > DEPTH_MAX) return part;
-    if (seen.has(part)) return seen.get(part);
-    seen.set(part, part);
-    const isData = Array.isArray(part) || isPlainPrototype(Object.getPrototypeOf(part));
-    const member = isData ? undefined : (members.get(part) ?? aliases.get(part));
-    const mapped = isData ? mapFields(part, (field) => map(field, depth + 1)) : ((member && replace(member)) ?? part);
-    if (mapped !== part) seen.set(part, mapped);
-    return mapped;
-  };
-  return map(value, 0) as Value;
+  return copyWith(value, (part, mapPart) => {
+    if (Array.isArray(part) || isPlainPrototype(Object.getPrototypeOf(part))) return mapFields(part, mapPart);
+    const member = members.get(part) ?? aliases.get(part);
+    return (member && replace(member)) ?? part;
+  }) as Value;
 }
 
 function mapFields(value: object, map: (field: unknown) => unknown): object {

@@ -11,7 +11,7 @@ import { PayloadEncoder, type Surround } from "../protocol/payload-encoder.js";
 import { toStoredError } from "../protocol/stored-error.js";
 import { survey } from "../protocol/well-formed.js";
 import { isBytes, isPlainPrototype } from "../realms.js";
-import { isError } from "./plain-context.js";
+import { copyWith, isError } from "./plain-context.js";
 import { StepFailure } from "./step-failure.js";
 import type { StoredSnapshot } from "./stored-snapshot.js";
 import { findUndefinedFields, restoreUndefinedFields, type UndefinedFields } from "./undefined-fields.js";
@@ -67,8 +67,6 @@ export type Locate = (value: object) => StoredReference | undefined;
 const LIST_OF_FOUR = 0x94;
 const NO_BYTES = new Uint8Array(0);
 const MARKER = "fractal$";
-/** Deeper values are left to the encoder, which rejects them. */
-const DEPTH_MAX = 128;
 /** An awake actor keeps the whole buffer alive that its bytes were written to, so these buffers are small. */
 export const KEPT_SLAB_BYTES = 4_096;
 const encoder = new PayloadEncoder(KEPT_SLAB_BYTES);
@@ -82,7 +80,7 @@ export function encodeSnapshot(
 ): Uint8Array {
   const plain = encoder.encode([root, serial, false]);
   if (isBytes(plain)) return withUndefinedFields(plain, root, [], bytesMax);
-  const markedRoot = mark(root, locate, new Map(), 0);
+  const markedRoot = mark(root, locate);
   const marked = encoder.encode([markedRoot, serial, true]);
   if (isBytes(marked)) return withUndefinedFields(marked, markedRoot, [], bytesMax);
   const place = marked.place.replace(/^\[0\]\.?/, "") || "the snapshot";
@@ -106,7 +104,7 @@ function withUndefinedFields(bytes: Uint8Array, value: unknown, path: readonly s
 export function storedBytesOf(value: unknown, locate: Locate): number {
   try {
     const plain = encoder.encode([value]);
-    const bytes = isBytes(plain) ? plain : encoder.encode([mark(value, locate, new Map(), 0)]);
+    const bytes = isBytes(plain) ? plain : encoder.encode([mark(value, locate)]);
     return isBytes(bytes) ? bytes.length : Infinity;
   } catch {
     // A getter of the value has thrown.
@@ -141,13 +139,8 @@ export function decodeSnapshot(bytes: Uint8Array, reader: "machine" | "caller" =
   return { root, serial, isMarked };
 }
 
-function mark(value: unknown, locate: Locate, seen: Map<object, unknown>, depth: number): unknown {
-  if (typeof value !== "object" || value === null || depth > DEPTH_MAX) return value;
-  if (seen.has(value)) return seen.get(value);
-  seen.set(value, value);
-  const marked = markObject(value, locate, (part) => mark(part, locate, seen, depth + 1));
-  seen.set(value, marked);
-  return marked;
+function mark(root: unknown, locate: Locate): unknown {
+  return copyWith(root, (value, markPart) => markObject(value, locate, markPart));
 }
 
 function markObject(value: object, locate: Locate, markPart: (part: unknown) => unknown): unknown {
@@ -172,7 +165,7 @@ function markReference(reference: StoredReference, locate: Locate): object {
     return { path: inner.path, isStopped: true, snapshot: { status: inner.snapshot.status } };
   };
   const isBare = Object.keys(reference.snapshot).length === 1;
-  return isBare ? reference : { ...reference, snapshot: mark(reference.snapshot, shallow, new Map(), 0) };
+  return isBare ? reference : { ...reference, snapshot: mark(reference.snapshot, shallow) };
 }
 
 /** `toStoredError` makes each code a string. A machine may compare one with a number, as those of gRPC and MongoDB are. */
