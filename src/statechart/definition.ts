@@ -1,11 +1,12 @@
 /** Turns a chart back into an XState configuration without code, which is what Stately's inspector draws. */
 import type { MachineChart, StateDescription, TransitionDescription } from "./describe.js";
+import { statePath } from "./view.js";
 
 /** The result is JSON that `createMachine` accepts. Actions, guards and actors are only names. */
 export function inspectorDefinition(chart: MachineChart): object {
   const ids = new Map(chart.states.map(({ path }, place) => [path, place === 0 ? chart.id : `state-${place}`]));
   const transitionOf = ({ to, guard, actions }: TransitionDescription): object => ({
-    ...(to.length > 0 && { target: to.map((path) => `#${escaped(ids.get(path) ?? "")}`) }),
+    ...(to.length > 0 && { target: to.map((path) => `#${statePath([ids.get(path) ?? ""])}`) }),
     ...(guard !== null && { guard }),
     actions,
   });
@@ -34,8 +35,4 @@ export function inspectorDefinition(chart: MachineChart): object {
     ...configOf(chart.states[0] as StateDescription),
     ...(chart.version !== null && { version: chart.version }),
   };
-}
-
-function escaped(id: string): string {
-  return id.replaceAll(/[.\\]/g, "\\$&");
 }

@@ -23,7 +23,7 @@ import {
 } from "xstate";
 import { textOf } from "../mishaps.js";
 import { atStepTime } from "../user-context.js";
-import { type Effect, type Member, members, newMember, type Tree, updateEvent, wrapLogic } from "./durable-logic.js";
+import { type Effect, Member, members, type Tree, updateEvent, wrapLogic } from "./durable-logic.js";
 import { Outline } from "./durable-outline.js";
 import { findMember, isInvoked, isRunning, optionsOf, type Pending, statusOf } from "./durable-persist.js";
 import { restoreTimers, reviveMarkers } from "./durable-restore.js";
@@ -190,13 +190,10 @@ export class DurableActor implements Tree {
 
   /** Encodes the present state. @throws StepFailure */
   save(): StepResult {
-    this.#mode = "reading";
     try {
-      return this.#save(this.#root as Member);
+      return this.reading(() => this.#save(this.#root as Member));
     } catch (thrown) {
       throw toFailure(thrown);
-    } finally {
-      this.#mode = "idle";
     }
   }
 
@@ -324,7 +321,7 @@ export class DurableActor implements Tree {
     const { type, logic } = wrapLogic(inner);
     const path = parent === undefined ? [] : [...parent.path, ref.id];
     const handle = this.#handleAt?.(path) ?? new Handle();
-    const member = newMember({ tree: this, ref, parent, path, logic: inner, type, handle });
+    const member = new Member({ tree: this, ref, parent, path, logic: inner, type, handle });
     ref.logic = logic;
     exposeActor(member); // XS4
     if (parent !== undefined && this.isStepping) (this.#created ??= []).push(member);

@@ -66,7 +66,7 @@ export interface Tree {
 }
 
 /** One XState actor in a durable actor's tree. */
-export interface Member {
+export class Member {
   readonly tree: Tree;
   readonly ref: AnyActorRef;
   readonly parent: Member | undefined;
@@ -77,17 +77,28 @@ export interface Member {
   type: "machine" | "invocation" | "reducer";
   readonly handle: Handle;
   /** Of an invocation. */
-  serial: number;
-  isStopped: boolean;
+  serial = 0;
+  isStopped = false;
   scope: AnyActorScope | undefined;
   /** Orders the children that have ended; 0 before that. */
-  endOrder: number;
+  endOrder = 0;
   /** The stored size of its largest result. */
-  resultBytes: number;
+  resultBytes = 0;
   /** Whether this machine has ever removed a finished child from its `children`. */
-  hasPruned: boolean;
+  hasPruned = false;
   /** Takes the place of XState's snapshot `of`, for as long as that is the actor's latest. */
   trimmed: { readonly of: AnySnapshot; readonly snapshot: AnySnapshot } | undefined;
+
+  constructor(given: Pick<Member, "tree" | "ref" | "parent" | "path" | "logic" | "type" | "handle">) {
+    this.tree = given.tree;
+    this.ref = given.ref;
+    this.parent = given.parent;
+    this.path = given.path;
+    this.logic = given.logic;
+    this.type = given.type;
+    this.handle = given.handle;
+    members.set(given.ref, this);
+  }
 }
 
 type AnySnapshot = Snapshot<unknown>;
@@ -104,30 +115,6 @@ export const aliases = new WeakMap<object, Member>();
 const wrappers = new WeakMap<AnyActorLogic, { readonly type: Member["type"]; readonly logic: AnyActorLogic }>();
 const resolvers = new WeakMap<object, Resolver>();
 const updates = new WeakMap<object, AnySnapshot>();
-
-export function newMember(
-  given: Pick<Member, "tree" | "ref" | "parent" | "path" | "logic" | "type" | "handle">,
-): Member {
-  const { tree, ref, parent, path, logic, type, handle } = given;
-  const member = {
-    tree,
-    ref,
-    parent,
-    path,
-    logic,
-    type,
-    handle,
-    serial: 0,
-    isStopped: false,
-    scope: undefined,
-    endOrder: 0,
-    resultBytes: 0,
-    hasPruned: false,
-    trimmed: undefined,
-  };
-  members.set(ref, member);
-  return member;
-}
 
 /** Replaces the actor's snapshot without a transition. */
 export function trim(member: Member, snapshot: object): void {

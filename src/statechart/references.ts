@@ -12,7 +12,7 @@ import {
   toObserver,
 } from "xstate";
 import { isPlainPrototype } from "../realms.js";
-import { aliases, type Member, members, newMember, trim, trimmedOf } from "./durable-logic.js";
+import { aliases, Member, members, trim, trimmedOf } from "./durable-logic.js";
 import { findMember, optionsOf } from "./durable-persist.js";
 import { Handle, type Listener } from "./handle.js";
 import { copyWith } from "./plain-context.js";
@@ -92,7 +92,7 @@ export function endedReference(root: Member, path: ActorPath, snapshot: AnySnaps
   const ref = Object.assign(createEmptyActor() as AnyActor, { id: path.at(-1) ?? "" });
   ref.stop();
   const handle = Object.assign(new Handle(), { snapshot, hasEnded: true });
-  const member = newMember({ tree: root.tree, ref, parent: root, path, logic: ref.logic, type: "reducer", handle });
+  const member = new Member({ tree: root.tree, ref, parent: root, path, logic: ref.logic, type: "reducer", handle });
   Object.assign(member, { isStopped: true, endOrder });
   trim(member, snapshot);
   exposeActor(member);
