@@ -5,10 +5,12 @@ import { type RunChange, snapshotOf } from "../../machines/workflows/records.js"
 import { Run } from "../../machines/workflows/run.js";
 import { explain, type RunExplanation, type StepExplanation } from "../../machines/workflows/views.js";
 import { InvalidOptionError } from "../errors.js";
+import { propertyOf } from "../mishaps.js";
 import type { Endpoint } from "../node/node.js";
 import { tasks } from "../services/tasks/tasks.js";
 import { checkName } from "./definition/json.js";
 import { attemptId } from "./execution/assignment.js";
+import { isEnvelope } from "./execution/large-context.js";
 import { wallMs } from "./execution/waiting.js";
 import { topRunOf } from "./held/owners.js";
 import { predecessorOf } from "./orchestration/predecessors.js";
@@ -18,10 +20,26 @@ import type { StateManager } from "./state/state-manager.js";
 /** Steps of which an explanation says where they run: each may be a question to the board. */
 const PLACED_MAX = 100;
 
+export async function findRun(state: StateManager, id: string): Promise<Run | null> {
+  const stored = await state.load(id);
+  return stored && new Run(stored.summary, stored);
+}
+
 export async function loadRun(state: StateManager, id: string): Promise<Run> {
-  const stored = await state.load(checkName("id", id));
-  if (stored === null) throw runNotFound(id);
-  return new Run(stored.summary, stored);
+  const run = await findRun(state, checkName("id", id));
+  if (run === null) throw runNotFound(id);
+  return run;
+}
+
+/** Returns the id of the run that still needs the result of a step's task, which the task queue cannot know, or null. */
+export async function runAwaiting(state: StateManager, taskId: string, input: unknown): Promise<string | null> {
+  const runId = propertyOf(isEnvelope(input) ? input.handoff : input, "workflowId");
+  const run = typeof runId === "string" ? await findRun(state, runId) : null;
+  if (run === null) return null;
+  const isAwaited = [...run.steps.byId.values()].some(
+    ({ isAtWork, child }) => isAtWork && attemptId(run.summary, child.stepId, child.token) === taskId,
+  );
+  return isAwaited ? run.summary.id : null;
 }
 
 export async function loadVersion(state: StateManager, id: string, version: number): Promise<Run> {
@@ -69,9 +87,8 @@ export async function explainRun(
 
 async function explainPredecessor(state: StateManager, run: Run, orchestrators: readonly string[]): Promise<string> {
   const found = run.hasPredecessor ? await predecessorOf(state, run.summary) : undefined;
-  const stored = found === undefined ? null : await state.load(found.id);
-  if (stored === null) return "";
-  const earlier = new Run(stored.summary, stored);
+  const earlier = found === undefined ? null : await findRun(state, found.id);
+  if (earlier === null) return "";
   earlier.nowMs = run.nowMs;
   return `: ${explain(earlier, orchestrators, 1).explanation}`;
 }

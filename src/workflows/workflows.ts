@@ -46,7 +46,6 @@ import { checkWorkflow } from "./definition/definition-checks.js";
 import { boundedJson, checkName } from "./definition/json.js";
 import { readStepError } from "./definition/step-error.js";
 import type { Executors } from "./execution/agents.js";
-import { runAwaiting } from "./execution/awaited-task.js";
 import type { Executor } from "./execution/executor.js";
 import { headersIn, runActivity } from "./execution/measured-steps.js";
 import { wallMs } from "./execution/waiting.js";
@@ -57,7 +56,7 @@ import { checkRetention, resolveOptions, type RunOptions, type WorkflowsOptions 
 import { Orchestrator } from "./orchestration/orchestrator.js";
 import { queueSignal } from "./orchestration/queued-signals.js";
 import { deleteRun, prune } from "./orchestration/retention.js";
-import { explainRun, loadHistory, loadRun, loadVersion } from "./reading.js";
+import { explainRun, loadHistory, loadRun, loadVersion, runAwaiting } from "./reading.js";
 import { replan } from "./replanning.js";
 import type { Retention, RunQuery, StateManager } from "./state/state-manager.js";
 

@@ -1,9 +1,9 @@
 /** Reads what has become of runs for which actors wait. Questions that come at the same time share a read. */
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
-import { Run } from "../../../machines/workflows/run.js";
 import { stateOf, type WorkflowState } from "../../../machines/workflows/views.js";
 import { GroupCommit } from "../../async/group-commit.js";
+import { findRun } from "../reading.js";
 import type { StateManager } from "../state/state-manager.js";
 
 /** `missing`: the run does not exist, is not held, or has not begun. */
@@ -11,17 +11,11 @@ export type HeldState = WorkflowState | "missing" | "running";
 
 const IDS_MAX = 256;
 
-export class HeldLookup {
-  readonly #reads: GroupCommit<string, HeldState>;
-
-  constructor(port: { readonly state: StateManager }) {
-    this.#reads = new GroupCommit({ lanes: 2, shareOf: () => 1 / IDS_MAX, write: (ids) => read(port.state, ids) });
-  }
-
-  /** Returns the state of a run that has ended. */
-  stateOf(id: string): Promise<HeldState> {
-    return this.#reads.add(id);
-  }
+/** `stateOf` returns the state of a run that has ended. */
+export function heldLookup(state: StateManager): { stateOf(id: string): Promise<HeldState> } {
+  const write = (ids: readonly string[]): Promise<readonly HeldState[]> => read(state, ids);
+  const reads = new GroupCommit({ lanes: 2, shareOf: () => 1 / IDS_MAX, write });
+  return { stateOf: (id) => reads.add(id) };
 }
 
 async function read(state: StateManager, ids: readonly string[]): Promise<readonly HeldState[]> {
@@ -32,8 +26,7 @@ async function read(state: StateManager, ids: readonly string[]): Promise<readon
 async function heldStateOf(state: StateManager, summary: RunSummary | undefined): Promise<HeldState> {
   if (summary?.hold === undefined || summary.status === "pending") return "missing";
   if (!hasEnded(summary)) return "running";
-  const stored = await state.load(summary.id);
-  if (stored === null) return "missing";
-  const run = new Run(stored.summary, stored);
+  const run = await findRun(state, summary.id);
+  if (run === null) return "missing";
   return hasEnded(run) ? stateOf(run) : "running";
 }

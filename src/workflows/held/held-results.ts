@@ -4,12 +4,13 @@
  */
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import { HELD_PREFIX } from "../../../machines/workflows/records.js";
-import { Run } from "../../../machines/workflows/run.js";
+import type { Run } from "../../../machines/workflows/run.js";
 import { stateOf, type WorkflowState } from "../../../machines/workflows/views.js";
 import { pollPause } from "../../async/sleep.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Clock } from "../../time/clock.js";
 import { pollAt } from "../../time/manual-clock.js";
+import { findRun } from "../reading.js";
 import { HELD_PAGE_MAX, type HeldPage, type HeldRun, type StateManager } from "../state/state-manager.js";
 
 export interface HeldResultsPort {
@@ -124,11 +125,7 @@ export class HeldResults {
 
   async #load({ id, version, holder }: HeldRun): Promise<void> {
     const watch = this.#watches.get(holder);
-    if (watch === undefined) return;
-    await this.#pass(watch, id, version, async () => {
-      const stored = await this.#port.state.load(id);
-      return stored && new Run(stored.summary, stored);
-    });
+    if (watch !== undefined) await this.#pass(watch, id, version, () => findRun(this.#port.state, id));
   }
 
   /** A run that cannot be read is tried again by the next poll, and holds up no other. */

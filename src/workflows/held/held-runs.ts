@@ -22,7 +22,7 @@ import { headersIn, runActivity } from "../execution/measured-steps.js";
 import { begin, creation, type NewRun } from "../orchestration/creation.js";
 import type { RunOptions } from "../orchestration/options.js";
 import type { Orchestrator } from "../orchestration/orchestrator.js";
-import { HeldLookup } from "./held-lookup.js";
+import { heldLookup } from "./held-lookup.js";
 import { HeldResults } from "./held-results.js";
 import { predecessorOf } from "../orchestration/predecessors.js";
 import { type HeldRunStatus, statusOfRun } from "./run-status.js";
@@ -59,7 +59,7 @@ export function refusalOf({ hold, context }: Pick<WorkflowState, "hold" | "conte
 
 export class HeldRuns {
   readonly results: HeldResults;
-  readonly lookup: HeldLookup;
+  readonly lookup: ReturnType<typeof heldLookup>;
   readonly #orchestrator: Orchestrator;
   readonly #definitionOf: (workflow: DeclaredWorkflow) => WorkflowDefinition;
 
@@ -67,7 +67,7 @@ export class HeldRuns {
     this.#orchestrator = orchestrator;
     this.#definitionOf = definitionOf;
     this.results = new HeldResults(orchestrator);
-    this.lookup = new HeldLookup(orchestrator);
+    this.lookup = heldLookup(orchestrator.state);
     orchestrator.onHeldEnd = (run) => this.results.endedHere(run);
   }
 

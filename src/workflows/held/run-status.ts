@@ -1,10 +1,10 @@
 /** Sums up a held run for the explanation of its actor. */
 import type { RunStatus } from "../../../machines/workflows/lifecycles.js";
-import { Run } from "../../../machines/workflows/run.js";
+import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import type { Endpoint } from "../../node/node.js";
 import { attemptId } from "../execution/assignment.js";
-import { explainRun } from "../reading.js";
+import { explainRun, findRun } from "../reading.js";
 import type { StateManager } from "../state/state-manager.js";
 import { predecessorOf } from "../orchestration/predecessors.js";
 
@@ -20,9 +20,8 @@ const BLOCKED: ReadonlySet<RunStatus> = new Set(["paused", "failed", "cancelled"
 
 /** Returns null if there is no such run. A run that waits for a child run is explained by that child. */
 export async function statusOfRun(node: Endpoint, state: StateManager, id: string): Promise<HeldRunStatus | null> {
-  const stored = await state.load(id);
-  if (stored === null) return null;
-  const run = new Run(stored.summary, stored);
+  const run = await findRun(state, id);
+  if (run === null) return null;
   const { explanation, steps } = await explainRun(node, state, run, 1);
   const [first] = steps;
   const step = run.steps.byId.get(first?.id ?? "");
