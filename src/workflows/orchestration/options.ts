@@ -93,32 +93,22 @@ const check = fields({
 /** @throws InvalidOptionError */
 export function resolveOptions(node: Endpoint, options: WorkflowsOptions): ResolvedOptions {
   check("options", options);
-  const { state = storeState(node), retention = state.retention, executors = {}, random = Math.random } = options;
-  const {
-    maxParallel = RUN_DEFAULTS.maxParallel,
-    runsMax = 1_000,
-    drainMs = shutdownMsOf(node),
-    interruptionsMax = 20,
-    valueBytesMax = RUN_DEFAULTS.valueBytesMax,
-  } = options;
+  const { state = storeState(node) } = options;
   const pollMaxMs = (state.leaseMs ?? Infinity) / 3;
-  const {
-    pollMs = Math.min(DEFAULT_POLL_MS, pollMaxMs),
-    onError = (error) => surface(error, `the workflows of ${node.path} are delayed`),
-  } = options;
+  const { pollMs = Math.min(DEFAULT_POLL_MS, pollMaxMs) } = options;
   if (pollMs > pollMaxMs)
     throw new InvalidOptionError("pollMs", pollMs, `at most a third of the state's leaseMs (${state.leaseMs})`);
   return {
     state,
-    executors,
-    maxParallel,
-    runsMax,
+    executors: options.executors ?? {},
+    maxParallel: options.maxParallel ?? RUN_DEFAULTS.maxParallel,
+    runsMax: options.runsMax ?? 1_000,
     pollMs,
-    drainMs,
-    interruptionsMax,
-    valueBytesMax,
-    retention,
-    random,
-    onError,
+    drainMs: options.drainMs ?? shutdownMsOf(node),
+    interruptionsMax: options.interruptionsMax ?? 20,
+    valueBytesMax: options.valueBytesMax ?? RUN_DEFAULTS.valueBytesMax,
+    retention: options.retention ?? state.retention,
+    random: options.random ?? Math.random,
+    onError: options.onError ?? ((error) => surface(error, `the workflows of ${node.path} are delayed`)),
   };
 }

@@ -69,13 +69,7 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
   ["commit-counts", "a timeout counts the commit before its step", TIMEOUTS, "dueMs > run.nowMs && ", "false && "],
   ["queue-counts", "a timeout counts the wait for a worker", TIMEOUTS, "isQueued && step", "false && step"],
   ["late-look", "a child that ended in time is timed out", TIMEOUTS, "attempt?.isLate === true", "true"],
-  [
-    "short-drain",
-    "an orderly stop repeats steps",
-    `${ORCHESTRATION}/options.ts`,
-    "drainMs = shutdownMsOf(node)",
-    "drainMs = 0",
-  ],
+  ["short-drain", "an orderly stop repeats steps", `${ORCHESTRATION}/options.ts`, "?? shutdownMsOf(node)", "?? 0"],
   [
     "no-rollback",
     "a name means its highest version",
