@@ -17,7 +17,7 @@ export interface Children {
   /** Does nothing if the child exists. */
   startChild(attempt: Attempt): Promise<unknown>;
   cancelChild(id: string, mode: "graceful"): Promise<unknown>;
-  childEnded(id: string, signal: AbortSignal): Promise<WorkflowState>;
+  ended(id: string, wait: { readonly signal: AbortSignal }): Promise<WorkflowState>;
 }
 
 const PASSING: ReadonlySet<string> = new Set(["STATE_UNAVAILABLE", "LEASE_LOST", "NODE_ENDED", "WRONG_STATE"]);
@@ -56,7 +56,7 @@ function endOf(attempt: Attempt, state: WorkflowState): AttemptOutcome {
 /** Passes a graceful cancellation on: the child would keep starting steps, or wait for a signal for ever. */
 function waitForChild(attempt: Attempt, children: Children): Promise<WorkflowState> {
   return new Promise((resolve, reject) => {
-    children.childEnded(attempt.id, attempt.signal).then(resolve, reject);
+    children.ended(attempt.id, { signal: attempt.signal }).then(resolve, reject);
     attempt.isAwaitingChild = true;
     attempt.onHalted = () => {
       if (!attempt.isCancelling) return;

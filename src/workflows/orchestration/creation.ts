@@ -81,13 +81,7 @@ async function creationFrom(
 export async function createInTransaction(creator: WritingCreator, wish: NewRun, writer: string): Promise<void> {
   const { transaction } = wish;
   const { state } = creator.options;
-  if (state.inTransaction === undefined)
-    throw new InvalidOptionError(
-      "transaction",
-      {},
-      "left out unless the state is in PostgreSQL",
-      "so use writes instead",
-    );
+  if (state.inTransaction === undefined) throw needsPostgres();
   const scoped = await state.inTransaction(transaction as SqlSession);
   const { create, apply, writes } = await creationFrom(scoped, creator, wish);
   const run = create();
@@ -103,6 +97,11 @@ export async function createInTransaction(creator: WritingCreator, wish: NewRun,
   });
   const [existing] = type === "conflict" ? ((await scoped.list?.({ ids: [wish.id] })) ?? []) : [];
   if (existing !== undefined && existing.name !== run.summary.name) throw conflict(existing, run.summary.name);
+}
+
+export function needsPostgres(): InvalidOptionError {
+  const rule = "left out unless the state is in PostgreSQL";
+  return new InvalidOptionError("transaction", {}, rule, "so use writes instead");
 }
 
 function conflict(existing: RunSummary, requested: string): IdConflictError {

@@ -5,14 +5,17 @@
  * WL1. An orchestrator that could not reach the state considers no other gone for a whole lease: they may have had the same outage.
  */
 import { isSameData } from "../../../machines/state/plain-data.js";
+import type { Endpoint } from "../../node/node.js";
 import type { Clock } from "../../time/clock.js";
 import { intervalNow } from "../../time/manual-clock.js";
 import { wallMs } from "../execution/waiting.js";
 import { type EndedChild, FREE_MAX, type FreeRun, type Peer, type StateManager } from "../state/state-manager.js";
+import { logRestart } from "./failure-log.js";
 import type { RunDriver } from "./run-driver.js";
 
 export interface LookoutPort {
   readonly id: string;
+  readonly node: Endpoint;
   readonly clock: Clock;
   readonly state: StateManager;
   readonly hasRoom: boolean;
@@ -22,8 +25,6 @@ export interface LookoutPort {
   driverOf(id: string): RunDriver;
   /** Asks for another `look` without waiting for the next poll. */
   lookSoon(): void;
-  /** The database has restarted or failed over. */
-  stateRestarted(): void;
 }
 
 /** The wall clock counts as set back if it loses this much against the monotonic clock between two looks. */
@@ -104,7 +105,7 @@ export class Lookout {
     const before = this.#generation;
     this.#generation = generation;
     if (before === undefined || before === generation) return;
-    this.#port.stateRestarted();
+    logRestart(this.#port.node);
     for (const driver of this.#port.drivers.values()) driver.writer.wake(Infinity);
   }
 

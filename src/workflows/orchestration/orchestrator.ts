@@ -35,7 +35,6 @@ import type { Peer, StateManager } from "../state/state-manager.js";
 import { childCreation, createInTransaction, creation, type NewRun } from "./creation.js";
 import { Deployments } from "./deployments.js";
 import { Endings, type Waiter } from "./endings.js";
-import { logRestart } from "./failure-log.js";
 import { Isolation, OWN_PROCESS } from "./isolation.js";
 import { Lookout } from "./lookout.js";
 import { DEFAULT_POLL_MS, type ResolvedOptions } from "./options.js";
@@ -179,10 +178,6 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     }
   }
 
-  childEnded(id: string, signal: AbortSignal): Promise<WorkflowState> {
-    return this.ended(id, { signal });
-  }
-
   close(): Promise<void> {
     return (this.#closing ??= this.#close(this.#drain()));
   }
@@ -210,10 +205,6 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
 
   childHasEnded(parent: string): boolean {
     return this.drivers.get(parent)?.childHasEnded() ?? false;
-  }
-
-  stateRestarted(): void {
-    logRestart(this.node);
   }
 
   lookSoon(): void {
@@ -263,8 +254,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   async recall({ kind, isAwaited }: Recall, id: string, signal: AbortSignal): Promise<ChildEnd | null> {
     try {
       if (kind === "task") await tasks(this.node).cancel(id, { reason: UNWANTED });
-      else if ((await this.cancelChild(id, "immediate")) && isAwaited === true)
-        return await this.childEnded(id, signal);
+      else if ((await this.cancelChild(id, "immediate")) && isAwaited === true) return await this.ended(id, { signal });
     } catch (error) {
       const isAbsent =
         ["WORKFLOW_NOT_FOUND", "NOT_HOSTED"].includes(codeOf(error)) || propertyOf(error, "reason") === "UNKNOWN_TASK";

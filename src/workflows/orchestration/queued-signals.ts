@@ -8,7 +8,7 @@
 import { advance } from "../../../machines/workflows/advance.js";
 import { signal } from "../../../machines/workflows/control.js";
 import { Run } from "../../../machines/workflows/run.js";
-import { InvalidOptionError, OrchestrationError } from "../../errors.js";
+import { OrchestrationError } from "../../errors.js";
 import { codeOf, textOf } from "../../mishaps.js";
 import { coreOf } from "../../node/core/endpoint-core.js";
 import type { Endpoint } from "../../node/node.js";
@@ -22,6 +22,7 @@ import {
   type StoredSignal,
   type UserWrite,
 } from "../state/state-manager.js";
+import { needsPostgres } from "./creation.js";
 import { type Operation, runNotFound } from "./run-writer.js";
 
 export interface SignalsPort {
@@ -44,13 +45,7 @@ export async function queueSignal(
   sent: Omit<QueuedSignal, "createdMs">,
   writes: readonly UserWrite[],
 ): Promise<void> {
-  if (state.signals === undefined)
-    throw new InvalidOptionError(
-      "transaction",
-      {},
-      "left out unless the state is in PostgreSQL",
-      "so use writes instead",
-    );
+  if (state.signals === undefined) throw needsPostgres();
   for (const write of writes) state.checkWrite(write);
   const scoped = await state.signals.inTransaction(transaction);
   const stored = await scoped.load(sent.id);
