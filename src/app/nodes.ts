@@ -14,12 +14,6 @@ import { timeoutsOf } from "./timeouts.js";
 
 type Parts = Pick<AppStorage, "transport" | "log" | "backlog">;
 
-/** What speeds up a change of the root. A storage that only one process can use has neither. */
-interface Failover {
-  readonly hints: DeathHints | null;
-  readonly replica: HostingReplica | null;
-}
-
 export function createMember(options: ResolvedAppOptions, { transport }: Parts): Node {
   const { path, shutdownTimeoutMs, parts } = options;
   return createNode({ ...sharedOptions(options), shutdownTimeoutMs, ...parts.node, path, transport });
@@ -44,10 +38,12 @@ export function createRoot(
   return createNode({ ...sharedOptions(options), ...root, path: options.name, transport, children, ...hosted });
 }
 
+/** `hints` and `replica` speed up a change of the root. A storage that only one process can use has neither. */
 export function createCandidate(
   options: ResolvedAppOptions,
   parts: Parts,
-  { hints, replica }: Failover,
+  hints: DeathHints | null,
+  replica: HostingReplica | null,
   settings: SettingsSource,
 ): RootCandidate {
   const { name: app, logger } = options;

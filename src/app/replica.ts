@@ -65,7 +65,7 @@ export class Replica implements App {
     const isShared = options.address.kind === "postgres" || options.address.kind === "jetstream";
     const succession = isShared ? new Succession(this.node, storage.transport, options) : null;
     this.#settings = new ReplicaSettings(this.node, options, isShared);
-    this.#candidate = createCandidate(options, storage, { hints, replica: succession }, this.#settings);
+    this.#candidate = createCandidate(options, storage, hints, succession, this.#settings);
     this.ended = this.node.ended.then(async (reason) => {
       const { root } = this.#candidate;
       if (root !== null) await succession?.choose(root);

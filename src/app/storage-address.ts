@@ -28,7 +28,9 @@ const DATABASE_RULE = "a postgres:// URL or a pool of pg";
 
 /** @throws InvalidOptionError */
 export function storageAddressOf(given: Given): StorageAddress {
-  const address = parse(given.storage);
+  const address = parse(given.storage, RULE);
+  if (isPool(given.storage, RULE) && sizeOf(given.storage) < POOL_SIZE_MIN)
+    throw new InvalidOptionError("storage", "object", `a pool with max >= ${POOL_SIZE_MIN}`, "got a smaller one");
   const { kind } = address;
   const { nats, schema, autoMigrate = true } = given;
   if (schema !== undefined) quotedSchema(schema);
@@ -45,12 +47,10 @@ export function storageAddressOf(given: Given): StorageAddress {
 
 /** Reads `storage` for a caller that takes only PostgreSQL, and a pool of any size. @throws InvalidOptionError */
 export function databaseAddressOf(storage: unknown): Address {
-  if (isPool(storage, DATABASE_RULE)) return { pool: storage };
-  if (typeof storage !== "string") throw new InvalidOptionError("storage", printable(storage), DATABASE_RULE);
-  const named = parseStorage("storage", storage, DATABASE_RULE);
-  if (named.kind === "postgres") return { connectionString: named.connectionString };
+  const address = parse(storage, DATABASE_RULE);
+  if (address.kind === "postgres") return address.database;
   const problem = "because only PostgreSQL takes work without a replica; use startApp with this storage";
-  throw new InvalidOptionError("storage", named.kind, DATABASE_RULE, problem);
+  throw new InvalidOptionError("storage", address.kind, DATABASE_RULE, problem);
 }
 
 /** Empty for a pool that was not made from a URL. */
@@ -77,15 +77,10 @@ function isPool(storage: unknown, rule: string): storage is SqlPool {
   throw new InvalidOptionError("storage", "object", rule, "got a Client of pg");
 }
 
-function checkPool(pool: SqlPool): SqlPool {
-  if (sizeOf(pool) >= POOL_SIZE_MIN) return pool;
-  throw new InvalidOptionError("storage", "object", `a pool with max >= ${POOL_SIZE_MIN}`, "got a smaller one");
-}
-
-function parse(storage: unknown): StorageAddress {
-  if (isPool(storage, RULE)) return { kind: "postgres", database: { pool: checkPool(storage) } };
-  if (typeof storage !== "string") throw new InvalidOptionError("storage", printable(storage), RULE);
-  const named = parseStorage("storage", storage, RULE);
+function parse(storage: unknown, rule: string): StorageAddress {
+  if (isPool(storage, rule)) return { kind: "postgres", database: { pool: storage } };
+  if (typeof storage !== "string") throw new InvalidOptionError("storage", printable(storage), rule);
+  const named = parseStorage("storage", storage, rule);
   if (named.kind !== "postgres") return named;
   return { kind: "postgres", database: { connectionString: named.connectionString } };
 }

@@ -24,5 +24,5 @@ export async function connectApp(options: ConnectAppOptions): Promise<ConnectedA
   if (schema !== undefined) quotedSchema(schema);
   const address = databaseAddressOf(storage);
   const { openConnectedApp } = await import("./connected-app.js");
-  return await openConnectedApp({ name, address, schema });
+  return await openConnectedApp(name, address, schema);
 }

@@ -13,13 +13,7 @@ import { connectedWorkflows } from "./connected-workflows.js";
 import { PreparedDatabase } from "./prepared-database.js";
 import { Writer } from "./writer.js";
 
-interface Target {
-  readonly name: string;
-  readonly address: Address;
-  readonly schema: string | undefined;
-}
-
-export async function openConnectedApp({ name, address, schema }: Target): Promise<ConnectedApp> {
+export async function openConnectedApp(name: string, address: Address, schema?: string): Promise<ConnectedApp> {
   const pool = address.pool ?? (await createPool(address.connectionString, 1));
   const claim = { name, urlSchema: schemaInUrl(urlOf(address)) ?? "public", isExplicit: schema !== undefined };
   const database = new PreparedDatabase(pool, schema ?? "fractal_tree", claim);
