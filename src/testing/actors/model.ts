@@ -9,7 +9,6 @@ import { validateEvent } from "../../actors/shard/checks.js";
 import { InvalidOptionError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
 import { describeMachine, handles, hasTransitionFor } from "../../statechart/describe.js";
-import type { Model } from "../../statechart/model/graph.js";
 import type { PlainRun } from "../../statechart/model/plain-run.js";
 import { activeStates, eventProblem } from "../../statechart/view.js";
 import { canonical, copyOf } from "./canonical.js";
@@ -52,7 +51,7 @@ export function describeView({ select }: TestSettings, view: Compared): string {
   return canonical({ status, value, context: select(context), output, ...(retries.length > 0 && { retries }) });
 }
 
-export class ActorModel implements Model<Visit, Step> {
+export class ActorModel {
   readonly kind: ActorKind;
   readonly initial: Visit;
   readonly #settings: TestSettings;
@@ -64,8 +63,19 @@ export class ActorModel implements Model<Visit, Step> {
     this.initial = this.#visit(this.#newRun(), null, { type: "create", input: settings.input });
   }
 
-  keyOf({ key }: Visit): string {
-    return key;
+  /** Searches breadth first. Returns each state as the shortest path reached it, and the target of each transition. */
+  explore(): { readonly states: readonly Visit[]; readonly targets: readonly Visit[] } {
+    const states = new Map([[this.initial.key, this.initial]]);
+    const targets: Visit[] = [];
+    // The loop also visits the entries that it adds.
+    for (const state of states.values()) {
+      for (const step of this.stepsOf(state)) {
+        const target = this.next(state, step);
+        targets.push(target);
+        if (!states.has(target.key)) states.set(target.key, target);
+      }
+    }
+    return { states: [...states.values()], targets };
   }
 
   /** @throws InvalidOptionError if there are too many states */

@@ -1,6 +1,7 @@
 /** Model-based tests of durable actors: paths through a user's machine, each run against the hosted actor. */
 import type { AnyStateMachine } from "xstate";
-import { explore, statePathsOf } from "../../statechart/model/graph.js";
+import { withDescendants } from "../../statechart/describe.js";
+import { statePath } from "../../statechart/view.js";
 import { ActorModel, pathTo } from "./model.js";
 import { type ActorTestOptions, type ActorUnderTest, resolveSettings } from "./options.js";
 import { runPath } from "./run-path.js";
@@ -61,7 +62,7 @@ interface Plan extends Omit<ActorTestReport, "paths"> {
 function plan(given: ActorUnderTest, options: ActorTestOptions): Plan {
   const settings = resolveSettings(given, options);
   const model = new ActorModel(settings);
-  const { states, targets } = explore(model);
+  const { states, targets } = model.explore();
   // A path that another one continues needs no run of its own.
   const continued = new Set(targets.flatMap((target) => pathTo(target).slice(0, -1)));
   const paths = [model.initial, ...targets].filter((visit) => !continued.has(visit)).map(pathTo);
@@ -76,4 +77,12 @@ function plan(given: ActorUnderTest, options: ActorTestOptions): Plan {
     transitions: targets.length,
     unreached: statePathsOf(model.kind.machine).filter((state) => !reached.has(state)),
   };
+}
+
+/** The paths of the states in which a machine can rest. A history state is never active. */
+function statePathsOf(machine: AnyStateMachine): readonly string[] {
+  const nodes = withDescendants(machine.root)
+    .slice(1)
+    .filter(({ type, always }) => type !== "history" && always === undefined);
+  return nodes.map(({ path }) => statePath(path));
 }
