@@ -12,14 +12,14 @@ import type { WaitOptions } from "../../async/deadline.js";
 import { ActorError, type ActorErrorDetails } from "../../errors.js";
 import { codeOf, propertyOf, textOf } from "../../mishaps.js";
 import type { NodeCore } from "../../node/core/core.js";
-import { encodePayload, payloadBytes } from "../../protocol/payload.js";
+import { decodePayload, encodePayload, payloadBytes } from "../../protocol/payload.js";
 import { onAbort } from "../../shared-listeners.js";
+import type { Answered } from "../shard/steps.js";
 import { CallQueue } from "./call-queue.js";
 import { attemptInParts } from "./large-answers.js";
-import { LocalSend, type LocalSendPort } from "./local-send.js";
 import type { ActorOperation, ActorRequest, ItemResult } from "./messages.js";
 import { type ActorCall, PendingCall, type PendingCallPort } from "./pending-call.js";
-import type { Attempt, Router } from "./router.js";
+import type { Attempt, LocalHost, Router } from "./router.js";
 import { FIRST_HOST_MS, unknownKind } from "./waits.js";
 
 /** The requests in flight to one shard, and the actors that wait for their turn. */
@@ -36,7 +36,7 @@ const ANSWERS_BYTES = 524_288;
 const IN_FLIGHT_MAX = 1_024;
 const IN_FLIGHT_PER_SHARD_MIN = 8;
 
-export class ActorCalls implements PendingCallPort, LocalSendPort {
+export class ActorCalls implements PendingCallPort {
   readonly core: NodeCore;
   readonly #router: Router;
   /** By actor id, in the order of the calls. */
@@ -89,26 +89,6 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
     return this.#error(call, "ACTOR_UNAVAILABLE", reason, isUnknown ? "unknown" : "notStarted");
   }
 
-  sent({ shard, pending, queue }: LocalSend, answer: unknown): void {
-    pending.resolve(answer);
-    this.#router.succeeded(shard);
-    this.#leave(shard);
-    if (queue.isEmpty) return void this.#queues.delete(pending.id);
-    this.#measure(answer);
-    void Promise.resolve().then(() => this.#work(pending.id, queue));
-  }
-
-  async notSent({ host, shard, pending, queue }: LocalSend, error: unknown): Promise<void> {
-    await Promise.resolve();
-    try {
-      await this.#settle(shard, [pending], { value: [host.failure(shard, error)] });
-    } catch (thrown) {
-      this.#settleThrown([pending], thrown);
-    }
-    this.#leave(shard);
-    await this.#work(pending.id, queue);
-  }
-
   /** Takes a call to an actor that has no other. */
   #begin(pending: PendingCall): void {
     const queue = new CallQueue();
@@ -124,8 +104,45 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
     const host = this.#router.localOwnerOf(shard);
     const open = host?.openShard(shard);
     if (host === null || open === undefined || !this.#tryEnter(this.#windowOf(shard))) return false;
-    new LocalSend(this, host, shard, pending, queue).start(open);
+    const { id, key, data, meta } = pending;
+    // The shard calls these in the middle of its own work, so they must not give it another call at once.
+    const caller: Answered = {
+      resolve: (answer) => this.#sent(shard, pending, queue, answer),
+      reject: (error) => void this.#notSent(host, shard, pending, queue, error),
+    };
+    pending.isInFlight = true;
+    try {
+      open.sendFor(caller, id, { event: decodePayload(data, "input"), key: key ?? undefined, meta });
+    } catch (error) {
+      caller.reject(error);
+    }
     return true;
+  }
+
+  #sent(shard: number, pending: PendingCall, queue: CallQueue, answer: unknown): void {
+    pending.resolve(answer);
+    this.#router.succeeded(shard);
+    this.#leave(shard);
+    if (queue.isEmpty) return void this.#queues.delete(pending.id);
+    this.#measure(answer);
+    void Promise.resolve().then(() => this.#work(pending.id, queue));
+  }
+
+  async #notSent(
+    host: LocalHost,
+    shard: number,
+    pending: PendingCall,
+    queue: CallQueue,
+    error: unknown,
+  ): Promise<void> {
+    await Promise.resolve();
+    try {
+      await this.#settle(shard, [pending], { value: [host.failure(shard, error)] });
+    } catch (thrown) {
+      this.#settleThrown([pending], thrown);
+    }
+    this.#leave(shard);
+    await this.#work(pending.id, queue);
   }
 
   /** Sends the calls to one actor until none is left. */

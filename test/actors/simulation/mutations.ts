@@ -187,9 +187,9 @@ const BUGS: readonly Bug[] = [
   [
     "local-not-started",
     "an event to the caller's own node counts as not started while it is committed",
-    "src/actors/cluster/local-send.ts",
-    "this.pending.isInFlight = true;",
-    "",
+    CALLS,
+    "pending.isInFlight = true;\n    try {",
+    "try {",
   ],
   [
     "stale-wake-time",
