@@ -61,7 +61,7 @@ export class CatchUp {
     if (posts !== undefined) this.#reads.add({ what: POSTS, run: () => posts.flush() });
     for (const type of ["task", "workflow"] as const) {
       const ids = head.handoffs.filter((each) => each.type === type && each.id !== offered?.id).map(({ id }) => id);
-      const run = (): Promise<readonly HandoffResult[]> => port.handoffs.results(type, ids);
+      const run = (): Promise<readonly HandoffResult[]> => port.handoffs.serviceOf(type).channel.results(ids);
       if (ids.length > 0) this.#reads.add({ what: `the results of its ${type}s`, run });
     }
     this.#timer = clock.setTimeout(() => this.#tick(), 1_000);

@@ -13,27 +13,28 @@ import type { ShardContext } from "./context.js";
 import type { HandoffRef, WaitingScan } from "./handoff-port.js";
 import { fromRow } from "./record.js";
 
+/** The service of one type of hand-off. */
 export interface RecoveryPort {
   /** Returns those of the hand-offs that the service does not hold. */
-  missing(type: HandoffType, ids: readonly string[]): Promise<readonly string[]>;
+  missing(ids: readonly string[]): Promise<readonly string[]>;
   /** Resolves when the starts of all steps so far have been delivered. */
-  started(type: HandoffType): Promise<void>;
+  started(): Promise<void>;
   /** Resolves after the commit, with whether the actor has started the hand-off again. */
-  restart(type: HandoffType, handoff: HandoffRef): Promise<boolean>;
+  restart(handoff: HandoffRef): Promise<boolean>;
 }
 
 const RETRY_DELAY_MAX_MS = 300_000;
 
 export class HandoffRecovery {
   readonly #context: ShardContext;
-  readonly #port: RecoveryPort;
+  readonly #serviceOf: (type: HandoffType) => RecoveryPort;
   /** The hand-offs that are being recovered. Two starts of one could enclose its release. */
   readonly #suspects = new Set<string>();
   #hasReported = false;
 
-  constructor(context: ShardContext, port: RecoveryPort) {
+  constructor(context: ShardContext, serviceOf: (type: HandoffType) => RecoveryPort) {
     this.#context = context;
-    this.#port = port;
+    this.#serviceOf = serviceOf;
   }
 
   /** Checks all open hand-offs of the shard. */
@@ -65,15 +66,15 @@ export class HandoffRecovery {
   }
 
   async #recover(type: HandoffType, suspects: readonly HandoffRef[]): Promise<void> {
-    await this.#port.started(type); // HRC1
+    await this.#serviceOf(type).started(); // HRC1
     const lost = await this.#missingOf(type, suspects);
-    const restarted = await Promise.all(lost.map((handoff) => this.#port.restart(type, handoff)));
+    const restarted = await Promise.all(lost.map((handoff) => this.#serviceOf(type).restart(handoff)));
     if (restarted.includes(true)) this.#report(type);
   }
 
   async #missingOf(type: HandoffType, handoffs: readonly HandoffRef[]): Promise<readonly HandoffRef[]> {
     const ids = handoffs.map(({ id }) => id);
-    const missing = new Set(await this.#port.missing(type, ids));
+    const missing = new Set(await this.#serviceOf(type).missing(ids));
     return handoffs.filter(({ id }) => missing.has(id));
   }
 

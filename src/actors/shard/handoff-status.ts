@@ -34,7 +34,7 @@ async function statusOf(context: ShardContext, handoffs: Handoffs, handoff: Acto
   const wait = { clock: context.clock, signal: context.signal, what: `an answer of the ${handoff.type} service` };
   try {
     const status = await withDeadline({ timeoutMs: DESCRIBE_MS }, wait, ({ signal }) =>
-      handoffs.describe(handoff, signal),
+      handoffs.serviceOf(handoff.type).channel.describe(handoff.id, signal),
     );
     if (status !== null) return { ...status, explanation: shortened(status.explanation) };
     return { state: "absent", explanation: "it has not been created yet, or it was lost" };

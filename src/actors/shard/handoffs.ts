@@ -14,7 +14,6 @@ import type { Meta } from "../../protocol/messages.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Timer } from "../../time/clock.js";
 import type { HandoffType } from "../kind/handoff-logic.js";
-import type { ActorHandoff, HandoffStatus } from "../kind/views.js";
 import type { ShardContext } from "./context.js";
 import {
   endsIn,
@@ -37,24 +36,19 @@ import type {
   TaskEnqueue,
   WaitingScan,
 } from "./handoff-port.js";
-import { HandoffRecovery } from "./handoff-recovery.js";
+import { HandoffRecovery, type RecoveryPort } from "./handoff-recovery.js";
 import type { EncodedMessage } from "./messages.js";
+import type { Outbox } from "./outbox.js";
 import type { MessageBatch } from "./ports.js";
 import type { Handoff } from "./record.js";
 import { Overtaker } from "./starts-ahead.js";
 import type { HandoffInput } from "./steps.js";
 
-interface HandoffOutbox {
-  readonly source: string;
-  delivered(queue: string, signal: AbortSignal, through?: number): Promise<void>;
-  read(queue: string, after: number): Promise<MessageBatch["messages"]>;
-}
-
 export interface HandoffsPort {
-  readonly open: HandoffPort | undefined;
+  readonly open: HandoffPort;
   readonly heldResultsMax: number;
   readonly scanWaiting: WaitingScan | undefined;
-  outbox(): HandoffOutbox;
+  outbox(): Outbox;
   whenCommitted(): Promise<unknown>;
   post(actor: string, input: HandoffInput): void;
 }
@@ -79,18 +73,11 @@ export class Handoffs {
   constructor(context: ShardContext, port: HandoffsPort) {
     this.#context = context;
     this.#port = port;
-    this.#recovery = new HandoffRecovery(context, {
-      missing: (type, ids) => this.#missing(type, ids),
-      started: async (type) => {
-        await port.whenCommitted();
-        await port.outbox().delivered(startsQueueOf(type), context.signal);
-      },
-      restart: (type, handoff) => this.#serviceOf(type).restart(handoff),
-    });
+    this.#recovery = new HandoffRecovery(context, (type) => this.serviceOf(type));
   }
 
   start(): void {
-    for (const type of TYPES) if (this.#context.store.counters.get(counterOf(type))) this.#serviceOf(type).review();
+    for (const type of TYPES) if (this.#context.store.counters.get(counterOf(type))) this.serviceOf(type).review();
     const { scanWaiting } = this.#port;
     if (this.#services.size > 0 && scanWaiting !== undefined) void this.#recovery.checkAll(scanWaiting);
   }
@@ -100,82 +87,45 @@ export class Handoffs {
     for (const { kind, opens } of messages) {
       if (opens === undefined) continue;
       const { type } = handoffQueueOf(kind) as HandoffQueue;
-      counters.set(counterOf(type), (counters.get(counterOf(type)) ?? this.#serviceOf(type).open) + opens);
+      counters.set(counterOf(type), (counters.get(counterOf(type)) ?? this.serviceOf(type).open) + opens);
     }
   }
 
   committed(messages: readonly EncodedMessage[]): void {
     for (const { kind, opens } of messages) {
-      if (opens !== undefined) this.#serviceOf((handoffQueueOf(kind) as HandoffQueue).type).open += opens;
+      if (opens !== undefined) this.serviceOf((handoffQueueOf(kind) as HandoffQueue).type).open += opens;
     }
     if (messages.length > 0) for (const service of this.#services.values()) service.review();
   }
 
-  /** Returns the last sequence number that the service has taken. */
-  deliver({ type, holds }: HandoffQueue, batch: MessageBatch): Promise<number> {
-    const { clock, signal: ended } = this.#context;
-    const service = this.#serviceOf(type);
-    const wait = { clock, signal: ended, what: `an answer of the ${type} service` };
-    return withDeadline({ timeoutMs: DELIVERY_MS }, wait, async ({ signal }) => {
-      if (holds === "ends") return await service.end(endsIn(batch), signal);
-      if (holds === "enqueues") return await service.enqueue(enqueuesIn(batch), signal);
-      const last = batch.messages.at(-1)?.sequence ?? 0;
-      if (type === "workflow") await this.#port.outbox().delivered(endsQueueOf(type), signal, last); // HSH3
-      return await service.start(startsIn(batch), signal);
-    }).catch((cause: unknown) => {
-      // The outbox would give up a message that is too large, and its actor would wait for ever.
-      throw new Error(textOf(cause), { cause });
-    });
-  }
-
   /** Asks for a result again that its actor could not take. Nor could the actor start lost work meanwhile. */
   repeat(actor: string, { type, id }: Handoff): void {
-    this.#serviceOf(type).repeat(id);
+    this.serviceOf(type).channel.repeat(id);
     void this.#recovery.check(type, { id, actor });
-  }
-
-  /** Queues a cancelled task again. */
-  retry({ type, id }: Handoff): void {
-    void this.#serviceOf(type).retry(id);
-  }
-
-  /** Reads the results that these hand-offs have now. */
-  results(type: HandoffType, ids: readonly string[]): Promise<readonly HandoffResult[]> {
-    return this.#serviceOf(type).results(ids);
-  }
-
-  describe({ type, id }: ActorHandoff, signal: AbortSignal): Promise<HandoffStatus | null> {
-    return this.#serviceOf(type).describe(id, signal);
   }
 
   /** Makes a start continue the span of its step, which begins only after the commit. */
   trace({ type, id }: Handoff, meta: Meta): void {
-    const { traces } = this.#serviceOf(type);
+    const { traces } = this.serviceOf(type);
     if (traces.set(id, meta).size > TRACES_MAX) traces.delete(traces.keys().next().value as string);
   }
 
-  #missing(type: HandoffType, ids: readonly string[]): Promise<readonly string[]> {
-    const { clock, signal } = this.#context;
-    const wait = { clock, signal, what: `an answer of the ${type} service` };
-    return withDeadline({ timeoutMs: DELIVERY_MS }, wait, () => this.#serviceOf(type).missing(ids));
-  }
-
-  #serviceOf(type: HandoffType): Service {
+  serviceOf(type: HandoffType): Service {
     let service = this.#services.get(type);
     if (service === undefined) this.#services.set(type, (service = new Service(this.#context, this.#port, type)));
     return service;
   }
 }
 
-class Service implements HandoffHolder {
+class Service implements HandoffHolder, RecoveryPort {
   readonly source: string;
+  readonly channel: HandoffChannel;
   readonly traces = new Map<string, Meta>();
   /** The committed hand-offs that have not ended. */
   open: number;
   readonly #context: ShardContext;
   readonly #port: HandoffsPort;
   readonly #type: HandoffType;
-  readonly #channel: HandoffChannel | undefined;
   readonly #overtaker: Overtaker<HandoffStart>;
   readonly #enqueueOvertaker: Overtaker<TaskEnqueue>;
   /** The results that were offered, and whose release is not confirmed. */
@@ -193,14 +143,14 @@ class Service implements HandoffHolder {
     this.#port = port;
     this.#type = type;
     this.#uncounted = this.open > 0 ? "the shard reads the results that are held for it first" : null;
-    this.#channel = port.open?.(type, this);
+    this.channel = port.open(type, this);
     this.#overtaker = new Overtaker({
       read: async (after) => startsIn({ messages: await port.outbox().read(startsQueueOf(type), after) }),
-      send: async (starts, signal) => (await this.#channel?.startAhead?.(starts, signal)) ?? null,
+      send: async (starts, signal) => (await this.channel.startAhead?.(starts, signal)) ?? null,
     });
     this.#enqueueOvertaker = new Overtaker({
       read: async (after) => enqueuesIn({ messages: await port.outbox().read(ENQUEUES, after) }),
-      send: async (tasks, signal) => (await this.#channel?.enqueueAhead?.(tasks, signal)) ?? null,
+      send: async (tasks, signal) => (await this.channel.enqueueAhead?.(tasks, signal)) ?? null,
     });
     onAbort(context.signal, () => this.#unwatch());
   }
@@ -210,11 +160,25 @@ class Service implements HandoffHolder {
     const { clock, hasEnded } = this.#context;
     if (hasEnded) return;
     if (this.open > 0) this.#stopLingering();
-    if (this.open > 0 && this.#watch === null) this.#channel?.watch((this.#watch = new AbortController()).signal);
+    if (this.open > 0 && this.#watch === null) this.channel.watch((this.#watch = new AbortController()).signal);
     if (this.open === 0 && this.#watch !== null) this.#linger ??= clock.setTimeout(() => this.#unwatch(), LINGER_MS);
   }
 
-  async start(starts: readonly HandoffStart[], signal: AbortSignal): Promise<number> {
+  /** Returns the last sequence number that the service has taken. */
+  deliver(holds: HandoffQueue["holds"], batch: MessageBatch): Promise<number> {
+    return this.#inTime(async ({ signal }) => {
+      if (holds === "ends") return await this.#end(endsIn(batch), signal);
+      if (holds === "enqueues") return await this.#enqueue(enqueuesIn(batch), signal);
+      const last = batch.messages.at(-1)?.sequence ?? 0;
+      if (this.#type === "workflow") await this.#port.outbox().delivered(endsQueueOf(this.#type), signal, last); // HSH3
+      return await this.#start(startsIn(batch), signal);
+    }).catch((cause: unknown) => {
+      // The outbox would give up a message that is too large, and its actor would wait for ever.
+      throw new Error(textOf(cause), { cause });
+    });
+  }
+
+  async #start(starts: readonly HandoffStart[], signal: AbortSignal): Promise<number> {
     const { heldResultsMax } = this.#port;
     if (this.#uncounted !== null && this.open > 0) throw new Error(this.#uncounted);
     if (this.#held.size >= heldResultsMax) {
@@ -222,52 +186,46 @@ class Service implements HandoffHolder {
       throw new Error(`${held}, and the limit is ${heldResultsMax} (heldResultsMax); resume or delete them`); // HSH2
     }
     const traced = starts.map((start) => ({ ...start, meta: this.traces.get(start.id) ?? start.meta }));
-    const through = await this.#overtaker.ifFull(this.#requireChannel().start(traced, signal), starts, signal);
+    const through = await this.#overtaker.ifFull(this.channel.start(traced, signal), starts, signal);
     for (const { sequence, id } of starts) if (sequence <= through) this.traces.delete(id);
     return through;
   }
 
-  async enqueue(tasks: readonly TaskEnqueue[], signal: AbortSignal): Promise<number> {
-    const sent = this.#requireChannel().enqueue?.(tasks, signal) as Promise<number>;
+  async #enqueue(tasks: readonly TaskEnqueue[], signal: AbortSignal): Promise<number> {
+    const sent = this.channel.enqueue?.(tasks, signal) as Promise<number>;
     return await this.#enqueueOvertaker.ifFull(sent, tasks, signal);
   }
 
-  async end(ends: readonly HandoffEnd[], signal: AbortSignal): Promise<number> {
-    const through = await this.#requireChannel().end(ends, signal);
+  async #end(ends: readonly HandoffEnd[], signal: AbortSignal): Promise<number> {
+    const through = await this.channel.end(ends, signal);
     for (const { sequence, id } of ends) if (sequence <= through) this.#held.delete(id);
     return through;
   }
 
-  repeat(id: string): void {
-    this.#channel?.repeat(id);
-  }
-
+  /** Queues a cancelled task again. */
   async retry(id: string): Promise<void> {
     const { clock, signal } = this.#context;
     try {
-      await this.#channel?.retry?.(id, signal);
+      await this.channel.retry?.(id, signal);
     } catch {
       await sleep(clock, RETRY_MS, signal);
-      if (!signal.aborted) this.repeat(id);
+      if (!signal.aborted) this.channel.repeat(id);
     }
   }
 
-  async results(ids: readonly string[]): Promise<readonly HandoffResult[]> {
-    return (await this.#channel?.results(ids)) ?? [];
+  missing(ids: readonly string[]): Promise<readonly string[]> {
+    return this.#inTime(() => this.channel.missing(ids));
   }
 
-  async missing(ids: readonly string[]): Promise<readonly string[]> {
-    return (await this.#channel?.missing(ids)) ?? [];
+  async started(): Promise<void> {
+    await this.#port.whenCommitted();
+    await this.#port.outbox().delivered(startsQueueOf(this.#type), this.#context.signal);
   }
 
   async restart({ id, actor }: HandoffRef): Promise<boolean> {
     const input = { type: "handoff", service: this.#type, id, result: undefined, isLost: true } as const;
     const answered = new Promise<boolean | null>((answer) => this.#port.post(actor, { ...input, answer }));
     return (await unlessAborted(answered, this.#context.signal)) === true;
-  }
-
-  describe(id: string, signal: AbortSignal): Promise<HandoffStatus | null> {
-    return this.#requireChannel().describe(id, signal);
   }
 
   async offer(results: readonly HandoffResult[]): Promise<void> {
@@ -313,9 +271,10 @@ class Service implements HandoffHolder {
     );
   }
 
-  #requireChannel(): HandoffChannel {
-    if (this.#channel === undefined) throw new Error("this host runs no tasks or workflows");
-    return this.#channel;
+  #inTime<Value>(request: (wait: { readonly signal: AbortSignal }) => Promise<Value>): Promise<Value> {
+    const { clock, signal } = this.#context;
+    const wait = { clock, signal, what: `an answer of the ${this.#type} service` };
+    return withDeadline({ timeoutMs: DELIVERY_MS }, wait, request);
   }
 
   #stopLingering(): void {

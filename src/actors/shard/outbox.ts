@@ -108,7 +108,7 @@ export class Outbox {
         const port: OutboxPort = {
           ...this.#port,
           shardOf: () => Promise.resolve(0),
-          deliver: (_kind, _shard, batch) => this.#handoffs.deliver(service, batch),
+          deliver: (_kind, _shard, batch) => this.#handoffs.serviceOf(service.type).deliver(service.holds, batch),
         };
         queue = new OutboxQueue(this.#context, port, { ...options, retryDelayMaxMs: HANDOFF_RETRY_DELAY_MAX_MS });
       }

@@ -114,8 +114,7 @@ export interface ShardOptions extends ShardLimits {
   readonly random: Random;
   readonly logger: Logger;
   readonly messages: MessagePort;
-  /** @default none, so that tasks and runs never start */
-  readonly handoffs?: HandoffPort;
+  readonly handoffs: HandoffPort;
   /** @default none, so that a claim does not look for lost tasks and runs */
   readonly scanWaiting?: WaitingScan;
   readonly posts?: PostSource | undefined;

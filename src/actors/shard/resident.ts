@@ -165,7 +165,7 @@ export class Resident implements StepOwner, Callee {
   }
 
   retry(handoff: Handoff): void {
-    this.#port.handoffs.retry(handoff);
+    void this.#port.handoffs.serviceOf(handoff.type).retry(handoff.id);
   }
 
   retake(call: Call): void {

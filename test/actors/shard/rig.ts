@@ -85,6 +85,9 @@ export class Rig {
       random: () => (this.#seed = (this.#seed * 48_271) % 2_147_483_647) / 2_147_483_647,
       logger: { debug: log, info: log, warn: log, error: log },
       observer: { step: (step) => this.steps.push(step), incident: (text) => this.incidents.push(text) },
+      handoffs: () => {
+        throw new Error("this host runs no tasks or workflows");
+      },
       messages: {
         shardOf: async (name, id) => shardOf(id, owners(name).length),
         deliver: (name, shard, batch) => this.deliver(batch, owners(name)[shard] as Shard),

@@ -79,7 +79,7 @@ export const HANDOFF_BUGS: readonly Bug[] = [
     "handoff-not-repeated",
     "a resumed actor does not get the result that it could not take",
     "src/actors/shard/handoffs.ts",
-    "this.#channel?.repeat(id);",
+    "this.serviceOf(type).channel.repeat(id);",
     "",
   ],
   [
