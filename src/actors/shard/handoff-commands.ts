@@ -82,25 +82,19 @@ export function strayRelease(from: ActorAddress, to: Target): EncodedMessage {
 }
 
 export function startsIn({ messages }: Pick<MessageBatch, "messages">): readonly HandoffStart[] {
-  return messages.map(({ sequence, id, data }) => {
-    const { from, event, meta } = decodeMessage(data) as Message;
-    return {
-      sequence,
-      id,
-      actor: from.id,
-      prepared: event["prepared"] as unknown,
-      meta,
-      isRestart: event["isRestart"] === true,
-    };
-  });
+  return messages.map((message) => startOf(message, decodeMessage(message.data) as Message));
 }
 
 export function enqueuesIn({ messages }: Pick<MessageBatch, "messages">): readonly TaskEnqueue[] {
-  return messages.map(({ sequence, id, data }) => {
-    const { from, event, meta } = decodeMessage(data) as Message;
-    const prepared = event["prepared"] as unknown;
-    return { sequence, id, actor: from.id, prepared, meta, isRestart: false, atMs: event["atMs"] as number };
+  return messages.map((message) => {
+    const decoded = decodeMessage(message.data) as Message;
+    return { ...startOf(message, decoded), atMs: decoded.event["atMs"] as number };
   });
+}
+
+function startOf({ sequence, id }: MessageBatch["messages"][number], { from, event, meta }: Message): HandoffStart {
+  const prepared: unknown = event["prepared"];
+  return { sequence, id, actor: from.id, prepared, meta, isRestart: event["isRestart"] === true };
 }
 
 export function endsIn({ messages }: MessageBatch): readonly HandoffEnd[] {
