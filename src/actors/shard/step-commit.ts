@@ -88,24 +88,14 @@ export class StepCommit implements Commit {
 /** How many of the first steps fit into one commit; at least one. An actor's row counts once, with its latest size. */
 export function countFitting(steps: readonly Step[], stepsMax: number, bytesMax: number): number {
   if (steps.length === 1) return 1;
-  // If the steps fit with a row for each, it does not matter which of them share an actor.
-  const count = countWithin(steps, stepsMax, bytesMax, null);
-  return count === steps.length || count === stepsMax ? count : countWithin(steps, stepsMax, bytesMax, new Map());
-}
-
-function countWithin(
-  steps: readonly Step[],
-  stepsMax: number,
-  bytesMax: number,
-  sizes: Map<StepOwner | undefined, number> | null,
-): number {
+  const sizes = new Map<StepOwner | undefined, number>();
   let bytes = 0;
   let count = 0;
   for (const { owner, record, key, entry, overflow, messages = [], deadLetters = [] } of steps) {
     if (record !== undefined && record !== null) {
       const size = bytesOf(record);
-      bytes += size - (sizes?.get(owner) ?? 0);
-      sizes?.set(owner, size);
+      bytes += size - (sizes.get(owner) ?? 0);
+      sizes.set(owner, size);
     }
     const idBytes = 3 * (owner?.id.length ?? 0) + ENTRY_BYTES / 4;
     if (key !== undefined) bytes += 3 * key.length + idBytes;
