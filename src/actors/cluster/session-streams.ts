@@ -44,7 +44,7 @@ export class SessionStreams {
   }
 
   add(watcher: number, id: string, start: StreamStart): void {
-    const cursor = this.#shard.readStream(id, start, () => {
+    const cursor = this.#shard.streams.read(id, start, () => {
       if (!reader.hasView || this.#due.has(watcher)) return;
       this.#due.add(watcher);
       this.#port.wake();
@@ -77,7 +77,7 @@ export class SessionStreams {
       else lost = entry.run.end?.step ?? lost;
     }
     if (isReplay) {
-      const replayed = { ...this.#shard.streamCoverage(reader.id), ...(lost && { lost }) };
+      const replayed = { ...this.#shard.streams.coverage(reader.id), ...(lost && { lost }) };
       const item: StreamItem = { replayed, step: view && stepKeyOf(view) };
       this.#port.push(watcher, encodeKept(item, "replay"));
     }

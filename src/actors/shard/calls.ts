@@ -29,7 +29,8 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   const change: Change | ActorError = isDuplicate ? {} : changeFor(context, callee, call);
   // A duplicate is answered even after a failed event, but must not let the events behind it pass that one.
   call.hasFailed = change instanceof ActorError || call.after?.hasFailed === true;
-  if (change instanceof ActorError) return stepper.add(failedChange(context, callee, call, change));
+  if (change instanceof ActorError)
+    return stepper.add({ input: call, done: () => void fail(context, callee, call, change) });
   const record = change.record === undefined ? stepper.head : change.record;
   const isNew = change.record !== undefined;
   const { cause, effects, messages, deadLetters, content, done: afterChange } = change;
@@ -38,7 +39,8 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     if (isDuplicate) context.observer.count?.("duplicate");
     if (call.type === "delete" && (isNew || key === undefined)) call.resolve(isNew);
     else if (call.type === "delete") void answerUnapplied(context, callee.id, call, key as string, record !== null);
-    else if (record === null) answerMissing(context, callee.id, call);
+    else if (record === null && call.type === "get") call.resolve(null);
+    else if (record === null) call.reject(missing(context.kind.name, callee.id, call));
     else call.resolve(answerOf(context, call, record, !isNew, content));
   };
   const isKept = !isDuplicate && (isNew || call.type !== "delete");
@@ -53,10 +55,6 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     deadLetters,
     done,
   });
-}
-
-function failedChange(context: ShardContext, callee: Callee, call: Call, error: ActorError): Change {
-  return { input: call, done: () => void fail(context, callee, call, error) };
 }
 
 function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): Change | ActorError {
@@ -111,11 +109,6 @@ async function answerUnapplied(
   if (!exists) return call.resolve(false);
   const reason = "it was not deleted, because another call has used the idempotency key; give delete a key of its own";
   call.reject(new ActorError({ code: "ACTOR_KEY_REUSED", kind, id, reason }));
-}
-
-function answerMissing({ kind }: ShardContext, id: string, call: Call): void {
-  if (call.type === "get") call.resolve(null);
-  else call.reject(missing(kind.name, id, call));
 }
 
 function answerOf(

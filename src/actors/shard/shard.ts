@@ -30,9 +30,7 @@ import type { HistoryPage, HistoryRequest, MessageBatch, ShardEnd, ShardOptions,
 import { Receiver } from "./receiver.js";
 import type { Resident } from "./resident.js";
 import { Residents, type ResidentsPort } from "./residents.js";
-import type { Coverage } from "./step-mark.js";
 import { type Answered, Call, type CallType, type Input, isCall, PromisedAnswer, type SentEvent } from "./steps.js";
-import type { StreamCursor, StreamStart } from "./stream-cursor.js";
 import { Streams } from "./streams.js";
 import { withUndelivered } from "./views.js";
 import { Waker } from "./waker.js";
@@ -180,13 +178,9 @@ export class Shard {
     return this.#feed.subscribe(id, listener);
   }
 
-  /** Returns a cursor in what the actor's invocations emit. `notify` is called when there is more, until it is closed. */
-  readStream(id: string, start: StreamStart, notify: () => void): StreamCursor {
-    return this.#context.streams.read(id, start, notify);
-  }
-
-  streamCoverage(id: string): Coverage {
-    return this.#context.streams.coverage(id);
+  /** What the actors' invocations and machines emit. */
+  get streams(): Pick<Streams, "read" | "coverage"> {
+    return this.#context.streams;
   }
 
   /** Asks the storage whether the claim still holds. If it does not, the shard ends as `fenced`. */
