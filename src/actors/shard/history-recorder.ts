@@ -7,10 +7,9 @@
  */
 import type { AnyEventObject } from "xstate";
 import { shortened } from "../../mishaps.js";
-import type { Logger } from "../../node/options/options.js";
-import type { Clock } from "../../time/clock.js";
 import type { HistorySettings } from "../kind/history.js";
 import type { HistoryChanges, StoredEntry } from "../state/history.js";
+import { wholeNowMs } from "./context.js";
 import { encodeEvent, type Omission } from "./history-event.js";
 import type { ShardOptions } from "./ports.js";
 import type { ActorRecord } from "./record.js";
@@ -28,19 +27,15 @@ const PROBLEMS: Readonly<Partial<Record<Omission, string>>> = {
 };
 
 export class HistoryRecorder {
-  readonly #kind: string;
+  readonly #options: ShardOptions;
   readonly #settings: HistorySettings;
   readonly #bytesMax: number;
-  readonly #clock: Clock;
-  readonly #logger: Logger;
   readonly #warnedAtMs = new Map<Omission, number>();
 
-  constructor({ kind, valueBytesMax, clock, logger }: ShardOptions, settings: HistorySettings) {
-    this.#kind = kind.name;
+  constructor(options: ShardOptions, settings: HistorySettings) {
+    this.#options = options;
     this.#settings = settings;
-    this.#bytesMax = Math.min(settings.eventBytesMax, Math.floor(valueBytesMax / 3));
-    this.#clock = clock;
-    this.#logger = logger;
+    this.#bytesMax = Math.min(settings.eventBytesMax, Math.floor(options.valueBytesMax / 3));
   }
 
   /** Returns the change with what it does to the history (AHI2). `before` is the actor before the change. */
@@ -53,7 +48,7 @@ export class HistoryRecorder {
 
   #deletionEntry(last: ActorRecord): StoredEntry | null {
     if (!this.#settings.keepAfterDelete) return null;
-    return this.#entry(last, DELETION, last.revision + 1, Math.floor(this.#clock.wallNow()));
+    return this.#entry(last, DELETION, last.revision + 1, wholeNowMs(this.#options));
   }
 
   #entry(record: ActorRecord, { source, event: given }: Cause, revision: number, atMs: number): StoredEntry {
@@ -68,11 +63,12 @@ export class HistoryRecorder {
   }
 
   #warn(id: string, type: string, reason: Omission): void {
-    const [problem, nowMs] = [PROBLEMS[reason], this.#clock.now()];
+    const { kind, clock, logger } = this.#options;
+    const [problem, nowMs] = [PROBLEMS[reason], clock.now()];
     if (problem === undefined || nowMs < (this.#warnedAtMs.get(reason) ?? -Infinity) + WARNING_GAP_MS) return;
     this.#warnedAtMs.set(reason, nowMs);
     const text = `the history has only the type of the event ${shortened(type, 100)}: ${problem}`;
-    this.#logger.warn({ event: "actor.historyEventOmitted", kind: this.#kind, id, reason }, text);
+    logger.warn({ event: "actor.historyEventOmitted", kind: kind.name, id, reason }, text);
   }
 }
 
