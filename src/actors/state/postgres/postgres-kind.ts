@@ -5,25 +5,11 @@ import { StateManagerError } from "../../../errors.js";
 import { GroupCommit } from "../../../async/group-commit.js";
 import type { Clock } from "../../../time/clock.js";
 import { assertShard } from "../names.js";
-import type {
-  ActorCounts,
-  ActorFilter,
-  ActorSummary,
-  CommitOutcome,
-  DeadLetter,
-  DeadLetterQuery,
-  KindStore,
-  PageQuery,
-  PresenceRecord,
-  ShardStore,
-  StateWaitOptions,
-  StoredActor,
-} from "../state.js";
+import type { CommitOutcome, KindStore, PresenceRecord, ShardStore, StateWaitOptions } from "../state.js";
 import { writeGroup } from "./commit-group.js";
-import { ACTOR_COLUMNS, actorOf, type ActorRow, SUMMARY_COLUMNS, summaryOf, type SummaryRow } from "./encoding.js";
 import { type KindConnection, PostgresShard, type QueuedCommit } from "./postgres-shard.js";
 import type { Announcement } from "./presence.js";
-import { count, deadLetters, page } from "./queries.js";
+import { KindQueries } from "./queries.js";
 import { readGroup } from "./read-group.js";
 import type { ShardChecks } from "./shard-checks.js";
 import { ShardClaims } from "./shard-claims.js";
@@ -49,8 +35,7 @@ export interface PostgresKindOptions {
 /** The ids and keys that one statement looks up. */
 const READ_ROWS = 1_000;
 
-export class PostgresKind implements KindStore {
-  readonly kind: string;
+export class PostgresKind extends KindQueries implements KindStore {
   readonly shards: number;
   readonly identity: string;
   readonly isVolatile = false;
@@ -63,7 +48,7 @@ export class PostgresKind implements KindStore {
   #connection: KindConnection | undefined;
 
   constructor(options: PostgresKindOptions) {
-    this.kind = options.kind;
+    super(options.sql, options.kind);
     this.shards = options.shards;
     this.identity = options.identity;
     this.#options = options;
@@ -94,22 +79,6 @@ export class PostgresKind implements KindStore {
 
   prepareHistory(): Promise<void> {
     return this.#options.prepareHistory();
-  }
-
-  async list(query: PageQuery, wait?: StateWaitOptions): Promise<readonly ActorSummary[]> {
-    return (await page<SummaryRow>(this.#options.sql, this.kind, query, SUMMARY_COLUMNS, wait)).map(summaryOf);
-  }
-
-  async scan(query: PageQuery): Promise<readonly StoredActor[]> {
-    return (await page<ActorRow>(this.#options.sql, this.kind, query, ACTOR_COLUMNS)).map(actorOf);
-  }
-
-  count(filter: ActorFilter = {}, wait?: StateWaitOptions): Promise<ActorCounts> {
-    return count(this.#options.sql, this.kind, filter, wait);
-  }
-
-  deadLetters(query: DeadLetterQuery, wait?: StateWaitOptions): Promise<readonly DeadLetter[]> {
-    return deadLetters(this.#options.sql, this.kind, query, wait);
   }
 
   #connect(generation: string): KindConnection {

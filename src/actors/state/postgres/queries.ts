@@ -4,78 +4,94 @@ import type {
   ActorCounts,
   ActorFilter,
   ActorStatus,
+  ActorSummary,
   DeadLetter,
   DeadLetterQuery,
   PageQuery,
   StateWaitOptions,
+  StoredActor,
 } from "../state.js";
-import { fromBase64, fromText, toJson, toLimit, toText } from "./encoding.js";
+import {
+  ACTOR_COLUMNS,
+  actorOf,
+  type ActorRow,
+  fromBase64,
+  fromText,
+  SUMMARY_COLUMNS,
+  summaryOf,
+  type SummaryRow,
+  toJson,
+  toLimit,
+  toText,
+} from "./encoding.js";
 import type { Statements } from "./statements.js";
 
-export function page<Row>(
-  sql: Statements,
-  kind: string,
-  query: PageQuery,
-  columns: string,
-  wait: StateWaitOptions = {},
-): Promise<Row[]> {
-  const where = new Conditions(kind, query);
-  if (query.format !== undefined) where.add("format = ?", toText(query.format));
-  if (query.after !== undefined) where.add("id > ?", toText(query.after));
-  return sql.query<Row>(
-    `select json_build_array(${columns})::text as json
-     from (select * from ${sql.schema}.actors where ${where.text} order by id limit $${where.values.length + 1}) page
-     order by id`,
-    [...where.values, toLimit(query.limit)],
-    wait,
-  );
-}
+export class KindQueries {
+  readonly kind: string;
+  readonly #sql: Statements;
 
-export async function count(
-  sql: Statements,
-  kind: string,
-  filter: ActorFilter,
-  wait: StateWaitOptions = {},
-): Promise<ActorCounts> {
-  const where = new Conditions(kind, filter);
-  const groups = await sql.query<readonly [ActorStatus, string, readonly string[], number]>(
-    `select json_build_array(status, version, states, count(*))::text as json from ${sql.schema}.actors
+  constructor(sql: Statements, kind: string) {
+    this.kind = kind;
+    this.#sql = sql;
+  }
+
+  async list(query: PageQuery, wait?: StateWaitOptions): Promise<readonly ActorSummary[]> {
+    return (await this.#page<SummaryRow>(query, SUMMARY_COLUMNS, wait)).map(summaryOf);
+  }
+
+  async scan(query: PageQuery): Promise<readonly StoredActor[]> {
+    return (await this.#page<ActorRow>(query, ACTOR_COLUMNS)).map(actorOf);
+  }
+
+  async count(filter: ActorFilter = {}, wait: StateWaitOptions = {}): Promise<ActorCounts> {
+    const where = new Conditions(this.kind, filter);
+    const groups = await this.#sql.query<readonly [ActorStatus, string, readonly string[], number]>(
+      `select json_build_array(status, version, states, count(*))::text as json from ${this.#sql.schema}.actors
      where ${where.text} group by status, version, states`,
-    where.values,
-    wait,
-  );
-  const tally = new Tally();
-  for (const [status, version, states, actors] of groups)
-    tally.add({ status, version: fromText(version), states: states.map(fromText) }, actors);
-  return tally.counts;
-}
+      where.values,
+      wait,
+    );
+    const tally = new Tally();
+    for (const [status, version, states, actors] of groups)
+      tally.add({ status, version: fromText(version), states: states.map(fromText) }, actors);
+    return tally.counts;
+  }
 
-export async function deadLetters(
-  sql: Statements,
-  kind: string,
-  query: DeadLetterQuery,
-  wait: StateWaitOptions = {},
-): Promise<DeadLetter[]> {
-  const where = new Conditions(kind, query);
-  const rows = await sql.query<readonly [string, string, string, string, number, number]>(
-    `select json_build_array(key, id, reason, encode(data, 'base64'), at_ms, expires_at_ms)::text as json
+  async deadLetters(query: DeadLetterQuery, wait: StateWaitOptions = {}): Promise<DeadLetter[]> {
+    const where = new Conditions(this.kind, query);
+    const rows = await this.#sql.query<readonly [string, string, string, string, number, number]>(
+      `select json_build_array(key, id, reason, encode(data, 'base64'), at_ms, expires_at_ms)::text as json
      from (
        select *, sum(octet_length(data)) over (order by at_ms desc, key rows unbounded preceding) - octet_length(data) as bytes_before
        from (
-         select * from ${sql.schema}.actor_dead_letters where ${where.text}
+         select * from ${this.#sql.schema}.actor_dead_letters where ${where.text}
          order by at_ms desc, key limit $${where.values.length + 1}) latest) measured
      where bytes_before < $${where.values.length + 2} order by at_ms desc, key`,
-    [...where.values, toLimit(query.limit), query.bytesMax ?? Number.MAX_SAFE_INTEGER],
-    wait,
-  );
-  return rows.map(([key, id, reason, data, atMs, expiresAtMs]) => ({
-    key: fromText(key),
-    id: fromText(id),
-    reason: fromText(reason),
-    data: fromBase64(data),
-    atMs,
-    expiresAtMs,
-  }));
+      [...where.values, toLimit(query.limit), query.bytesMax ?? Number.MAX_SAFE_INTEGER],
+      wait,
+    );
+    return rows.map(([key, id, reason, data, atMs, expiresAtMs]) => ({
+      key: fromText(key),
+      id: fromText(id),
+      reason: fromText(reason),
+      data: fromBase64(data),
+      atMs,
+      expiresAtMs,
+    }));
+  }
+
+  #page<Row>(query: PageQuery, columns: string, wait: StateWaitOptions = {}): Promise<Row[]> {
+    const where = new Conditions(this.kind, query);
+    if (query.format !== undefined) where.add("format = ?", toText(query.format));
+    if (query.after !== undefined) where.add("id > ?", toText(query.after));
+    return this.#sql.query<Row>(
+      `select json_build_array(${columns})::text as json
+     from (select * from ${this.#sql.schema}.actors where ${where.text} order by id limit $${where.values.length + 1}) page
+     order by id`,
+      [...where.values, toLimit(query.limit)],
+      wait,
+    );
+  }
 }
 
 class Conditions {
