@@ -116,7 +116,7 @@ export class PostgresShard implements ShardStore {
     const { sql, checks, kind } = this.#connection;
     const [shard, token, now] = [this.shard, this.token, toTime(Math.floor(nowMs))];
     try {
-      if (await checks.hasNothingToExpire({ kind, shard, token, now })) return NOTHING_EXPIRED;
+      if (await checks.nothingExpired.add({ kind, shard, token, now })) return NOTHING_EXPIRED;
     } catch (error) {
       return { status: "failed", error: error as Error };
     }
@@ -134,7 +134,7 @@ export class PostgresShard implements ShardStore {
   }: WakeQuery): Promise<readonly WakeTime[]> {
     const { checks, kind } = this.#connection;
     const range = { untilMs: toTime(Math.floor(untilMs)), afterMs: toTime(after.wakeAtMs), afterId: after.id };
-    const rows = await checks.wakePage({ kind, shard: this.shard, ...range, limit });
+    const rows = await checks.wakePages.add({ kind, shard: this.shard, ...range, limit });
     return rows.map(([id, wakeAtMs]) => ({ id: fromText(id), wakeAtMs }));
   }
 

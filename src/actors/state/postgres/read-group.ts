@@ -36,7 +36,7 @@ export async function readGroup(
   const shards = group.flatMap(({ tokenOf }) => tokenOf ?? []);
   const [answer, count]: readonly [Answer, number] =
     wanted.length === 0 && wantedKeys.length === 0
-      ? [{ actors: null, keys: null, tokens: await checks.tokens({ kind, shards }) }, 0]
+      ? [{ actors: null, keys: null, tokens: await checks.tokens.add({ kind, shards }) }, 0]
       : await load(checks.sql, wanted.length, [kind, toJsonList(wanted), toJsonList(wantedKeys), toJsonList(shards)]);
   const found = new Map((answer.actors ?? []).map((row) => [fromText(row[0]), row]));
   const stored = new Set((answer.keys ?? []).map(([id, key]) => `${fromText(id)}\0${fromText(key)}`));

@@ -41,43 +41,31 @@ export class ShardChecks {
   /** The statements of this generation. */
   readonly sql: Statements;
   readonly posts: PostReader;
-  readonly #tokens: GroupCommit<TokenQuery, Tokens>;
-  readonly #expiries: GroupCommit<ExpiryQuery, boolean>;
-  readonly #wakePages: GroupCommit<WakePageQuery, WakePage>;
+  /** Reads the current tokens of shards. */
+  readonly tokens: GroupCommit<TokenQuery, Tokens>;
+  /** Whether a claim holds and nothing in its shard has expired, so that `actors_expire` would do nothing. */
+  readonly nothingExpired: GroupCommit<ExpiryQuery, boolean>;
+  /** Reads the next wake times of a shard, in their order. */
+  readonly wakePages: GroupCommit<WakePageQuery, WakePage>;
 
   constructor(sql: ClaimStatements, lanes: number) {
     this.sql = sql;
     this.posts = new PostReader(sql);
-    this.#tokens = new GroupCommit({
+    this.tokens = new GroupCommit({
       lanes,
       shareOf: ({ shards }) => shards.length / SHARDS_MAX,
       write: (group) => this.#readTokens(group),
     });
-    this.#expiries = new GroupCommit({
+    this.nothingExpired = new GroupCommit({
       lanes: 1,
       shareOf: () => 1 / SHARDS_MAX,
       write: (group) => this.#readExpiries(group),
     });
-    this.#wakePages = new GroupCommit({
+    this.wakePages = new GroupCommit({
       lanes,
       shareOf: ({ limit }) => limit / WAKE_TIMES_MAX,
       write: (group) => this.#readWakePages(group),
     });
-  }
-
-  /** Reads the current tokens of these shards. */
-  tokens(query: TokenQuery): Promise<Tokens> {
-    return this.#tokens.add(query);
-  }
-
-  /** Whether the claim holds and nothing in its shard has expired, so that `actors_expire` would do nothing. */
-  hasNothingToExpire(query: ExpiryQuery): Promise<boolean> {
-    return this.#expiries.add(query);
-  }
-
-  /** Reads the next wake times of a shard, in their order. */
-  wakePage(query: WakePageQuery): Promise<WakePage> {
-    return this.#wakePages.add(query);
   }
 
   #readTokens(group: readonly TokenQuery[]): Promise<readonly Tokens[]> {
