@@ -128,24 +128,13 @@ export class HostOperations implements LocalHost {
       meta,
     }));
     const open = this.openShard(number);
-    if (open) return this.#replyOf(number, start(open, operation, id, calls));
-    return this.#inShard(number, async ({ shard }) => {
-      return (await this.#replyOf(number, start(shard, operation, id, calls))).value;
-    });
+    if (open) return this.#resultsOf(number, start(open, operation, id, calls)).then((value) => ({ value }));
+    return this.#inShard(number, ({ shard }) => this.#resultsOf(number, start(shard, operation, id, calls)));
   }
 
-  /** Nearly every request has one item, which is spared the cost of `Promise.all`. */
-  #replyOf(shard: number, answers: readonly Promise<unknown>[]): Promise<{ readonly value: readonly ItemResult[] }> {
+  #resultsOf(shard: number, answers: readonly Promise<unknown>[]): Promise<readonly ItemResult[]> {
     const failed = (error: unknown): ItemResult => this.failure(shard, error);
-    const only = answers.length === 1 ? answers[0] : undefined;
-    if (only !== undefined)
-      return only.then(
-        (value) => ({ value: [{ value }] }),
-        (error: unknown) => ({ value: [failed(error)] }),
-      );
-    return Promise.all(answers.map((answer) => answer.then((value) => ({ value }), failed))).then((value) => ({
-      value,
-    }));
+    return Promise.all(answers.map((answer) => answer.then((value) => ({ value }), failed)));
   }
 
   async #watch(poll: WatchPoll, call: HostCall): Promise<Reply<unknown>> {
