@@ -10,7 +10,7 @@ import type { ActorRecord } from "./record.js";
 import type { Stepper } from "./stepper.js";
 import type { Call, Cause, Change } from "./steps.js";
 import { describePause } from "./supervision.js";
-import { actorAnswerOf, type Content, explanationOf, viewOf } from "./views.js";
+import { type Content, explanationOf, viewOf } from "./views.js";
 
 /** The actor that a call is for. */
 export interface Callee {
@@ -119,9 +119,8 @@ function answerOf(
   content: Content | undefined,
 ): ActorView {
   if (type === "explain") return explanationOf(kind.name, record);
-  return type === "send" || type === "create" || type === "import"
-    ? actorAnswerOf(record, isDuplicate, content)
-    : viewOf(record, content);
+  const view = viewOf(record, content);
+  return type === "send" || type === "create" || type === "import" ? Object.assign(view, { isDuplicate }) : view;
 }
 
 /** An event that fails now may have been applied earlier under the same key. Its caller then gets a duplicate's answer. */

@@ -1,23 +1,16 @@
 /** What the parts of one shard's runtime share. */
 import { textOf } from "../../mishaps.js";
 import { sleep } from "../../async/sleep.js";
-import type { Logger } from "../../node/options/options.js";
-import type { Clock, Random } from "../../time/clock.js";
-import type { ShardStore } from "../state/state.js";
 import type { Surroundings } from "./activation.js";
 import type { HistoryRecorder } from "./history-recorder.js";
 import type { MemoryBudget } from "./memory-budget.js";
 import type { InvocationHost } from "./invocation-host.js";
-import type { PostSource, ShardEnd, ShardObserver } from "./ports.js";
+import type { PostSource, ShardEnd, ShardObserver, ShardOptions } from "./ports.js";
 import type { Streams } from "./streams.js";
 import type { Tracing } from "./tracing.js";
 import type { WindDown } from "./wind-down.js";
 
-export interface ShardContext extends Surroundings {
-  readonly store: ShardStore;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
+export interface ShardContext extends Surroundings, Pick<ShardOptions, "store" | "clock" | "random" | "logger"> {
   readonly observer: ShardObserver;
   readonly budget: MemoryBudget;
   readonly host: InvocationHost;

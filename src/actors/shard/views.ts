@@ -5,14 +5,7 @@ import { copyIfSmall } from "../../protocol/payload-copy.js";
 import type { StepResult } from "../../statechart/durable-actor.js";
 import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../statechart/snapshot-codec.js";
 import { innermostStates } from "../../statechart/view.js";
-import type {
-  ActorAnswer,
-  ActorExplanation,
-  ActorHandoff,
-  ActorRetry,
-  ActorView,
-  UndeliveredMessages,
-} from "../kind/views.js";
+import type { ActorExplanation, ActorHandoff, ActorRetry, ActorView, UndeliveredMessages } from "../kind/views.js";
 import { decodeRecentEvents } from "./recent-events.js";
 import { type ActorRecord, invocationKey, statusOf } from "./record.js";
 
@@ -44,11 +37,6 @@ export function viewOf(record: ActorRecord, content: Content = contentOf(record.
     updatedAtMs: record.updatedAtMs,
   };
   return output === undefined ? view : { ...view, output };
-}
-
-/** As `viewOf`, with `isDuplicate`. */
-export function actorAnswerOf(record: ActorRecord, isDuplicate: boolean, content?: Content): ActorAnswer {
-  return Object.assign(viewOf(record, content), { isDuplicate });
 }
 
 export function contentOf(snapshot: Uint8Array): Content {
