@@ -17,6 +17,8 @@ interface ActionProps<Name extends ActionName> extends Parent {
   readonly params: ActionParams<Name> | ((form: FormData) => ActionParams<Name>);
   /** Disables the button. */
   readonly whyNot?: string | undefined;
+  /** Whether the form ends with a field for the reason, which is added to the params. @default true */
+  readonly asksReason?: boolean;
   /** Shows more than the effect. */
   readonly result?: (done: Done<Name>) => ComponentChildren;
 }
@@ -33,7 +35,8 @@ export function ActionButton<Name extends ActionName>(props: ActionProps<Name>) 
   );
 }
 
-function ActionDialog<Name extends ActionName>({ name, label, target, params, result, children }: ActionProps<Name>) {
+function ActionDialog<Name extends ActionName>(props: ActionProps<Name>) {
+  const { name, label, target, params, asksReason = true, result, children } = props;
   const [{ isBusy, done, failure }, setState] = useState<{ isBusy?: true; done?: Done<Name>; failure?: Failure }>({});
   const answer = useRef<HTMLDivElement>(null);
   // Below a long form the answer would be out of sight.
@@ -45,7 +48,8 @@ function ActionDialog<Name extends ActionName>({ name, label, target, params, re
     const form = new FormData(event.target as HTMLFormElement);
     setState({ isBusy: true });
     try {
-      setState({ done: await act(name, typeof params === "function" ? params(form) : params) });
+      const given = typeof params === "function" ? params(form) : params;
+      setState({ done: await act(name, asksReason ? { ...given, reason: form.get("reason") } : given) });
     } catch (error) {
       setState({ failure: error as Failure });
     }
@@ -54,6 +58,11 @@ function ActionDialog<Name extends ActionName>({ name, label, target, params, re
     <Dialog title={`${label} ${target}`}>
       <form class="stack" onInput={() => (done ?? failure) && setState({})} onSubmit={(event) => void submit(event)}>
         {children}
+        {asksReason && (
+          <Field label="Reason (optional, recorded with the action)">
+            <input name="reason" autocomplete="off" maxLength={200} />
+          </Field>
+        )}
         <p class="muted">Recorded as done by {session.value?.who}.</p>
         {(done ?? failure) && (
           <div ref={answer} class="stack">
@@ -81,14 +90,6 @@ export function Field({ label, children }: Parent & { label: ComponentChildren }
   );
 }
 
-export function ReasonField() {
-  return (
-    <Field label="Reason (optional, recorded with the action)">
-      <input name="reason" autocomplete="off" maxLength={200} />
-    </Field>
-  );
-}
-
 /** The JSON in a field; undefined if the field is empty. */
 export function jsonOf(form: FormData, name: string): unknown {
   const text = (form.get(name) as string).trim();
@@ -97,8 +98,4 @@ export function jsonOf(form: FormData, name: string): unknown {
   } catch (cause) {
     throw new Error(`The ${name} must be JSON, such as { "amount": 5 }: ${(cause as Error).message}`, { cause });
   }
-}
-
-export function reasonOf(form: FormData): { readonly reason: string } {
-  return { reason: form.get("reason") as string };
 }

@@ -3,7 +3,7 @@ import type { Done } from "../../../observe/model.js";
 import { useReading } from "../api.js";
 import { count } from "../format.js";
 import { route, setQuery } from "../router.js";
-import { ActionButton, ReasonField, reasonOf } from "./action.js";
+import { ActionButton } from "./action.js";
 import { Table } from "./layout.js";
 import { Loaded } from "./reading.js";
 import { Name, Prose } from "./services.js";
@@ -69,7 +69,7 @@ export function BulkActors({ kind, filter }: { kind: string; filter: Filter }) {
           name="actor.resumeMany"
           label="Resume all"
           target={target}
-          params={(form) => ({ kind, ...filter, discard: form.has("discard"), ...reasonOf(form) })}
+          params={(form) => ({ kind, ...filter, discard: form.has("discard") })}
           result={failures}
         >
           <Matches kind={kind} filter={filter} />
@@ -78,19 +78,17 @@ export function BulkActors({ kind, filter }: { kind: string; filter: Filter }) {
             <input type="checkbox" name="discard" />
             Discard the timers and messages that failed
           </label>
-          <ReasonField />
         </ActionButton>
       )}
       <ActionButton
         name="actor.deleteMany"
         label="Delete all"
         target={target}
-        params={(form) => ({ kind, ...filter, ...reasonOf(form) })}
+        params={{ kind, ...filter }}
         result={failures}
       >
         <Matches kind={kind} filter={filter} />
         <p>Each one is deleted with its timers, and its invocations are stopped. This cannot be undone.</p>
-        <ReasonField />
       </ActionButton>
     </>
   );
@@ -102,14 +100,13 @@ export function MigrateAll({ kind }: { kind: string }) {
       name="actor.migrateAll"
       label="Migrate all"
       target={`${kind} actors`}
-      params={(form) => ({ kind, ...reasonOf(form) })}
+      params={{ kind }}
       result={failures}
     >
       <p>
         Every unfinished actor of an older version is migrated now, whatever the list's filter. The timers and
         invocations that the migration adds then start.
       </p>
-      <ReasonField />
     </ActionButton>
   );
 }

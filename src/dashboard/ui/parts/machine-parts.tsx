@@ -1,6 +1,6 @@
 /** What the screens of machine nodes and of durable actors share. */
 import type { MachineChart } from "../../../statechart/describe.js";
-import { Field, jsonOf } from "./action.js";
+import { ActionButton, Field, jsonOf } from "./action.js";
 import { Badge, Card, Table, type TableProps, Time, type Tone } from "./layout.js";
 import { Deadline, Name, Prose, wordsOf } from "./services.js";
 
@@ -64,10 +64,24 @@ export function RecentEvents<Row extends Step>({ of, more }: { of: readonly Row[
   );
 }
 
-/** The fields of the form that sends an event. Any type can be typed, because a machine may have wildcard transitions. */
-export function EventFields({ chart, handled }: { chart: MachineChart; handled: readonly string[] }) {
+interface SendProps {
+  readonly to: { readonly path: string } | { readonly kind: string; readonly id: string };
+  readonly of: { readonly status: string; readonly chart: MachineChart; readonly handled: readonly string[] };
+}
+
+/** Sends an event to a node's machine or to an actor. Any type can be typed, because a machine may have wildcard transitions. */
+export function SendEvent({ to, of: { status, chart, handled } }: SendProps) {
+  const isNode = "path" in to;
+  const whyNot = isNode ? "the machine is not running" : `the actor is ${status}`;
   return (
-    <>
+    <ActionButton
+      name={isNode ? "machine.send" : "actor.send"}
+      label="Send event"
+      target={`to ${isNode ? to.path : `${to.kind} ${to.id}`}`}
+      whyNot={status === "active" ? "" : whyNot}
+      params={(form) => ({ ...to, type: form.get("type") as string, data: jsonOf(form, "data") ?? {} })}
+      asksReason={false}
+    >
       <p>
         {handled.length > 0 ? `The current state has transitions for ${handled.join(", ")}. ` : ""}An event without a
         transition is ignored.
@@ -83,10 +97,6 @@ export function EventFields({ chart, handled }: { chart: MachineChart; handled: 
       <Field label="Other fields, as a JSON object (optional)">
         <textarea name="data" spellcheck={false} placeholder='{ "amount": 5 }' />
       </Field>
-    </>
+    </ActionButton>
   );
-}
-
-export function eventParams(form: FormData): { readonly type: string; readonly data: unknown } {
-  return { type: form.get("type") as string, data: jsonOf(form, "data") ?? {} };
 }

@@ -6,7 +6,7 @@ import { countsText, type Owned, toneOfState } from "../../../observe/words.js";
 import type { Live } from "../api.js";
 import { duration } from "../format.js";
 import { href } from "../router.js";
-import { ActionButton, ReasonField, reasonOf } from "./action.js";
+import { ActionButton } from "./action.js";
 import { Badge, Card, Facts, type Parent, Time } from "./layout.js";
 import { titled } from "./node-state.js";
 import { Loaded, PayloadView } from "./reading.js";
@@ -183,12 +183,7 @@ export function Actions({
   isAwaited,
   children,
 }: Parent & Pick<Owned, "isAwaited"> & { of: readonly ServiceAction[]; id: string; step?: string }) {
-  const params = (form: FormData) => ({
-    id,
-    ...(step && { step }),
-    ...(form.has("force") && { force: true }),
-    ...reasonOf(form),
-  });
+  const params = (form: FormData) => ({ id, ...(step && { step }), ...(form.has("force") && { force: true }) });
   const button = (name: ServiceAction) => {
     const [kind] = name.split(".");
     const [label, meaning] = ACTIONS[name];
@@ -207,7 +202,6 @@ export function Actions({
             Force it, although its owner no longer waits and will not get the result
           </label>
         )}
-        <ReasonField />
       </ActionButton>
     );
   };

@@ -1,58 +1,43 @@
 /** Buttons that act on more than one id: bulk retry and cancel, pausing a task type, and sending a signal. */
-import { ActionButton, Field, jsonOf, ReasonField, reasonOf } from "./action.js";
+import { ActionButton, Field, jsonOf } from "./action.js";
 
 type Filter = Readonly<Record<string, string | undefined>>;
 
 const RETRYABLE_STATES = new Set(["dead", "cancelled", "expired"]);
 
-function filterText(filter: Filter): string {
-  const parts = Object.entries(filter).flatMap(([name, value]) => (value ? [`${name} ${value}`] : []));
-  return parts.join(", ");
-}
+const MEANINGS = {
+  "task.retryMany":
+    "Every matching task is queued again, with its attempts reset. A task that its actor or workflow step no longer waits for is skipped.",
+  "task.cancelMany": "Every matching task that has not ended is cancelled, and its handler is aborted.",
+  "run.retryMany":
+    "Every matching run repeats its failed steps, and any steps that were undone. Child runs are retried through their parents. A run that its actor no longer waits for is skipped.",
+  "run.cancelMany": "Every matching run that has not ended is cancelled for good, and its undo steps run.",
+};
 
-/** Acts on every task that matches the list's filter, on all of its pages. */
-export function BulkTasks({ filter }: { filter: Filter }) {
-  const { state = "" } = filter;
-  if (filterText(filter) === "" || state === "completed") return null;
-  const isRetry = RETRYABLE_STATES.has(state);
+/** Acts on every task or run that matches the list's filter, on all of its pages. */
+function Bulk({ kind, isRetry, filter }: { kind: "task" | "run"; isRetry: boolean; filter: Filter }) {
+  const given = Object.entries(filter).flatMap(([name, value]) => (value ? [`${name} ${value}`] : []));
+  if (given.length === 0) return null;
+  const name = `${kind}.${isRetry ? "retryMany" : "cancelMany"}` as const;
+  const target = `${kind}s with ${given.join(", ")}`;
   return (
-    <ActionButton
-      name={isRetry ? "task.retryMany" : "task.cancelMany"}
-      label={isRetry ? "Retry all" : "Cancel all"}
-      target={`tasks with ${filterText(filter)}`}
-      params={(form) => ({ ...filter, ...reasonOf(form) })}
-    >
+    <ActionButton name={name} label={isRetry ? "Retry all" : "Cancel all"} target={target} params={filter}>
       <p>
-        {isRetry
-          ? "Every matching task is queued again, with its attempts reset. A task that its actor or workflow step no longer waits for is skipped."
-          : "Every matching task that has not ended is cancelled, and its handler is aborted."}{" "}
-        This includes tasks on other pages of the list.
+        {MEANINGS[name]} This includes {kind}s on other pages of the list.
       </p>
-      <ReasonField />
     </ActionButton>
   );
+}
+
+export function BulkTasks({ filter }: { filter: Filter }) {
+  const { state = "" } = filter;
+  return state === "completed" ? null : <Bulk kind="task" isRetry={RETRYABLE_STATES.has(state)} filter={filter} />;
 }
 
 export function BulkRuns({ filter }: { filter: Filter }) {
   const { status = "running" } = filter;
-  if (filterText(filter) === "" || !["failed", "pending", "running", "paused"].includes(status)) return null;
-  const isRetry = status === "failed";
-  return (
-    <ActionButton
-      name={isRetry ? "run.retryMany" : "run.cancelMany"}
-      label={isRetry ? "Retry all" : "Cancel all"}
-      target={`runs with ${filterText(filter)}`}
-      params={(form) => ({ ...filter, ...reasonOf(form) })}
-    >
-      <p>
-        {isRetry
-          ? "Every matching run repeats its failed steps, and any steps that were undone. Child runs are retried through their parents. A run that its actor no longer waits for is skipped."
-          : "Every matching run that has not ended is cancelled for good, and its undo steps run."}{" "}
-        This includes runs on other pages of the list.
-      </p>
-      <ReasonField />
-    </ActionButton>
-  );
+  if (!["failed", "pending", "running", "paused"].includes(status)) return null;
+  return <Bulk kind="run" isRetry={status === "failed"} filter={filter} />;
 }
 
 export function PauseType({ type, isPaused }: { type: string; isPaused: boolean }) {
@@ -61,14 +46,13 @@ export function PauseType({ type, isPaused }: { type: string; isPaused: boolean 
       name={isPaused ? "task.resumeType" : "task.pauseType"}
       label={isPaused ? "Resume" : "Pause"}
       target={`task type ${type}`}
-      params={(form) => ({ type, ...reasonOf(form) })}
+      params={{ type }}
     >
       <p>
         {isPaused
           ? "Workers get tasks of this type again."
           : "No task of this type starts until you resume it. Running tasks finish, and new ones are still accepted."}
       </p>
-      <ReasonField />
     </ActionButton>
   );
 }
@@ -78,7 +62,7 @@ export function SendSignal({ id, step, signals }: { id: string; step?: string; s
   if (signals.length === 0) return null;
   const params = (form: FormData) => {
     const value = jsonOf(form, "value") ?? null;
-    return { id, step, name: form.get("name") as string, value, ...reasonOf(form) };
+    return { id, step, name: form.get("name") as string, value };
   };
   return (
     <ActionButton
@@ -99,7 +83,6 @@ export function SendSignal({ id, step, signals }: { id: string; step?: string; s
       <Field label="Value, as JSON (optional)">
         <textarea name="value" rows={3} spellcheck={false} />
       </Field>
-      <ReasonField />
     </ActionButton>
   );
 }

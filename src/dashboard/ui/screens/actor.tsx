@@ -2,10 +2,10 @@
 import type { Read } from "../../../observe/model.js";
 import { useReading } from "../api.js";
 import { withLocalTimes } from "../format.js";
-import { ActionButton, ReasonField, reasonOf } from "../parts/action.js";
+import { ActionButton } from "../parts/action.js";
 import { Card, Facts, Heading, NodeLink, Table, Time } from "../parts/layout.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
-import { EventFields, eventParams, RecentEvents, Status, Timers, toneOfStatus } from "../parts/machine-parts.js";
+import { RecentEvents, SendEvent, Status, Timers, toneOfStatus } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
 import { Deadline, Name, Payloads, Prose, State, Thrown, Why } from "../parts/services.js";
 import { href, type Route } from "../router.js";
@@ -38,24 +38,10 @@ export function ActorScreen({ id, query: { kind = "" } }: Route) {
         }
       >
         {actor?.pause && <ResumeButton of={actor} pause={actor.pause} />}
-        {actor && <SendButton of={actor} />}
+        {actor && <SendEvent to={{ kind: actor.kind, id: actor.id }} of={actor} />}
       </Heading>
       <Loaded live={live}>{(value) => <Details of={value} />}</Loaded>
     </>
-  );
-}
-
-function SendButton({ of: { kind, id, status, chart, handled } }: { of: Actor }) {
-  return (
-    <ActionButton
-      name="actor.send"
-      label="Send event"
-      target={`to ${kind} ${id}`}
-      whyNot={status === "active" ? "" : `the actor is ${status}`}
-      params={(form) => ({ kind, id, ...eventParams(form) })}
-    >
-      <EventFields chart={chart} handled={handled} />
-    </ActionButton>
   );
 }
 
@@ -65,7 +51,7 @@ function ResumeButton({ of: { kind, id }, pause: { cause } }: { of: Actor; pause
       name="actor.resume"
       label="Resume"
       target={`${kind} ${id}`}
-      params={(form) => ({ kind, id, discard: form.has("discard"), ...reasonOf(form) })}
+      params={(form) => ({ kind, id, discard: form.has("discard") })}
     >
       <p>The actor tries again what has failed. Fix the cause first, or it will be paused again.</p>
       {(cause === "timer" || cause === "message") && (
@@ -74,7 +60,6 @@ function ResumeButton({ of: { kind, id }, pause: { cause } }: { of: Actor; pause
           Discard the {cause} that failed
         </label>
       )}
-      <ReasonField />
     </ActionButton>
   );
 }

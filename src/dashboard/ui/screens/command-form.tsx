@@ -23,6 +23,7 @@ export function CommandButton({ path, operations }: { path: string; operations: 
       label="Call"
       target={path}
       params={params}
+      asksReason={false}
       whyNot={operations.length === 0 ? "it serves no operation" : ""}
       result={({ result }) => <PayloadView payload={result} />}
     >

@@ -2,10 +2,9 @@
 import type { Read } from "../../../observe/model.js";
 import { payloadText } from "../../../observe/words.js";
 import { useReading } from "../api.js";
-import { ActionButton } from "../parts/action.js";
 import { Card, Heading } from "../parts/layout.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
-import { EventFields, eventParams, RecentEvents, Status, Timers, toneOfStatus } from "../parts/machine-parts.js";
+import { RecentEvents, SendEvent, Status, Timers, toneOfStatus } from "../parts/machine-parts.js";
 import { Loaded, PayloadView } from "../parts/reading.js";
 import { Prose, Why } from "../parts/services.js";
 import { href, type Route } from "../router.js";
@@ -27,24 +26,10 @@ export function MachineScreen({ id: path }: Route) {
           </>
         }
       >
-        {machine && <SendButton of={machine} />}
+        {machine && <SendEvent to={{ path: machine.path }} of={machine} />}
       </Heading>
       <Loaded live={live}>{(value) => <Details of={value} />}</Loaded>
     </>
-  );
-}
-
-function SendButton({ of: { path, status, chart, handled } }: { of: Machine }) {
-  return (
-    <ActionButton
-      name="machine.send"
-      label="Send event"
-      target={`to ${path}`}
-      whyNot={status === "active" ? "" : "the machine is not running"}
-      params={(form) => ({ path, ...eventParams(form) })}
-    >
-      <EventFields chart={chart} handled={handled} />
-    </ActionButton>
   );
 }
 

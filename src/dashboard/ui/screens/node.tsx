@@ -5,7 +5,7 @@ import type { TreeRow } from "../../../node/view/tree-view.js";
 import { epochText, isOfApplication, runsMachine } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { duration } from "../format.js";
-import { ActionButton, ReasonField, reasonOf } from "../parts/action.js";
+import { ActionButton } from "../parts/action.js";
 import { Badge, Card, Facts, Heading, Notice, Stats } from "../parts/layout.js";
 import { Ancestors, StateBadge, titled } from "../parts/node-state.js";
 import { Explanation, Loaded } from "../parts/reading.js";
@@ -84,10 +84,9 @@ function Actions({ path, detail }: { path: string; detail: NodeDetail | null }) 
           label={titled(action)}
           target={path}
           whyNot={detail?.whyNot[action]}
-          params={(form) => ({ path, ...reasonOf(form) })}
+          params={{ path }}
         >
           <p>{MEANINGS[action]}</p>
-          <ReasonField />
         </ActionButton>
       ))}
     </>
