@@ -101,6 +101,18 @@ export function Table<Row>({ rows, columns, keyOf, empty }: TableProps<Row>) {
   );
 }
 
+export function TableCard<Row>({
+  title,
+  tools,
+  ...table
+}: TableProps<Row> & { title: string; tools?: ComponentChildren }) {
+  return (
+    <Card title={title} tools={tools}>
+      <Table {...table} />
+    </Card>
+  );
+}
+
 export function Badge({ tone = "plain", children }: Parent & { tone?: Tone | undefined }) {
   return <span class={`badge ${tone}`}>{children}</span>;
 }

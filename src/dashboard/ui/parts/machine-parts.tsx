@@ -1,7 +1,7 @@
 /** What the screens of machine nodes and of durable actors share. */
 import type { MachineChart } from "../../../statechart/describe.js";
 import { ActionButton, Field, jsonOf } from "./action.js";
-import { Badge, Card, Table, type TableProps, Time, type Tone } from "./layout.js";
+import { Badge, TableCard, type TableProps, Time, type Tone } from "./layout.js";
 import { Deadline, Name, Prose, wordsOf } from "./services.js";
 
 const TONES: Readonly<Record<string, Tone>> = {
@@ -27,17 +27,16 @@ interface Timer {
 
 export function Timers<Row extends Timer>({ of, more }: { of: readonly Row[]; more?: TableProps<Row>["columns"] }) {
   return (
-    <Card title="Pending timers">
-      <Table
-        rows={of}
-        empty="No timer is pending."
-        columns={{
-          Event: ({ event }) => <Name of={event} />,
-          Due: ({ dueAtMs }) => <Deadline atMs={dueAtMs} />,
-          ...more,
-        }}
-      />
-    </Card>
+    <TableCard
+      title="Pending timers"
+      rows={of}
+      empty="No timer is pending."
+      columns={{
+        Event: ({ event }) => <Name of={event} />,
+        Due: ({ dueAtMs }) => <Deadline atMs={dueAtMs} />,
+        ...more,
+      }}
+    />
   );
 }
 
@@ -49,18 +48,17 @@ interface Step {
 
 export function RecentEvents<Row extends Step>({ of, more }: { of: readonly Row[]; more: TableProps<Row>["columns"] }) {
   return (
-    <Card title="Recent events">
-      <Table
-        rows={of}
-        empty="No event has been processed."
-        columns={{
-          Time: ({ atMs }) => <Time atMs={atMs} />,
-          Event: ({ event }) => <Name of={event} />,
-          "State after it": ({ state }) => <Prose>{state}</Prose>,
-          ...more,
-        }}
-      />
-    </Card>
+    <TableCard
+      title="Recent events"
+      rows={of}
+      empty="No event has been processed."
+      columns={{
+        Time: ({ atMs }) => <Time atMs={atMs} />,
+        Event: ({ event }) => <Name of={event} />,
+        "State after it": ({ state }) => <Prose>{state}</Prose>,
+        ...more,
+      }}
+    />
   );
 }
 

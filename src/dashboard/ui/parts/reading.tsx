@@ -9,14 +9,13 @@ import { tree } from "../tree.js";
 import { dialog, Dialog, DialogButtons } from "./controls.js";
 import { Json, Notice } from "./layout.js";
 
+export interface LoadedProps<Value> {
+  readonly live: Live<Value>;
+  readonly children: (value: Value) => ComponentChildren;
+}
+
 /** Draws the value once it is there, and says when it is stale. Its child is a plain function: it may use no hooks. */
-export function Loaded<Value>({
-  live,
-  children,
-}: {
-  live: Live<Value>;
-  children: (value: Value) => ComponentChildren;
-}) {
+export function Loaded<Value>({ live, children }: LoadedProps<Value>) {
   const { value, failure, atMs = 0 } = live;
   if (value === undefined)
     return failure ? (

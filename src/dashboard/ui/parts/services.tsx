@@ -3,28 +3,19 @@ import type { ComponentChildren } from "preact";
 import type { ActionName } from "../../../observe/model.js";
 import type { Payload, ShownError } from "../../../observe/payloads.js";
 import { countsText, type Owned, toneOfState } from "../../../observe/words.js";
-import type { Live } from "../api.js";
 import { duration } from "../format.js";
 import { href } from "../router.js";
 import { ActionButton } from "./action.js";
 import { Badge, Card, Facts, type Parent, Time } from "./layout.js";
 import { titled } from "./node-state.js";
-import { Loaded, PayloadView } from "./reading.js";
+import { Loaded, type LoadedProps, PayloadView } from "./reading.js";
 
 const HOSTING = `import { hosting } from "fractal-tree/services";
 
 createNode({ path, transport, ...hosting(memoryLog()) });`;
 
 /** As `Loaded`, and says what to do about a tree without services. */
-export function Hosted<Value>({
-  live,
-  hint,
-  children,
-}: {
-  live: Live<Value>;
-  hint?: string;
-  children: (value: Value) => ComponentChildren;
-}) {
+export function Hosted<Value>({ live, hint, children }: LoadedProps<Value> & { hint?: string }) {
   if (live.failure?.code !== "NOT_HOSTED") return <Loaded live={live}>{children}</Loaded>;
   return (
     <Card title="This tree hosts no services">

@@ -3,7 +3,7 @@ import type { Read } from "../../../observe/model.js";
 import { useReading } from "../api.js";
 import { withLocalTimes } from "../format.js";
 import { ActionButton } from "../parts/action.js";
-import { Card, Facts, Heading, NodeLink, Table, Time } from "../parts/layout.js";
+import { Card, Facts, Heading, NodeLink, TableCard, Time } from "../parts/layout.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
 import { RecentEvents, SendEvent, Status, Timers, toneOfStatus } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
@@ -78,17 +78,16 @@ function Details({ of }: { of: Actor }) {
         <RecentEvents of={events} more={{ From: ({ cause }) => cause }} />
       </div>
       {invocations.length > 0 && (
-        <Card title="Invoked actors">
-          <Table
-            rows={invocations}
-            columns={{
-              Source: ({ src }) => <Name of={src} />,
-              Id: ({ path }) => <Name of={path.join(" / ")} />,
-              ...(invocations.some(({ handoff }) => handoff) && { "Task or run": handoffLink, Status: handoffStatus }),
-              Failures: failures,
-            }}
-          />
-        </Card>
+        <TableCard
+          title="Invoked actors"
+          rows={invocations}
+          columns={{
+            Source: ({ src }) => <Name of={src} />,
+            Id: ({ path }) => <Name of={path.join(" / ")} />,
+            ...(invocations.some(({ handoff }) => handoff) && { "Task or run": handoffLink, Status: handoffStatus }),
+            Failures: failures,
+          }}
+        />
       )}
       {undelivered.length > 0 && <Undelivered of={undelivered} />}
       <div class="columns">
@@ -154,16 +153,15 @@ function Retry({ of, isPaused }: { of: Actor["timers"][number]["retry"]; isPause
 
 function Undelivered({ of }: { of: Actor["undelivered"] }) {
   return (
-    <Card title="Undelivered messages">
-      <Table
-        rows={of}
-        columns={{
-          "To kind": ({ kind }) => <Name of={kind} screen="actors" />,
-          Messages: ({ count }) => count,
-          Reason: ({ reason }) => <Prose>{reason}</Prose>,
-        }}
-      />
-    </Card>
+    <TableCard
+      title="Undelivered messages"
+      rows={of}
+      columns={{
+        "To kind": ({ kind }) => <Name of={kind} screen="actors" />,
+        Messages: ({ count }) => count,
+        Reason: ({ reason }) => <Prose>{reason}</Prose>,
+      }}
+    />
   );
 }
 

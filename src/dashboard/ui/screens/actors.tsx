@@ -4,7 +4,7 @@ import { payloadText, waitsOf } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { count } from "../format.js";
 import { actorFilter, BulkActors, FilterInputs, MigrateAll } from "../parts/bulk-actors.js";
-import { Badge, Card, Heading, NodeLink, Table, Time } from "../parts/layout.js";
+import { Badge, Card, Heading, NodeLink, Table, TableCard, Time } from "../parts/layout.js";
 import { hrefWith, OpenById, StateFilter, useSteady } from "../parts/lists.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
 import { Status } from "../parts/machine-parts.js";
@@ -48,21 +48,20 @@ function Details({ of }: { of: Kind }) {
       <MachineChartCard chart={chart} active={[...byState.keys()]} tone="active" counts={byState} />
       <Actors of={of} byState={byState} />
       <div class="columns">
-        <Card title="Hosts">
-          <Table
-            rows={hosts}
-            empty="No node hosts this kind now."
-            columns={{
-              Node: ({ path, isLeaving }) => (
-                <>
-                  <NodeLink path={path} /> {isLeaving && <Badge tone="warning">Leaving</Badge>}
-                </>
-              ),
-              Version: ({ version }) => <Name of={version} />,
-              Shards: ({ shards }) => shards,
-            }}
-          />
-        </Card>
+        <TableCard
+          title="Hosts"
+          rows={hosts}
+          empty="No node hosts this kind now."
+          columns={{
+            Node: ({ path, isLeaving }) => (
+              <>
+                <NodeLink path={path} /> {isLeaving && <Badge tone="warning">Leaving</Badge>}
+              </>
+            ),
+            Version: ({ version }) => <Name of={version} />,
+            Shards: ({ shards }) => shards,
+          }}
+        />
         <DeadLetters kind={kind} />
       </div>
     </>

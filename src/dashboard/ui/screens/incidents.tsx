@@ -4,7 +4,7 @@ import type { Incident, IncidentKind } from "../../../protocol/incident.js";
 import { useReading } from "../api.js";
 import { time } from "../format.js";
 import { Choice, Filter } from "../parts/controls.js";
-import { Badge, Card, Heading, NodeLink, Notice, Table, Time, type Tone } from "../parts/layout.js";
+import { Badge, Heading, NodeLink, Notice, TableCard, Time, type Tone } from "../parts/layout.js";
 import { titled } from "../parts/node-state.js";
 import { Loaded } from "../parts/reading.js";
 import { useSize } from "../parts/size.js";
@@ -140,23 +140,22 @@ function Chosen({ incident }: { incident: Incident | undefined }) {
 function List({ incidents }: { incidents: readonly Incident[] }) {
   const { query } = route.value;
   return (
-    <Card title="Newest first">
-      <Table
-        rows={incidents}
-        keyOf={({ id }) => id}
-        empty="There is no such incident."
-        columns={{
-          Time: ({ id, atMs }) => (
-            <a href={href("incidents", "", { ...query, chosen: id })}>
-              <Time atMs={atMs} />
-            </a>
-          ),
-          Kind: ({ kind }) => <Badge tone={TONES[kind]}>{titled(kind)}</Badge>,
-          Node: ({ path }) => <NodeLink path={path} />,
-          "What happened": ({ text }) => text,
-          By: ({ by, caller }) => <span title={caller}>{by}</span>,
-        }}
-      />
-    </Card>
+    <TableCard
+      title="Newest first"
+      rows={incidents}
+      keyOf={({ id }) => id}
+      empty="There is no such incident."
+      columns={{
+        Time: ({ id, atMs }) => (
+          <a href={href("incidents", "", { ...query, chosen: id })}>
+            <Time atMs={atMs} />
+          </a>
+        ),
+        Kind: ({ kind }) => <Badge tone={TONES[kind]}>{titled(kind)}</Badge>,
+        Node: ({ path }) => <NodeLink path={path} />,
+        "What happened": ({ text }) => text,
+        By: ({ by, caller }) => <span title={caller}>{by}</span>,
+      }}
+    />
   );
 }

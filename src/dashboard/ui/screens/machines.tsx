@@ -3,7 +3,7 @@ import type { Read } from "../../../observe/model.js";
 import { useReading } from "../api.js";
 import { count } from "../format.js";
 import { Filter } from "../parts/controls.js";
-import { Badge, Card, Heading, Table } from "../parts/layout.js";
+import { Badge, Card, Heading, Table, TableCard } from "../parts/layout.js";
 import { List, rangeOf, useSteady } from "../parts/lists.js";
 import { Status } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
@@ -85,14 +85,13 @@ function StateChips({ of }: { of: readonly (readonly [state: string, count: numb
 
 function NodeCounts({ of }: { of: Read<"machines">["counts"] }) {
   return (
-    <Card title="Machine nodes by state">
-      <Table
-        rows={of}
-        columns={{
-          Machine: ({ machine }) => <Name of={machine} />,
-          States: ({ states }) => <StateChips of={states} />,
-        }}
-      />
-    </Card>
+    <TableCard
+      title="Machine nodes by state"
+      rows={of}
+      columns={{
+        Machine: ({ machine }) => <Name of={machine} />,
+        States: ({ states }) => <StateChips of={states} />,
+      }}
+    />
   );
 }

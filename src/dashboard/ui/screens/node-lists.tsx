@@ -1,7 +1,7 @@
 /** The lists of a node's screen. */
 import type { ChildDetail, NodeDetail } from "../../../node/operating/node-operations.js";
 import { count, duration } from "../format.js";
-import { Badge, Card, NodeLink, Table, Time } from "../parts/layout.js";
+import { Badge, NodeLink, TableCard, Time } from "../parts/layout.js";
 import { StateBadge, titled } from "../parts/node-state.js";
 import { href } from "../router.js";
 import { tree } from "../tree.js";
@@ -17,18 +17,18 @@ export function Children({ detail: { path, children, totals } }: { detail: NodeD
     </>
   );
   return (
-    <Card title="Children" tools={tools}>
-      <Table
-        rows={children}
-        keyOf={(child) => child.path}
-        empty="None is listed."
-        columns={{
-          Node: (child) => <NodeLink path={child.path} />,
-          State: (child) => <ChildState {...child} />,
-          Supervision: (child) => <span class="muted">{supervisionOf(child)}</span>,
-        }}
-      />
-    </Card>
+    <TableCard
+      title="Children"
+      tools={tools}
+      rows={children}
+      keyOf={(child) => child.path}
+      empty="None is listed."
+      columns={{
+        Node: (child) => <NodeLink path={child.path} />,
+        State: (child) => <ChildState {...child} />,
+        Supervision: (child) => <span class="muted">{supervisionOf(child)}</span>,
+      }}
+    />
   );
 }
 
@@ -50,34 +50,33 @@ function supervisionOf({ supervision, critical }: ChildDetail): string {
 export function Calls({ detail: { calls, totals } }: { detail: NodeDetail }) {
   const total = totals.running + totals.queued + totals.sent + totals.unsent;
   return (
-    <Card title="Calls in flight" tools={<Part listed={calls.length} total={total} />}>
-      <Table
-        rows={calls}
-        empty="No call is in flight."
-        columns={{
-          Call: ({ name, id }) => <code title={id}>{name}</code>,
-          State: ({ state }) => <Badge tone={CALL_TONES[state]}>{titled(state)}</Badge>,
-          Peer: ({ state, peer }) => peer && `${state.endsWith("sent") ? "to" : "from"} ${peer}`,
-          "Time left": ({ remainingMs }) => duration(remainingMs),
-        }}
-      />
-    </Card>
+    <TableCard
+      title="Calls in flight"
+      tools={<Part listed={calls.length} total={total} />}
+      rows={calls}
+      empty="No call is in flight."
+      columns={{
+        Call: ({ name, id }) => <code title={id}>{name}</code>,
+        State: ({ state }) => <Badge tone={CALL_TONES[state]}>{titled(state)}</Badge>,
+        Peer: ({ state, peer }) => peer && `${state.endsWith("sent") ? "to" : "from"} ${peer}`,
+        "Time left": ({ remainingMs }) => duration(remainingMs),
+      }}
+    />
   );
 }
 
 export function Events({ detail: { events } }: { detail: NodeDetail }) {
   return (
-    <Card title="Last events">
-      <Table
-        rows={events.toReversed()}
-        empty="Nothing has happened since the node started."
-        columns={{
-          Time: ({ atMs }) => <Time atMs={atMs} />,
-          Event: ({ level, event }) => <Badge tone={LEVEL_TONES[level]}>{event}</Badge>,
-          "What happened": (event) => (event.count > 1 ? `${event.text} (${count(event.count)} times)` : event.text),
-        }}
-      />
-    </Card>
+    <TableCard
+      title="Last events"
+      rows={events.toReversed()}
+      empty="Nothing has happened since the node started."
+      columns={{
+        Time: ({ atMs }) => <Time atMs={atMs} />,
+        Event: ({ level, event }) => <Badge tone={LEVEL_TONES[level]}>{event}</Badge>,
+        "What happened": (event) => (event.count > 1 ? `${event.text} (${count(event.count)} times)` : event.text),
+      }}
+    />
   );
 }
 

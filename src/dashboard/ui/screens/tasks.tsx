@@ -3,7 +3,7 @@ import type { Read } from "../../../observe/model.js";
 import type { Owned } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { count, duration } from "../format.js";
-import { Badge, Card, Facts, Heading, Table, Time } from "../parts/layout.js";
+import { Badge, Card, Facts, Heading, TableCard, Time } from "../parts/layout.js";
 import { ActiveFilters, List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
 import { ExplainButton } from "../parts/reading.js";
 import {
@@ -67,19 +67,18 @@ function Load({ board: { unrunnable, used, slots, longestWaitMs } }: { board: Re
 
 function PausedTypes({ of }: { of: Read<"pausedTypes">["items"] }) {
   return (
-    <Card title="Paused task types">
-      <Table
-        rows={of}
-        keyOf={({ type }) => type}
-        columns={{
-          Type: ({ type }) => typeLink(type),
-          "Paused for": ({ sinceMs }) => age(sinceMs),
-          By: ({ by }) => <Name of={by} />,
-          Reason: ({ reason }) => <Prose>{reason}</Prose>,
-          Actions: ({ type }) => <PauseType type={type} isPaused />,
-        }}
-      />
-    </Card>
+    <TableCard
+      title="Paused task types"
+      rows={of}
+      keyOf={({ type }) => type}
+      columns={{
+        Type: ({ type }) => typeLink(type),
+        "Paused for": ({ sinceMs }) => age(sinceMs),
+        By: ({ by }) => <Name of={by} />,
+        Reason: ({ reason }) => <Prose>{reason}</Prose>,
+        Actions: ({ type }) => <PauseType type={type} isPaused />,
+      }}
+    />
   );
 }
 
@@ -257,16 +256,15 @@ function About({ task }: { task: Read<"task"> }) {
 
 function Failures({ of }: { of: Read<"task">["failures"] }) {
   return (
-    <Card title="Failures">
-      <Table
-        rows={of.toReversed()}
-        empty="No attempt has failed."
-        columns={{
-          Time: ({ atMs }) => <Time atMs={atMs} />,
-          Worker: ({ worker }) => <Name of={worker} />,
-          Error: (failure) => <Thrown error={failure} />,
-        }}
-      />
-    </Card>
+    <TableCard
+      title="Failures"
+      rows={of.toReversed()}
+      empty="No attempt has failed."
+      columns={{
+        Time: ({ atMs }) => <Time atMs={atMs} />,
+        Worker: ({ worker }) => <Name of={worker} />,
+        Error: (failure) => <Thrown error={failure} />,
+      }}
+    />
   );
 }

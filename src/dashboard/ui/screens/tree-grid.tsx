@@ -32,13 +32,8 @@ export function TreeGrid(props: GridProps) {
   const { ref, height } = useSize();
   const [scrolled, setScrolled] = useState(0);
   const [chosenPath, setChosenPath] = useState("");
-  const chosen =
-    chosenPath === ""
-      ? 0
-      : Math.max(
-          0,
-          entries.findIndex(({ row }) => row.path === chosenPath),
-        );
+  const found = entries.findIndex(({ row }) => row.path === chosenPath);
+  const chosen = Math.max(0, found);
   const page = Math.ceil(height / ROW_PX);
   const first = Math.max(0, Math.min(scrolled, entries.length - page) - SPARE_ROWS);
   const inSight = entries.slice(first, first + page + 2 * SPARE_ROWS);

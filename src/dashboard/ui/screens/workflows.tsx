@@ -36,13 +36,7 @@ export function WorkflowsScreen({ query: { status, name, parent, tag, waitsFor }
   );
 }
 
-export function workflowText({
-  name,
-  definitionVersion,
-}: {
-  name: string;
-  definitionVersion?: number | undefined;
-}): string {
+export function workflowText({ name, definitionVersion }: Pick<Read<"run">, "name" | "definitionVersion">): string {
   return definitionVersion === undefined ? name : `${name} v${definitionVersion}`;
 }
 

@@ -3,7 +3,7 @@ import type { Read } from "../../../observe/model.js";
 import type { Payload } from "../../../observe/payloads.js";
 import { countsText, payloadText } from "../../../observe/words.js";
 import { type Live, useReading } from "../api.js";
-import { Badge, Card, Heading, Table, Time } from "../parts/layout.js";
+import { Badge, Heading, TableCard, Time } from "../parts/layout.js";
 import { List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
 import { Actions, age, Chips, Hosted, Name, Prose, Shares, State, Why } from "../parts/services.js";
 import { href, type Route } from "../router.js";
@@ -101,7 +101,7 @@ function Convergence({ group: { state, isSequential, convergence, convergences }
 
 function Streams({ group: { streams, counts } }: { group: Group }) {
   return (
-    <Card
+    <TableCard
       title="Streams"
       tools={
         <>
@@ -109,22 +109,19 @@ function Streams({ group: { streams, counts } }: { group: Group }) {
           <Shares counts={counts} />
         </>
       }
-    >
-      <Table
-        rows={streams}
-        keyOf={({ id }) => id}
-        empty="No stream is registered yet."
-        columns={{
-          Stream: ({ id, task }) => <Name of={id} link={task === null ? "" : href("task", task)} />,
-          State: ({ state }) => <State of={state} />,
-          For: ({ sinceMs }) => age(sinceMs),
-          Worker: ({ worker }) => <Name of={worker} screen="node" />,
-          Failures: ({ failures }) => failures,
-          Reports: ({ status }) => inLine(status),
-          Why: ({ explanation }) => <Prose>{explanation}</Prose>,
-        }}
-      />
-    </Card>
+      rows={streams}
+      keyOf={({ id }) => id}
+      empty="No stream is registered yet."
+      columns={{
+        Stream: ({ id, task }) => <Name of={id} link={task === null ? "" : href("task", task)} />,
+        State: ({ state }) => <State of={state} />,
+        For: ({ sinceMs }) => age(sinceMs),
+        Worker: ({ worker }) => <Name of={worker} screen="node" />,
+        Failures: ({ failures }) => failures,
+        Reports: ({ status }) => inLine(status),
+        Why: ({ explanation }) => <Prose>{explanation}</Prose>,
+      }}
+    />
   );
 }
 
@@ -140,31 +137,29 @@ function Contentions({ group: { name, contentions } }: { group: Group }) {
     </>
   );
   return (
-    <Card title="Contentions">
-      <Table
-        rows={contentions}
-        empty="No stream waits for a file or a resource."
-        columns={{
-          "File or resource": ({ resource }) => <Name of={resource} />,
-          "Held by": ({ holders }) => <Chips of={holders.map(contender)} />,
-          "Queue, next first": ({ waiters }) => <Chips of={waiters.map(contender)} />,
-        }}
-      />
-    </Card>
+    <TableCard
+      title="Contentions"
+      rows={contentions}
+      empty="No stream waits for a file or a resource."
+      columns={{
+        "File or resource": ({ resource }) => <Name of={resource} />,
+        "Held by": ({ holders }) => <Chips of={holders.map(contender)} />,
+        "Queue, next first": ({ waiters }) => <Chips of={waiters.map(contender)} />,
+      }}
+    />
   );
 }
 
 function Conflicts({ group: { conflicts } }: { group: Group }) {
   return (
-    <Card title="Conflicts">
-      <Table
-        rows={conflicts}
-        columns={{
-          File: ({ path }) => <Prose>{path}</Prose>,
-          "Changed by": ({ streams }) => <Chips of={streams.map((id) => id ?? "a sender outside the group")} />,
-        }}
-      />
-    </Card>
+    <TableCard
+      title="Conflicts"
+      rows={conflicts}
+      columns={{
+        File: ({ path }) => <Prose>{path}</Prose>,
+        "Changed by": ({ streams }) => <Chips of={streams.map((id) => id ?? "a sender outside the group")} />,
+      }}
+    />
   );
 }
 
