@@ -6,7 +6,7 @@
 import { graphlib, layout } from "@dagrejs/dagre";
 import type { MachineChart, StateDescription, TransitionDescription } from "../../statechart/describe.js";
 
-interface Point {
+export interface Point {
   readonly x: number;
   readonly y: number;
 }
@@ -84,23 +84,13 @@ function linksOf(transition: TransitionDescription, byPath: ReadonlyMap<string, 
   const trigger = `${transition.label}${guard === null ? "" : ` [${guard === "inline" ? "if" : guard}]`}`;
   const prefix = transition.label === transition.event ? "on " : "";
   const named = actions.filter((name) => name !== "inline");
-  if (to.length === 0) {
-    return [
-      {
-        within: from,
-        ends: null,
-        source: from,
-        label: `${prefix}${trigger}${named.length > 0 ? ` / ${named.join(", ")}` : ""}`,
-      },
-    ];
-  }
+  const line = (end: string): Link => ({ within: from, ends: null, source: from, label: `${prefix}${trigger}${end}` });
+  if (to.length === 0) return [line(named.length > 0 ? ` / ${named.join(", ")}` : "")];
   return to.map((target) => {
     const [sources, targets] = [lineage(from, byPath), lineage(target, byPath)];
     const depth = sources.findIndex((path, level) => path !== targets[level]);
     const [source, destination] = [sources[depth], targets[depth]];
-    if (source === undefined || destination === undefined) {
-      return { within: from, ends: null, source: from, label: `${prefix}${trigger} → ${target}` };
-    }
+    if (source === undefined || destination === undefined) return line(` → ${target}`);
     const origin = source === from ? "" : ` in ${from.slice(source.length + 1)}`;
     const goal = destination === target ? "" : ` → ${target.slice(destination.length + 1)}`;
     return {

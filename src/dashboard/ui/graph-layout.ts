@@ -1,16 +1,12 @@
 /** Places the boxes and arrows of a graph. It is a file of its own, since dagre would be a third of the page's script. */
 import { graphlib, layout } from "@dagrejs/dagre";
+import type { Point } from "./chart-layout.js";
 
 export { chartLaidOut } from "./chart-layout.js";
 
 interface Vertex {
   readonly id: string;
   readonly dependencies: readonly string[];
-}
-
-interface Point {
-  readonly x: number;
-  readonly y: number;
 }
 
 const BOX = { width: 104, height: 46 };
