@@ -82,6 +82,11 @@ export class Actors {
     ];
   }
 
+  /** The fields that every event for the inspector has. */
+  head(type: InspectionEvent["type"], sessionId: string, atMs = this.#now()): InspectionEvent {
+    return { type, sessionId, rootId: this.#top, id: null, createdAt: String(atMs), _version: FORMAT_VERSION };
+  }
+
   #isAmongUs({ sessionId, sourceId = sessionId }: InspectionEvent): boolean {
     return [sessionId, sourceId as string].every((id) => this.#nodes.has(id) || this.#outsiders.has(id));
   }
@@ -105,7 +110,7 @@ export class Actors {
 
   #actor(path: string): InspectionEvent {
     const snapshot = this.#nodes.get(path);
-    const actor = { ...this.#head("@xstate.actor", path), name: path };
+    const actor = { ...this.head("@xstate.actor", path), name: path };
     if (snapshot === undefined)
       return { ...actor, definition: JSON.stringify({ id: path }), snapshot: { status: "active" } };
     return { ...actor, ...(path !== this.#top && { parentId: parentPath(path) }), definition: DEFINITION, snapshot };
@@ -113,7 +118,7 @@ export class Actors {
 
   #snapshot(path: string): InspectionEvent {
     return {
-      ...this.#head("@xstate.snapshot", path),
+      ...this.head("@xstate.snapshot", path),
       event: { type: "node.observed" },
       snapshot: this.#nodes.get(path),
     };
@@ -122,22 +127,8 @@ export class Actors {
   #event(target: string, { kind, name, callId, detail, payload, atMs }: SequenceEvent): InspectionEvent {
     const type = name === undefined ? kind : `${kind} ${name}`;
     const event = { type, callId, detail, ...(payload?.kind === "shown" && { payload: payload.value }) };
-    return { ...this.#head("@xstate.event", target, atMs), event };
+    return { ...this.head("@xstate.event", target, atMs), event };
   }
-
-  #head(type: InspectionEvent["type"], sessionId: string, atMs = this.#now()): InspectionEvent {
-    return inspectionHead(type, sessionId, this.#top, atMs);
-  }
-}
-
-/** The fields that every event for the inspector has. */
-export function inspectionHead(
-  type: InspectionEvent["type"],
-  sessionId: string,
-  rootId: string,
-  atMs: number,
-): InspectionEvent {
-  return { type, sessionId, rootId, id: null, createdAt: String(atMs), _version: FORMAT_VERSION };
 }
 
 /** All clients of one name are one actor. */

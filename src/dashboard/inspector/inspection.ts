@@ -51,7 +51,7 @@ export class Inspection {
     this.#endpoint = endpoint;
     this.#plan = plan;
     this.#actors = new Actors(plan.path, () => endpoint.clock.wallNow());
-    this.#machines = new UserMachines(plan.path, () => endpoint.clock.wallNow());
+    this.#machines = new UserMachines((...fields) => this.#actors.head(...fields));
     const source = { endpoint, within: { timeoutMs: ANSWER_MS, signal: this.#closed.signal } };
     this.#nodeMachines = new NodeMachines(source, plan.payloads);
     this.#durable = new DurableActors(source, plan);

@@ -57,15 +57,24 @@ export async function serveInspector(endpoint: Endpoint, options: InspectorOptio
     "inspectorUrl",
   ]);
   const plan = planOf(withMethods("endpoint", endpoint, ["followTree", "call"]), options);
-  const site = {
-    admission: new Admission(Object.fromEntries(Object.entries(options).filter(([name]) => OF_ACCESS.includes(name)))),
-    audience: new Audience(() => new Inspection(endpoint, plan)),
-    frame: frameOf(options),
+  const access = Object.fromEntries(Object.entries(options).filter(([name]) => OF_ACCESS.includes(name)));
+  const admission = new Admission(access);
+  const audience = new Audience(() => new Inspection(endpoint, plan));
+  const frame = frameOf(options);
+  const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+    secure(response, `${POLICY}; frame-src ${frame.origin}`);
+    admission.guard.checkSite(request);
+    const { file, read, follow } = queryOf(request);
+    if (file !== undefined) return sendFile(file, response);
+    if ((read ?? follow) === undefined) return sendPage(response, "inspector");
+    await admission.admit(request);
+    if (follow === undefined) sendJson(response, frame.href);
+    else audience.add(new EventSink(response));
   };
   const server = await listen((request, response) => {
-    answer(site, request, response).catch((error: unknown) => sendError(response, error));
+    answer(request, response).catch((error: unknown) => sendError(response, error));
   }, options);
-  return { ...server, url: site.admission.link(`${server.url}/`) };
+  return { ...server, url: admission.link(`${server.url}/`) };
 }
 
 function planOf(endpoint: Endpoint, options: InspectorOptions): InspectionPlan {
@@ -85,25 +94,4 @@ function frameOf({ inspectorUrl = "https://stately.ai/inspect" }: InspectorOptio
   // The origin goes into the page's policy.
   if (url !== null && /^https?:\/\/[\w.:-]+$/.test(url.origin)) return url;
   throw new InvalidOptionError("inspectorUrl", inspectorUrl, "an http or https URL");
-}
-
-interface Site {
-  readonly admission: Admission;
-  readonly audience: Audience;
-  readonly frame: URL;
-}
-
-async function answer(
-  { admission, audience, frame }: Site,
-  request: IncomingMessage,
-  response: ServerResponse,
-): Promise<void> {
-  secure(response, `${POLICY}; frame-src ${frame.origin}`);
-  admission.guard.checkSite(request);
-  const { file, read, follow } = queryOf(request);
-  if (file !== undefined) return sendFile(file, response);
-  if ((read ?? follow) === undefined) return sendPage(response, "inspector");
-  await admission.admit(request);
-  if (follow === undefined) sendJson(response, frame.href);
-  else audience.add(new EventSink(response));
 }

@@ -2,7 +2,7 @@
 import type { StateValue } from "xstate";
 import type { MachineChart } from "../../statechart/describe.js";
 import { inspectorDefinition } from "../../statechart/definition.js";
-import { type InspectionEvent, inspectionHead } from "./actors.js";
+import type { Actors, InspectionEvent } from "./actors.js";
 
 export interface UserSnapshot {
   readonly status: string;
@@ -31,13 +31,11 @@ interface Shown {
 }
 
 export class UserMachines {
-  readonly #top: string;
-  readonly #now: () => number;
+  readonly #head: Actors["head"];
   readonly #shown = new Map<string, Shown>();
 
-  constructor(top: string, now: () => number) {
-    this.#top = top;
-    this.#now = now;
+  constructor(head: Actors["head"]) {
+    this.#head = head;
   }
 
   has(id: string): boolean {
@@ -86,9 +84,5 @@ export class UserMachines {
 
   #snapshot(id: string, snapshot: UserSnapshot): InspectionEvent {
     return { ...this.#head("@xstate.snapshot", id), event: { type: "machine.observed" }, snapshot };
-  }
-
-  #head(type: InspectionEvent["type"], id: string, atMs = this.#now()): InspectionEvent {
-    return inspectionHead(type, id, this.#top, atMs);
   }
 }
