@@ -125,32 +125,21 @@ function respond(
 function pipe(stream: ResponseStream, response: ServerResponse, server: Server | null): void {
   response.on("drain", () => stream.drained());
   response.once("close", () => stream.close());
-  stream.open(new ResponseSink(response, server));
+  stream.open(sinkOf(response, server));
   if (response.destroyed || response.req.socket.destroyed) stream.close();
 }
 
-class ResponseSink implements Sink {
-  readonly #response: ServerResponse;
-  readonly #server: Server | null;
-
-  constructor(response: ServerResponse, server: Server | null) {
-    this.#response = response;
-    this.#server = server;
-  }
-
-  /** A server emits no event when its `close` is called. A pipelined response gets none when its socket closes. */
-  get mustEnd(): boolean {
-    return this.#server?.listening === false || this.#response.req.socket.destroyed;
-  }
-
-  write(text: string): boolean {
-    return !this.#response.writableEnded && this.#response.write(text);
-  }
-
-  end(): void {
-    const response = this.#response;
-    if (response.destroyed) return;
-    const timer = setTimeout(() => response.destroy(), FLUSH_MS).unref();
-    response.end(() => clearTimeout(timer));
-  }
+function sinkOf(response: ServerResponse, server: Server | null): Sink {
+  return {
+    /** A server emits no event when its `close` is called. A pipelined response gets none when its socket closes. */
+    get mustEnd() {
+      return server?.listening === false || response.req.socket.destroyed;
+    },
+    write: (text) => !response.writableEnded && response.write(text),
+    end: () => {
+      if (response.destroyed) return;
+      const timer = setTimeout(() => response.destroy(), FLUSH_MS).unref();
+      response.end(() => clearTimeout(timer));
+    },
+  };
 }
