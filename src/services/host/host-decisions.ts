@@ -65,7 +65,6 @@ type Steps = MachineSteps<unknown, unknown, unknown>;
 
 const NOTHING: Consequences = Object.freeze({ notices: [], own: [], alarms: [], ended: [] });
 
-const NOT_FOLLOWED: Followed = Object.freeze({ changes: [], consequences: NOTHING });
 export const GONE: Gone = Object.freeze({ status: "gone" });
 
 /** Its client gives the lease up, which then runs out: until then, what the log still knows of it stays held. */
@@ -169,8 +168,8 @@ export class HostDecisions {
       if (changes.length + step.notices.length === 0) return only(outcomeOf(step));
       const outcome = { status: "answered", answer: step.answer, isKept: true } as const;
       const kept = keepOutcome(tables, { lease, number, knownBelow, outcome });
-      const { changes: tells, consequences } = follow(tables, service, step, facts);
-      const all = changes.concat(tells, kept, confirmTold(tables, lease, told));
+      const { changes: own, consequences } = followed(tables, service, decided, facts);
+      const all = own.concat(kept, confirmTold(tables, lease, told));
       return { changes: all, maySpanRecords, result: { consequences, result: outcome } };
     });
   }
@@ -191,17 +190,8 @@ export class HostDecisions {
   /** A request of the host itself. */
   own({ service, request }: Asked): Decide<With<Outcome>> {
     return (tables, facts) => {
-      const { changes = [], result } = this.#stepsOf(service).decide(
-        tables,
-        { request, lease: "", caller: null },
-        facts,
-      );
-      const { changes: tells, consequences } = follow(tables, service, result, facts);
-      return {
-        changes: changes.concat(tells),
-        maySpanRecords: true,
-        result: { consequences, result: outcomeOf(result) },
-      };
+      const decided = this.#stepsOf(service).decide(tables, { request, lease: "", caller: null }, facts);
+      return decisionOf(followed(tables, service, decided, facts), outcomeOf(decided.result));
     };
   }
 
@@ -237,19 +227,16 @@ export class HostDecisions {
   }
 
   ring({ service, key }: ServiceAlarm): Decide<With<null>> {
-    return (tables, facts) => {
-      const { changes = [], result } = this.#stepsOf(service).rang(tables, key, facts);
-      const { changes: tells, consequences } = follow(tables, service, result, facts);
-      return { changes: [...changes, ...tells], maySpanRecords: true, result: { consequences, result: null } };
-    };
+    return (tables, facts) =>
+      decisionOf(followed(tables, service, this.#stepsOf(service).rang(tables, key, facts), facts), null);
   }
 
   /** The tree takes the client of a lease for dead. */
   doubt(lease: string): Decide<With<null>> {
     return (tables, facts) => {
       if (leaseOf(tables, lease) === undefined) return only(null);
-      const { changes, consequences } = this.#inAll(tables, facts, (steps) => steps.doubted(tables, lease, facts));
-      return { changes, maySpanRecords: true, result: { consequences, result: null } };
+      const all = this.#inAll(tables, facts, (steps) => steps.doubted(tables, lease, facts));
+      return decisionOf(all, null);
     };
   }
 
@@ -257,9 +244,7 @@ export class HostDecisions {
   suspectWorkers(lease: string): Decide<With<null>> {
     return (tables, facts) => {
       if (leaseOf(tables, lease) === undefined) return only(null);
-      const { changes = [], result } = this.#stepsOf("tasks").doubted(tables, lease, facts);
-      const { changes: tells, consequences } = follow(tables, "tasks", result, facts);
-      return { changes: [...changes, ...tells], maySpanRecords: true, result: { consequences, result: null } };
+      return decisionOf(followed(tables, "tasks", this.#stepsOf("tasks").doubted(tables, lease, facts), facts), null);
     };
   }
 
@@ -270,21 +255,18 @@ export class HostDecisions {
       const { changes: own = [], result: step } = steps.left(tables, lease, facts);
       return { changes: own, result: { ...step, notices: step.notices.filter((notice) => notice.lease !== lease) } };
     });
-    return {
-      changes: [...changes, ...endLease(tables, lease)],
-      maySpanRecords: true,
-      result: { result: null, consequences: { ...consequences, ended: [lease] } },
-    };
+    const ended = { ...consequences, ended: [lease] };
+    return decisionOf({ changes: [...changes, ...endLease(tables, lease)], consequences: ended }, null);
   }
 
   /** One step of each service, as one. */
   #inAll(tables: Tables, facts: Facts, take: (steps: Steps) => Decided<Step<unknown, unknown>>): Followed {
     const parts = Array.from(this.#services, ([service, steps]) => {
-      const { changes = [], result: step } = unlessItThrows(service, () => take(steps));
-      return { own: changes, ...follow(tables, service, step, facts) };
+      const decided = unlessItThrows(service, () => take(steps));
+      return followed(tables, service, decided, facts);
     });
     return {
-      changes: parts.flatMap(({ own, changes }) => [...own, ...changes]),
+      changes: parts.flatMap(({ changes }) => changes),
       consequences: {
         notices: parts.flatMap(({ consequences }) => consequences.notices),
         own: parts.flatMap(({ consequences }) => consequences.own),
@@ -310,15 +292,11 @@ function heard<Result>(lease: string, decide: Decide<Result>): Decide<Result> {
   };
 }
 
-/** What a service tells and wants to be woken for, beside its own changes. */
-function follow(
-  tables: Tables,
-  stepper: string,
-  { notices, alarms }: Pick<Step<unknown, unknown>, "notices" | "alarms">,
-  facts: Facts,
-): Followed {
-  if (notices.length + alarms.length === 0) return NOT_FOLLOWED;
-  const changes: Change[] = [];
+/** A service's own changes, followed by what it tells and wants to be woken for. */
+function followed(tables: Tables, stepper: string, decided: Decided<Step<unknown, unknown>>, facts: Facts): Followed {
+  const { notices, alarms } = decided.result;
+  if (notices.length + alarms.length === 0) return { changes: decided.changes ?? [], consequences: NOTHING };
+  const changes = [...(decided.changes ?? [])];
   const told: Notice<Told>[] = [];
   const own: Push[] = [];
   for (const notice of notices) {
@@ -342,6 +320,10 @@ function unlessItThrows(service: string, take: () => Decided<Step<unknown, unkno
     surface(error, `the machine ${service} failed at the end of a lease, or when its client became unreachable`);
     return { result: { notices: [], alarms: [] } };
   }
+}
+
+function decisionOf<Result>({ changes, consequences }: Followed, result: Result): Decided<With<Result>> {
+  return { changes, maySpanRecords: true, result: { consequences, result } };
 }
 
 /** A decision that changes nothing. */
