@@ -80,9 +80,6 @@ const REPLICA_LENGTHENING_MAX = 1.2;
 /** How often a host that can hear nobody looks whether it can again, milliseconds. */
 const DEAF_MS = 100;
 
-/** The messenger repeats its calls itself. One that waited for the node's retry would hold up the stop of the host. */
-const ONCE = { retry: { maxAttempts: 1 } } as const;
-
 const UNSURE: Unsure = Object.freeze({ status: "unsure" });
 const REPEATABLE: ReadonlySet<string> = new Set(["TERM_OVER", "LOG_BUSY", "BACKLOG_UNAVAILABLE"]);
 
@@ -107,20 +104,11 @@ export class Host {
 
   constructor(port: HostPort) {
     const { node } = port;
-    const isOpen = (): boolean => this.#isOpen;
     this.#port = port;
     this.#leases = new LeaseBook(node.clock.now());
     this.#answers = new ReadAnswers(port.term.number);
     this.#decisions = new HostDecisions(port.machines);
-    this.#messenger = new Messenger({
-      clock: node.clock,
-      get isOpen() {
-        return isOpen();
-      },
-      // An idempotent call to its own node would hold up that node's stop, waiting for a successor.
-      call: (path, operation, telling, options) =>
-        node.call(path, operation, telling, { ...options, ...(path === node.path ? { idempotent: false } : ONCE) }),
-    });
+    this.#messenger = new Messenger(node, () => this.#isOpen);
     this.#pushes = new StorePushes(this.#messenger, port.store);
     this.#schedules = new ScheduleReports(node);
     const health = this.#decisions.ask({ service: "tasks", request: { type: "task.health" } }, node.path);
@@ -392,9 +380,7 @@ export class Host {
 
   /** If the log is busy, the workers get tasks until their lease ends. */
   async #suspectWorkers(lease: string): Promise<void> {
-    await this.#decide(this.#decisions.suspectWorkers(lease)).catch((error: unknown) => {
-      if (codeOf(error) !== "LOG_BUSY") unlessOver(error);
-    });
+    await this.#decide(this.#decisions.suspectWorkers(lease)).catch(unlessBusyOrOver);
   }
 
   /** If the log is busy, the next look writes the count. */
@@ -402,9 +388,7 @@ export class Host {
     const { term } = this.#port;
     const { silence } = this.#leases;
     if (silence.sinceMs.size === 0) return;
-    term.decide(this.#decisions.silent(silence, term.number)).catch((error: unknown) => {
-      if (codeOf(error) !== "LOG_BUSY") unlessOver(error);
-    });
+    term.decide(this.#decisions.silent(silence, term.number)).catch(unlessBusyOrOver);
   }
 
   #expire(lease: string): void {
@@ -418,6 +402,10 @@ export class Host {
 /** The next host goes on with it. */
 function unlessOver(error: unknown): void {
   if (codeOf(error) !== "TERM_OVER") surface(error, "the root's coordination services failed");
+}
+
+function unlessBusyOrOver(error: unknown): void {
+  if (codeOf(error) !== "LOG_BUSY") unlessOver(error);
 }
 
 function alarmsOf({ consequences }: { readonly consequences: Consequences }): readonly ServiceAlarm[] {

@@ -8,24 +8,10 @@ import { sleep } from "../../async/sleep.js";
 import type { Told } from "../../../machines/leases/lease-tables.js";
 import { bytesOfData } from "../../../machines/state/plain-data.js";
 import { codeOf } from "../../mishaps.js";
+import type { Node } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
-import type { Clock } from "../../time/clock.js";
 import { BoundedQueue } from "./bounded-queue.js";
-import { clientContract, type Push, type Telling } from "./host-contract.js";
-
-export interface MessengerPort {
-  readonly clock: Clock;
-  /** Whether this is still the host. */
-  readonly isOpen: boolean;
-  call(path: string, operation: typeof clientContract.tell, telling: Telling, options: CallOptions): Promise<boolean>;
-}
-
-interface CallOptions {
-  readonly timeoutMs: number;
-  readonly idempotent: boolean;
-  readonly onOverload: "wait";
-  readonly signal?: AbortSignal;
-}
+import { clientContract, type Push } from "./host-contract.js";
 
 export interface SizedPush extends Push {
   readonly bytes: number;
@@ -45,7 +31,9 @@ interface Recipient {
   readonly gone: AbortController;
 }
 
-const CALL: CallOptions = { timeoutMs: 5_000, idempotent: true, onOverload: "wait" };
+const CALL = { timeoutMs: 5_000, idempotent: true, onOverload: "wait" } as const;
+/** The messenger repeats its calls itself. One that waited for the node's retry would hold up the stop of the host. */
+const ONCE = { retry: { maxAttempts: 1 } } as const;
 /** The pause after a failed call, in milliseconds. The first calls of a new host fail until its clients have joined it. */
 const PAUSE_MIN_MS = 20;
 const PAUSE_MAX_MS = 500;
@@ -60,11 +48,14 @@ const QUEUED_BYTES_MAX = 8_388_608;
 const UNSENDABLE: ReadonlySet<unknown> = new Set(["UNSUPPORTED_PAYLOAD", "PAYLOAD_TOO_LARGE", "TOO_LARGE_FOR_HOP"]);
 
 export class Messenger {
-  readonly #port: MessengerPort;
+  readonly #node: Node;
+  readonly #isOpen: () => boolean;
   readonly #recipients = new Map<string, Recipient>();
 
-  constructor(port: MessengerPort) {
-    this.#port = port;
+  /** `isOpen` tells whether the node is still the host. */
+  constructor(node: Node, isOpen: () => boolean) {
+    this.#node = node;
+    this.#isOpen = isOpen;
   }
 
   /** Nobody can call a node whose path is not known. */
@@ -108,7 +99,7 @@ export class Messenger {
     recipient.isBusy = true;
     // What the same turn has decided goes together.
     await Promise.resolve();
-    const { clock } = this.#port;
+    const { clock } = this.#node;
     let failingSinceMs: number | null = null;
     while (recipient.notices.length + recipient.pushes.size > 0 && this.#isAwaited(recipient)) {
       failingSinceMs ??= clock.now();
@@ -123,10 +114,10 @@ export class Messenger {
     const notices = firstNotices(recipient.notices, recipient.bytesMax);
     const sized = recipient.pushes.take(recipient.bytesMax);
     const pushes = sized.map(({ service, content }) => ({ service, content }));
-    const telling = { lease, notices, pushes };
-    const answer = await this.#port
-      .call(path, clientContract.tell, telling, { signal: recipient.gone.signal, ...CALL })
-      .catch(codeOf);
+    // An idempotent call to its own node would hold up that node's stop, waiting for a successor.
+    const once = path === this.#node.path ? { idempotent: false } : ONCE;
+    const options = { signal: recipient.gone.signal, ...CALL, ...once };
+    const answer = await this.#node.call(path, clientContract.tell, { lease, notices, pushes }, options).catch(codeOf);
     if (answer === true) this.confirmed(lease, notices.at(-1)?.number ?? 0);
     else if (UNSENDABLE.has(answer)) return shrinkCall(recipient, sized);
     else recipient.pushes.putBack(sized);
@@ -134,7 +125,7 @@ export class Messenger {
   }
 
   #isAwaited(recipient: Recipient): boolean {
-    return this.#port.isOpen && this.#recipients.get(recipient.lease) === recipient;
+    return this.#isOpen() && this.#recipients.get(recipient.lease) === recipient;
   }
 }
 

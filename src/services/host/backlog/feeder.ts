@@ -25,16 +25,11 @@ import type { Decide } from "../../../log/decisions.js";
 import { codeOf } from "../../../mishaps.js";
 import { type Need, mergedLookup, shareOf } from "./needs.js";
 import { MachineCalls, type MachinePort } from "./machine-calls.js";
-import { TableWriter } from "./table-writer.js";
-import type { BacklogTable } from "./table.js";
+import { TableWriter, type TableWriterPort } from "./table-writer.js";
 
-export interface FeederPort extends MachinePort {
-  readonly log: string;
-  readonly term: number;
-  readonly table: BacklogTable;
+export interface FeederPort extends MachinePort, Pick<TableWriterPort, "log" | "term" | "table" | "rebuilt"> {
   /** The table cannot be used. The feeder tries again. */
   failed(error: unknown): void;
-  rebuilt(rows: number): void;
 }
 
 /** A client's request cannot be decided now, and the client is to send it again. */
