@@ -78,6 +78,8 @@ export interface Barriers {
   describe(name: string, options?: HostWaitOptions): Promise<BarrierDescription>;
 }
 
+type AnswerOf<Type extends BarrierAnswer["type"]> = Extract<BarrierAnswer, { readonly type: Type }>;
+
 const BARRIERS = "barriers";
 
 const serviceOf = perHost((client) => new BarriersOfNode(client));
@@ -108,8 +110,8 @@ class BarriersOfNode implements Barriers {
   }
 
   async list(options: HostWaitOptions = {}): Promise<readonly string[]> {
-    const outcome = await this.#client.askWithin(options, { service: BARRIERS, request: { type: "barrier.list" } });
-    return (answerOf(outcome) as Extract<BarrierAnswer, { readonly type: "barrier.listed" }>).names;
+    return (await this.#client.askWithin<AnswerOf<"barrier.listed">>(options, BARRIERS, { type: "barrier.list" }))
+      .names;
   }
 
   describe(name: string, options: HostWaitOptions = {}): Promise<BarrierDescription> {
@@ -175,17 +177,13 @@ class OpenBarrier implements Barrier {
   }
 
   async add(participant: string, options?: HostWaitOptions): Promise<void> {
-    await this.#change(
-      { type: "barrier.join", name: this.name, participant: text("participant", participant) },
-      options,
-    );
+    text("participant", participant);
+    await this.#change({ type: "barrier.join", name: this.name, participant }, options);
   }
 
   async drop(participant: string, options?: HostWaitOptions): Promise<void> {
-    await this.#change(
-      { type: "barrier.leave", name: this.name, participant: text("participant", participant) },
-      options,
-    );
+    text("participant", participant);
+    await this.#change({ type: "barrier.leave", name: this.name, participant }, options);
   }
 
   describe(options: HostWaitOptions = {}): Promise<BarrierDescription> {
@@ -287,10 +285,9 @@ class OpenBarrier implements Barrier {
   async #propose<Type extends BarrierAnswer["type"]>(
     request: BarrierRequest,
     options: ProposeOptions,
-  ): Promise<Extract<BarrierAnswer, { readonly type: Type }>> {
+  ): Promise<AnswerOf<Type>> {
     if (this.#lease.state === "lost") await this.#renew();
-    const outcome = await this.#lease.propose({ service: BARRIERS, request }, options);
-    return answerOf(outcome) as Extract<BarrierAnswer, { readonly type: Type }>;
+    return answerOf(await this.#lease.propose({ service: BARRIERS, request }, options)) as AnswerOf<Type>;
   }
 
   /** Who lost its places takes others, if there are any. */
@@ -302,6 +299,5 @@ class OpenBarrier implements Barrier {
 
 async function describe(client: ServiceClient, name: string, wait: HostWaitOptions): Promise<BarrierDescription> {
   const request = { type: "barrier.describe", name: text("name", name) };
-  const outcome = await client.askWithin(wait, { service: BARRIERS, request });
-  return (answerOf(outcome) as Extract<BarrierAnswer, { readonly type: "barrier.described" }>).barrier;
+  return (await client.askWithin<AnswerOf<"barrier.described">>(wait, BARRIERS, request)).barrier;
 }

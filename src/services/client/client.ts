@@ -7,6 +7,7 @@ import { known } from "../../option-checks.js";
 import { firstOf } from "../../shared-listeners.js";
 import { clientContract, type Asked, type HostStatus, type Outcome, type Telling } from "../host/host-contract.js";
 import { onOwnHostStop } from "../host/own-host.js";
+import { answerOf } from "./answers.js";
 import { FlowWindow } from "./flow-window.js";
 import { HostCalls } from "./host-calls.js";
 import { waitOptionsOf, withDeadline } from "../../async/deadline.js";
@@ -38,34 +39,26 @@ const LEAVE_MS = 1_000;
 
 const WHY_LATE = "check that it is running and can reach its log";
 
-/** The clients of one node, by the paths of their hosts. */
-class Clients {
-  readonly #node: Endpoint;
-  readonly #root: string;
-  readonly #byHost = new Map<string, ServiceClient>();
-
-  constructor(node: Endpoint) {
-    this.#node = node;
-    this.#root = node.path.split(".", 1).join();
-    node.serve(clientContract, {
-      tell: (telling, { caller }) => this.#byHost.get(caller ?? this.#root)?.told(telling) ?? false,
-    });
-  }
-
-  of(host = this.#root): ServiceClient {
-    let client = this.#byHost.get(host);
-    if (client === undefined) this.#byHost.set(host, (client = new ServiceClient(this.#node, host)));
-    return client;
-  }
-}
-
-const byNode = new WeakMap<Endpoint, Clients>();
+/** The clients of each node, by the paths of their hosts. */
+const byNode = new WeakMap<Endpoint, Map<string, ServiceClient>>();
 
 /** `host` is a path; without one it is the root. */
-export function clientOf(node: Endpoint, host?: string): ServiceClient {
-  let clients = byNode.get(node);
-  if (clients === undefined) byNode.set(node, (clients = new Clients(node)));
-  return clients.of(host);
+export function clientOf(node: Endpoint, host = rootOf(node)): ServiceClient {
+  const clients = byNode.get(node) ?? serveClients(node);
+  let client = clients.get(host);
+  if (client === undefined) clients.set(host, (client = new ServiceClient(node, host)));
+  return client;
+}
+
+function serveClients(node: Endpoint): Map<string, ServiceClient> {
+  const clients = new Map<string, ServiceClient>();
+  node.serve(clientContract, { tell: (told, { caller }) => clients.get(caller ?? rootOf(node))?.told(told) ?? false });
+  byNode.set(node, clients);
+  return clients;
+}
+
+function rootOf(node: Endpoint): string {
+  return node.path.split(".", 1).join();
 }
 
 export class ServiceClient {
@@ -141,10 +134,10 @@ export class ServiceClient {
     }
   }
 
-  /** As `ask`, for as long as a user waits. */
-  askWithin(wait: HostWaitOptions, asked: Asked): Promise<Outcome> {
+  /** Returns the answer to `ask`, for as long as a user waits. @throws what `answerOf` throws */
+  async askWithin<Answer>(wait: HostWaitOptions, service: string, request: unknown): Promise<Answer> {
     known("options", wait, WAIT_OPTIONS);
-    return this.within(wait, (until) => this.ask(asked, until));
+    return answerOf(await this.within(wait, (until) => this.ask({ service, request }, until))) as Answer;
   }
 
   /** Waits for `work` as long as its user does; then `until` aborts. @throws WaitTimeoutError, the signal's reason */
@@ -169,7 +162,7 @@ export class ServiceClient {
       if (answer.status === "gone") continue;
       const notified = ({ service, content }: Told): void => this.#listeners.get(service)?.(content);
       const port = { node: this.node, calls: this.#calls, window: this.#window, signal, notified };
-      this.#lease = new UsedLease(port, { ...answer, sentMs });
+      this.#lease = new UsedLease(port, answer, sentMs);
       // An opening that has waited through an outage brings a lease that has expired already.
       if (this.#lease.state !== "lost") return this.#lease;
     }

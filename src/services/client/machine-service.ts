@@ -76,7 +76,7 @@ class UsedMachine<Request, Answer, Told> implements MachineService<Request, Answ
   }
 
   async ask(request: Request, options?: HostWaitOptions): Promise<Answer> {
-    return answerOf(await this.#client.askWithin(waitOf(options), { service: this.#service, request })) as Answer;
+    return await this.#client.askWithin(waitOf(options), this.#service, request);
   }
 
   onNotice(listener: (content: Told) => void): void {

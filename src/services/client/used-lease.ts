@@ -14,7 +14,7 @@ import { coreOf } from "../../node/core/endpoint-core.js";
 import type { Endpoint } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
 import { Alarm } from "../../time/alarm.js";
-import type { Asked, Gone, Outcome, Proposal } from "../host/host-contract.js";
+import type { Asked, Gone, Opened, Outcome, Proposal } from "../host/host-contract.js";
 import type { FlowWindow } from "./flow-window.js";
 import type { HostCalls } from "./host-calls.js";
 import { Proposals, type ProposeOptions, type Sent } from "./proposals.js";
@@ -27,12 +27,6 @@ export interface UsedLeasePort {
   readonly signal: AbortSignal;
   /** Something that this process waits for has happened. */
   notified(notice: Told): void;
-}
-
-interface Opening {
-  readonly lease: string;
-  readonly leaseMs: number;
-  readonly sentMs: number;
 }
 
 export class UsedLease {
@@ -61,7 +55,7 @@ export class UsedLease {
   #isRenewing = false;
   #state: LeaseState = "held";
 
-  constructor(port: UsedLeasePort, { lease, leaseMs, sentMs }: Opening) {
+  constructor(port: UsedLeasePort, { lease, leaseMs }: Opened, sentMs: number) {
     this.name = lease;
     this.#port = port;
     this.#proposals = this.#newProposals(this.#over.signal, 0);
@@ -240,18 +234,10 @@ export class UsedLease {
   async #renew(): Promise<void> {
     this.#isRenewing = true;
     try {
-      const renewal = () => ({
-        lease: this.name,
-        told: this.#told,
-        seen: this.#seen,
-        wantedMs: this.#port.calls.leaseMs,
-      });
+      const { calls } = this.#port;
+      const renewal = () => ({ lease: this.name, told: this.#told, seen: this.#seen, wantedMs: calls.leaseMs });
       const options = { signal: this.#over.signal, urgent: true };
-      const { answer, sentMs } = await this.#port.calls.untilAnswered(
-        this.#port.calls.contract.renew,
-        renewal,
-        options,
-      );
+      const { answer, sentMs } = await calls.untilAnswered(calls.contract.renew, renewal, options);
       this.#answered(answer, sentMs);
       if (answer.status === "renewed") {
         this.#held.lengthened(answer.leaseMs);

@@ -14,12 +14,13 @@ import type { UsedLease } from "../client/used-lease.js";
 
 export const ELECTIONS = "elections";
 
+export type AnswerOf<Type extends ElectionAnswer["type"]> = Extract<ElectionAnswer, { readonly type: Type }>;
+
 export async function proposeElection<Type extends ElectionAnswer["type"]>(
   lease: UsedLease,
   request: ElectionRequest,
-): Promise<Extract<ElectionAnswer, { readonly type: Type }>> {
-  const outcome = await lease.propose({ service: ELECTIONS, request });
-  return answerOf(outcome) as Extract<ElectionAnswer, { readonly type: Type }>;
+): Promise<AnswerOf<Type>> {
+  return answerOf(await lease.propose({ service: ELECTIONS, request })) as AnswerOf<Type>;
 }
 
 export interface CandidacyOptions {

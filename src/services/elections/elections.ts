@@ -1,10 +1,5 @@
 /** Elections among the nodes of a tree: as `elect` does it on a log, but for whoever has a root that hosts services. */
-import type {
-  ElectionAnswer,
-  ElectionCandidate,
-  ElectionLeader,
-  ElectionNotice,
-} from "../../../machines/elections/requests.js";
+import type { ElectionCandidate, ElectionLeader, ElectionNotice } from "../../../machines/elections/requests.js";
 import { whenAborted } from "../../async/abort.js";
 import { type WaitOptions, withDeadline } from "../../async/deadline.js";
 import { EventStream } from "../../event-stream.js";
@@ -12,12 +7,11 @@ import { drainTimeoutOf } from "../../log/elect.js";
 import { codeOf } from "../../mishaps.js";
 import { abortSignal, known } from "../../option-checks.js";
 import type { Endpoint } from "../../node/node.js";
-import { firstOf, onAbort } from "../../shared-listeners.js";
+import { firstOf } from "../../shared-listeners.js";
 import type { Clock } from "../../time/clock.js";
-import { answerOf } from "../client/answers.js";
 import type { HostWaitOptions, ServiceClient } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
-import { Candidacy, ELECTIONS, proposeElection } from "./candidacy.js";
+import { type AnswerOf, Candidacy, ELECTIONS, proposeElection } from "./candidacy.js";
 import { text } from "../client/request-checks.js";
 import type { UsedLease } from "../client/used-lease.js";
 
@@ -145,36 +139,29 @@ class ElectionsOfNode implements Elections {
     }
   }
 
-  watch(name: string, { signal }: Pick<NodeElectOptions, "signal"> = {}): Leaders {
+  watch(name: string, { signal = NEVER }: Pick<NodeElectOptions, "signal"> = {}): Leaders {
     text("name", name);
-    if (signal !== undefined) abortSignal("signal", signal);
+    abortSignal("signal", signal);
     const ended = new AbortController();
     const stream = new Leaders(() => ended.abort());
-    if (signal?.aborted === true) stream.end();
-    else if (signal !== undefined)
-      onAbort(
-        ended.signal,
-        onAbort(signal, () => stream.end()),
-      );
+    const forget = whenAborted(signal, () => stream.end());
+    whenAborted(ended.signal, forget);
     void this.#watch(name, stream, ended.signal).catch((error: unknown) => stream.fail(error));
     return stream;
   }
 
   async list(options: HostWaitOptions = {}): Promise<readonly string[]> {
-    const outcome = await this.#client.askWithin(options, { service: ELECTIONS, request: { type: "election.list" } });
-    return (answerOf(outcome) as Extract<ElectionAnswer, { readonly type: "election.listed" }>).names;
+    return (await this.#client.askWithin<AnswerOf<"election.listed">>(options, ELECTIONS, { type: "election.list" }))
+      .names;
   }
 
-  async describe(name: string, options: HostWaitOptions = {}) {
-    text("name", name);
-    const outcome = await this.#client.askWithin(options, {
-      service: ELECTIONS,
-      request: { type: "election.describe", name },
-    });
-    const { leader, candidates } = answerOf(outcome) as Extract<
-      ElectionAnswer,
-      { readonly type: "election.described" }
-    >;
+  async describe(name: string, wait: HostWaitOptions = {}) {
+    const request = { type: "election.describe", name: text("name", name) };
+    const { leader, candidates } = await this.#client.askWithin<AnswerOf<"election.described">>(
+      wait,
+      ELECTIONS,
+      request,
+    );
     return { leader, candidates };
   }
 

@@ -1,13 +1,12 @@
 /** What a holder has of his locks. */
-import type { LockGrant, LockRequest } from "../../../machines/locks/requests.js";
+import type { LockGrant } from "../../../machines/locks/requests.js";
 import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
 import { guardedController } from "../../guarded-signal.js";
 import { codeOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
-import { LOCKS, proposeLock } from "./lock-wait.js";
+import { proposeLock } from "./lock-wait.js";
 import { type HostWaitOptions, type ServiceClient, waitOf } from "../client/client.js";
 import type { UsedLease } from "../client/used-lease.js";
-import { answerOf } from "../client/answers.js";
 
 /** One lock, or several that were granted together. `await using` gives them back. */
 export interface HeldLock extends AsyncDisposable {
@@ -33,14 +32,6 @@ export interface HeldLock extends AsyncDisposable {
   release(options?: HostWaitOptions): Promise<void>;
 }
 
-export interface HeldLockOptions {
-  readonly client: ServiceClient;
-  readonly lease: UsedLease;
-  readonly grant: LockGrant;
-  /** The name that was given first. */
-  readonly first: string;
-}
-
 export class GrantedLock implements HeldLock {
   readonly names: readonly string[];
   readonly token: number;
@@ -54,7 +45,8 @@ export class GrantedLock implements HeldLock {
   #lost: AbortController | null = null;
   #release: Promise<void> | null = null;
 
-  constructor({ client, lease, grant, first }: HeldLockOptions) {
+  /** `first` is the name that was given first. */
+  constructor(client: ServiceClient, lease: UsedLease, grant: LockGrant, first: string) {
     this.#client = client;
     this.#lease = lease;
     this.#grant = grant;
@@ -130,8 +122,7 @@ export class GrantedLock implements HeldLock {
     for (const forget of this.#forget) forget();
     const { owner, locks } = this.#grant;
     try {
-      const request: LockRequest = { type: "lock.release", owner, locks };
-      answerOf(await this.#lease.propose({ service: LOCKS, request }));
+      await proposeLock(this.#lease, { type: "lock.release", owner, locks });
     } catch (error) {
       // Then it was taken back already, as the signal has told.
       if (codeOf(error) !== "LEASE_LOST") throw error;

@@ -23,17 +23,16 @@ const IF_DEAD = "if that process has died, the lock is freed when its lease expi
 
 export const LOCKS = "locks";
 
+export type AnswerOf<Type extends LockAnswer["type"]> = Extract<LockAnswer, { readonly type: Type }>;
+
 /** @throws DeadlockError, RequestRefusedError, LeaseLostError, … */
 export async function proposeLock<Type extends LockAnswer["type"]>(
   lease: UsedLease,
   request: LockRequest,
   options?: ProposeOptions,
-): Promise<Extract<LockAnswer, { readonly type: Type }>> {
-  const outcome = await lease.propose({ service: LOCKS, request }, options);
-  return answerOf(outcome) as Extract<LockAnswer, { readonly type: Type }>;
+): Promise<AnswerOf<Type>> {
+  return answerOf(await lease.propose({ service: LOCKS, request }, options)) as AnswerOf<Type>;
 }
-
-type AcquireAnswer = Extract<LockAnswer, { readonly type: "lock.granted" | "lock.queued" | "lock.busy" }>;
 
 function ignore(): void {}
 
@@ -86,7 +85,7 @@ export class LockWait {
     const { lease, id, owner, locks, isTry } = this.#options;
     const request = { type: "lock.acquire", owner, id, locks, timeoutMs: isTry ? 0 : null } as const;
     try {
-      const answer = answerOf(await lease.propose({ service: LOCKS, request })) as AcquireAnswer;
+      const answer = await proposeLock<"lock.granted" | "lock.queued" | "lock.busy">(lease, request);
       if (answer.type === "lock.granted") this.#settle(answer);
       else if (answer.type === "lock.busy") this.#settle(null);
       else this.#blocker = answer.blocker;

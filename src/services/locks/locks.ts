@@ -1,6 +1,5 @@
 /** Locks by name for whoever is in the tree. */
 import type {
-  LockAnswer,
   LockDescription,
   LockMode,
   LockNotice,
@@ -12,12 +11,11 @@ import type { Activity } from "../../node/options/activity.js";
 import { instrumentsOf } from "../../node/options/instruments.js";
 import { delay, known, positiveInteger } from "../../option-checks.js";
 import type { Endpoint } from "../../node/node.js";
-import { answerOf } from "../client/answers.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { SerialQueue } from "../../async/serial-queue.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { GrantedLock, type HeldLock } from "./held-lock.js";
-import { LOCKS, LockWait } from "./lock-wait.js";
+import { type AnswerOf, LOCKS, LockWait } from "./lock-wait.js";
 import { Deadline } from "../../async/deadline.js";
 import { prefixOf, text, wantedLocks } from "../client/request-checks.js";
 import { Registry } from "../../calls/registry.js";
@@ -113,8 +111,8 @@ class LocksOfNode implements Locks {
   }
 
   async describe(name: string, options: HostWaitOptions = {}): Promise<LockDescription> {
-    const answer = await this.#ask<"lock.described">({ type: "lock.describe", name: text("name", name) }, options);
-    return answer.lock;
+    const request: LockRequest = { type: "lock.describe", name: text("name", name) };
+    return (await this.#client.askWithin<AnswerOf<"lock.described">>(options, LOCKS, request)).lock;
   }
 
   async list(options: Parameters<Locks["list"]>[0] = {}): Promise<readonly string[]> {
@@ -122,16 +120,8 @@ class LocksOfNode implements Locks {
     const { prefix = "", by, limit = 100, ...wait } = options;
     positiveInteger("limit", limit);
     const wanted = { prefix: prefixOf(prefix), limit, ...(by !== undefined && { by: text("by", by) }) };
-    const answer = await this.#ask<"lock.listed">({ type: "lock.list", ...wanted }, wait);
-    return answer.names;
-  }
-
-  async #ask<Type extends LockAnswer["type"]>(
-    request: LockRequest,
-    wait: HostWaitOptions,
-  ): Promise<Extract<LockAnswer, { readonly type: Type }>> {
-    const outcome = await this.#client.askWithin(wait, { service: LOCKS, request });
-    return answerOf(outcome) as Extract<LockAnswer, { readonly type: Type }>;
+    const request: LockRequest = { type: "lock.list", ...wanted };
+    return (await this.#client.askWithin<AnswerOf<"lock.listed">>(wait, LOCKS, request)).names;
   }
 
   #activityOf(what: Lockable, { mode = "write" }: AcquireOptions): Activity {
@@ -160,8 +150,7 @@ class LocksOfNode implements Locks {
       const lease = await deadline.race(this.#client.lease());
       wait = new LockWait({ lease, id, owner: flow, locks: wanted, isTry, waits: this.#waits });
       const grant = await asLongWait(deadline.race(wait.outcome));
-      const held =
-        grant === null ? null : new GrantedLock({ client: this.#client, lease, grant, first: wanted[0]?.name ?? "" });
+      const held = grant === null ? null : new GrantedLock(this.#client, lease, grant, wanted[0]?.name ?? "");
       wait.close();
       return held;
     } catch (error) {

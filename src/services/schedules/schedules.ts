@@ -7,7 +7,7 @@ import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
 import { known, positiveInteger, record, withMethods } from "../../option-checks.js";
 import { timetable } from "../../timetable/timetable.js";
-import type { ServiceClient } from "../client/client.js";
+import { type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { prefixOf } from "../client/request-checks.js";
 import { Dispatcher } from "./dispatcher.js";
@@ -156,15 +156,7 @@ class SchedulesOfNode implements Schedules {
   }
 
   async list(options: ScheduleListOptions = {}): Promise<readonly Schedule[]> {
-    known("options", record("options", options), [
-      "prefix",
-      "after",
-      "offset",
-      "limit",
-      "nextTimes",
-      "timeoutMs",
-      "signal",
-    ]);
+    known("options", record("options", options), ["prefix", "after", "offset", "limit", "nextTimes", ...WAIT_OPTIONS]);
     const { prefix = "", after = "", offset = 0, limit = 100, nextTimes = NEXT_TIMES, ...wait } = options;
     prefixOf(prefix);
     if (after !== "") scheduleName("after", after);

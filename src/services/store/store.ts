@@ -179,8 +179,8 @@ class StoreOfNode implements Store {
     return new StoreWatch({ client: this.#client, id, prefix: prefixOf(prefix), after, signal, listen });
   }
 
-  async #ask<Type extends StoreAnswer["type"]>(request: StoreRequest, wait: HostWaitOptions): Promise<AnswerOf<Type>> {
-    return answerOf(await this.#client.askWithin(wait, { service: STORE, request })) as AnswerOf<Type>;
+  #ask<Type extends StoreAnswer["type"]>(request: StoreRequest, wait: HostWaitOptions): Promise<AnswerOf<Type>> {
+    return this.#client.askWithin(wait, STORE, request);
   }
 
   #write<Type extends StoreAnswer["type"]>(
