@@ -1,14 +1,8 @@
 /** Sends reads of the task queue in batches: one is in flight, and the next has all that came meanwhile. */
 import type { TaskAnswer, TaskRequest } from "../../../machines/tasks/requests.js";
 import { fullOutcome } from "../../../machines/tasks/short-forms.js";
-import { type AnswerTo, refusedError } from "./board-line.js";
+import { type AnswerTo, type Pending, settle } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
-
-interface Pending {
-  readonly request: TaskRequest;
-  resolve(answer: TaskAnswer): void;
-  reject(error: unknown): void;
-}
 
 const BATCH_READS_MAX = 64;
 
@@ -40,11 +34,7 @@ export class BatchedReads {
     const requests = this.#pending.slice(0, Math.min(this.#countMax(), BATCH_READS_MAX)).map(({ request }) => request);
     try {
       const { outcomes } = await this.#board.ask<"batch">({ type: "batch", requests });
-      for (const outcome of outcomes.map(fullOutcome)) {
-        const pending = this.#pending.shift() as Pending;
-        if ("refusal" in outcome) pending.reject(refusedError(outcome.refusal));
-        else pending.resolve(outcome);
-      }
+      for (const outcome of outcomes.map(fullOutcome)) settle(this.#pending.shift() as Pending, outcome);
     } catch (error) {
       for (const pending of this.#pending.splice(0, requests.length)) pending.reject(error);
     }

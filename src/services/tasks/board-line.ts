@@ -28,9 +28,9 @@ export interface BoardLinePort {
   assigned(line: BoardLine, assignment: Assignment): void;
 }
 
-interface Pending {
+export interface Pending {
   readonly request: TaskRequest;
-  readonly until: AbortSignal | undefined;
+  readonly until?: AbortSignal | undefined;
   resolve(answer: TaskAnswer): void;
   reject(error: unknown): void;
 }
@@ -176,7 +176,7 @@ export function refusedError(refusal: Refusal): RequestRefusedError {
   return new RequestRefusedError(isUnknownRequest ? ROOT_TOO_OLD : refusal);
 }
 
-function settle(pending: Pending, outcome: TaskOutcome): void {
+export function settle(pending: Pending, outcome: TaskOutcome): void {
   if ("refusal" in outcome) pending.reject(refusedError(outcome.refusal));
   else pending.resolve(outcome);
 }

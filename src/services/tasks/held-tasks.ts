@@ -19,7 +19,7 @@ import { codeOf, shortened, textOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import { BatchedReads } from "./batched-reads.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
-import { reasonOf, type RemoteBoard } from "./task-board.js";
+import { nullIfUnknown, reasonOf, type RemoteBoard } from "./task-board.js";
 
 export interface HeldTasksListener {
   /** The next page is read when this resolves. */
@@ -67,23 +67,15 @@ export class HeldTasks {
 
   /** @throws NotHostedError; RequestRefusedError if the root is too old */
   async check(signal: AbortSignal): Promise<void> {
-    try {
-      await this.#board.ask({ type: "handoff.read", source: "", after: 0 }, signal);
-    } catch (error) {
-      if (reasonOf(error) !== "ROOT_TOO_OLD") throw error;
-      const message = "the root runs an older release, which cannot hold the tasks of fromTask; upgrade the root first";
-      throw new RequestRefusedError({ code: "ROOT_TOO_OLD", message });
-    }
+    const message = "the root runs an older release, which cannot hold the tasks of fromTask; upgrade the root first";
+    await this.#board.ask({ type: "handoff.read", source: "", after: 0 }, signal).catch(explainOldRoot(message));
   }
 
   /** Returns null if there is no such task. */
-  async describe(id: string, signal: AbortSignal): Promise<TaskDescription | null> {
-    try {
-      return (await this.#board.ask<"task.described">({ type: "task.describe", id }, signal)).task;
-    } catch (error) {
-      if (reasonOf(error) === "UNKNOWN_TASK") return null;
-      throw error;
-    }
+  describe(id: string, signal: AbortSignal): Promise<TaskDescription | null> {
+    return this.#board
+      .ask<"task.described">({ type: "task.describe", id }, signal)
+      .then(({ task }) => task, nullIfUnknown);
   }
 
   /** Sends the first of the starts, and returns the last sequence number that the root has taken. */
@@ -105,13 +97,8 @@ export class HeldTasks {
   async enqueue(sender: HeldSender, all: readonly EnqueuedTask[], signal: AbortSignal): Promise<number> {
     const send = (tasks: readonly EnqueuedTask[]) =>
       this.#board.insist<"handoff.taken">({ type: "handoff.enqueue", ...sender, tasks }, signal);
-    try {
-      return (await sendFirst(all, send)).through;
-    } catch (error) {
-      if (reasonOf(error) !== "ROOT_TOO_OLD") throw error;
-      const message = "the root runs an older release, so the tasks of enqueueTask wait until it is upgraded";
-      throw new RequestRefusedError({ code: "ROOT_TOO_OLD", message });
-    }
+    const message = "the root runs an older release, so the tasks of enqueueTask wait until it is upgraded";
+    return (await sendFirst(all, send).catch(explainOldRoot(message))).through;
   }
 
   /** As `startAhead`, for tasks that are not held. */
@@ -229,6 +216,13 @@ async function sendFirst<Start extends HeldTaskStart | EnqueuedTask, Answer>(
     if (!isTooLarge(error) || first === undefined || first.refusal !== undefined) throw error;
     return await sendFirst(starts.length > 1 ? starts.slice(0, starts.length / 2) : [refused(first, error)], send);
   }
+}
+
+/** For `catch`: gives the refusal of an older root this message. */
+function explainOldRoot(message: string): (error: unknown) => never {
+  return (error) => {
+    throw reasonOf(error) === "ROOT_TOO_OLD" ? new RequestRefusedError({ code: "ROOT_TOO_OLD", message }) : error;
+  };
 }
 
 function wake(watch: Watch): void {

@@ -119,6 +119,12 @@ export function reasonOf(error: unknown): string {
   return codeOf(error) === "REQUEST_REFUSED" ? (error as { readonly reason: string }).reason : codeOf(error);
 }
 
+/** For `catch`: returns null for a task that the root does not know, and throws any other error. */
+export function nullIfUnknown(error: unknown): null {
+  if (reasonOf(error) !== "UNKNOWN_TASK") throw error;
+  return null;
+}
+
 /** What it was about has ended, or goes on elsewhere. */
 export function isOver(error: unknown): boolean {
   return OVER.has(reasonOf(error));

@@ -4,7 +4,7 @@ import { ROOT_TOO_OLD, stillAwaited } from "../../../machines/tasks/refusals.js"
 import type { Signed } from "../../../machines/tasks/requests.js";
 import { RequestRefusedError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
-import { reasonOf, type RemoteBoard } from "./task-board.js";
+import { nullIfUnknown, reasonOf, type RemoteBoard } from "./task-board.js";
 
 /** Returns the id of the run that waits for the task with this id and input, or null. */
 type FindRun = (id: string, input: unknown) => Promise<string | null>;
@@ -39,7 +39,6 @@ async function awaitingRun(board: RemoteBoard, id: string, until: AbortSignal | 
   try {
     return await findRun(id, await board.read(id, "input", until));
   } catch (error) {
-    if (reasonOf(error) === "UNKNOWN_TASK") return null;
-    throw error;
+    return nullIfUnknown(error);
   }
 }

@@ -50,13 +50,8 @@ export class TaskTrail {
   }
 
   /** Without `isLive` it ends where the trail ended when it began: a busy board would keep it going for ever. */
-  async *pages({
-    after = 0,
-    what = "",
-    isLive = false,
-    signal,
-    timeoutMs,
-  }: TrailOptions): AsyncGenerator<TrailPage, undefined> {
+  async *pages(options: TrailOptions): AsyncGenerator<TrailPage, undefined> {
+    const { after = 0, what = "", isLive = false, signal, timeoutMs } = options;
     const wait = timeoutMs === undefined ? {} : { timeoutMs };
     const deadline = new Deadline({ clock: this.#board.clock, timeoutMs: null, signal, timedOut: () => new Error() });
     const pageAfter = (last: number): Promise<TrailPage> =>

@@ -71,7 +71,7 @@ interface Waiter {
   reject(error: unknown): void;
 }
 
-export class WorkerOfNode implements TaskWorker, CrewMember {
+export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, CrewMember {
   readonly id: string;
   running = 0;
   readonly #crew: Crew;
@@ -182,10 +182,6 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     if (typeof wait !== "object" || wait === null) return done;
     const why = (): string => `${this.running} tasks are still running`;
     return withDeadline(wait, { clock: this.#crew.board.clock, what: `the end of worker ${this.id}`, why }, () => done);
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 
   assigned(line: BoardLine, assignment: Assignment): void {

@@ -34,7 +34,7 @@ import type {
   Tasks,
 } from "./task-api.js";
 import type { Blocker, OpenBlocker } from "./task-blockers.js";
-import { reasonOf, RemoteBoard } from "./task-board.js";
+import { nullIfUnknown, RemoteBoard } from "./task-board.js";
 import { TaskCreator } from "./task-creator.js";
 import { Crew } from "./task-crew.js";
 import { checkInput, type DeclaredTask, isDeclared, mergeOptions, typeOf } from "./task-definition.js";
@@ -85,15 +85,10 @@ const serviceOf = perHost((client) => new TasksOfNode(client));
  * ```
  */
 export function tasks(node: Endpoint, options?: TasksClientOptions): Tasks {
-  if (options?.backlog === undefined) return serviceOf(node, options && withoutBacklog(options));
-  const service = serviceOf(node, withoutBacklog(options));
-  service.useBacklog(options.backlog);
+  if (options !== undefined) known("options", options, ["at", "backlog"]);
+  const service = serviceOf(node, options?.at === undefined ? undefined : { at: options.at });
+  if (options?.backlog !== undefined) service.useBacklog(options.backlog);
   return service;
-}
-
-function withoutBacklog(options: TasksClientOptions): ServiceOptions {
-  known("options", options, ["at", "backlog"]);
-  return options.at === undefined ? {} : { at: options.at };
 }
 
 export function heldTasksOf(node: Endpoint): HeldTasks {
@@ -244,12 +239,7 @@ class TasksOfNode implements Tasks {
       return { ...task, input, result };
     };
     taskName("id", id);
-    try {
-      return (await this.#board.within(wait, read)) as TaskDetails<never, never> | null;
-    } catch (error) {
-      if (reasonOf(error) === "UNKNOWN_TASK") return null;
-      throw error;
-    }
+    return (await this.#board.within(wait, read).catch(nullIfUnknown)) as TaskDetails<never, never> | null;
   }
 
   async explain(id: string, wait?: HostWaitOptions): Promise<TaskDescription> {
