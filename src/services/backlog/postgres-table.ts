@@ -164,8 +164,7 @@ export class PostgresTable implements BacklogTable {
     const by = order === "newest" ? "number desc" : "number";
     const sorted = order === "any" ? "" : `order by ${by}`;
     const end = "$2::bigint + $3::bigint";
-    return this.#readFirst(
-      `select found.* from (
+    const select = `select found.* from (
          select keys.lane, keys.number from (
            select lane from unnest($1::bigint[]) wanted,
              lateral (select lane, number from ${this.#s}.task_backlog where lane = wanted order by ${by} limit 1) head
@@ -174,19 +173,14 @@ export class PostgresTable implements BacklogTable {
            select lane, number from ${this.#s}.task_backlog where lane = heads.lane and created_ms <= $4
            order by ${by} limit ${end}) keys
          ${sorted} offset $2 limit $3) page,
-       lateral (select ${COLUMNS} from ${this.#s}.task_backlog where lane = page.lane and number = page.number limit 1) found`,
-      by,
-      [bigints(lanes), offset, limit, untilMs],
-    );
+       lateral (select ${COLUMNS} from ${this.#s}.task_backlog where lane = page.lane and number = page.number limit 1) found`;
+    return this.#read(firstRows(select, by), [bigints(lanes), offset, limit, untilMs]);
   }
 
   readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]> {
     this.#mayHaveChanged();
-    return this.#readFirst(
-      `select ${COLUMNS}, wake_ms from ${this.#s}.task_backlog where wake_ms <= $1 order by wake_ms, number limit $2`,
-      "wake_ms, number",
-      [nowMs, limit],
-    );
+    const select = `select ${COLUMNS}, wake_ms from ${this.#s}.task_backlog where wake_ms <= $1 order by wake_ms, number limit $2`;
+    return this.#read(firstRows(select, "wake_ms, number"), [nowMs, limit]);
   }
 
   readInbox(limit: number): Promise<readonly StoredRow[]> {
@@ -204,10 +198,6 @@ export class PostgresTable implements BacklogTable {
   #mayHaveChanged(): void {
     this.#firstWake = {};
     this.#database.poll.stayActive();
-  }
-
-  #readFirst(select: string, order: string, values: unknown[]): Promise<readonly StoredRow[]> {
-    return this.#read(firstRows(select, order), values);
   }
 
   async #read(statement: string | CachedStatement, values: unknown[]): Promise<readonly StoredRow[]> {

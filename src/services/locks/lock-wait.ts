@@ -122,11 +122,8 @@ export class LockWait {
 
   /** Nobody waits for it any more. Resolves when nothing is left of it. */
   async abandon(): Promise<void> {
-    try {
-      await this.#undo();
-    } catch {
-      // Its lease has ended, and all that was held by it.
-    }
+    // If it fails, its lease has ended, and all that was held by it.
+    await this.#undo().catch(ignore);
     this.#unuse();
   }
 

@@ -2,21 +2,14 @@
 import type { StoreOperation } from "../../../machines/store/requests.js";
 import type { UsedLease } from "../client/used-lease.js";
 
-export interface Written {
-  readonly lease: UsedLease;
-  readonly operations: readonly StoreOperation[];
-  /** Of the store after it. */
-  readonly revision: number;
-}
-
 export class LeasedKeys {
   /** Each with the revision that put it. */
   readonly #keys = new Map<string, number>();
   #lease: UsedLease | null = null;
   #unkeep = (): void => {};
 
-  /** Answers may come in another order than the decisions were made. */
-  written({ lease, operations, revision }: Written): void {
+  /** `revision` is that of the store afterwards. Answers may come in another order than the decisions were made. */
+  written(lease: UsedLease, operations: readonly StoreOperation[], revision: number): void {
     if (lease !== this.#lease) this.#begin(lease);
     const before = this.#keys.size;
     for (const operation of operations) {

@@ -192,7 +192,7 @@ class StoreOfNode implements Store {
       const lease = await this.#client.leaseToWrite();
       const options = { until, answerBytes: answerBytesOf(request) };
       const answer = answerOf(await lease.propose({ service: STORE, request }, options)) as AnswerOf<Type>;
-      this.#leased.written({ lease, operations: done(answer), revision: answer.revision });
+      this.#leased.written(lease, done(answer), answer.revision);
       return answer;
     });
   }

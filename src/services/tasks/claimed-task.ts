@@ -243,8 +243,7 @@ export class Claim implements ClaimedTask {
   /** A helper must not wait for the task that it is to unblock. */
   #enter(isChosen: boolean): true | Promise<boolean> {
     const { aloneMs } = this.#port.assignment;
-    this.#isolated =
-      aloneMs === undefined ? { aloneMs, shared: nothing } : { aloneMs, shared: () => this.#tell("task.share") };
+    this.#isolated = { aloneMs, shared: () => this.#tell("task.share") };
     return this.#port.crew.isolation.enter(this.#isolated, isChosen || (this.type === HELP && aloneMs === undefined));
   }
 
@@ -439,8 +438,6 @@ function runningTaskOf(claim: Claim): RunningTask {
     },
   };
 }
-
-function nothing(): void {}
 
 function endOf(closing: Closing): ActivityEnd {
   if (closing.type !== "task.fail") return { status: closing.type === "task.complete" ? "completed" : "released" };
