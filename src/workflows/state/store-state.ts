@@ -290,6 +290,8 @@ function matches(run: RunSummary, query: RunQuery): boolean {
     parent === run.parent &&
     (tag === undefined || run.tags.includes(tag)) &&
     (waitsFor === undefined || run.waitsFor.includes(waitsFor)) &&
+    // The summary shows an unrunnable step, which spares loading every run.
+    (query.step?.status !== "unrunnable" || run.waitsFor.some((each) => each.startsWith("executor:"))) &&
     run.createdMs >= (query.createdSinceMs ?? 0) &&
     run.createdMs < (query.createdBeforeMs ?? Infinity) &&
     (endedBeforeMs === undefined || (run.endedMs ?? Infinity) < endedBeforeMs)
