@@ -1,11 +1,12 @@
 /** What needs an operator, across all services. A part that cannot be read is a concern too, never an empty list. */
+import { WrongStateError } from "../errors.js";
 import { textOf } from "../mishaps.js";
+import { schedulesHealth } from "../services/client/job-health.js";
 import type { RunQuery } from "../workflows/state/state-manager.js";
 import { ACTOR_READINGS } from "./actors.js";
 import { AGREEMENT_READINGS } from "./agreement.js";
 import { inTime } from "./in-time.js";
 import { LIMIT_MAX } from "./params.js";
-import { SCHEDULE_READINGS } from "./schedules.js";
 import { reading, type Source } from "./source.js";
 import { TASK_READINGS } from "./tasks.js";
 import { counted } from "./words.js";
@@ -18,11 +19,14 @@ export interface Concern {
   readonly link: readonly [screen: string, id?: string, query?: Readonly<Record<string, string>>];
 }
 
-type RunFilter = { readonly status: "failed" | "paused" } | { readonly waitsFor: string };
+type RunFilter = { readonly status: "paused" } | { readonly waitsFor: string };
 
 const WINDOW = { offset: 0, limit: LIMIT_MAX };
 /** Dead letters cannot be dismissed, so only recent ones count. */
 const DEAD_LETTER_MS = 86_400_000;
+/** Nor can failed runs, which PostgreSQL keeps for ever. They count for as long as dead tasks are kept by default. */
+const FAILED_RUN_MS = 7 * 86_400_000;
+const FAILED_RUNS_MAX = 1_000;
 /** An answer is kept for so many times as long as it took, because the overview stays open for long. */
 const KEPT_FACTOR = 20;
 
@@ -91,12 +95,12 @@ async function checkRuns(source: Source): Promise<Concern[]> {
   const find = async (noun: string, state: Concern["state"], query: RunFilter) => {
     const { length } = await list(query);
     const found = ifAny(length, noun, state, ["workflows", "", query]);
-    return length < LIMIT_MAX ? found : found.map((each) => ({ ...each, text: `At least ${each.text}` }));
+    return length < LIMIT_MAX ? found : found.map(atLeast);
   };
   const stuck = await list({ status: ["running", "cancelling"], step: { status: "unrunnable" } });
   const executors = new Set(stuck.flatMap(({ waitsFor }) => waitsFor.filter((wait) => wait.startsWith("executor:"))));
   return [
-    ...(await find("failed workflow run", "failed", { status: "failed" })),
+    ...(await checkFailedRuns(source)),
     ...(await find("failed undo", "failed", { waitsFor: "retryUndo" })),
     ...[...executors].map((waitsFor): Concern => {
       const text = `Workflow runs wait for the ${waitsFor.replace(":", " ")}, which no replica has`;
@@ -106,16 +110,27 @@ async function checkRuns(source: Source): Promise<Concern[]> {
   ];
 }
 
-async function checkSchedules(source: Source): Promise<Concern[]> {
-  const { items, hasMore } = await SCHEDULE_READINGS.schedules.read(source, { prefix: "", ...WINDOW });
-  const link = ["schedules"] as const;
+/** A run that was undone is settled, a failed undo has an entry of its own, and a child is its parent's concern. */
+async function checkFailedRuns({ runs, endpoint }: Source): Promise<Concern[]> {
+  const flows = await runs();
+  const latest = await flows.list({ status: "failed", parent: null, orderBy: "endedMs", limit: FAILED_RUNS_MAX });
+  const recent = latest.filter(({ endedMs }) => (endedMs ?? Infinity) >= endpoint.clock.wallNow() - FAILED_RUN_MS);
+  const { length } = recent.filter(({ undo }) => undo === undefined);
+  const found = ifAny(length, "failed workflow run", "failed", ["workflows", "", { status: "failed" }]);
+  return recent.length < FAILED_RUNS_MAX ? found : found.map(atLeast);
+}
+
+async function checkSchedules({ endpoint }: Source): Promise<Concern[]> {
+  const health = await schedulesHealth(endpoint);
+  if (health === null) throw new WrongStateError("the root runs an older release");
   return [
-    ...ifAny(items.filter(({ problem }) => problem).length, "blocked schedule", "blocked", link),
-    ...ifAny(items.filter(({ isPaused }) => isPaused).length, "paused schedule", "paused", link),
-    ...(hasMore
-      ? [{ state: "unknown", text: `Only the first ${LIMIT_MAX} schedules are checked`, link } as const]
-      : []),
+    ...ifAny(health.blocked.count, "blocked schedule", "blocked", ["schedules"]),
+    ...ifAny(health.paused, "paused schedule", "paused", ["schedules"]),
   ];
+}
+
+function atLeast(concern: Concern): Concern {
+  return { ...concern, text: `At least ${concern.text}` };
 }
 
 function ifAny(count: number, noun: string, state: Concern["state"], link: Concern["link"]): Concern[] {
