@@ -49,12 +49,12 @@ export function notBoth(option: string, value: unknown, oldOption: string, oldVa
   throw new InvalidOptionError(oldOption, oldValue, `left out when ${option} is given, which replaces it`);
 }
 
-/** Strict, because it travels as a boolean. */
 export function boundedText<Text extends string>(option: string, value: Text, lengthMax: number): Text {
   if (typeof value === "string" && value.length >= 1 && value.length <= lengthMax && value.isWellFormed()) return value;
   throw new InvalidOptionError(option, value, `a well-formed string of 1 to ${lengthMax} characters`);
 }
 
+/** Strict, because it travels as a boolean. */
 export function flag(option: string, value: boolean): boolean {
   if (typeof value !== "boolean") throw new InvalidOptionError(option, value, "true or false");
   return value;
