@@ -2,10 +2,11 @@
 import { readFileSync } from "node:fs";
 import { type Authenticator, jwtAuthenticator, nkeyAuthenticator } from "@nats-io/transport-node";
 import { toError } from "../mishaps.js";
+import { present } from "../observe/params.js";
 import { decodeText } from "../text-input.js";
 import { connectNats, type NatsOptions } from "../transport/connect-nats.js";
 import type { Transport } from "../transport/transport.js";
-import { environment, present } from "./environment.js";
+import { environment } from "./environment.js";
 import { TEXT, UsageError } from "./usage.js";
 
 const DEFAULT_SERVER = "nats://127.0.0.1:4222";

@@ -1,5 +1,6 @@
 /** Environment variables that several commands read. */
 import type { TasksOptions } from "../../machines/tasks/requests.js";
+import { present } from "../observe/params.js";
 import { decodeText, quoteInput, splitList } from "../text-input.js";
 import type { PostgresStateOptions } from "../workflows.js";
 import { UsageError } from "./usage.js";
@@ -75,11 +76,4 @@ export function postgresVariables(): PostgresStateOptions {
 export function visitedDatabase(): PostgresStateOptions | undefined {
   const options = postgresVariables();
   return options.connectionString === undefined ? undefined : { ...options, autoMigrate: false };
-}
-
-/** Without what is undefined. */
-export function present<Values extends object>(
-  values: Values,
-): { [Name in keyof Values]?: Exclude<Values[Name], undefined> } {
-  return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined)) as never;
 }

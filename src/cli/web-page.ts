@@ -2,8 +2,9 @@
 import type { Listening } from "../dashboard.js";
 import { InvalidOptionError } from "../errors.js";
 import { textOf } from "../mishaps.js";
+import { present } from "../observe/params.js";
 import { onAbort } from "../shared-listeners.js";
-import { environment, present } from "./environment.js";
+import { environment } from "./environment.js";
 import { type Visit, VISIT_OPTIONS } from "./terminal/visit.js";
 import { FLAG, type parseOptions, TEXT, TEXTS, UsageError, wholeNumber } from "./usage.js";
 

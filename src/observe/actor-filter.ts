@@ -3,7 +3,7 @@ import type { ActorCountOptions } from "../actors/cluster/api.js";
 import type { IndexValue } from "../actors/state/state.js";
 import { InvalidOptionError } from "../errors.js";
 import { list } from "../option-checks.js";
-import { type Checked, param } from "./params.js";
+import { type Checked, param, present } from "./params.js";
 
 const INDEX_RULE = 'pairs of a name and a value, such as region=north, tier=2 or zip="10115"';
 /** A quoted value may contain commas. */
@@ -24,13 +24,7 @@ export type CheckedFilter = Checked<typeof ACTOR_FILTER>;
 /** Without the fields that were not given. */
 export function countOptionsOf(filter: CheckedFilter): ActorCountOptions {
   const { state, status, index, updatedSince, updatedBefore } = filter;
-  return {
-    ...(state !== undefined && { state }),
-    ...(status !== undefined && { status }),
-    ...(index !== undefined && { index }),
-    ...(updatedSince !== undefined && { updatedSinceMs: updatedSince }),
-    ...(updatedBefore !== undefined && { updatedBeforeMs: updatedBefore }),
-  };
+  return present({ state, status, index, updatedSinceMs: updatedSince, updatedBeforeMs: updatedBefore });
 }
 
 /** Takes `name=value` pairs as a list, or as one string with commas between them. */

@@ -5,7 +5,7 @@ import { codeOf, textOf } from "../mishaps.js";
 import type { Workflows } from "../workflows/api.js";
 import { isGivenUpError } from "../workflows/held/owners.js";
 import type { RunQuery } from "../workflows/state/state-manager.js";
-import { type Checked, param } from "./params.js";
+import { param, present } from "./params.js";
 import { RUN_STATUSES } from "./run-picture.js";
 import { serviceAction, type Source } from "./source.js";
 import { counted, signedBy } from "./words.js";
@@ -17,8 +17,6 @@ export const RUN_FILTER = {
   waitsFor: param.optional(param.text),
   parent: param.optional(param.text),
 };
-
-type Filter = Checked<typeof RUN_FILTER>;
 
 const BULK = { ...RUN_FILTER, reason: param.optional(param.text) };
 const CANCELLABLE = ["pending", "running", "paused"] as const;
@@ -40,7 +38,7 @@ export const BULK_RUN_ACTIONS = {
   "run.retryMany": serviceAction(BULK, {
     check: (source, { status }) => checkFilter(source, status, ["failed"]),
     run(source, { reason, ...filter }, by) {
-      const query = { parent: null, ...queryOf(filter), status: "failed" } as const;
+      const query = { parent: null, ...present(filter), status: "failed" } as const;
       return changeAll(source, query, {
         verb: "retried",
         skips: ({ isAwaited }) => isAwaited === false,
@@ -51,12 +49,12 @@ export const BULK_RUN_ACTIONS = {
 
   "run.cancelMany": serviceAction(BULK, {
     async check(source, { reason: _reason, ...filter }) {
-      if (Object.keys(queryOf(filter)).length === 0)
+      if (Object.keys(present(filter)).length === 0)
         throw new InvalidOptionError("filter", undefined, "at least one of status, name, tag, waitsFor and parent");
       await checkFilter(source, filter.status, CANCELLABLE);
     },
     run(source, { reason, ...filter }, by) {
-      const query = { status: CANCELLABLE, ...queryOf(filter) };
+      const query = { status: CANCELLABLE, ...present(filter) };
       return changeAll(source, query, {
         verb: "cancelled",
         change: (flows, id) => flows.cancel(id, signedBy(by, reason)),
@@ -64,11 +62,6 @@ export const BULK_RUN_ACTIONS = {
     },
   }),
 };
-
-/** Without the fields that were not given. */
-export function queryOf(filter: Partial<Filter>): RunQuery {
-  return Object.fromEntries(Object.entries(filter).filter(([, value]) => value !== undefined));
-}
 
 async function checkFilter({ runs }: Source, status: string | undefined, allowed: readonly string[]): Promise<void> {
   if (status !== undefined) param.oneOf(allowed)("status", status);

@@ -74,3 +74,10 @@ export function checkParams<Of extends Params>(params: Of, given: unknown): Chec
   const checked = Object.entries(params).map(([name, check]) => [name, check(name, values[name] as never)]);
   return Object.fromEntries(checked) as Checked<Of>;
 }
+
+/** Without what is undefined. */
+export function present<Values extends object>(
+  values: Values,
+): { [Name in keyof Values]?: Exclude<Values[Name], undefined> } {
+  return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined)) as never;
+}

@@ -4,10 +4,10 @@ import { describeNeed, type Needs } from "../../machines/tasks/fitting.js";
 import { TASK_STATES } from "../../machines/tasks/task.js";
 import { WrongStateError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
-import type { TaskListOptions, TaskSelection } from "../services/tasks/task-lists.js";
+import type { TaskListOptions } from "../services/tasks/task-lists.js";
 import { tasks } from "../services/tasks/tasks.js";
 import { mapped, type Range, readWindow, windowOf } from "./lists.js";
-import { type Checked, param, WINDOW } from "./params.js";
+import { param, present, WINDOW } from "./params.js";
 import { payload, shownError, stepOf } from "./payloads.js";
 import { reading, serviceAction, type Source } from "./source.js";
 import { counted, signedBy } from "./words.js";
@@ -112,7 +112,7 @@ export const TASK_ACTIONS = {
   "task.retryMany": serviceAction(BULK, {
     check: statsOf,
     async run({ endpoint, onProgress }, { reason: _reason, ...filter }) {
-      const result = await tasks(endpoint).redriveMany({ ...selectionOf(filter), onProgress });
+      const result = await tasks(endpoint).redriveMany({ ...present(filter), onProgress });
       const skips = Object.entries(result.reasons ?? {}).map(
         ([code, count]) => `; ${count} skipped: ${SKIPS[code] ?? code}`,
       );
@@ -123,7 +123,7 @@ export const TASK_ACTIONS = {
   "task.cancelMany": serviceAction(BULK, {
     check: statsOf,
     async run({ endpoint, onProgress }, { reason, ...filter }, who) {
-      const { count } = await tasks(endpoint).cancelMany(selectionOf(filter), { ...signedBy(who, reason), onProgress });
+      const { count } = await tasks(endpoint).cancelMany(present(filter), { ...signedBy(who, reason), onProgress });
       return { effect: `${counted(count, "task")} cancelled`, count };
     },
   }),
@@ -144,10 +144,6 @@ export const TASK_ACTIONS = {
     },
   }),
 };
-
-function selectionOf(filter: Checked<typeof FILTER>): TaskSelection {
-  return Object.fromEntries(Object.entries(filter).filter(([, value]) => value !== undefined));
-}
 
 /** A root of an earlier release lists the oldest first. */
 function listNewestFirst({ endpoint }: Source, options: TaskListOptions): Promise<readonly TaskSummary[]> {

@@ -2,9 +2,9 @@
 import type { RunStatus } from "../../machines/workflows/lifecycles.js";
 import { WrongStateError } from "../errors.js";
 import type { RunQuery } from "../workflows/state/state-manager.js";
-import { queryOf, RUN_FILTER } from "./bulk-runs.js";
+import { RUN_FILTER } from "./bulk-runs.js";
 import { mapped, readWindow, tally, windowOf } from "./lists.js";
-import { type Checked, param, WINDOW } from "./params.js";
+import { type Checked, param, present, WINDOW } from "./params.js";
 import { loadPicture, RUN_STATUSES, type RunPicture, STEP_STATUSES, withActions } from "./run-picture.js";
 import { reading, serviceAction, type Source } from "./source.js";
 import { signedBy } from "./words.js";
@@ -28,7 +28,7 @@ const RUN = {
 export const RUN_READINGS = {
   /** The latest first. `isPartial`: there may be older runs than those that `counts` are of. */
   runs: reading(RUNS, async ({ runs, memo }, { status, offset, limit, ...filter }) => {
-    const [scope, range] = [queryOf(filter), { offset, limit }];
+    const [scope, range] = [present(filter), { offset, limit }];
     const list = (query: RunQuery, counted = 0) =>
       memo.get(
         ["runs", query],
@@ -38,9 +38,7 @@ export const RUN_READINGS = {
     const latest = await list({ ...scope, limit: COUNTED_MAX });
     const isPartial = latest.length === COUNTED_MAX;
     const window = isPartial
-      ? await readWindow(range, (part) =>
-          list({ ...scope, ...part, ...(status !== undefined && { status }) }, COUNTED_MAX),
-        )
+      ? await readWindow(range, (part) => list({ ...scope, ...part, ...present({ status }) }, COUNTED_MAX))
       : windowOf(
           latest.filter((run) => run.status === (status ?? run.status)),
           range,

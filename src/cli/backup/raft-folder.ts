@@ -1,7 +1,7 @@
 /** `fractal-tree raft init` and `fractal-tree raft recover`: the two verbs that work on a stopped member's folder. */
+import { present } from "../../observe/params.js";
 import { initRaftCluster, inspectRaftFolder, type RaftSurvivor, recoverRaftCluster } from "../../raft.js";
 import { othersOf } from "../../raft/recovery/recover.js";
-import { present } from "../environment.js";
 import { formatCount, formatTable } from "../format.js";
 import { folderOf } from "../storage.js";
 import { FLAG, parseOptions, TEXT, UsageError, wholeNumber } from "../usage.js";

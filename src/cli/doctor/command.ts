@@ -1,10 +1,11 @@
 /** `fractal-tree doctor`: checks what a tree depends on, and says what to fix. */
+import { present } from "../../observe/params.js";
 import { redactSecrets } from "../../text-input.js";
 import { apiPrefixOf, type JetStreamAddress } from "../../transport/jet-stream-prefix.js";
 import { clientPermissions, natsPermissions } from "../../transport/nats-permissions.js";
 import { rejectFlags } from "../backup/shared.js";
 import { CONNECTION_HELP, identityOf, natsOptionsOf } from "../connection.js";
-import { environment, present, visitedDatabase } from "../environment.js";
+import { environment, visitedDatabase } from "../environment.js";
 import { hasNatsAddress, type Storage, STORAGE_HELP, storageUnlessTree } from "../storage.js";
 import { printable, toJson } from "../terminal/text.js";
 import { VISIT_OPTIONS } from "../terminal/visit.js";

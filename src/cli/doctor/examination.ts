@@ -1,11 +1,11 @@
 /** All checks in their order. One that throws is a finding, and the others go on. */
 import type { ServerInfo } from "@nats-io/transport-node";
 import { textOf } from "../../mishaps.js";
+import { present } from "../../observe/params.js";
 import { credentials, type NatsOptions } from "../../transport/connect-nats.js";
 import { clientPermissions, type NatsPermissions } from "../../transport/nats-permissions.js";
 import { addressesOf } from "../../transport/server-list.js";
 import { postgresState, type PostgresStateOptions } from "../../workflows/state/postgres-state.js";
-import { present } from "../environment.js";
 import { silentRootAdvice, withSession } from "../storage.js";
 import { checkWritable } from "./database.js";
 import type { Finding } from "./finding.js";

@@ -4,6 +4,7 @@ import type { DashboardOptions } from "../../dashboard.js";
 import { InvalidOptionError } from "../../errors.js";
 import type { NodeOptions, PoolOptions } from "../../index.js";
 import { propertyOf } from "../../mishaps.js";
+import { present } from "../../observe/params.js";
 import { known, oneOf, record } from "../../option-checks.js";
 import type { MetricsOptions } from "../../prometheus.js";
 import type { HostingOptions } from "../../services.js";
@@ -11,7 +12,7 @@ import { text } from "../../services/client/request-checks.js";
 import { splitList } from "../../text-input.js";
 import type { PostgresStateOptions, WorkflowsOptions } from "../../workflows.js";
 import { CONNECTION_OPTIONS, type ConnectionFlags } from "../connection.js";
-import { boardLimits, environment, integerVariable, listVariable, postgresVariables, present } from "../environment.js";
+import { boardLimits, environment, integerVariable, listVariable, postgresVariables } from "../environment.js";
 import { ConfigFile } from "./config-file.js";
 import { type Level, LEVELS } from "./json-logger.js";
 
