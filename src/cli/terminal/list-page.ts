@@ -25,8 +25,11 @@ const ACTION_KEYS: Readonly<Record<string, string>> = {
   resumeType: "u",
   retry: "r",
   retryUndo: "r",
+  restart: "r",
+  recover: "c",
   run: "x",
   cancel: "ctrl-d",
+  drain: "ctrl-d",
 };
 
 /** Whoever has the credentials for a terminal can read payloads anyway. */

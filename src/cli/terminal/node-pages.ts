@@ -2,14 +2,14 @@
 import type { CallUnderWay, ChildDetail, IncidentKind, LoggedEvent, NodeDetail, ServedOperation } from "../../index.js";
 import { shapeOf } from "../../observe/schemas.js";
 import { holdOf, stateOf } from "../../observe/words.js";
-import { timeOf } from "./list-page.js";
+import { actionsOf, timeOf } from "./list-page.js";
 import type { Item, Page } from "./page.js";
 import { factsPage, type Items, ReadPage, waysOf } from "./pages.js";
 import type { Tone } from "./screen.js";
 import { locks } from "./service-pages.js";
 import type { Visit } from "./visit.js";
 
-const ACTION_KEYS = { h: "hold", u: "release", r: "restart", c: "recover", "ctrl-d": "drain" } as const;
+const ACTIONS = ["node.hold", "node.release", "node.restart", "node.recover", "node.drain"] as const;
 
 const TONES: Readonly<Record<IncidentKind | LoggedEvent["level"], Tone>> = {
   restart: "warning",
@@ -28,15 +28,10 @@ const TONES: Readonly<Record<IncidentKind | LoggedEvent["level"], Tone>> = {
 
 /** Where keys lead from a node, and what they do to it. */
 export function nodeWays(visit: Visit, path: string): Required<Pick<Item, "open" | "explain" | "actions">> {
-  const { observer, who } = visit;
   return {
     open: () => new ReadPage(path, ["PART", "NAME", "DETAIL"], () => nodeItems(visit, path)),
     explain: waysOf(visit, "node", path).explain,
-    actions: Object.entries(ACTION_KEYS).map(([key, name]) => ({
-      key,
-      name,
-      run: () => observer.act(`node.${name}`, { path }, { who }),
-    })),
+    actions: actionsOf(visit, ACTIONS, { path }),
   };
 }
 
