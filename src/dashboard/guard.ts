@@ -4,6 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { isIP } from "node:net";
 import { InvalidOptionError } from "../errors.js";
 import { list } from "../option-checks.js";
+import type { DashboardOptions } from "./options.js";
 
 /** A request that is not served, with its HTTP status. */
 export class Refusal extends Error {
@@ -15,17 +16,12 @@ export class Refusal extends Error {
   }
 }
 
-interface GuardOptions {
-  readonly token?: string | undefined;
-  readonly origins?: readonly string[] | undefined;
-}
-
 export class Guard {
   readonly token: string;
   readonly #origins: readonly URL[];
 
   /** @throws InvalidOptionError */
-  constructor({ token = randomBytes(24).toString("base64url"), origins = [] }: GuardOptions = {}) {
+  constructor({ token = randomBytes(24).toString("base64url"), origins = [] }: DashboardOptions = {}) {
     if (typeof token !== "string" || !/^[!-~]{16,}$/.test(token))
       throw new InvalidOptionError("token", "(not shown)", "16 or more ASCII characters without spaces");
     this.token = token;

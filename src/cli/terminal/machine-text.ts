@@ -1,13 +1,8 @@
 /** The output that `fractal-tree machine` and `fractal-tree actor` share. */
+import type { Read } from "../../observe/model.js";
 import type { Payload } from "../../observe/payloads.js";
 import { timeOf } from "./list-page.js";
 import { toJson } from "./text.js";
-
-interface History {
-  readonly handled: readonly string[];
-  readonly timers: readonly { readonly event: string; readonly dueAtMs: number }[];
-  readonly events: readonly { readonly atMs: number; readonly event: string; readonly state: string }[];
-}
 
 export function countText(byState: Readonly<Record<string, number>>): string {
   const states = Object.keys(byState).toSorted();
@@ -19,7 +14,11 @@ export function payloadLines(name: string, payload: Payload | null): readonly st
   return [`${name}: ${payload.kind === "shown" ? toJson(payload.value) : `${payload.text}…`}`];
 }
 
-export function historyLines({ handled, timers, events }: History): readonly string[] {
+export function historyLines({
+  handled,
+  timers,
+  events,
+}: Omit<Read<"actor"> | Read<"machine">, "chart">): readonly string[] {
   return [
     `handles: ${handled.join(", ") || "no event"}`,
     ...timers.map(({ event, dueAtMs }) => `timer: ${event}, due at ${timeOf({ atMs: dueAtMs })}`),

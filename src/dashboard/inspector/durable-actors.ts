@@ -13,9 +13,10 @@ import { pathBelow } from "../../protocol/path.js";
 import { allowedValue } from "./node-machines.js";
 import type { UserMachineNews, UserSnapshot } from "./user-machines.js";
 
-interface DurablePlan {
+export interface DurablePlan {
   readonly path: string;
   readonly actorsMax: number;
+  /** Kinds and `kind/id`s; absent for all kinds. */
   readonly durableActors?: readonly string[];
   readonly payloads: PayloadPolicy;
 }

@@ -2,22 +2,17 @@
 import { textOf } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
 import type { TreeRow, TreeView } from "../../node/view/tree-view.js";
-import { disclose, type PayloadPolicy } from "../../observe/payloads.js";
+import { disclose } from "../../observe/payloads.js";
 import { readSequence, type Sequence } from "../../observe/sequence.js";
 import { runsMachine } from "../../observe/words.js";
 import { Actors, type InspectionEvent } from "./actors.js";
-import { DurableActors, isOwnRead } from "./durable-actors.js";
+import { DurableActors, type DurablePlan, isOwnRead } from "./durable-actors.js";
 import { interleave, type Witnessed } from "./interleave.js";
 import { machineIdOf, NodeMachines } from "./node-machines.js";
 import { UserMachines } from "./user-machines.js";
 
-export interface InspectionPlan {
-  readonly path: string;
-  readonly actorsMax: number;
-  /** Kinds and `kind/id`s; absent for all kinds. */
-  readonly durableActors?: readonly string[];
+export interface InspectionPlan extends DurablePlan {
   readonly heartbeats: boolean;
-  readonly payloads: PayloadPolicy;
 }
 
 /** What a browser is sent. */

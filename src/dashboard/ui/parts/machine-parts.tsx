@@ -1,5 +1,5 @@
 /** What the screens of machine nodes and of durable actors share. */
-import type { MachineChart } from "../../../statechart/describe.js";
+import type { Read } from "../../../observe/model.js";
 import { ActionButton, Field, jsonOf } from "./action.js";
 import { Badge, TableCard, type TableProps, Time, type Tone } from "./layout.js";
 import { Deadline, Name, Prose, wordsOf } from "./services.js";
@@ -20,10 +20,7 @@ export function Status({ of }: { of: string }) {
   return <Badge tone={toneOfStatus(of)}>{wordsOf(of)}</Badge>;
 }
 
-interface Timer {
-  readonly event: string;
-  readonly dueAtMs: number;
-}
+type Timer = Read<"machine">["timers"][number];
 
 export function Timers<Row extends Timer>({ of, more }: { of: readonly Row[]; more?: TableProps<Row>["columns"] }) {
   return (
@@ -40,11 +37,7 @@ export function Timers<Row extends Timer>({ of, more }: { of: readonly Row[]; mo
   );
 }
 
-interface Step {
-  readonly atMs: number;
-  readonly event: string;
-  readonly state: string;
-}
+type Step = Pick<Read<"machine">["events"][number], "atMs" | "event" | "state">;
 
 export function RecentEvents<Row extends Step>({ of, more }: { of: readonly Row[]; more: TableProps<Row>["columns"] }) {
   return (
@@ -64,7 +57,7 @@ export function RecentEvents<Row extends Step>({ of, more }: { of: readonly Row[
 
 interface SendProps {
   readonly to: { readonly path: string } | { readonly kind: string; readonly id: string };
-  readonly of: { readonly status: string; readonly chart: MachineChart; readonly handled: readonly string[] };
+  readonly of: Pick<Read<"actor"> | Read<"machine">, "status" | "chart" | "handled">;
 }
 
 /** Sends an event to a node's machine or to an actor. Any type can be typed, because a machine may have wildcard transitions. */
