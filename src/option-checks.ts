@@ -13,6 +13,11 @@ export function positiveInteger(option: string, value: number): number {
   return value;
 }
 
+export function nonNegativeInteger(option: string, value: number): number {
+  if (!Number.isSafeInteger(value) || value < 0) throw new InvalidOptionError(option, value, "an integer >= 0");
+  return value;
+}
+
 /** A delay in milliseconds, 1 to 2^31 - 1. */
 export function delay(option: string, value: number): number {
   if (!(Number.isFinite(value) && value >= 1 && value <= DELAY_MAX_MS)) {

@@ -17,6 +17,7 @@ import {
   TransportClosedError,
   type TransportRejectedError,
 } from "../errors.js";
+import { nonNegativeInteger } from "../option-checks.js";
 import type { Timer } from "../time/clock.js";
 import { realClock } from "../time/real-clock.js";
 import { callUser, surface, toError, withCode } from "../mishaps.js";
@@ -100,13 +101,9 @@ export function resolveNatsSettings(options: NatsTransportSettings): ResolvedNat
     throw new InvalidOptionError("tree", tree, "given: it keeps your tree apart on a shared server");
   assertToken("tree", tree);
   assertToken("namespace", namespace);
-  assertCount("outboxMax", outboxMax);
-  assertCount("outboxMaxBytes", outboxMaxBytes);
+  nonNegativeInteger("outboxMax", outboxMax);
+  nonNegativeInteger("outboxMaxBytes", outboxMaxBytes);
   return { tree, namespace, outboxMax, outboxMaxBytes, onError };
-}
-
-function assertCount(option: string, value: number): void {
-  if (!Number.isSafeInteger(value) || value < 0) throw new InvalidOptionError(option, value, "an integer >= 0");
 }
 
 export class NatsTransport implements Transport {

@@ -10,6 +10,7 @@ import {
   delay,
   flag,
   known,
+  nonNegativeInteger,
   notBoth,
   oneOf,
   positiveInteger,
@@ -86,9 +87,7 @@ export function prepareCall(
   const meta = copyMeta(options.key === undefined ? headers : withKey(headers, options.key));
   if (given.commandId !== undefined) boundedText("commandId", given.commandId, 64);
   if (options.signal !== undefined) abortSignal("signal", options.signal);
-  if (!Number.isSafeInteger(minSyncVersion) || minSyncVersion < 0) {
-    throw new InvalidOptionError("minSyncVersion", minSyncVersion, "an integer >= 0");
-  }
+  nonNegativeInteger("minSyncVersion", minSyncVersion);
   const nowMs = core.now();
   const call: PreparedCall = {
     key: options.commandId ?? null,

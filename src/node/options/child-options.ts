@@ -9,7 +9,7 @@ import type {
 } from "../../../machines/supervision/child-spec.js";
 import type { FailureDirective, SupervisorOptions } from "../../../machines/supervision/supervision.js";
 import { InvalidOptionError } from "../../errors.js";
-import { atLeast, callable, delay, flag, known, oneOf, record } from "../../option-checks.js";
+import { atLeast, callable, delay, flag, known, nonNegativeInteger, oneOf, record } from "../../option-checks.js";
 import { assertNotReserved } from "../../protocol/client-path.js";
 import { assertToken } from "../../protocol/path.js";
 import { inProcess, type NodeFactory } from "../../supervision/in-process.js";
@@ -287,8 +287,8 @@ export function resolveSupervision(options: SupervisionOptions): ResolvedSupervi
   const resolved = {
     strategy: oneOf("supervision.strategy", strategy, ["one_for_one", "one_for_all", "rest_for_one"]),
     autoShutdown: oneOf("supervision.autoShutdown", autoShutdown, ["never", "any_significant", "all_significant"]),
-    intensity: options.intensity === undefined ? null : count("supervision.intensity", options.intensity),
-    childIntensity: count("supervision.childIntensity", options.childIntensity ?? usual.childIntensity),
+    intensity: options.intensity === undefined ? null : nonNegativeInteger("supervision.intensity", options.intensity),
+    childIntensity: nonNegativeInteger("supervision.childIntensity", options.childIntensity ?? usual.childIntensity),
     periodMs: delay("supervision.periodMs", options.periodMs ?? usual.periodMs),
     backoff: { baseMs, maxMs: delay("supervision.backoff.maxMs", maxMs) },
     stableMs: delay("supervision.stableMs", options.stableMs ?? usual.stableMs),
@@ -314,10 +314,4 @@ export function assertProgress(
 ): void {
   const withinMs = child.requireProgress?.withinMs ?? Infinity;
   atLeast(`${option}.requireProgress.withinMs`, withinMs, "2 × heartbeat.maxMs", 2 * heartbeatMaxMs);
-}
-
-/** How often something may happen: 0 means never. */
-function count(option: string, value: number): number {
-  if (!Number.isSafeInteger(value) || value < 0) throw new InvalidOptionError(option, value, "an integer >= 0");
-  return value;
 }

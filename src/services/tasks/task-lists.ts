@@ -2,9 +2,8 @@
 import type { TaskQueue, TaskSummary } from "../../../machines/tasks/descriptions.js";
 import type { Page, PageWish, RequestOf, SweepRest, TaskFilter } from "../../../machines/tasks/requests.js";
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
-import { InvalidOptionError } from "../../errors.js";
 import { propertyOf } from "../../mishaps.js";
-import { callable, flag, oneOf, positiveInteger } from "../../option-checks.js";
+import { callable, flag, nonNegativeInteger, oneOf, positiveInteger } from "../../option-checks.js";
 import type { HostWaitOptions } from "../client/client.js";
 import type { AnswerTo } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
@@ -101,7 +100,7 @@ export async function collect<Item>(
 ): Promise<readonly Item[]> {
   const within = waitIn(options, ["offset", "limit"], wait);
   const { offset = 0, limit = 100 } = options;
-  if (!Number.isSafeInteger(offset) || offset < 0) throw new InvalidOptionError("offset", offset, "an integer >= 0");
+  nonNegativeInteger("offset", offset);
   positiveInteger("limit", limit);
   return await board.within(within, async (until) => {
     const all: Item[] = [];

@@ -14,7 +14,18 @@ import {
   WORKSPACE_TYPES,
 } from "../../../machines/workstreams/requests.js";
 import { InvalidOptionError } from "../../errors.js";
-import { atLeast, delay, delayOrNone, flag, known, list, oneOf, positiveInteger, record } from "../../option-checks.js";
+import {
+  atLeast,
+  delay,
+  delayOrNone,
+  flag,
+  known,
+  list,
+  nonNegativeInteger,
+  oneOf,
+  positiveInteger,
+  record,
+} from "../../option-checks.js";
 import { text } from "../client/request-checks.js";
 import { toNeeds } from "../tasks/task-options.js";
 import { copyOf } from "./copy.js";
@@ -85,7 +96,7 @@ function resolveRecovery(options: GroupOptions) {
     heartbeatIntervalMs,
     graceMs: delay("graceMs", options.graceMs ?? Math.min(30_000, timeoutMs)),
     requireProgress: flag("requireProgress", options.requireProgress ?? false),
-    retriesMax: count("retriesMax", options.retriesMax ?? 2),
+    retriesMax: nonNegativeInteger("retriesMax", options.retriesMax ?? 2),
     retryDelayMs: delayOrNone("retryDelayMs", options.retryDelayMs ?? 1_000),
     fallback: oneOf("fallback", options.fallback ?? "sequential", FALLBACKS),
   };
@@ -124,10 +135,5 @@ export function shortName(option: string, value: string): string {
 
 export function amounts(option: string, value: Amounts): Amounts {
   for (const [name, amount] of Object.entries(record(option, value))) positiveInteger(`${option}.${name}`, amount);
-  return value;
-}
-
-export function count(option: string, value: number): number {
-  if (!Number.isSafeInteger(value) || value < 0) throw new InvalidOptionError(option, value, "an integer >= 0");
   return value;
 }

@@ -12,7 +12,7 @@ import type {
 import { hasResult, isLost } from "../../../machines/workstreams/workstream.js";
 import { ConvergenceFailedError, RequestRefusedError, WrongStateError } from "../../errors.js";
 import { propertyOf } from "../../mishaps.js";
-import { flag, known, record } from "../../option-checks.js";
+import { flag, known, nonNegativeInteger, record } from "../../option-checks.js";
 import { WAIT_OPTIONS } from "../client/client.js";
 import { text } from "../client/request-checks.js";
 import { stores } from "../store/store.js";
@@ -25,7 +25,7 @@ import type {
   RetryMergeOptions,
   WorkstreamGroup,
 } from "./group-api.js";
-import { count, toLetter, toStreamWishes, type WorkstreamOptions } from "./group-options.js";
+import { toLetter, toStreamWishes, type WorkstreamOptions } from "./group-options.js";
 import { type Line, propose, type Until } from "./line.js";
 import type { SendOptions } from "./running-workstream.js";
 import { type SharedState, StateInStore } from "./shared-state.js";
@@ -128,7 +128,7 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
     const { after: first = 0, isLive = false, ...wait } = options;
     flag("isLive", isLive);
     using deadline = deadlineOf(wait, { clock: this.#line.node.clock, what: `the end of ${this.name}` });
-    for (let after = count("after", first); ;) {
+    for (let after = nonNegativeInteger("after", first); ;) {
       const place = { group: this.#group, after };
       const { events, hasEnded } = await unlessAborted(
         this.#line.ask("group.events", place, deadline.signal),

@@ -10,12 +10,11 @@ import {
 } from "../../../machines/workstreams/requests.js";
 import { InvalidOptionError, InvalidTemplateError } from "../../errors.js";
 import { propertyOf, WARNING_NAME } from "../../mishaps.js";
-import { flag, known, list, oneOf, record } from "../../option-checks.js";
+import { flag, known, list, nonNegativeInteger, oneOf, record } from "../../option-checks.js";
 import { isBytes } from "../../realms.js";
 import { decodeText, splitList } from "../../text-input.js";
 import type { ParsedYaml, YamlField } from "../../yaml-input.js";
 import { text } from "../client/request-checks.js";
-import { count } from "./group-options.js";
 
 type Options = Partial<GroupSettings>;
 /** Checks a value, and says which options it stands for. */
@@ -35,7 +34,7 @@ const SECTIONS = {
     sync_interval: (field, value) => ({ syncIntervalMs: secondsToMs(field, value) }),
   },
   recovery: {
-    max_retries: (field, value) => ({ retriesMax: count(field, value) }),
+    max_retries: (field, value) => ({ retriesMax: nonNegativeInteger(field, value) }),
     timeout: (field, value) => ({ timeoutMs: secondsToMs(field, value) }),
     require_progress: (field, value) => ({ requireProgress: flag(field, value) }),
     fallback: (field, value) => ({ fallback: oneOf(field, value, FALLBACKS) }),

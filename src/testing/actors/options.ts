@@ -4,7 +4,7 @@ import { type ActorEvent, type ActorInput, type ActorKind, checkKind } from "../
 import type { StreamChunk } from "../../actors/kind/chunks.js";
 import type { ActorExplanation } from "../../actors/kind/views.js";
 import { InvalidOptionError } from "../../errors.js";
-import { callable, known, list, positiveInteger, record } from "../../option-checks.js";
+import { callable, known, list, nonNegativeInteger, positiveInteger, record } from "../../option-checks.js";
 import type { InvocationOutcome, StandIn } from "../../statechart/model/stand-ins.js";
 import type { MachineView } from "../../statechart/view.js";
 
@@ -76,7 +76,7 @@ export function resolveSettings(given: ActorUnderTest, options: ActorTestOptions
   if (!list("faults", faults).every((fault) => FAULTS.includes(fault))) {
     throw new InvalidOptionError("faults", faults, 'a list of "crash" and "move"');
   }
-  if (!Number.isSafeInteger(seed) || seed < 0) throw new InvalidOptionError("seed", seed, "an integer >= 0");
+  nonNegativeInteger("seed", seed);
   return {
     kind: () => {
       const kind = typeof given === "function" ? given() : given;

@@ -1,4 +1,5 @@
 /** One seed: a tree under work and faults, then quiet, then an ordered end. */
+import { nonNegativeInteger } from "../../option-checks.js";
 import { watchChains } from "./chains.js";
 import { watchBudgets } from "./budget-watch.js";
 import { FalseDeathWatch } from "./false-death-watch.js";
@@ -67,7 +68,7 @@ const LATE_MESSAGES_MS = 1_000;
  */
 export async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   const { seed, nodes = 60 } = options;
-  if (!Number.isSafeInteger(seed) || seed < 0) throw new InvalidOptionError("seed", seed, "an integer >= 0");
+  nonNegativeInteger("seed", seed);
   if (!Number.isSafeInteger(nodes) || nodes < NODES_MIN) {
     throw new InvalidOptionError("nodes", nodes, `an integer >= ${NODES_MIN}`);
   }

@@ -3,6 +3,7 @@
  * whole run follows from one seed.
  */
 import { InvalidOptionError } from "../../errors.js";
+import { nonNegativeInteger } from "../../option-checks.js";
 import type { Clock, Random } from "../../time/clock.js";
 import type { Client } from "../../node/client.js";
 import type { Node } from "../../node/node.js";
@@ -85,7 +86,7 @@ export class SimulatedWorld {
   readonly #undo = new Set<() => void>();
 
   constructor({ seed, network = {} }: SimulatedWorldOptions) {
-    if (!Number.isSafeInteger(seed) || seed < 0) throw new InvalidOptionError("seed", seed, "an integer >= 0");
+    nonNegativeInteger("seed", seed);
     this.random = seededRandom(seed * 2 + 1);
     this.network = new SimulatedNetwork({ clock: this.clock, random: seededRandom(seed * 2), faults: network });
     this.#calm = network;
