@@ -89,6 +89,14 @@ export function codeOf(thrown: unknown): string {
   return typeof code === "string" || typeof code === "number" ? String(code) : "";
 }
 
+/** Returns a handler for `catch` that turns an error with this code into null, and throws any other. */
+export function ignoring(code: string): (error: unknown) => null {
+  return (error) => {
+    if (codeOf(error) !== code) throw error;
+    return null;
+  };
+}
+
 /** A property of anything; undefined, too, where it throws when it is looked at. */
 export function propertyOf(value: unknown, name: string): unknown {
   try {

@@ -1,5 +1,5 @@
 /** Long lists are read as counts and one window. */
-import { codeOf } from "../mishaps.js";
+import { ignoring } from "../mishaps.js";
 import type { Checked, WINDOW } from "./params.js";
 
 export interface Window<Item> {
@@ -41,13 +41,8 @@ export async function described<Item, Shown>(
   window: Window<Item>,
   describe: (item: Item) => Promise<Shown>,
 ): Promise<Window<Shown>> {
-  const items = await Promise.all(window.items.map((item) => describe(item).catch(unlessGone)));
+  const items = await Promise.all(window.items.map((item) => describe(item).catch(ignoring("REQUEST_REFUSED"))));
   return { ...window, items: items.filter((item) => item !== null) };
-}
-
-function unlessGone(error: unknown): null {
-  if (codeOf(error) !== "REQUEST_REFUSED") throw error;
-  return null;
 }
 
 /** How often each of the states occurs. */

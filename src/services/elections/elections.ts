@@ -4,7 +4,7 @@ import { whenAborted } from "../../async/abort.js";
 import { type WaitOptions, withDeadline } from "../../async/deadline.js";
 import { EventStream } from "../../event-stream.js";
 import { drainTimeoutOf } from "../../log/elect.js";
-import { codeOf } from "../../mishaps.js";
+import { codeOf, ignoring } from "../../mishaps.js";
 import { abortSignal, known } from "../../option-checks.js";
 import type { Endpoint } from "../../node/node.js";
 import { firstOf } from "../../shared-listeners.js";
@@ -187,7 +187,7 @@ class ElectionsOfNode implements Elections {
       }
     } finally {
       forget();
-      await this.#unwatch(lease, name).catch(unlessLost);
+      await this.#unwatch(lease, name).catch(ignoring("LEASE_LOST"));
     }
   }
 
@@ -218,15 +218,11 @@ async function watchUnder(
     found((await proposeElection<"election.watched">(lease, { type: "election.watch", name })).leader);
     await new Promise<void>((resolve) => whenAborted(over.signal, resolve));
   } catch (error) {
-    unlessLost(error);
+    if (codeOf(error) !== "LEASE_LOST") throw error;
   } finally {
     unuse();
     over.forget();
   }
-}
-
-function unlessLost(error: unknown): void {
-  if (codeOf(error) !== "LEASE_LOST") throw error;
 }
 
 function leadershipOf(candidacy: Candidacy, { token }: ElectionLeader, clock: Clock): Leadership {
@@ -241,7 +237,4 @@ function leadershipOf(candidacy: Candidacy, { token }: ElectionLeader, clock: Cl
 }
 
 /** Null at the node's end. */
-function unlessEnded(error: unknown): null {
-  if (codeOf(error) !== "NODE_ENDED") throw error;
-  return null;
-}
+const unlessEnded = ignoring("NODE_ENDED");

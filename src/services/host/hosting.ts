@@ -12,7 +12,7 @@ import { checkLog, elect, type Election } from "../../log/elect.js";
 import type { Log } from "../../log/log.js";
 import { processOfLog } from "../../log/memory-log.js";
 import { endRequested, type Term } from "../../log/term.js";
-import { codeOf } from "../../mishaps.js";
+import { ignoring } from "../../mishaps.js";
 import { callable, delay, flag, known, list, record, withMethods } from "../../option-checks.js";
 import { exits } from "../../node/caller/exits.js";
 import type { Node, NodeExtension } from "../../node/node.js";
@@ -128,7 +128,7 @@ export function hostingIn(
       node.stop({ reason: "this process stops being the root; another one can take over" }),
     );
     // A node whose term ends while it starts ends as any other: its start does not fail.
-    await host.begin().catch((error: unknown) => unlessOver(error));
+    await host.begin().catch(ignoring("TERM_OVER"));
   };
   return {
     epochStore: { isElected: true, next: (path, atLeast) => epochOf(term, path, atLeast) },
@@ -178,10 +178,6 @@ function withUserMachines(own: readonly Machine[], { machines = [] }: HostingOpt
     if (!isNew) throw new InvalidOptionError("machines", name, "named unlike all others of the host");
   }
   return all;
-}
-
-function unlessOver(error: unknown): void {
-  if (codeOf(error) !== "TERM_OVER") throw error;
 }
 
 /** Stands no more if the node is to end before it leads. */

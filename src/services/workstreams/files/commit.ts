@@ -12,7 +12,7 @@ import { mkdir, rename, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { FileChange } from "../../../../machines/workstreams/file-changes.js";
 import { hasExited, processIdentity } from "../../../log/process-identity.js";
-import { codeOf } from "../../../mishaps.js";
+import { codeOf, ignoring } from "../../../mishaps.js";
 import {
   isFolder,
   makeFolder,
@@ -215,6 +215,4 @@ async function finishFolder(folder: string, { before, after }: FileChange): Prom
 }
 
 /** Only the owner of a file may set its time or mode. */
-function unlessForbidden(error: unknown): void {
-  if (codeOf(error) !== "EPERM") throw error;
-}
+const unlessForbidden = ignoring("EPERM");
