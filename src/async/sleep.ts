@@ -17,6 +17,16 @@ export function sleepForLimit(clock: Clock, delayMs: number, signal: AbortSignal
   return pause(clock, delayMs, signal, "setLimit");
 }
 
+/** Waits for the promise, but no longer than `limitMs`: then it resolves with undefined. */
+export async function atMost<Value>(clock: Clock, limitMs: number, promise: Promise<Value>): Promise<Value | void> {
+  const over = new AbortController();
+  try {
+    return await Promise.race([promise, sleep(clock, limitMs, over.signal)]);
+  } finally {
+    over.abort();
+  }
+}
+
 function pause(
   clock: Clock,
   delayMs: number,

@@ -4,7 +4,7 @@
  * A host removes its marks when it closes a shard. But a successor with the same path claims the shards at once, and the
  * host can then no longer write them. It leaves a record among the presence records instead.
  */
-import { sleep } from "../../async/sleep.js";
+import { atMost } from "../../async/sleep.js";
 import type { NodeCore } from "../../node/core/core.js";
 import type { KindStore, PresenceRecord } from "../state/state.js";
 
@@ -31,10 +31,6 @@ export function hasDeparted(store: KindStore, boot: string): boolean {
 
 /** Never rejects: without the record, the stop only counts as an interruption. */
 export async function recordDeparture(store: KindStore, { boot, options }: NodeCore): Promise<void> {
-  const written = new AbortController();
-  await Promise.race([
-    announce(store, PREFIX + boot, KEPT_MS).catch(() => {}),
-    sleep(options.clock, WAIT_MS, written.signal),
-  ]);
-  written.abort();
+  const written = announce(store, PREFIX + boot, KEPT_MS).catch(() => {});
+  await atMost(options.clock, WAIT_MS, written);
 }

@@ -1,6 +1,6 @@
 /** Answers the `ft.actor.<kind>.*` operations from the shards that one host has open. */
 import { shardOf } from "../../../machines/actors/placement.js";
-import { sleep } from "../../async/sleep.js";
+import { atMost } from "../../async/sleep.js";
 import { ActorError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
 import type { NodeCore } from "../../node/core/core.js";
@@ -179,19 +179,13 @@ export class HostOperations implements LocalHost {
 
   async #inShard<Value>(number: number, work: (open: OpenShard) => Promise<Value>): Promise<Reply<Value>> {
     const slot = this.#keeper.slots.get(number);
-    if (slot !== undefined && slot.token === null) await this.#atMost(CLAIM_WAIT_MS, slot.claimed);
+    if (slot !== undefined && slot.token === null) await atMost(this.#clock, CLAIM_WAIT_MS, slot.claimed);
     const open = slot?.open;
     return open ? { value: await work(open) } : this.#notHere(number);
   }
 
   #notHere(shard: number): Reply<never> {
     return { owner: this.#keeper.ownerOf(shard), why: this.#keeper.whyNot(shard) };
-  }
-
-  async #atMost(limitMs: number, event: Promise<unknown>): Promise<void> {
-    const over = new AbortController();
-    await Promise.race([event, sleep(this.#clock, limitMs, over.signal)]);
-    over.abort();
   }
 }
 
