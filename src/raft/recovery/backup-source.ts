@@ -1,5 +1,5 @@
 /** A member's side of a backup over the transport: it takes the backup in memory, and hands it out in chunks. */
-import { sleep } from "../../async/sleep.js";
+import { atMost } from "../../async/sleep.js";
 import { RequestRefusedError } from "../../errors.js";
 import { takeBackup, unknownLog } from "../../log/backup/backup.js";
 import type { Pieces } from "../../log/backup/pieces.js";
@@ -42,15 +42,11 @@ export class BackupSource {
     const transfer = this.#transfers.get(id) ?? this.#begin(request);
     if (transfer.timer !== null) clock.clearTimeout(transfer.timer);
     transfer.timer = clock.setTimeout(() => this.#drop(id), IDLE_MS);
-    const answered = new AbortController();
-    const pending = sleep(clock, PENDING_MS, answered.signal).then(() => null);
-    const bytes = await Promise.race([transfer.bytes, pending])
-      .catch((error: unknown) => {
-        this.#drop(id);
-        throw error;
-      })
-      .finally(() => answered.abort());
-    if (bytes === null) return null;
+    const bytes = await atMost(clock, PENDING_MS, transfer.bytes).catch((error: unknown) => {
+      this.#drop(id);
+      throw error;
+    });
+    if (bytes === undefined) return null;
     const end = offset + Math.min(CHUNK_BYTES_MAX, recordBytesMax >> 1);
     transfer.isSent = end >= bytes.length;
     const chunk = Buffer.concat([...bytes.range(offset, end)]);
