@@ -6,7 +6,8 @@
  * M2. What is published during a delivery, as answers are, is delivered after it in the same turn; what that brings about
  *     waits for the next one, so that timers and I/O are never starved.
  */
-import { InvalidOptionError, PayloadTooLargeError, TransportClosedError } from "../errors.js";
+import { PayloadTooLargeError, TransportClosedError } from "../errors.js";
+import { positiveInteger } from "../option-checks.js";
 import type { Clock } from "../time/clock.js";
 import { realClock } from "../time/real-clock.js";
 import { assertToken } from "../protocol/path.js";
@@ -34,9 +35,7 @@ export function memoryTransport(options: MemoryTransportOptions = {}): Transport
   const { tree = "local", namespace = "ft", maxPayloadBytes = 1_048_576, clock = realClock } = options;
   assertToken("tree", tree);
   assertToken("namespace", namespace);
-  if (!Number.isSafeInteger(maxPayloadBytes) || maxPayloadBytes < 1) {
-    throw new InvalidOptionError("maxPayloadBytes", maxPayloadBytes, "an integer >= 1");
-  }
+  positiveInteger("maxPayloadBytes", maxPayloadBytes);
   return new MemoryTransport({ tree, namespace, maxPayloadBytes, clock });
 }
 
