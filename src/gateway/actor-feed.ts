@@ -18,6 +18,7 @@ import {
   stepKeyOf,
   type StepMark,
 } from "../actors/shard/step-mark.js";
+import { coalesced } from "../time/turns.js";
 import { FeedLog, type LogContext, type Run } from "./feed-log.js";
 import { Rejection } from "./rejection.js";
 import type { Reporter } from "./reporter.js";
@@ -59,7 +60,8 @@ export class ActorFeed {
   #heardUntilMs = 0;
   /** Whether the actor may have been created after the current lookup began. */
   #mayBeNew = false;
-  #isNotifying = false;
+  /** All that arrives in one iteration of the event loop reaches a reader in one write. */
+  readonly #notify: () => void;
   #leftAtMs = 0;
   #retries = 0;
   #retryAtMs = Infinity;
@@ -68,6 +70,7 @@ export class ActorFeed {
     this.#context = context;
     this.kind = kind;
     this.#id = id;
+    this.#notify = coalesced(context.clock, () => this.log.offer());
     this.log = new FeedLog(context, () => this.#readers.forEach((notify) => notify()));
   }
 
@@ -215,15 +218,5 @@ export class ActorFeed {
     if (this.coveredSinceMs === Infinity) this.coveredSinceMs = this.#context.clock.wallNow();
     this.state = { value, position: this.log.end };
     this.#notify();
-  }
-
-  /** All that arrives in one iteration of the event loop reaches a reader in one write. */
-  #notify(): void {
-    if (this.#isNotifying) return;
-    this.#isNotifying = true;
-    this.#context.clock.defer(() => {
-      this.#isNotifying = false;
-      this.log.offer();
-    });
   }
 }

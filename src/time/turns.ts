@@ -38,6 +38,19 @@ export function isOver(turn: number, clock: Clock): boolean {
   return turn < countOf(clock).turn;
 }
 
+/** Returns a function that defers `job`. Calls that come before the job begins share that one run. */
+export function coalesced(clock: Clock, job: () => void): () => void {
+  let isDue = false;
+  return () => {
+    if (isDue) return;
+    isDue = true;
+    clock.defer(() => {
+      isDue = false;
+      job();
+    });
+  };
+}
+
 function countOf(clock: Clock): Count {
   let count = counts.get(clock);
   if (count === undefined) counts.set(clock, (count = { turn: 0, sinceMs: 0, isUnderWay: false }));

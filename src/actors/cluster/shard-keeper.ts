@@ -23,6 +23,7 @@ import { floorsToReport, placeShards } from "../../../machines/actors/placement.
 import { compareVersions } from "../../../machines/actors/versions.js";
 import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import type { NodeRuntime } from "../../node/runtime.js";
+import { coalesced } from "../../time/turns.js";
 import type { ShardEnd } from "../shard/ports.js";
 import type { Shard } from "../shard/shard.js";
 import type { KindStore, ShardStore } from "../state/state.js";
@@ -76,12 +77,13 @@ export class ShardKeeper {
   #isStopped = false;
   /** Whether a shard has ended without an orderly close, and so may hold crash marks of this host. */
   #hasLostShard = false;
-  #isReviewDue = false;
+  readonly #reviewSoon: () => void;
   #forgetRetry: (() => void) | null = null;
   #forgetConfirmation: (() => void) | null = null;
 
   constructor(port: ShardKeeperPort) {
     this.#port = port;
+    this.#reviewSoon = coalesced(port.runtime.core.options.clock, () => this.#review());
     this.membership = new Membership({
       kind: port.store.kind,
       runtime: port.runtime,
@@ -214,15 +216,6 @@ export class ShardKeeper {
       for (const slot of this.slots.values()) slot.open?.shard.confirm(); // AK4
       if (!runtime.core.isOver) this.#confirmLater();
     }, leaseMs);
-  }
-
-  #reviewSoon(): void {
-    if (this.#isReviewDue) return;
-    this.#isReviewDue = true;
-    this.#port.runtime.core.options.clock.defer(() => {
-      this.#isReviewDue = false;
-      this.#review();
-    });
   }
 
   #review(): void {

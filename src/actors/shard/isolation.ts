@@ -8,6 +8,7 @@
 import { type Suspicion, TURN_MS } from "../../../machines/actors/interruptions.js";
 import { HEALTHY_MS } from "../../../machines/actors/progress.js";
 import type { Clock, Timer } from "../../time/clock.js";
+import { coalesced } from "../../time/turns.js";
 
 export interface Isolated {
   /** Null for an ordinary invocation. */
@@ -38,10 +39,11 @@ export class Isolation {
   #gatheredMs = 0;
   #healthyMs = 0;
   #timer: Timer | null = null;
-  #isReviewDue = false;
+  readonly #reviewSoon: () => void;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.#reviewSoon = coalesced(clock, () => this.#review());
   }
 
   /** Returns true if the invocation may start at once. Otherwise `admit` is called later. */
@@ -75,15 +77,6 @@ export class Isolation {
   #track(entrant: Isolated): void {
     this.#running.add(entrant);
     this.#lastStartMs = this.#clock.now();
-  }
-
-  #reviewSoon(): void {
-    if (this.#isReviewDue) return;
-    this.#isReviewDue = true;
-    this.#clock.defer(() => {
-      this.#isReviewDue = false;
-      this.#review();
-    });
   }
 
   #review(): void {

@@ -6,6 +6,7 @@
 import { PayloadTooLargeError } from "../../errors.js";
 import type { SyncFull } from "../../protocol/messages.js";
 import { decodePayload, encodeKept } from "../../protocol/payload.js";
+import { coalesced } from "../../time/turns.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
 import type { NodeCore } from "../core/core.js";
@@ -24,7 +25,7 @@ export class Synchronizer {
   readonly #children: Children;
   #document: Uint8Array | null = null;
   #version = 0;
-  #isPushScheduled = false;
+  readonly #schedulePush: () => void;
   /** Versions sent to each child within its session. */
   readonly #sent = new WeakMap<ChildLink, { readonly session: string; readonly version: number }>();
   /** The version received from the present parent process; 0 for none. */
@@ -35,6 +36,7 @@ export class Synchronizer {
   constructor(core: NodeCore, children: Children) {
     this.#core = core;
     this.#children = children;
+    this.#schedulePush = coalesced(core.options.clock, () => this.#push());
   }
 
   /** The version that the children are to have; 0 before the first document. */
@@ -111,15 +113,8 @@ export class Synchronizer {
     for (const { run } of due) run();
   }
 
-  #schedulePush(): void {
-    if (this.#isPushScheduled) return;
-    this.#isPushScheduled = true;
-    this.#core.options.clock.defer(() => this.#push());
-  }
-
   /** One broadcast if every child is behind, which is the rule; else each that is. */
   #push(): void {
-    this.#isPushScheduled = false;
     if (this.#core.isOver) return;
     const links = [...this.#children.open()];
     if (links.length === 0) return;

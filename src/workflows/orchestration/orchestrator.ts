@@ -19,6 +19,7 @@ import { Deadline } from "../../async/deadline.js";
 import { tasks } from "../../services/tasks/tasks.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Clock } from "../../time/clock.js";
+import { coalesced } from "../../time/turns.js";
 import { define } from "../definition/catalog.js";
 import { checkExecutors } from "../execution/agents.js";
 import type { Attempt } from "../execution/attempt.js";
@@ -84,7 +85,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   #hasJoined = false;
   #unhook: () => void;
   #complainedMs = -Infinity;
-  #isLookWanted = false;
+  readonly lookSoon: () => void;
   #isPollingEndings = false;
   readonly #jobs = new Set<string>();
 
@@ -94,6 +95,9 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     this.id = id;
     this.node = node;
     this.clock = node.clock;
+    this.lookSoon = coalesced(this.clock, () => {
+      if (this.phase === "running") this.#look().catch((error: unknown) => this.complain(error));
+    });
     this.state = state;
     this.options = options;
     this.valueBytesMax = valueBytesMax;
@@ -205,15 +209,6 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
 
   childHasEnded(parent: string): boolean {
     return this.drivers.get(parent)?.childHasEnded() ?? false;
-  }
-
-  lookSoon(): void {
-    if (this.#isLookWanted) return;
-    this.#isLookWanted = true;
-    this.clock.defer(() => {
-      this.#isLookWanted = false;
-      if (this.phase === "running") this.#look().catch((error: unknown) => this.complain(error));
-    });
   }
 
   async endedMs(attempt: Attempt, { vertex }: Step): Promise<number | null> {
