@@ -2,12 +2,17 @@
  * Notices claims that do not succeed, for a storage without presence records. On a log, a claim waits without an error
  * for a log that it cannot reach, and for a live owner that the root does not list.
  */
+import type { HostEntry } from "../../../machines/actors/hosts.js";
 import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
+import type { NodeCore } from "../../node/core/core.js";
 import { isWorking, type StorageHealth } from "./storage-health.js";
-import type { StorageMonitorPort } from "./storage-monitor.js";
 
-export interface ClaimWatchdogPort extends Pick<StorageMonitorPort, "core" | "membership" | "hasOpenShard" | "whyNot"> {
+export interface ClaimWatchdogPort {
+  readonly core: NodeCore;
   readonly health: StorageHealth;
+  others(): readonly HostEntry[];
+  hasOpenShard(): boolean;
+  whyNot(shard: number): string;
 }
 
 export class ClaimWatchdog {
@@ -63,7 +68,7 @@ export class ClaimWatchdog {
   /** A host that has a shard open can use the storage, and one without working peers has nothing to stand back for. */
   #overdue(shard: number): void {
     const { core, health } = this.#port;
-    const isLocal = !this.#port.hasOpenShard() && this.#port.membership.others.some(isWorking);
+    const isLocal = !this.#port.hasOpenShard() && this.#port.others().some(isWorking);
     health.failed(`the host ${this.#port.whyNot(shard)}`, isLocal);
     if (!isLocal) return health.beginTrial();
     this.#forgetTrial?.();

@@ -6,12 +6,17 @@
  * PR2. Only a host that a root lists has an unexpired record. A host that is cut off or has ended is no rival.
  */
 import { textOf } from "../../mishaps.js";
+import type { NodeCore } from "../../node/core/core.js";
 import type { KindStore, PresenceRecord } from "../state/state.js";
 import { announce } from "./departures.js";
+import type { Membership } from "./membership.js";
 import type { StorageHealth } from "./storage-health.js";
-import type { StorageMonitorPort } from "./storage-monitor.js";
 
-export interface PresencePort extends Pick<StorageMonitorPort, "core" | "store" | "leaseMs" | "membership"> {
+export interface PresencePort {
+  readonly core: NodeCore;
+  readonly store: KindStore;
+  readonly leaseMs: number;
+  readonly membership: Membership;
   readonly health: StorageHealth;
   /** `rival` has changed. */
   changed(): void;

@@ -35,7 +35,7 @@ export class StorageMonitor {
     this.#port = port;
     this.#health = health;
     this.#presence = new Presence({ ...port, health, changed: () => this.#noteRival() });
-    this.#watchdog = store.announce === undefined ? new ClaimWatchdog({ ...port, health }) : null;
+    this.#watchdog = store.announce === undefined ? new ClaimWatchdog({ ...port, health, others }) : null;
   }
 
   get isEligible(): boolean {

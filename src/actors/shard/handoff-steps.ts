@@ -20,7 +20,6 @@ import { endCommand, restartCommand, startCommand, strayRelease } from "./handof
 import type { HandoffOutcome, HandoffResult } from "./handoff-port.js";
 import type { EncodedMessage } from "./messages.js";
 import type { ActorRecord, Handoff } from "./record.js";
-import type { Stepper } from "./stepper.js";
 import type { Change, HandoffInput, Input } from "./steps.js";
 
 type Report = Extract<Input, { type: "report" }>;
@@ -70,7 +69,11 @@ export interface HandoffTaker {
   readonly id: string;
   /** Why this host must not step the actor. */
   readonly tooNew: string | null;
-  readonly stepper: Pick<Stepper, "head" | "add" | "report">;
+  readonly stepper: {
+    readonly head: ActorRecord | null;
+    add(change: Change): void;
+    report(input: Report): void;
+  };
   retry(handoff: Handoff): void;
 }
 

@@ -38,17 +38,22 @@ import type {
 } from "./handoff-port.js";
 import { HandoffRecovery, type RecoveryPort } from "./handoff-recovery.js";
 import type { EncodedMessage } from "./messages.js";
-import type { Outbox } from "./outbox.js";
 import type { MessageBatch } from "./ports.js";
 import type { Handoff } from "./record.js";
 import { Overtaker } from "./starts-ahead.js";
 import type { HandoffInput } from "./steps.js";
 
+interface HandoffOutbox {
+  readonly source: string;
+  delivered(queue: string, signal: AbortSignal, through?: number): Promise<void>;
+  read(queue: string, after: number): Promise<MessageBatch["messages"]>;
+}
+
 export interface HandoffsPort {
   readonly open: HandoffPort;
   readonly heldResultsMax: number;
   readonly scanWaiting: WaitingScan | undefined;
-  outbox(): Outbox;
+  outbox(): HandoffOutbox;
   whenCommitted(): Promise<unknown>;
   post(actor: string, input: HandoffInput): void;
 }

@@ -7,9 +7,10 @@
  */
 import type { AnyEventObject } from "xstate";
 import { shortened } from "../../mishaps.js";
+import type { Logger } from "../../node/options/options.js";
+import type { Clock } from "../../time/clock.js";
 import type { HistorySettings } from "../kind/history.js";
 import type { HistoryChanges, StoredEntry } from "../state/history.js";
-import { wholeNowMs } from "./context.js";
 import { encodeEvent, type Omission } from "./history-event.js";
 import type { ShardOptions } from "./ports.js";
 import type { ActorRecord } from "./record.js";
@@ -27,15 +28,19 @@ const PROBLEMS: Readonly<Partial<Record<Omission, string>>> = {
 };
 
 export class HistoryRecorder {
-  readonly #options: ShardOptions;
+  readonly #kind: string;
   readonly #settings: HistorySettings;
   readonly #bytesMax: number;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
   readonly #warnedAtMs = new Map<Omission, number>();
 
-  constructor(options: ShardOptions, settings: HistorySettings) {
-    this.#options = options;
+  constructor({ kind, valueBytesMax, clock, logger }: ShardOptions, settings: HistorySettings) {
+    this.#kind = kind.name;
     this.#settings = settings;
-    this.#bytesMax = Math.min(settings.eventBytesMax, Math.floor(options.valueBytesMax / 3));
+    this.#bytesMax = Math.min(settings.eventBytesMax, Math.floor(valueBytesMax / 3));
+    this.#clock = clock;
+    this.#logger = logger;
   }
 
   /** Returns the change with what it does to the history (AHI2). `before` is the actor before the change. */
@@ -48,7 +53,7 @@ export class HistoryRecorder {
 
   #deletionEntry(last: ActorRecord): StoredEntry | null {
     if (!this.#settings.keepAfterDelete) return null;
-    return this.#entry(last, DELETION, last.revision + 1, wholeNowMs(this.#options));
+    return this.#entry(last, DELETION, last.revision + 1, Math.floor(this.#clock.wallNow()));
   }
 
   #entry(record: ActorRecord, { source, event: given }: Cause, revision: number, atMs: number): StoredEntry {
@@ -63,12 +68,11 @@ export class HistoryRecorder {
   }
 
   #warn(id: string, type: string, reason: Omission): void {
-    const { kind, clock, logger } = this.#options;
-    const [problem, nowMs] = [PROBLEMS[reason], clock.now()];
+    const [problem, nowMs] = [PROBLEMS[reason], this.#clock.now()];
     if (problem === undefined || nowMs < (this.#warnedAtMs.get(reason) ?? -Infinity) + WARNING_GAP_MS) return;
     this.#warnedAtMs.set(reason, nowMs);
     const text = `the history has only the type of the event ${shortened(type, 100)}: ${problem}`;
-    logger.warn({ event: "actor.historyEventOmitted", kind: kind.name, id, reason }, text);
+    this.#logger.warn({ event: "actor.historyEventOmitted", kind: this.#kind, id, reason }, text);
   }
 }
 
