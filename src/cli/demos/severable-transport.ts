@@ -5,24 +5,17 @@
 import type { MessageListener, PublishOptions, Subscription, Transport } from "../../index.js";
 
 export class SeverableTransport implements Transport {
+  readonly namespace: string;
+  readonly tree: string;
+  readonly maxPayloadBytes: number;
   readonly #broker: Transport;
-  readonly #subscriptions = new Set<Subscription>();
   #isSevered = false;
 
   constructor(broker: Transport) {
     this.#broker = broker;
-  }
-
-  get namespace(): string {
-    return this.#broker.namespace;
-  }
-
-  get tree(): string {
-    return this.#broker.tree;
-  }
-
-  get maxPayloadBytes(): number {
-    return this.#broker.maxPayloadBytes;
+    this.namespace = broker.namespace;
+    this.tree = broker.tree;
+    this.maxPayloadBytes = broker.maxPayloadBytes;
   }
 
   get connected(): boolean {
@@ -34,33 +27,20 @@ export class SeverableTransport implements Transport {
   }
 
   subscribe(subject: string, listener: MessageListener): Subscription {
-    if (this.#isSevered) return { unsubscribe: () => {} };
-    return this.#own(this.#broker.subscribe(subject, listener));
+    return this.#broker.subscribe(subject, (payload, from) => (this.#isSevered ? undefined : listener(payload, from)));
   }
 
   onConnection(listener: (connected: boolean) => void): Subscription {
-    return this.#own(this.#broker.onConnection(listener));
+    return this.#broker.onConnection((connected) => (this.#isSevered ? undefined : listener(connected)));
   }
 
   /** Drops everything in both directions from now on, silently. */
   sever(): void {
     this.#isSevered = true;
-    for (const subscription of this.#subscriptions) subscription.unsubscribe();
-    this.#subscriptions.clear();
   }
 
   /** The broker stays open: others use it. */
   async close(): Promise<void> {
     this.sever();
-  }
-
-  #own(subscription: Subscription): Subscription {
-    this.#subscriptions.add(subscription);
-    return {
-      unsubscribe: () => {
-        this.#subscriptions.delete(subscription);
-        subscription.unsubscribe();
-      },
-    };
   }
 }
