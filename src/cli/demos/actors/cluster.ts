@@ -6,14 +6,11 @@ import { forkProgram } from "../forking.js";
 import { DEMO_TREE, withJetStream } from "../nats-server.js";
 import { SeverableLog } from "../severable-log.js";
 import { SeverableTransport } from "../severable-transport.js";
-import { SILENCE_MS, startHost } from "./host.js";
+import { type RunningHost, SILENCE_MS, startHost } from "./host.js";
 
-export interface DemoHost {
-  readonly ready: Promise<void>;
+export interface DemoHost extends RunningHost {
   /** Ends the host without notice, and returns how that was done. */
   kill(): Promise<string>;
-  /** Frees what is left of the host. */
-  close(): Promise<void>;
 }
 
 export interface Cluster {
@@ -35,7 +32,7 @@ export async function inMemory<Result>(use: Use<Result>): Promise<Result> {
       log.sever();
       return "cut off from the network and the log";
     };
-    return { ready: host.ready, kill, close: () => host.stop() };
+    return { ...host, kill };
   };
   return await use({ storage: "a log in memory", transport: broker, startHost: start }).finally(() => broker.close());
 }

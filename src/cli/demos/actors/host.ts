@@ -18,7 +18,8 @@ const SILENT: Logger = { debug() {}, info() {}, warn() {}, error() {} };
 export interface RunningHost {
   /** Resolves when the root has admitted the host. */
   readonly ready: Promise<void>;
-  stop(): Promise<void>;
+  /** Frees what is left of the host. */
+  close(): Promise<void>;
 }
 
 export function startHost(name: string, transport: Transport, log: Log): RunningHost {
@@ -28,5 +29,5 @@ export function startHost(name: string, transport: Transport, log: Log): Running
     await node.start();
     await actors(node).host([order], { state, timeoutMs: PATIENCE_MS });
   };
-  return { ready: start(), stop: () => node.stop({ timeoutMs: 200 }).finally(() => state.close()) };
+  return { ready: start(), close: () => node.stop({ timeoutMs: 200 }).finally(() => state.close()) };
 }

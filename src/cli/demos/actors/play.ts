@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { actors, type ActorsOf } from "../../../actors.js";
+import type { WaitOptions } from "../../../async/deadline.js";
 import { createClient, createNode, type Endpoint, memoryLog, WaitTimeoutError } from "../../../index.js";
 import { hosting } from "../../../services.js";
 import { formatCount } from "../../format.js";
@@ -17,10 +18,7 @@ export interface ActorsResult extends Audit {
   readonly totalMs: number;
 }
 
-interface Wait {
-  readonly timeoutMs: number;
-  readonly signal: AbortSignal;
-}
+type Wait = Required<WaitOptions>;
 
 const HOSTS = ["a", "b", "c"];
 const ORDER_IDS = Array.from({ length: 100 }, (_, place) => `o-${place + 1}`);

@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { createNode, elect, type Log, type Node, type Transport } from "../../../index.js";
 import { type HeldLock, hosting, locks } from "../../../services.js";
+import { SNAPPY } from "../demo/demo-tree.js";
 import { readCount, writeCount } from "./counter.js";
 
 /** What an actor tells; over IPC if it is a process. */
@@ -13,13 +14,7 @@ export type Report =
 
 export type Tell = (report: Report) => void;
 
-/** Much shorter than the defaults, so that a demo need not wait long. */
-const SNAPPY = {
-  heartbeat: { minMs: 100, maxMs: 400 },
-  failureDetector: { pauseMs: 500, deadMs: 3_000 },
-  backoff: { baseMs: 50, maxMs: 500 },
-  initTimeoutMs: 120_000,
-};
+const TIMING = { ...SNAPPY, backoff: { baseMs: 50, maxMs: 500 } };
 
 const ROOT = "demo";
 
@@ -36,7 +31,7 @@ export interface CandidateOptions {
 /** Is the root whenever it is its turn. */
 export async function stand({ name, transport, log, leaseMs, signal, tell }: CandidateOptions): Promise<void> {
   for await (const term of elect(ROOT, { log, id: name, ...(signal !== undefined && { signal }) })) {
-    await using root = createNode({ path: ROOT, transport, ...SNAPPY, ...hosting(term, { leaseMs }) });
+    await using root = createNode({ path: ROOT, transport, ...TIMING, ...hosting(term, { leaseMs }) });
     await root.start();
     tell({ type: "leads", name });
     await root.ended;
@@ -66,7 +61,7 @@ export class Writer {
 
   constructor(options: WriterOptions) {
     this.#options = options;
-    this.node = createNode({ path: `${ROOT}.${options.name}`, transport: options.transport, ...SNAPPY });
+    this.node = createNode({ path: `${ROOT}.${options.name}`, transport: options.transport, ...TIMING });
   }
 
   async run(): Promise<void> {

@@ -2,7 +2,7 @@
 import { raftOperator, type RaftOperator, type RaftStatus } from "../../../raft.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../../connection.js";
 import { formatBytes, formatTable } from "../../format.js";
-import { parseOptions, UsageError } from "../../usage.js";
+import { FLAG, parseOptions, TEXT, UsageError } from "../../usage.js";
 
 export const OPERATOR_USAGE =
   "usage: fractal-tree raft status | add MEMBER | remove MEMBER | replace OLD NEW | transfer MEMBER  --tree NAME [options]";
@@ -20,15 +20,7 @@ export const OPERATOR_HELP = `With one of these verbs, it talks to the members t
 
 ${CONNECTION_HELP}`;
 
-const TEXT = { type: "string" } as const;
-const FLAG = { type: "boolean" } as const;
-const OPTIONS = {
-  ...CONNECTION_OPTIONS,
-  "timeout-ms": TEXT,
-  log: TEXT,
-  learner: FLAG,
-  json: FLAG,
-};
+const OPTIONS = { ...CONNECTION_OPTIONS, "timeout-ms": TEXT, log: TEXT, learner: FLAG, json: FLAG };
 
 /** How many names follow each verb. */
 const NAMES: ReadonlyMap<string, number> = new Map(

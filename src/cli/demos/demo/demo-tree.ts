@@ -53,7 +53,7 @@ export interface Identity {
 }
 
 /** Much shorter than the defaults, so that a demo need not wait long. */
-const SNAPPY = {
+export const SNAPPY = {
   heartbeat: { minMs: 100, maxMs: 400 },
   failureDetector: { pauseMs: 500, deadMs: 3_000 },
   backoff: { baseMs: 100, maxMs: 1_000 },
