@@ -1,10 +1,8 @@
 /** What a process does while it holds a log: it decides, writes that, and now and then a snapshot. */
 import type { Holding, Sent } from "../../machines/log/holding.js";
-import type { LogTables } from "../../machines/log/log-tables.js";
 import type { Place, ResignRecord, WriteRecord } from "../../machines/log/record.js";
 import { TermOverError } from "../errors.js";
-import type { Clock } from "../time/clock.js";
-import { Decisions, type Turn, type Waiting } from "./decisions.js";
+import { Decisions, type DecisionsPort, type Turn, type Waiting } from "./decisions.js";
 import { type Content, encodeRecord, type SnapshotPart } from "./record-codec.js";
 import { type SnapshotHistory, SnapshotWriter } from "./snapshots.js";
 
@@ -16,12 +14,7 @@ export interface Outgoing {
   readonly isPart: boolean;
 }
 
-export interface HolderPort {
-  readonly name: string;
-  readonly clock: Clock;
-  readonly recordBytesMax: number;
-  readonly decisionsMax: number;
-  readonly tables: LogTables;
+export interface HolderPort extends Omit<DecisionsPort, "nextIndex" | "flush"> {
   readonly snapshots: SnapshotHistory;
   append(bytes: Uint8Array): void;
   /** That of the open log, if it has one. */
@@ -47,16 +40,7 @@ export class Holder {
   constructor(port: HolderPort, holding: Holding<Outgoing>, place: Place) {
     this.#port = port;
     this.holding = holding;
-    const { name, clock, tables, recordBytesMax, decisionsMax } = port;
-    const decisionsPort = {
-      name,
-      clock,
-      tables,
-      recordBytesMax,
-      decisionsMax,
-      nextIndex: () => holding.nextIndex,
-      flush: () => this.#endTurn(),
-    };
+    const decisionsPort = { ...port, nextIndex: () => holding.nextIndex, flush: () => this.#endTurn() };
     this.decisions = new Decisions(decisionsPort, place);
   }
 
