@@ -75,14 +75,19 @@ function writeContent(content: Content | null): void {
 
 /** Null for what is no record. */
 export function decodeRecord(bytes: Uint8Array): Decoded | Newer | null {
-  reader.open(bytes);
+  return tryRead(reader, bytes, readRecord);
+}
+
+/** Calls `read` with `source` open on the bytes. Null for what cannot be read. */
+export function tryRead<Value>(source: Reader, bytes: Uint8Array, read: () => Value): Value | null {
+  source.open(bytes);
   try {
-    return readRecord();
+    return read();
   } catch (error) {
     if (error !== UNREADABLE) throw error;
     return null;
   } finally {
-    reader.close();
+    source.close();
   }
 }
 

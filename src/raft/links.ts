@@ -10,8 +10,9 @@ import { areSame } from "../../machines/raft/configuration.js";
 import { type Contender, type History, prevails } from "../../machines/raft/history.js";
 import type { Body, Message } from "../../machines/raft/messages.js";
 import type { RaftMemberError } from "../errors.js";
+import { tryRead } from "../log/record-codec.js";
 import { codeOf, textOf } from "../mishaps.js";
-import { Reader, UNREADABLE } from "../protocol/reader.js";
+import { Reader } from "../protocol/reader.js";
 import { raftSubject, senderId } from "../protocol/subjects.js";
 import { Writer } from "../protocol/writer.js";
 import type { Subscription } from "../transport/transport.js";
@@ -175,11 +176,11 @@ export class Links {
 
   #receive(from: string, bytes: Uint8Array): void {
     const { options } = this.#port;
-    const frame = decode(bytes, readFrame);
+    const frame = tryRead(reader, bytes, readFrame);
     if (frame === null || (from === options.member && frame.nonce === null))
       return this.#complain(`cannot read what ${from} sends; is it of a newer version?`);
     const isKnown = this.#cards.get(from)?.equals(frame.card) === true;
-    const other = isKnown ? null : decode(frame.card, () => IDENTITY.read(reader));
+    const other = isKnown ? null : tryRead(reader, frame.card, () => IDENTITY.read(reader));
     if (other?.member === from && historyOf(other)?.id !== historyOf(this.#identity)?.id)
       return this.#receiveForeign(other, frame); // RA22
     if (other?.member === options.member && !knows(this.#identity, other))
@@ -319,19 +320,6 @@ function cardOf(identity: Identity): Uint8Array {
 function bytesOf(nonce: number): Uint8Array {
   writer.int(nonce);
   return writer.take().slice();
-}
-
-/** Null for what cannot be read. */
-function decode<Value>(bytes: Uint8Array, read: () => Value): Value | null {
-  reader.open(bytes);
-  try {
-    return read();
-  } catch (error) {
-    if (error === UNREADABLE) return null;
-    throw error;
-  } finally {
-    reader.close();
-  }
 }
 
 function readFrame(): Frame | null {
