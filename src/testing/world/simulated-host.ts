@@ -1,7 +1,7 @@
 /** One simulated process: a clock view and a transport that stop with it. */
 import { PayloadTooLargeError, TransportClosedError } from "../../errors.js";
 import type { Clock, Random, Timer } from "../../time/clock.js";
-import type { OutboxMessage } from "../../transport/outbox.js";
+import { Outbox } from "../../transport/outbox.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "../../transport/transport.js";
 import type { SimulatedClock } from "./simulated-clock.js";
 
@@ -39,7 +39,7 @@ export class SimulatedHost {
   readonly #listeners = new Map<string, Set<MessageListener>>();
   readonly #connectionListeners = new Set<(connected: boolean) => void>();
   readonly #timers = new Set<Timer>();
-  #outbox: OutboxMessage[] = [];
+  readonly #outbox = new Outbox({ messagesMax: OUTBOX_MAX, bytesMax: Infinity });
   /** Timers that came due while paused, in order. */
   #heldTimers: (() => void)[] = [];
   /** What arrived while paused, in order. */
@@ -82,7 +82,7 @@ export class SimulatedHost {
     this.#timers.clear();
     this.#heldTimers = [];
     this.#heldInput = [];
-    this.#outbox = [];
+    this.#outbox.clear();
     this.#forgetListeners();
     for (const tell of this.#deaths.splice(0)) tell();
   }
@@ -173,10 +173,8 @@ export class SimulatedHost {
   }
 
   #sendKept(): void {
-    const nowMs = this.#options.clock.now();
-    for (const { subject, payload, expiresAtMs } of this.#outbox.splice(0)) {
-      if (expiresAtMs > nowMs) this.#options.send(subject, payload);
-    }
+    const { clock, send } = this.#options;
+    this.#outbox.flush(clock.now(), ({ subject, payload }) => send(subject, payload));
   }
 
   #clockView(): Clock {
@@ -239,8 +237,7 @@ export class SimulatedHost {
     if (!this.#isAlive) return;
     if (this.#isConnected) return send(subject, payload);
     if (ttlMs <= 0) return;
-    this.#outbox.push({ subject, payload: new Uint8Array(payload), expiresAtMs: clock.now() + ttlMs });
-    if (this.#outbox.length > OUTBOX_MAX) this.#outbox.shift();
+    this.#outbox.add({ subject, payload: new Uint8Array(payload), expiresAtMs: clock.now() + ttlMs });
   }
 
   #subscribe(subject: string, listener: MessageListener): Subscription {
