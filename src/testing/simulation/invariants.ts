@@ -55,11 +55,7 @@ export function checkRivals(tree: SimulatedTree): void {
 }
 
 function outranks(other: SimulatedProcess, process: SimulatedProcess): boolean {
-  return compareEpochs(toEpoch(other), toEpoch(process)) > 0;
-}
-
-function toEpoch({ node }: SimulatedProcess): readonly number[] {
-  return parseEpoch(node.epoch);
+  return compareEpochs(parseEpoch(other.node.epoch), parseEpoch(process.node.epoch)) > 0;
 }
 
 /**
