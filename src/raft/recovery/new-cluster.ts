@@ -51,15 +51,6 @@ export function checkSettings({ member, members, cluster }: RaftClusterSettings)
   return { member, members: sorted, ...(cluster !== undefined && { cluster }) };
 }
 
-/** Returns the blocks of the new member's write-ahead log. */
-export function firstWal(
-  settings: RaftClusterSettings,
-  images: readonly LogImage[],
-  clockSkewMs: number,
-): Uint8Array[] {
-  return blocksOf(firstContents(settings, images, clockSkewMs));
-}
-
 /** Returns what the new member's folder holds. Each call begins another history. */
 export function firstContents(
   settings: RaftClusterSettings,
@@ -95,6 +86,7 @@ function committed(membership: Membership, index: number, entries: readonly Entr
   return { hardState: { term: 1, vote: "", commit: index }, snapshot, entries: [] };
 }
 
+/** Returns the blocks of a write-ahead log with these contents. */
 export function blocksOf(contents: Contents): Uint8Array[] {
   let offset = 0;
   return Array.from(checkpointOf(contents), (records) => {

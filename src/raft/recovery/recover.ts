@@ -16,7 +16,7 @@ import { type ClockSkewOptions, clockSkewOf } from "../../log/backup/restore-rec
 import { clusterOf } from "../identity.js";
 import { Folder } from "../storage/folder.js";
 import { type Contents, isBlank } from "../storage/wal-format.js";
-import { checkSettings, firstWal, newClusterId, type RaftClusterSettings } from "./new-cluster.js";
+import { blocksOf, checkSettings, firstContents, newClusterId, type RaftClusterSettings } from "./new-cluster.js";
 import { contentsOf, imageOf, logNamesOf, noData, readFolder, rosterOf } from "./saved-folder.js";
 
 /** What a recovery keeps of one log. Later writes, which only other members have, are lost. */
@@ -94,7 +94,7 @@ export async function recoverRaftCluster(
     // An interrupted recovery leaves a copy of the present file.
     if (existsSync(keptFile) && (await digestOf(keptFile)) !== (await digestOf(walFile)))
       throw new InvalidOptionError("cluster", cluster, "an id that this folder has not had before");
-    const blocks = firstWal({ member, members, cluster }, images, clockSkewOf(options));
+    const blocks = blocksOf(firstContents({ member, members, cluster }, images, clockSkewOf(options)));
     operation.deadline.signal.throwIfAborted();
     await writeAtomically(keptFile, streamFile(walFile), { mode: 0o600 });
     await folder.replace(blocks);

@@ -12,7 +12,7 @@ import { assertPath } from "../../protocol/path.js";
 import { clusterOf, describeCluster } from "../identity.js";
 import { Folder } from "../storage/folder.js";
 import { isBlank } from "../storage/wal-format.js";
-import { checkSettings, firstWal, newClusterId, type RaftClusterSettings } from "./new-cluster.js";
+import { blocksOf, checkSettings, firstContents, newClusterId, type RaftClusterSettings } from "./new-cluster.js";
 import { contentsOf } from "./saved-folder.js";
 
 export interface InitRaftOptions extends ProgressOptions {
@@ -80,16 +80,13 @@ export async function restoreRaftFolderWith(
     await hooks.check(file, backup);
     loaded.push(backup);
   }
-  if (options.name === undefined)
-    assertWholeSets(
-      loaded.map(({ info }) => info),
-      options,
-    );
+  const backups = loaded.map(({ info }) => info);
+  if (options.name === undefined) assertWholeSets(backups, options);
   const images = loaded.map(({ image }) => ({ ...image, name: options.name ?? image.name }));
   const names = images.map(({ name }) => name);
   if (new Set(names).size < names.length)
     throw new InvalidOptionError("files", names.join(), "backups of different logs");
-  const blocks = firstWal(settings, images, clockSkewMs);
+  const blocks = blocksOf(firstContents(settings, images, clockSkewMs));
   const totalBytes = blocks.reduce((bytes, { length }) => bytes + length, 0);
   const folder = new Folder({ member: settings.member, dir });
   try {
@@ -110,7 +107,7 @@ export async function restoreRaftFolderWith(
   } finally {
     await folder.close();
   }
-  return { ...settings, backups: loaded.map(({ info }) => info) };
+  return { ...settings, backups };
 }
 
 function settingsOf({ members, ...options }: InitRaftOptions): RaftClusterSettings {
