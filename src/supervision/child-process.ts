@@ -1,10 +1,11 @@
 /** Children in processes of their own, forked from this one. */
 import { type ChildProcess, fork, type StdioOptions } from "node:child_process";
+import { fileURLToPath } from "node:url";
 import { withCrashReporter } from "./crash-reporter.js";
 import { cloneable, environment, known, optionsOf, strings } from "./program-options.js";
 import { InvalidOptionError } from "../errors.js";
 import { codeOf } from "../mishaps.js";
-import { programPath } from "./program-url.js";
+import { programUrl } from "./program-url.js";
 import { type RawExit, type SeparateChild, startSeparate } from "./separate-child.js";
 import { processMark } from "./starter-mark.js";
 import type { Starter } from "./starter.js";
@@ -36,7 +37,7 @@ type StdioStream = "inherit" | "ignore" | number;
  * @throws InvalidOptionError
  */
 export function childProcess(url: URL | string, options: ChildProcessOptions = {}): Starter {
-  const program = programPath("url", url);
+  const program = fileURLToPath(programUrl("url", url));
   known(optionsOf("childProcess", options), ["data", "argv", "execArgv", "env", "outlivesParent", "stdio"]);
   const { execArgv, env = {}, outlivesParent = false } = options;
   if (typeof outlivesParent !== "boolean")

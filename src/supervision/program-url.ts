@@ -12,10 +12,6 @@ export function programUrl(option: string, program: URL | string): URL {
   return url;
 }
 
-export function programPath(option: string, program: URL | string): string {
-  return fileURLToPath(programUrl(option, program));
-}
-
 /** URLs of another realm, such as jsdom's, say the same by `href`. */
 function toUrl(program: URL | string): URL | null {
   const href: unknown = typeof program === "string" ? program : program?.href;

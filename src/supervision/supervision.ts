@@ -338,7 +338,8 @@ export class Supervision {
     if (incarnation instanceof Incarnation) this.#port.exited(id, attributed, incarnation.boots);
     const hasRival = gaveWay(exit) && this.#port.isLinked(id);
     const directive = hasRival ? "restart" : this.#directive(id, generation, attributed);
-    const actions = this.#machine.exited(id, generation, attributed, { ...this.#chance(), directive });
+    const facts = { nowMs: this.#nowMs, random: this.#port.random(), directive };
+    const actions = this.#machine.exited(id, generation, attributed, facts);
     if (!hasRival) this.#port.gone(id, exit.reason);
     this.#do(actions);
     if (hasRival) this.linkOpened(id);
@@ -355,10 +356,6 @@ export class Supervision {
     const isStarting = this.#machine.get(id)?.state === "starting";
     const isCutOff = !this.#port.transport.connected;
     return exit.kind === "failed" && isStarting && isCutOff ? { ...exit, kind: "dependencyDown" } : exit;
-  }
-
-  #chance(): { readonly nowMs: number; readonly random: number } {
-    return { nowMs: this.#nowMs, random: this.#port.random() };
   }
 
   #setTimer(atMs: number): void {

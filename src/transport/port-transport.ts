@@ -20,12 +20,7 @@ export interface MessagePort {
 }
 
 /** What the user of a port transport must know of the one behind it. */
-export interface PortTransportNames {
-  readonly namespace: string;
-  readonly tree: string;
-  readonly maxPayloadBytes: number;
-  readonly connected: boolean;
-}
+export type PortTransportNames = Pick<Transport, "namespace" | "tree" | "maxPayloadBytes" | "connected">;
 
 /** What may be under way in one direction before more is dropped, and after how much its receipt is acknowledged. */
 const WINDOW_MESSAGES = 8_192;
