@@ -147,19 +147,12 @@ export class MachineSteps<Request, Answer, Told> {
     { changes = NONE, notices = NONE, alarms = NONE, version }: Effects<Told>,
     answer?: Answer,
   ): Decided<Step<Answer, Told>> {
-    const all = changes.map((change) => this.#inLog(change));
-    for (const alarm of alarms) all.push(this.#alarmInLog(alarm, facts));
+    const all = changes.map(({ table, key, value }): Change => ({ table: this.#nameOf(table), key, value }));
+    for (const alarm of alarms)
+      all.push({ table: this.#nameOf(ALARMS), key: alarm.key, value: toStoredAlarm(alarm, facts) });
     if (version !== undefined && version > Number(tables.get(VERSIONS, this.#machine.name) ?? 0))
       all.push({ table: VERSIONS, key: this.#machine.name, value: version });
     return { changes: all, maySpanRecords: this.#machine.maySpanRecords === true, result: { answer, notices, alarms } };
-  }
-
-  #inLog({ table, key, value }: Change): Change {
-    return { table: this.#nameOf(table), key, value };
-  }
-
-  #alarmInLog(alarm: AlarmChange, facts: Facts): Change {
-    return { table: this.#nameOf(ALARMS), key: alarm.key, value: toStoredAlarm(alarm, facts) };
   }
 
   /** The machine's own tables, by the names that it gave them. */
