@@ -78,15 +78,20 @@ function fullSpans(history: History): Span[] {
   });
 }
 
-/** A task that has really lost its process twice runs alone, and other tasks wait before and during that attempt. */
+/**
+ * A task that has lost its process twice runs alone, and other tasks wait before and during that attempt. A process that
+ * only stalled counts if the task went to another one, because the root could not know better at the time.
+ */
 function isolationSpans(history: History): Span[] {
   const handlers = history.executions.filter(({ start }) => start.step === undefined);
   return [...groupBy(handlers, ({ start }) => start.id).values()].flatMap((executions): Span[] => {
     const [first, last] = [executions[0], executions.at(-1)] as [Execution, Execution];
     const endMs = last.end?.outcome === "returned" ? last.span[1] : Infinity;
     const ends = history.workersIn([first.span[0], last.span[0]]).filter(({ goneMs }) => goneMs < endMs);
-    const wasInterrupted = executions.some(({ end, abort }) => end === undefined || abort !== undefined);
-    return wasInterrupted && ends.length >= 2 ? [[first.span[0], last.span[1]]] : [];
+    const interrupted = executions.filter(({ end, abort }) => end === undefined || abort !== undefined);
+    const moved = interrupted.filter(({ start }) => start.process !== last.start.process);
+    const isAlone = (interrupted.length > 0 && ends.length >= 2) || moved.length >= 2;
+    return isAlone ? [[first.span[0], last.span[1]]] : [];
   });
 }
 
