@@ -11,10 +11,7 @@ const EXPLANATIONS: Readonly<Record<FallbackReason, readonly [level: "debug" | "
   rejected: ["info", "the members that were tried rejected it"],
   oldRelease: ["warn", "a member runs an older release"],
   authorizeNotCached: ["warn", "an authorize rule on the way has no authorizeCacheMs"],
-  noSession: [
-    "warn",
-    "members do not answer directly: check that they run and, with NATS, the permissions for direct routes",
-  ],
+  noSession: ["warn", "members do not answer directly: check that they run and, if you use NATS, the NATS permissions"],
 };
 
 /** `denial` is what the node said that rejected the ticket request; empty if none did. */
