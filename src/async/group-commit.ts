@@ -1,4 +1,5 @@
 /** Writes that arrive together share one transaction. A write never waits for others to arrive. */
+import type { Settlers } from "./settlers.js";
 
 export interface GroupCommitOptions<Item, Outcome> {
   /** Transactions in flight at a time. */
@@ -9,10 +10,8 @@ export interface GroupCommitOptions<Item, Outcome> {
   readonly write: (items: readonly Item[]) => Promise<readonly Outcome[]>;
 }
 
-interface Waiting<Item, Outcome> {
+interface Waiting<Item, Outcome> extends Settlers<Outcome> {
   readonly item: Item;
-  readonly resolve: (outcome: Outcome) => void;
-  readonly reject: (error: unknown) => void;
 }
 
 export class GroupCommit<Item, Outcome> {

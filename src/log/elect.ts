@@ -1,4 +1,5 @@
 /** Elections: of all processes that stand for a name, one leads at a time. */
+import type { Settlers } from "../async/settlers.js";
 import { onAbort } from "../shared-listeners.js";
 import { abortSignal, delayOrNone, known, positiveInteger, withMethods } from "../option-checks.js";
 import { assertPath, assertToken } from "../protocol/path.js";
@@ -100,10 +101,8 @@ const DONE = { done: true, value: undefined } as const;
 
 type Next = IteratorResult<Term, undefined>;
 
-interface Waiting {
+interface Waiting extends Settlers<Next> {
   readonly promise: Promise<Next>;
-  readonly resolve: (next: Next) => void;
-  readonly reject: (error: Error) => void;
 }
 
 class RunningElection implements Election {

@@ -1,14 +1,10 @@
 /** Bounds how many connections of a pool the library's own work uses, so that one stays free for heartbeats. */
+import type { Settlers } from "../async/settlers.js";
 import { propertyOf } from "../mishaps.js";
 import type { SqlPool } from "./session.js";
 
 /** The default of `pg`. It is the size of our own pools, and is assumed for a pool that does not reveal its size. */
 export const POOL_SIZE = 10;
-
-interface Waiter {
-  readonly resolve: () => void;
-  readonly reject: (error: unknown) => void;
-}
 
 const byPool = new WeakMap<SqlPool, ConnectionLimit>();
 
@@ -26,7 +22,7 @@ export function sizeOf(pool: SqlPool): number {
 
 export class ConnectionLimit {
   readonly max: number;
-  readonly #waiters = new Set<Waiter>();
+  readonly #waiters = new Set<Settlers>();
   #taken = 0;
   #reserved = 0;
 

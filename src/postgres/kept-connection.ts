@@ -2,12 +2,8 @@
  * Keeps one connection of a user's pool for heartbeats. Leaving one free is not enough: the user's own queries can take
  * it, and hold the whole pool for longer than a lease.
  */
+import type { Settlers } from "../async/settlers.js";
 import type { SqlConnection, SqlPool } from "./session.js";
-
-interface Waiter {
-  readonly resolve: (connection: SqlConnection) => void;
-  readonly reject: (error: unknown) => void;
-}
 
 const byPool = new WeakMap<SqlPool, { readonly kept: KeptConnection; users: number }>();
 
@@ -33,7 +29,7 @@ export function heartbeatPoolOf(pool: SqlPool): SqlPool {
 /** While the kept connection is in use, a caller gets that one or another of the pool, whichever is free first. */
 class KeptConnection implements SqlPool {
   readonly #pool: SqlPool;
-  readonly #waiters: Waiter[] = [];
+  readonly #waiters: Settlers<SqlConnection>[] = [];
   #idle: SqlConnection | null = null;
   /** Requests that wait in the pool. */
   #requests = 0;

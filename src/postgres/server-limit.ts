@@ -7,6 +7,7 @@
  * PGL3. A pool without any connection gets one from another pool of this process, which closes it. Otherwise a burst of
  *       work could lock out the log or the listener for as long as it lasts. If that does not help, its callers fail.
  */
+import type { Settlers } from "../async/settlers.js";
 import { propertyOf } from "../mishaps.js";
 import { isTooManyConnections } from "./errors.js";
 import type { SqlConnection, SqlPool } from "./session.js";
@@ -16,11 +17,6 @@ export interface ConnectRequest {
   readonly isUrgent: boolean;
   /** The caller sets it once it no longer waits. */
   isAbandoned: boolean;
-}
-
-interface Waiter {
-  readonly resolve: () => void;
-  readonly reject: (error: unknown) => void;
 }
 
 const GROWTH_MS = 1_000;
@@ -46,7 +42,7 @@ export function serverLimitOf(pool: SqlPool): ServerLimit {
 
 export class ServerLimit {
   readonly #pool: SqlPool;
-  readonly #waiters: Waiter[] = [];
+  readonly #waiters: Settlers[] = [];
   /** Connections that are lent or being opened. */
   #taken = 0;
   #capacity = Infinity;

@@ -3,17 +3,16 @@
  * the shards that are claimed at about the same time share one scan of the kind.
  */
 import { shardOf } from "../../../machines/actors/placement.js";
+import type { Settlers } from "../../async/settlers.js";
 import { sleep } from "../../async/sleep.js";
 import type { Clock } from "../../time/clock.js";
 import { HANDOFF_ROW_FORMAT } from "../shard/record.js";
 import type { KindStore, StoredActor } from "../state/state.js";
 
-interface Request {
+interface Request extends Settlers {
   readonly shard: number;
   readonly signal: AbortSignal;
   visit(rows: readonly StoredActor[]): Promise<void>;
-  resolve(): void;
-  reject(error: unknown): void;
 }
 
 /** How long a scan waits for further shards. */

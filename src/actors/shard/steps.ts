@@ -1,5 +1,6 @@
 /** What an actor takes in, and the steps that wait for a commit. */
 import type { AnyEventObject } from "xstate";
+import type { Settlers } from "../../async/settlers.js";
 import type { Meta } from "../../protocol/messages.js";
 import type { Effect } from "../../statechart/durable-logic.js";
 import type { InvocationReport } from "../../statechart/invocation.js";
@@ -26,10 +27,7 @@ export interface SentEvent {
 export type CallType = "create" | "import" | "send" | "get" | "explain" | "resume" | "delete";
 
 /** Takes the outcome of a call. */
-export interface Answered {
-  resolve(answer: unknown): void;
-  reject(error: unknown): void;
-}
+export type Answered = Settlers<unknown>;
 
 /** Takes the outcome of a call as a promise. */
 export class PromisedAnswer<Answer> implements Answered {

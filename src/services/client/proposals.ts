@@ -6,6 +6,7 @@
  * PO2. The same barrier follows a repeated proposal that changed nothing. The host keeps no outcome for it, so only
  *      `knownBelow` stops a delayed copy from being decided again.
  */
+import type { Settlers } from "../../async/settlers.js";
 import type { Clock } from "../../time/clock.js";
 import { Registry } from "../../calls/registry.js";
 import { whenAborted } from "../../async/abort.js";
@@ -38,14 +39,12 @@ export interface ProposeOptions {
   readonly answerBytes?: number;
 }
 
-interface Pending {
+interface Pending extends Settlers<Outcome> {
   readonly proposal: Proposal;
   /** Its share of the flow window. */
   readonly bytes: number;
   /** It is sent only after all proposals up to this number are answered. */
   readonly barrier: number;
-  readonly resolve: (outcome: Outcome) => void;
-  readonly reject: (error: unknown) => void;
   unsubscribe?: () => void;
 }
 

@@ -7,6 +7,7 @@
  */
 import type { Capabilities } from "../../../machines/tasks/fitting.js";
 import type { Assignment, WorkerWish } from "../../../machines/tasks/requests.js";
+import type { Settlers } from "../../async/settlers.js";
 import { WrongStateError } from "../../errors.js";
 import { codeOf, surface } from "../../mishaps.js";
 import { onDrain } from "../../node/core/background-work.js";
@@ -66,17 +67,12 @@ export interface TaskWorker extends AsyncDisposable {
 /** Until a worker that was refused or replaced registers again, milliseconds. */
 const REGISTER_PAUSE_MS = 2_000;
 
-interface Waiter {
-  resolve(claim: Claim): void;
-  reject(error: unknown): void;
-}
-
 export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, CrewMember {
   readonly id: string;
   running = 0;
   readonly #crew: Crew;
   readonly #handlers: Readonly<Record<string, TaskHandler>>;
-  readonly #waiters = new Set<Waiter>();
+  readonly #waiters = new Set<Settlers<Claim>>();
   /** Only if it prefetches: otherwise the board sends no more than it may run. */
   readonly #slots: WorkerSlots | null;
   #wish: WorkerWish;
@@ -143,7 +139,7 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
         `worker ${this.id} has handlers, so next() cannot be used; create a worker without handlers`,
       );
     const deadline = this.#deadline(options, `a task for ${this.id}`, "none is waiting");
-    const waiter: Waiter = { resolve: () => {}, reject: () => {} };
+    const waiter: Settlers<Claim> = { resolve: () => {}, reject: () => {} };
     const claimed = new Promise<Claim>((resolve, reject) =>
       this.#waiters.add(Object.assign(waiter, { resolve, reject })),
     );

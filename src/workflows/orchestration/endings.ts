@@ -3,12 +3,11 @@ import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { stateOf, type WorkflowState } from "../../../machines/workflows/views.js";
+import type { Settlers } from "../../async/settlers.js";
 import type { StateManager } from "../state/state-manager.js";
 import { runNotFound } from "./run-writer.js";
 
-export interface Waiter {
-  resolve(state: WorkflowState): void;
-  reject(error: unknown): void;
+export interface Waiter extends Settlers<WorkflowState> {
   /** The wait goes on while the run's undo is failed. */
   readonly awaitsUndo?: true;
 }

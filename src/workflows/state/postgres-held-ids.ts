@@ -3,6 +3,7 @@
  * id would wait for the transaction, and occupy a connection that other runs need. All waiters share one polling loop.
  */
 import { setTimeout as pause } from "node:timers/promises";
+import type { Settlers } from "../../async/settlers.js";
 import { StateManagerError } from "../../errors.js";
 import type { Database } from "../../postgres/database.js";
 import { queryJson } from "../../postgres/session.js";
@@ -11,12 +12,10 @@ const POLL_MS = 100;
 /** Ids in one poll. Each held id takes a millisecond. */
 const BATCH = 100;
 
-interface Waiter {
+interface Waiter extends Settlers {
   readonly id: string;
   readonly signal: AbortSignal;
   readonly deadlineMs: number;
-  readonly resolve: () => void;
-  readonly reject: (error: unknown) => void;
 }
 
 /** Only an insert can meet an uncommitted row. A block has neither parameters nor a result, so a setting carries both. */
