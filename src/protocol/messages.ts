@@ -51,6 +51,34 @@ export interface Ticket {
   readonly signature: Uint8Array;
 }
 
+/** What every message that carries a call has. */
+interface CallFields {
+  readonly name: string;
+  readonly input: Payload;
+  /** Time left, milliseconds, recomputed at every hop. */
+  readonly deadlineMs: number;
+  readonly meta: Meta | null;
+  /** Null: the sender itself made the call, and none led to it. */
+  readonly origin: Origin | null;
+  /** It goes before others, and is taken when there is no room for them. */
+  readonly urgent: boolean;
+}
+
+/** What every answer that can report a failure has. */
+interface AnswerFields {
+  /** Index in `STATUSES`. */
+  readonly status: number;
+  readonly code: string;
+  readonly message: string;
+  readonly handlerCode: string;
+  /** The same call may succeed later. */
+  readonly retryable: boolean;
+  /** What the handler told about its failure, a payload. */
+  readonly details: Uint8Array;
+  /** The target offers a direct route for this operation. */
+  readonly direct?: boolean;
+}
+
 /** The fields of each kind that travels down. */
 interface DownFields {
   /** A starting parent calls the children that are there; also sent to one child whose session it does not know. */
@@ -104,21 +132,12 @@ interface DownFields {
     readonly reason: string;
   };
 
-  "command.run": {
+  "command.run": CallFields & {
     readonly commandId: string;
     /** Path below the receiver, or empty for the receiver itself. */
     readonly target: string;
-    readonly name: string;
-    readonly input: Payload;
-    /** Time left, milliseconds, recomputed at every hop. */
-    readonly deadlineMs: number;
     readonly idempotent: boolean;
     readonly minSyncVersion: number;
-    readonly meta: Meta | null;
-    /** Null: the parent itself made the call, and none led to it. */
-    readonly origin: Origin | null;
-    /** It goes before others, and is taken when there is no room for them. */
-    readonly urgent: boolean;
   };
 
   "command.cancel": {
@@ -126,17 +145,9 @@ interface DownFields {
   };
 
   /** The answer to STATUS.request. */
-  "command.reply": {
+  "command.reply": AnswerFields & {
     readonly requestId: string;
-    readonly status: number;
-    readonly code: string;
-    readonly message: string;
-    readonly handlerCode: string;
     readonly output: Payload;
-    readonly retryable: boolean;
-    readonly details: Uint8Array;
-    /** The target offers a direct route for this operation. */
-    readonly direct?: boolean;
   };
 
   "sync.full": {
@@ -232,31 +243,16 @@ interface UpFields {
   };
 
   /** Asks the nearest ancestor that serves `name`. */
-  "status.request": {
+  "status.request": CallFields & {
     readonly requestId: string;
-    readonly name: string;
-    readonly input: Payload;
-    readonly deadlineMs: number;
-    readonly meta: Meta | null;
-    /** Null: the child itself made the call, and none led to it. */
-    readonly origin: Origin | null;
-    /** As in `command.run`. */
-    readonly urgent: boolean;
   };
 
   /** For a node that is not below the sender: over the nearest ancestor that both have. Answered as a request is. */
-  "status.call": {
+  "status.call": CallFields & {
     readonly requestId: string;
     /** From the root. */
     readonly path: string;
-    readonly name: string;
-    readonly input: Payload;
-    readonly deadlineMs: number;
     readonly idempotent: boolean;
-    readonly meta: Meta | null;
-    /** As in `status.request`. */
-    readonly origin: Origin | null;
-    readonly urgent: boolean;
   };
 
   "status.cancelRequest": {
@@ -273,19 +269,8 @@ interface UpFields {
     readonly data: Uint8Array;
   };
 
-  "error.command": {
+  "error.command": AnswerFields & {
     readonly commandId: string;
-    /** Index in `STATUSES`. */
-    readonly status: number;
-    readonly code: string;
-    readonly message: string;
-    readonly handlerCode: string;
-    /** The same call may succeed later. */
-    readonly retryable: boolean;
-    /** What the handler told about its failure, a payload. */
-    readonly details: Uint8Array;
-    /** The target offers a direct route for this operation. */
-    readonly direct?: boolean;
   };
 
   /** The process with this boot id was superseded as a parent. */

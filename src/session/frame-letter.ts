@@ -4,7 +4,7 @@
  * Fast because: within a thread they are handed over, and written as bytes only for whoever else listens (decision 30).
  */
 import { type Decoded, decodeFrame, encodeFrame, estimateBytes, FRAME_OVERHEAD_BYTES } from "../protocol/codec.js";
-import { type Message, PROTOCOL_VERSION_MIN } from "../protocol/messages.js";
+import { type Frame, type Message, PROTOCOL_VERSION_MIN } from "../protocol/messages.js";
 import { isBytes } from "../realms.js";
 import { asWritten } from "./lateness.js";
 import type { Clock } from "../time/clock.js";
@@ -14,15 +14,8 @@ import type { Letter } from "../transport/transport.js";
 export type Carried = Letter | Uint8Array;
 
 /** A frame's header, apart from what its sender has received. */
-interface Header {
-  readonly version: number;
-  readonly session: string;
-  readonly ack?: number;
-  readonly broadcastAck?: number;
-  readonly credit?: number;
-  /** By a monotonic clock. */
-  readonly writtenAtMs?: number | undefined;
-}
+type Header = Pick<Frame, "version" | "session" | "writtenAtMs"> &
+  Partial<Pick<Frame, "ack" | "broadcastAck" | "credit">>;
 
 /**
  * A frame that nobody changes after it was published. It stands for itself as decoded; one of another copy of this package
