@@ -11,7 +11,7 @@ const names = (list: string): ReadonlySet<string> => new Set(list.split(/\s+/));
 const NOT_WRITTEN_BY_USERS = names(
   `ActionRecord ActorErrorDetails ActorFilter AlarmChange Asker CommandErrorDetails DeadLetterQuery Decided EpochStore
   Facts HostOptions Log LogMachine MessageQuery NodeActionInput OpenKindOptions PublishOptions ReadOptions RetryOptions
-  Starter StateManager StateWaitOptions StoreOperation WorkflowStarter`,
+  Starter StateManager StoreOperation WorkflowStarter`,
 );
 
 /** Types that users write only as a part of one other type. That type's table shows their properties. */

@@ -12,7 +12,7 @@
 import type { Decision, Facts, LogMachine, Proposal } from "../state/log-machine.js";
 import { arriveAt, breakUp, settle } from "./gates.js";
 import { type Barrier, type Counts, Hall, type Plan, publicCounts } from "./hall.js";
-import { endLease, join, leave, remove } from "./membership.js";
+import { endLease, join, leave, type Of, type Outcome, remove } from "./membership.js";
 import {
   refuseCycle,
   refuseGate,
@@ -34,8 +34,6 @@ import type {
 } from "./requests.js";
 
 type Limits = Required<BarriersOptions>;
-type Of<Type extends BarrierRequest["type"]> = Extract<BarrierRequest, { readonly type: Type }>;
-type Outcome = BarrierAnswer | { readonly refusal: BarrierRefusal };
 
 const DEFAULTS: Limits = { barriersMax: 64, participantsMax: 10_000 };
 

@@ -5,8 +5,8 @@ import type { Barrier, Counts, Hall } from "./hall.js";
 import { refuseSeat, refuseSize } from "./refusals.js";
 import type { BarrierAnswer, BarrierRefusal, BarrierRequest, BarriersOptions } from "./requests.js";
 
-type Of<Type extends BarrierRequest["type"]> = Extract<BarrierRequest, { readonly type: Type }>;
-type Outcome = BarrierAnswer | { readonly refusal: BarrierRefusal };
+export type Of<Type extends BarrierRequest["type"]> = Extract<BarrierRequest, { readonly type: Type }>;
+export type Outcome = BarrierAnswer | { readonly refusal: BarrierRefusal };
 
 export function join(
   hall: Hall,

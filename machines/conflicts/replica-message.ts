@@ -1,5 +1,4 @@
 /** What replicas tell each other, and keep for their next start: plain data. */
-import type { HybridTime } from "./hybrid-clock.js";
 import type { Version } from "./strategies.js";
 import type { VectorClock } from "./vector-clock.js";
 
@@ -28,7 +27,4 @@ export interface SavedReplica extends ReplicaLegacy {
   readonly met: readonly string[];
 }
 
-export interface WaitingWrite {
-  readonly value?: unknown;
-  readonly time: HybridTime;
-}
+export type WaitingWrite = Pick<Version, "value" | "time">;

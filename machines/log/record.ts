@@ -40,23 +40,15 @@ export interface WriteRecord {
 }
 
 /** Claims the log for its writer. */
-export interface LeadRecord {
+export interface LeadRecord extends Omit<WriteRecord, "kind"> {
   readonly kind: "lead";
-  readonly by: string;
-  readonly term: number;
-  readonly after: number;
   /** The term that it follows. */
   readonly over: number;
-  readonly token: number;
-  readonly wallMs: number;
 }
 
 /** Gives the log back. */
-export interface ResignRecord {
+export interface ResignRecord extends Pick<WriteRecord, "by" | "term" | "after"> {
   readonly kind: "resign";
-  readonly by: string;
-  readonly term: number;
-  readonly after: number;
   readonly heir: string;
 }
 

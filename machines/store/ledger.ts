@@ -59,11 +59,7 @@ export function placeOf(tables: Tables, table: "keys" | "deleted", key: string):
   return (tables.get(table, key) as number | undefined) ?? null;
 }
 
-interface Written {
-  readonly value?: unknown;
-  readonly lease: string | null;
-  readonly token: number;
-}
+type Written = Pick<StoreVersion, "value" | "lease" | "token">;
 
 /** One decision: all that it writes has the same revision (SV1). */
 export class Ledger extends Draft<StoreNotice> {

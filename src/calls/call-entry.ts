@@ -1,22 +1,18 @@
 /** One call under way over one link, and who waits for it. */
 import type { CommandState } from "../../machines/node/command.js";
-import type { Meta, Origin } from "../protocol/messages.js";
-import { type CallSink, type Outcome, refused, uncompleted } from "./call.js";
-import type { Payload } from "../protocol/payload.js";
+import type { Origin } from "../protocol/messages.js";
+import { type Call, type CallSink, type Outcome, refused, uncompleted } from "./call.js";
 
 /** What a call says to whomever it goes. */
-export interface CallContent {
+export interface CallContent extends Pick<Call, "name" | "input" | "meta"> {
   /** The id that this node's user gave it; null if this node made one, and absent if the call is only passed on. */
   readonly key?: string | null;
-  readonly name: string;
-  readonly input: Payload;
   /** Monotonic time at which it expires, milliseconds. */
   readonly deadlineAtMs: number;
   /** Monotonic time after which it is not sent: a relay must tell its caller so in time. @default its deadline */
   readonly sendUntilMs?: number;
   readonly idempotent: boolean;
   readonly minSyncVersion: number;
-  readonly meta: Meta | null;
   /** With the caller's path from the root. Null: this node made the call, and none led to it. */
   readonly origin: Origin | null;
   /** It goes before others, and is taken when there is no room for them. */

@@ -39,7 +39,7 @@ import {
   referenceTo,
   trimObservable,
 } from "./ended-children.js";
-import { Handle } from "./handle.js";
+import { type AnySnapshot, Handle } from "./handle.js";
 import { bindHost } from "./host.js";
 import type { InvocationReport } from "./invocation.js";
 import { actorsOf, findListed, type ListedActors } from "./listed-actors.js";
@@ -91,8 +91,6 @@ export interface StepResult extends Pending {
   readonly unstarted: readonly AnyActorLogic[];
   readonly actor: DurableActor;
 }
-
-type AnySnapshot = Snapshot<unknown>;
 
 const NONE: readonly never[] = [];
 

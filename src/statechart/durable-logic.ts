@@ -10,11 +10,10 @@ import {
   type AnyMachineSnapshot,
   type ExecutableActionObject,
   isMachineSnapshot,
-  type Snapshot,
 } from "xstate";
 import { WrongStateError } from "../errors.js";
 import { isMachine } from "./describe.js";
-import type { Handle } from "./handle.js";
+import type { AnySnapshot, Handle } from "./handle.js";
 import type { InvocationSpec } from "./invocation.js";
 import type { ListedActors } from "./listed-actors.js";
 import { restoreMachine } from "./machine-restorer.js";
@@ -101,7 +100,6 @@ export class Member {
   }
 }
 
-type AnySnapshot = Snapshot<unknown>;
 type Resolver = (args: ExecutableActionObject["info"], params: unknown) => unknown;
 
 /** XState's own actions that change only the tree. */

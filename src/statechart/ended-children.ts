@@ -6,15 +6,15 @@
  * so those are pruned late: the earliest go when the machine spawns more, or when the snapshot needs the room. A child
  * to which the machine holds a reference is never pruned.
  */
-import { type AnyActorRef, type AnyMachineSnapshot, matchesState, type Snapshot, type StateValue } from "xstate";
+import { type AnyActorRef, type AnyMachineSnapshot, matchesState, type StateValue } from "xstate";
 import { type Member, members, trim } from "./durable-logic.js";
 import { isAttached, isInvoked, isRunning, statusOf } from "./durable-persist.js";
 import type { LiveTimer } from "./durable-timers.js";
+import type { AnySnapshot } from "./handle.js";
 import { mapReferences } from "./references.js";
 import { type EndedSnapshot, type Locate, storedBytesOf, type StoredReference } from "./snapshot-codec.js";
 import { definedFields } from "./undefined-fields.js";
 
-type AnySnapshot = Snapshot<unknown>;
 type Fields = Readonly<Record<string, unknown>>;
 
 export interface EndedLimits {

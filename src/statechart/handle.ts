@@ -4,7 +4,7 @@
  */
 import type { AnyEventObject, Observer, Snapshot, Subscription } from "xstate";
 
-type AnySnapshot = Snapshot<unknown>;
+export type AnySnapshot = Snapshot<unknown>;
 
 export interface Listener {
   readonly type: string;

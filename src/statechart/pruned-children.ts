@@ -5,14 +5,13 @@
  * XState looks the id up in `children`, and copies that object when it spawns or stops a child. A copy holds only the ids
  * that are known beforehand, so a step that misses one after a copy is taken again with that id.
  */
-import type { AnyActorRef, AnyMachineSnapshot, Snapshot } from "xstate";
+import type { AnyActorRef, AnyMachineSnapshot } from "xstate";
 import { textOf } from "../mishaps.js";
 import type { Member } from "./durable-logic.js";
 import { toLiveSnapshot } from "./ended-children.js";
+import type { AnySnapshot } from "./handle.js";
 import { endedReference } from "./references.js";
 import { StepFailure } from "./step-failure.js";
-
-type AnySnapshot = Snapshot<unknown>;
 
 /** The step can be taken again, with this id among its `prunedIds`. */
 export class PrunedChildFailure extends StepFailure {

@@ -7,19 +7,16 @@ import {
   type AnyActorRef,
   type AnyEventObject,
   createEmptyActor,
-  type Snapshot,
   type Subscription,
   toObserver,
 } from "xstate";
 import { isPlainPrototype } from "../realms.js";
 import { aliases, Member, members, trim, trimmedOf } from "./durable-logic.js";
 import { findMember, optionsOf } from "./durable-persist.js";
-import { Handle, type Listener } from "./handle.js";
+import { type AnySnapshot, Handle, type Listener } from "./handle.js";
 import { copyWith } from "./plain-context.js";
 import type { ActorPath } from "./snapshot-codec.js";
 import type { ListingSystem } from "./system-ids.js";
-
-type AnySnapshot = Snapshot<unknown>;
 
 /** Replaces the methods of a new actor through which the user's code sees it. */
 export function exposeActor(member: Member): void {

@@ -1,22 +1,17 @@
 /** Metrics in Prometheus' text format, version 0.0.4. */
+import type { HttpResponse } from "../http-requests.js";
 import { textOf } from "../mishaps.js";
 import type { Telemetry } from "../node/node.js";
 import { METRIC_NAMES, type MetricName, METRICS, prometheusName } from "./catalogue.js";
 import { type Labels, type MetricsOptions, Recorder, resolveMetricsOptions, type Series } from "./recorder.js";
 
-/** What is needed of a response of `node:http`, or of Express. */
-interface MetricsResponse {
-  writeHead(status: number, headers: Record<string, string>): unknown;
-  end(body: string): unknown;
-}
-
 export interface PrometheusMetrics extends Telemetry {
   /** All metrics as they are now. It may be appended to the text of another registry. */
   text(): Promise<string>;
   /** Answers any HTTP request with `text()`. */
-  readonly handler: (request: unknown, response: MetricsResponse) => void;
+  readonly handler: (request: unknown, response: HttpResponse) => void;
   /** Answers a request for `path` (`/metrics` by default). Returns false for any other request, which it leaves alone. */
-  readonly serve: (request: { readonly url?: string | undefined }, response: MetricsResponse, path?: string) => boolean;
+  readonly serve: (request: { readonly url?: string | undefined }, response: HttpResponse, path?: string) => boolean;
 }
 
 /**
@@ -51,7 +46,7 @@ export function prometheusMetrics(options: MetricsOptions = {}): PrometheusMetri
   return { begin, sample, attach, text, serve, handler: (_, response) => answer(response, text()) };
 }
 
-function answer(response: MetricsResponse, text: Promise<string>): void {
+function answer(response: HttpResponse, text: Promise<string>): void {
   const send = (status: number, body: string): void => {
     response.writeHead(status, { "content-type": "text/plain; version=0.0.4; charset=utf-8" });
     response.end(body);

@@ -9,7 +9,7 @@
  *       those only in an overflow, whose tasks keep one order because the root does not know their keys.
  */
 import type { Facts } from "../../state/log-machine.js";
-import type { TaskRequest } from "../requests.js";
+import type { PageWish, TaskRequest } from "../requests.js";
 import type { TaskRow } from "../rows.js";
 import type { Position } from "../sequences.js";
 
@@ -74,10 +74,8 @@ export interface LaneRead {
 }
 
 /** Asks for rows of several lanes, in the order of their numbers. */
-export interface PageRead {
+export interface PageRead extends PageWish {
   readonly lanes: readonly number[];
-  readonly offset: number;
-  readonly limit: number;
   readonly order: "oldest" | "newest" | "any";
   /** Leaves out tasks that were created later. */
   readonly untilMs: number;

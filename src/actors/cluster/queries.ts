@@ -1,10 +1,11 @@
 /** Reads over all shards of a kind: what a host answers, and how a caller gathers and merges the answers. */
+import type { WaitOptions } from "../../async/deadline.js";
 import { codeOf } from "../../mishaps.js";
 import { isUint } from "../../protocol/fields.js";
 import type { ActorDeadLetter, ActorView } from "../kind/views.js";
 import { toDeadLetter } from "../shard/messages.js";
 import { compareIds } from "../state/names.js";
-import type { ActorSummary, IndexValue, KindStore, StateWaitOptions } from "../state/state.js";
+import type { ActorSummary, IndexValue, KindStore } from "../state/state.js";
 import { attemptInParts } from "./large-answers.js";
 import type { Query, QueryAnswer, QueryOperation } from "./messages.js";
 import type { Router } from "./router.js";
@@ -38,7 +39,7 @@ interface Tallies {
   readonly byVersion: Tally;
 }
 
-type Read = (store: KindStore, query: Query, wait: StateWaitOptions) => Promise<Omit<QueryAnswer<unknown>, "shards">>;
+type Read = (store: KindStore, query: Query, wait: WaitOptions) => Promise<Omit<QueryAnswer<unknown>, "shards">>;
 
 /** The default of 100 dead letters fits, also if each is as large as the default allows. */
 const DEAD_LETTER_BYTES_MAX = 33_554_432;

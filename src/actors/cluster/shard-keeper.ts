@@ -12,7 +12,6 @@
  */
 import {
   type HostEntry,
-  type HostRejection,
   type HostReport,
   ownersOf,
   type ShardClaim,
@@ -22,29 +21,23 @@ import {
 import { floorsToReport, placeShards } from "../../../machines/actors/placement.js";
 import { compareVersions } from "../../../machines/actors/versions.js";
 import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
-import type { NodeRuntime } from "../../node/runtime.js";
 import { coalesced } from "../../time/turns.js";
 import type { ShardEnd } from "../shard/ports.js";
 import type { Shard } from "../shard/shard.js";
 import type { KindStore, ShardStore } from "../state/state.js";
 import { recordDeparture } from "./departures.js";
-import { Membership } from "./membership.js";
+import { Membership, type MembershipPort } from "./membership.js";
 import { ReleasedClaims } from "./released-claims.js";
 import { ShardSlot } from "./shard-slot.js";
 import { StorageMonitor } from "./storage-monitor.js";
 
-export interface ShardKeeperPort {
-  readonly runtime: NodeRuntime;
+export interface ShardKeeperPort extends Pick<MembershipPort, "runtime" | "leaseMs" | "answered" | "failed"> {
   readonly store: KindStore;
   readonly version: string;
-  readonly leaseMs: number;
   start(claim: ShardStore): Shard;
   letsPromisesFinish(): boolean;
   /** The list has changed. It includes this host. */
   listed(hosts: readonly HostEntry[]): void;
-  /** The root has answered. */
-  answered(rejection: HostRejection | null): void;
-  failed(error: unknown): void;
   incident(text: string): void;
 }
 

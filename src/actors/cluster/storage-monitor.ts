@@ -1,17 +1,11 @@
 /** Watches how one kind's host fares with its storage, and reports it: restarts, failures, and unlisted hosts. */
 import type { HostEntry } from "../../../machines/actors/hosts.js";
-import type { NodeCore } from "../../node/core/core.js";
-import type { KindStore, ShardStore } from "../state/state.js";
+import type { ShardStore } from "../state/state.js";
 import { ClaimWatchdog } from "./claim-watchdog.js";
-import type { Membership } from "./membership.js";
-import { Presence } from "./presence.js";
+import { Presence, type PresencePort } from "./presence.js";
 import { StorageHealth } from "./storage-health.js";
 
-export interface StorageMonitorPort {
-  readonly core: NodeCore;
-  readonly store: KindStore;
-  readonly leaseMs: number;
-  readonly membership: Membership;
+export interface StorageMonitorPort extends Pick<PresencePort, "core" | "store" | "leaseMs" | "membership"> {
   hasOpenShard(): boolean;
   /** Why the claim of a shard has not succeeded. */
   whyNot(shard: number): string;

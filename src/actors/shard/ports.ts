@@ -4,7 +4,7 @@ import type { Logger } from "../../node/options/options.js";
 import type { Clock, Random } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorAddress, ActorView, StepSource } from "../kind/views.js";
-import type { StoredEntry } from "../state/history.js";
+import type { EntryQuery, StoredEntry } from "../state/history.js";
 import type { ShardStore } from "../state/state.js";
 import type { HandoffPort, WaitingScan } from "./handoff-port.js";
 import type { InvocationHost } from "./invocation-host.js";
@@ -126,12 +126,9 @@ export interface ShardOptions extends ShardLimits {
   readonly host?: InvocationHost;
 }
 
-export interface HistoryRequest {
+export interface HistoryRequest extends Pick<EntryQuery, "after" | "limit" | "bytesMax"> {
   /** An incarnation, or how many incarnations to go back from the latest one. */
   readonly of: string | number;
-  readonly after: number;
-  readonly limit: number;
-  readonly bytesMax: number;
 }
 
 export interface HistoryPage {

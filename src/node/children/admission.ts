@@ -64,6 +64,7 @@ export interface AdmissionHost {
   readonly broadcaster: Broadcaster;
   readonly voice: Voice;
   refusalOf(id: string): Refusal | null;
+  /** The link of a path, now. */
   get(id: string): ChildLink | undefined;
   /** Adds a child that nobody declared. */
   join(id: string): ChildLink;

@@ -9,17 +9,10 @@
  * commands go there; the older process gets `shutdown.stop`, answers its command 20 s later, and takes leave.
  */
 import type { CallTable } from "../../calls/call-table.js";
-import type { NodeCore } from "../core/core.js";
 import type { ChildLink } from "./child-link.js";
-import type { Voice } from "./voice.js";
-import type { AdmissionPort } from "./admission.js";
+import type { AdmissionHost, AdmissionPort } from "./admission.js";
 
-export interface HandoverHost {
-  readonly core: NodeCore;
-  readonly voice: Voice;
-  /** The link of a path, now. */
-  get(id: string): ChildLink | undefined;
-}
+export type HandoverHost = Pick<AdmissionHost, "core" | "voice" | "get">;
 
 export interface HandoversPort extends Pick<AdmissionPort, "isCoordinating" | "owns"> {
   /** A process that a newer one followed has left its path, or is lost. */

@@ -1,13 +1,11 @@
 /** A session offered to a process that announced itself; it counts only once that process uses it. */
 import type { Epoch } from "../../../machines/node/epoch.js";
+import type { SessionOptions } from "../../session/channel.js";
 
-export interface Offer {
+export interface Offer extends SessionOptions {
   readonly boot: string;
   readonly attempt: number;
-  readonly session: string;
   readonly epoch: Epoch;
-  readonly version: number;
-  readonly broadcastStart: number;
   readonly offeredAtMs: number;
 }
 

@@ -6,10 +6,8 @@ import { compareEpochs, isEpochPossible } from "../../../machines/node/epoch.js"
 import type { ErrorDuplicate, ErrorFenced, Frame, Message, UnknownMessage } from "../../protocol/messages.js";
 import { rememberLatest } from "../../protocol/remember-latest.js";
 import { RateLimit } from "../../time/rate-limit.js";
-import type { NodeCore } from "../core/core.js";
 import type { ChildLink } from "./child-link.js";
-import type { Voice } from "./voice.js";
-import type { AdmissionPort } from "./admission.js";
+import type { AdmissionHost, AdmissionPort } from "./admission.js";
 
 /** What they bring about at the node. */
 export interface StrangersPort extends Pick<AdmissionPort, "isCoordinating" | "newerParentSeen"> {
@@ -18,10 +16,7 @@ export interface StrangersPort extends Pick<AdmissionPort, "isCoordinating" | "n
 }
 
 /** How they are answered. */
-export interface StrangersHost {
-  readonly core: NodeCore;
-  readonly voice: Voice;
-}
+export type StrangersHost = Pick<AdmissionHost, "core" | "voice">;
 
 /** Children that left whose farewells are remembered. */
 const FAREWELLS_MAX = 1_000;

@@ -1,12 +1,6 @@
 /** What users declare of a node's children and of how they are supervised. */
 import type { BackoffOptions } from "../../../machines/supervision/backoff.js";
-import type {
-  AutoShutdown,
-  ChildPlan,
-  RestartType,
-  Shutdown,
-  Strategy,
-} from "../../../machines/supervision/child-spec.js";
+import type { AutoShutdown, RestartType, Shutdown, Strategy } from "../../../machines/supervision/child-spec.js";
 import type { FailureDirective, SupervisorOptions } from "../../../machines/supervision/supervision.js";
 import { InvalidOptionError } from "../../errors.js";
 import { atLeast, callable, delay, flag, known, nonNegativeInteger, oneOf, record } from "../../option-checks.js";
@@ -14,6 +8,7 @@ import { assertNotReserved } from "../../protocol/client-path.js";
 import { assertToken } from "../../protocol/path.js";
 import { inProcess, type NodeFactory } from "../../supervision/in-process.js";
 import type { Starter } from "../../supervision/starter.js";
+import type { OwnedSpec } from "../../supervision/supervision.js";
 import { CHILD_DEFAULTS, SUPERVISION_DEFAULTS } from "./defaults.js";
 
 /** How a child is started and what follows its end; the same for all that come from one template. */
@@ -133,12 +128,9 @@ export interface ResolvedChildSpec {
   readonly owned: ResolvedOwnership | null;
 }
 
-export interface ResolvedOwnership {
+export interface ResolvedOwnership extends OwnedSpec {
   /** As it was declared. */
   readonly spec: OwnedChildSpec;
-  readonly starter: Starter;
-  readonly plan: ChildPlan;
-  readonly args: unknown;
   readonly progress: Required<ProgressRequirement> | null;
 }
 

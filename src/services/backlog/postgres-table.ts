@@ -4,6 +4,7 @@ import {
   type LaneRead,
   type NewRow,
   type PageRead,
+  type Pending,
   type StoredRow,
 } from "../../../machines/tasks/backlog/contract.js";
 import { InvalidOptionError } from "../../errors.js";
@@ -13,7 +14,7 @@ import type { Database } from "../../postgres/database.js";
 import { GENERATION } from "../../postgres/generation.js";
 import { type InboxAnswer, InboxPoll } from "../../postgres/inbox-poll.js";
 import { decodeRow, encodeRow } from "./row-codec.js";
-import type { BacklogTable, FindScope, Position, TableChange, TableStatus } from "../host/backlog/table.js";
+import type { BacklogTable, FindScope, Position, TableStatus } from "../host/backlog/table.js";
 
 type Selected = readonly [lane: number, number: number, id: string, task: string];
 
@@ -102,7 +103,7 @@ export class PostgresTable implements BacklogTable {
     );
   }
 
-  async write(from: Position, { flushed, rows, receipts }: TableChange): Promise<boolean> {
+  async write(from: Position, { flushed, rows, receipts }: Pending): Promise<boolean> {
     this.#mayHaveChanged();
     const own = receipts.filter(([lane]) => lane !== INBOX);
     const moved = await this.#database.rows(WRITE, [

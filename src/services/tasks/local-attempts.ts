@@ -28,10 +28,7 @@ export interface Outcome {
   readonly isFailure: boolean;
 }
 
-interface KeptOutcome extends Outcome {
-  readonly token: number;
-  readonly attempt: number;
-}
+type KeptOutcome = Outcome & Pick<LocalAttempt, "token" | "attempt">;
 
 /** Returns how long an attempt of a task or a step waits for an earlier one that ignores its signal and may never end. */
 export function hungAfterMs(timeoutMs = 0): number {

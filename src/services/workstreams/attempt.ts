@@ -1,5 +1,5 @@
 /** One attempt of a workstream, at the worker that runs it. */
-import { clip } from "../../../machines/workstreams/desk.js";
+import { clip, type StreamName } from "../../../machines/workstreams/desk.js";
 import {
   type AttemptEnd,
   type AttemptNews,
@@ -26,11 +26,9 @@ import { Bell, repeat } from "./waiting.js";
 import { SerialQueue } from "../../async/serial-queue.js";
 import { unlessAborted } from "../../async/abort.js";
 
-interface AttemptOptions {
+interface AttemptOptions extends StreamName {
   readonly line: Line;
   readonly lease: UsedLease;
-  readonly group: string;
-  readonly id: string;
   readonly token: number;
   readonly briefing: Briefing;
 }

@@ -8,11 +8,7 @@ import { isLiving, type SimulatedProcess } from "./process.js";
 import type { SimulatedHost } from "../world/simulated-host.js";
 
 /** Where a process is placed, and who started it. */
-export interface Place {
-  readonly host: SimulatedHost;
-  readonly owner: SimulatedProcess | null;
-  readonly isDetached: boolean;
-}
+export type Place = Pick<SimulatedProcess, "host" | "owner" | "isDetached">;
 
 /** The world in which processes are forked. */
 export interface Forks {

@@ -1,11 +1,10 @@
 /** Claims and reads the shards of one kind on a log. A shard's log is open only while this process owns or reads it. */
 import type { Tables } from "../../../../machines/state/log-machine.js";
-import { deadlineOf } from "../../../async/deadline.js";
+import { deadlineOf, type WaitOptions } from "../../../async/deadline.js";
 import { replayLog } from "../../../log/backup/image.js";
 import { elect, type Election } from "../../../log/elect.js";
 import type { Log } from "../../../log/log.js";
 import type { Clock, Random } from "../../../time/clock.js";
-import type { StateWaitOptions } from "../state.js";
 import type { ShardSource } from "../tables/table-kind.js";
 import type { TableClaim } from "../tables/table-shard.js";
 import { assertUsable } from "./format.js";
@@ -41,7 +40,7 @@ export class LogShards implements ShardSource {
     this.#options = options;
   }
 
-  async claim(shard: number, options: StateWaitOptions): Promise<TableClaim> {
+  async claim(shard: number, options: WaitOptions): Promise<TableClaim> {
     const { log, clock, random, shards, candidacies, closed } = this.#options;
     const name = this.#nameOf(shard);
     using deadline = deadlineOf(options, {

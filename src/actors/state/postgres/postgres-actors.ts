@@ -33,10 +33,7 @@ export interface PostgresActorState extends ActorState {
   migrate(): Promise<void>;
 }
 
-interface KindRow {
-  readonly shards: number;
-  readonly identity: string;
-}
+type KindRow = Pick<KindStore, "shards" | "identity">;
 
 const OPTIONS = ["connectionString", "pool", "schema", "autoMigrate", "shards", "concurrency", "statementTimeoutMs"];
 /** Of one statement. */

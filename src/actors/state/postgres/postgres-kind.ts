@@ -1,11 +1,11 @@
 /** One kind in PostgreSQL. The commits of its shards share statements, and so do their reads. */
 import { whenAborted } from "../../../async/abort.js";
-import { deadlineOf } from "../../../async/deadline.js";
+import { deadlineOf, type WaitOptions } from "../../../async/deadline.js";
 import { StateManagerError } from "../../../errors.js";
 import { GroupCommit } from "../../../async/group-commit.js";
 import type { Clock } from "../../../time/clock.js";
 import { assertShard } from "../names.js";
-import type { CommitOutcome, KindStore, PresenceRecord, ShardStore, StateWaitOptions } from "../state.js";
+import type { CommitOutcome, KindStore, PresenceRecord, ShardStore } from "../state.js";
 import { writeGroup } from "./commit-group.js";
 import { type KindConnection, PostgresShard, type QueuedCommit } from "./postgres-shard.js";
 import type { Announcement } from "./presence.js";
@@ -55,7 +55,7 @@ export class PostgresKind extends KindQueries implements KindStore {
     this.#claiming = new ShardClaims(options.sql, options.kind, options.lanes);
   }
 
-  async claim(shard: number, { signal, ...limit }: StateWaitOptions = {}): Promise<ShardStore> {
+  async claim(shard: number, { signal, ...limit }: WaitOptions = {}): Promise<ShardStore> {
     assertShard(shard, this.shards);
     signal?.throwIfAborted();
     const { sql, kind, clock } = this.#options;

@@ -1,4 +1,5 @@
 /** The queries over a whole kind. Every value of a filter is a parameter. */
+import type { WaitOptions } from "../../../async/deadline.js";
 import { Tally } from "../tally.js";
 import type {
   ActorCounts,
@@ -8,7 +9,6 @@ import type {
   DeadLetter,
   DeadLetterQuery,
   PageQuery,
-  StateWaitOptions,
   StoredActor,
 } from "../state.js";
 import {
@@ -35,7 +35,7 @@ export class KindQueries {
     this.#sql = sql;
   }
 
-  async list(query: PageQuery, wait?: StateWaitOptions): Promise<readonly ActorSummary[]> {
+  async list(query: PageQuery, wait?: WaitOptions): Promise<readonly ActorSummary[]> {
     return (await this.#page<SummaryRow>(query, SUMMARY_COLUMNS, wait)).map(summaryOf);
   }
 
@@ -43,7 +43,7 @@ export class KindQueries {
     return (await this.#page<ActorRow>(query, ACTOR_COLUMNS)).map(actorOf);
   }
 
-  async count(filter: ActorFilter = {}, wait: StateWaitOptions = {}): Promise<ActorCounts> {
+  async count(filter: ActorFilter = {}, wait: WaitOptions = {}): Promise<ActorCounts> {
     const where = new Conditions(this.kind, filter);
     const groups = await this.#sql.query<readonly [ActorStatus, string, readonly string[], number]>(
       `select json_build_array(status, version, states, count(*))::text as json from ${this.#sql.schema}.actors
@@ -57,7 +57,7 @@ export class KindQueries {
     return tally.counts;
   }
 
-  async deadLetters(query: DeadLetterQuery, wait: StateWaitOptions = {}): Promise<DeadLetter[]> {
+  async deadLetters(query: DeadLetterQuery, wait: WaitOptions = {}): Promise<DeadLetter[]> {
     const where = new Conditions(this.kind, query);
     const rows = await this.#sql.query<readonly [string, string, string, string, number, number]>(
       `select json_build_array(key, id, reason, encode(data, 'base64'), at_ms, expires_at_ms)::text as json
@@ -80,7 +80,7 @@ export class KindQueries {
     }));
   }
 
-  #page<Row>(query: PageQuery, columns: string, wait: StateWaitOptions = {}): Promise<Row[]> {
+  #page<Row>(query: PageQuery, columns: string, wait: WaitOptions = {}): Promise<Row[]> {
     const where = new Conditions(this.kind, query);
     if (query.format !== undefined) where.add("format = ?", toText(query.format));
     if (query.after !== undefined) where.add("id > ?", toText(query.after));

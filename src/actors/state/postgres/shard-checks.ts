@@ -5,7 +5,7 @@
 import { GroupCommit } from "../../../async/group-commit.js";
 import type { ClaimStatements } from "./claim-statements.js";
 import { toJsonList, toLimit } from "./encoding.js";
-import { PostReader } from "./post-reader.js";
+import { type PostClaim, PostReader } from "./post-reader.js";
 import type { Statements } from "./statements.js";
 
 export interface TokenQuery {
@@ -15,10 +15,7 @@ export interface TokenQuery {
 
 export type Tokens = readonly (readonly [shard: number, token: number])[] | null;
 
-export interface ExpiryQuery {
-  readonly kind: string;
-  readonly shard: number;
-  readonly token: number;
+export interface ExpiryQuery extends Omit<PostClaim, "ended"> {
   readonly now: number;
 }
 

@@ -1,11 +1,11 @@
 /** Runs statements within a time limit, and decides whether a write that failed may have been stored all the same. */
-import { Deadline } from "../../../async/deadline.js";
+import { Deadline, type WaitOptions } from "../../../async/deadline.js";
 import { StateManagerError } from "../../../errors.js";
 import { codeOf, propertyOf } from "../../../mishaps.js";
 import { functionCall } from "../../../postgres/cached-statements.js";
 import type { Database } from "../../../postgres/database.js";
 import { realClock } from "../../../time/real-clock.js";
-import type { StateWaitOptions, WriteFailure } from "../state.js";
+import type { WriteFailure } from "../state.js";
 
 export type StatementFailure = Exclude<WriteFailure, { readonly status: "fenced" }>;
 export type Written<Row> = { readonly status: "written"; readonly row: Row } | StatementFailure;
@@ -48,7 +48,7 @@ export class Statements {
   }
 
   /** Runs a query over a whole kind. The caller's time, if it is given, takes the place of the limit. @throws StateManagerError */
-  query<Row>(statement: string, values: unknown[], { timeoutMs, signal }: StateWaitOptions): Promise<Row[]> {
+  query<Row>(statement: string, values: unknown[], { timeoutMs, signal }: WaitOptions): Promise<Row[]> {
     const beginMs = this.#timeoutMs;
     return this.#database.longRead<Row>(statement, values, { timeoutMs: timeoutMs ?? beginMs, beginMs, signal });
   }

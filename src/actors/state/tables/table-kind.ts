@@ -1,5 +1,6 @@
 /** A kind whose shards are tables in memory. Its queries scan them. */
 import type { Tables } from "../../../../machines/state/log-machine.js";
+import type { WaitOptions } from "../../../async/deadline.js";
 import { matches } from "../filter.js";
 import { assertShard, compareIds } from "../names.js";
 import type {
@@ -11,7 +12,6 @@ import type {
   KindStore,
   PageQuery,
   ShardStore,
-  StateWaitOptions,
   StoredActor,
 } from "../state.js";
 import { Tally } from "../tally.js";
@@ -29,7 +29,7 @@ import { type TableClaim, TableShard } from "./table-shard.js";
 export type KindFacts = Pick<KindStore, "kind" | "shards" | "identity" | "isVolatile" | "isCentral" | "valueBytesMax">;
 
 export interface ShardSource {
-  claim(shard: number, options: StateWaitOptions): Promise<TableClaim>;
+  claim(shard: number, options: WaitOptions): Promise<TableClaim>;
   /**
    * Passes the shard's tables to `read`, and resolves when what it saw is known to be stored. Returns the tables if
    * they are a copy that was expensive to make.

@@ -2,9 +2,8 @@
 import type {
   BacklogLimits,
   LaneRead,
-  NewRow,
   PageRead,
-  Receipt,
+  Pending,
   StoredRow,
 } from "../../../../machines/tasks/backlog/contract.js";
 import type { TaskWish } from "../../../../machines/tasks/requests.js";
@@ -15,12 +14,6 @@ export interface Position {
   readonly flushed: number;
   /** Names this run of the server. After another one has begun, commits may be missing. */
   readonly generation: string;
-}
-
-export interface TableChange {
-  readonly flushed: number;
-  readonly rows: readonly NewRow[];
-  readonly receipts: readonly Receipt[];
 }
 
 export interface TableStatus {
@@ -37,7 +30,7 @@ export interface BacklogTable {
   /** Records the log that the table belongs to. @throws InvalidOptionError if that is another one */
   position(log: string): Promise<Position>;
   /** Inserts and deletes rows. Returns false, and does nothing, unless the table is at `from`. */
-  write(from: Position, change: TableChange): Promise<boolean>;
+  write(from: Position, change: Pending): Promise<boolean>;
   /** Moves the first rows to the inbox, and returns how many. Does nothing unless the table is at `at`. */
   moveToInbox(at: Position): Promise<number>;
   status(): Promise<TableStatus>;

@@ -4,18 +4,13 @@ import {
   type LaneRead,
   type NewRow,
   type PageRead,
+  type Pending,
   type StoredRow,
 } from "../../../../machines/tasks/backlog/contract.js";
 import { serialLimitOf } from "../../../../machines/tasks/sequences.js";
 import { sleep } from "../../../../src/async/sleep.js";
 import type { Random } from "../../../../src/index.js";
-import type {
-  BacklogTable,
-  FindScope,
-  Position,
-  TableChange,
-  TableStatus,
-} from "../../../../src/services/host/backlog/table.js";
+import type { BacklogTable, FindScope, Position, TableStatus } from "../../../../src/services/host/backlog/table.js";
 import type { Clock } from "../../../../src/time/clock.js";
 
 export class SimulatedTable implements BacklogTable {
@@ -47,7 +42,7 @@ export class SimulatedTable implements BacklogTable {
     return this.#run(() => ({ flushed: this.#flushed, generation: "" }));
   }
 
-  write(from: Position, { flushed, rows, receipts }: TableChange): Promise<boolean> {
+  write(from: Position, { flushed, rows, receipts }: Pending): Promise<boolean> {
     const stays = (row: StoredRow): boolean =>
       !receipts.some(([lane, number]) => lane === row.lane && number === row.number);
     return this.#run(() => {
