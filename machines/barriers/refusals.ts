@@ -2,8 +2,6 @@
 import type { Counts, Hall, Plan } from "./hall.js";
 import type { BarrierRefusal, BarriersOptions } from "./requests.js";
 
-type Limits = Required<BarriersOptions>;
-
 export function refuseUnknown(name: string): BarrierRefusal {
   return { code: "UNKNOWN_BARRIER", message: `there is no barrier ${name}: create it first`, details: { name } };
 }
@@ -37,7 +35,7 @@ export function refuseOther(name: string, options: readonly string[]): BarrierRe
 export function refuseSize(
   hall: Hall,
   expected: number,
-  { barriersMax, participantsMax }: Limits,
+  { barriersMax, participantsMax }: Required<BarriersOptions>,
 ): BarrierRefusal | null {
   if (expected > participantsMax) {
     const message = `a barrier has ${participantsMax} participants at most (participantsMax), not ${expected}: use barriers with a common parent`;

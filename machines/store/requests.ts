@@ -105,23 +105,11 @@ export interface StoreVersion {
   readonly by: string | null;
 }
 
-export interface StoreGot {
-  readonly type: "store.got";
-  /** Null if there is none. */
-  readonly entry: StoreVersion | null;
-}
-
-export interface StorePut {
-  readonly type: "store.put";
-  readonly version: number;
-}
-
-export interface StoreDeleted {
-  readonly type: "store.deleted";
-  readonly wasThere: boolean;
-}
-
-export type StoreResult = StoreGot | StorePut | StoreDeleted;
+export type StoreResult =
+  /** `entry` is null if there is none. */
+  | { readonly type: "store.got"; readonly entry: StoreVersion | null }
+  | { readonly type: "store.put"; readonly version: number }
+  | { readonly type: "store.deleted"; readonly wasThere: boolean };
 
 /** In the order of revisions, and those of one revision together. */
 interface StoreSince {

@@ -5,15 +5,10 @@ import { refuse, refuseLarge, refuseUnknownStream } from "./refusals.js";
 import type { FieldsOf, Letter, Refused, WorkstreamMessage } from "./requests.js";
 import { hasResult, isLost } from "./workstream.js";
 
-interface Sender {
-  readonly group: string;
-  readonly id: string | null;
-}
-
 /** Answers who gets it. */
 export function send(
   desk: Desk,
-  { group, id: from }: Sender,
+  { group, id: from }: { readonly group: string; readonly id: string | null },
   { to, body, isDurable }: Letter,
 ): readonly string[] | Refused {
   const refused = refuseLarge(desk, "the message", body) ?? (to === null ? null : refuseUnknownStream(desk, group, to));

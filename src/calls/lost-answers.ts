@@ -16,11 +16,6 @@ export function noteTarget(answer: Message, target: string): void {
   targets.set(answer, target);
 }
 
-/** What `LostAnswers.keep` reads of a session that ends. */
-interface EndingSession {
-  readonly unacknowledged: readonly Message[];
-}
-
 export class LostAnswers {
   #memory: RelayMemory | null = null;
   readonly #bytesMax: number;
@@ -30,7 +25,7 @@ export class LostAnswers {
   }
 
   /** Keeps the answers that `peer` has not acknowledged. `peer` is a child's id, or empty for the parent. */
-  keep(peer: string, { unacknowledged }: EndingSession): void {
+  keep(peer: string, { unacknowledged }: { readonly unacknowledged: readonly Message[] }): void {
     for (const message of unacknowledged) {
       if (message.kind !== "complete.command" && message.kind !== "error.command" && message.kind !== "command.reply")
         continue;

@@ -3,12 +3,7 @@
 /** Runs with the arguments behind its name; resolves to the exit code. */
 type Run = (args: readonly string[]) => Promise<number>;
 
-export interface Command {
-  readonly summary: string;
-  readonly load: () => Promise<Run>;
-}
-
-type Commands = Readonly<Record<string, Command>>;
+type Commands = Readonly<Record<string, { readonly summary: string; readonly load: () => Promise<Run> }>>;
 
 const APPLICATIONS: Commands = {
   dashboard: {

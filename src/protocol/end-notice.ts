@@ -19,7 +19,7 @@ export interface EndNotice {
   /** For people and logs. */
   readonly reason: string;
   /** Who says so: the node itself, its parent who knows it, or its parent who concludes it from silence. */
-  readonly speaker: EndSpeaker;
+  readonly speaker: (typeof END_SPEAKERS)[number];
   /** Time since the end, milliseconds: a notice is repeated. */
   readonly ageMs: number;
   /** The latest session of the node with its parent that the speaker knows; empty for none. */
@@ -27,8 +27,6 @@ export interface EndNotice {
   /** The session of what the node told all its children; empty when the speaker does not know it. */
   readonly broadcastSession: string;
 }
-
-export type EndSpeaker = (typeof END_SPEAKERS)[number];
 
 /** `kind` and `speaker` on the wire are places in these lists. */
 const END_KINDS = ["normal", "shutdown", "failed", "dependencyDown"] as const satisfies readonly ExitKind[];

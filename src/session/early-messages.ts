@@ -10,13 +10,8 @@ const EARLY_BYTES_MAX = 16 * 1024 * 1024;
 
 type Received = Message | UnknownMessage;
 
-interface Kept {
-  readonly message: Received;
-  readonly sinceMs: number;
-}
-
 export class EarlyMessages {
-  readonly #byNumber = new Map<number, Kept>();
+  readonly #byNumber = new Map<number, { readonly message: Received; readonly sinceMs: number }>();
   #bytes = 0;
 
   get isEmpty(): boolean {

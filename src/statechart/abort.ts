@@ -4,8 +4,6 @@ import { type AnyActorLogic, fromPromise } from "xstate";
 /** `STATE_EXITED`: the invocation is no longer wanted. `ACTOR_MOVED`: it will start again, later or elsewhere. */
 export type AbortCode = "STATE_EXITED" | "ACTOR_MOVED";
 
-type PromiseCreator = Parameters<typeof fromPromise>[0];
-
 const MESSAGES: Readonly<Record<AbortCode, string>> = {
   STATE_EXITED: "the machine no longer needs the invocation",
   ACTOR_MOVED: "the invocation was interrupted, and will start again later or elsewhere",
@@ -53,7 +51,7 @@ function outlineOf(source: string): string {
 }
 
 function wrap(logic: AnyActorLogic): AnyActorLogic {
-  const create = logic.config as PromiseCreator;
+  const create = logic.config as Parameters<typeof fromPromise>[0];
   const { start } = fromPromise((args) => {
     const controller = new AbortController();
     controllers.set(args.self, controller);

@@ -14,10 +14,8 @@ export interface ServerErrorsPort {
   resubscribe(): Promise<void>;
 }
 
-type Reason = TransportRejectedError["reason"];
-
 /** The server's texts. It sends no codes. */
-const REASONS: readonly (readonly [RegExp, Reason])[] = [
+const REASONS: readonly (readonly [RegExp, TransportRejectedError["reason"]])[] = [
   [/authentication expired/i, "credentialsExpired"],
   [/authentication revoked/i, "credentialsRevoked"],
   [/authorization.violation/i, "credentials"],

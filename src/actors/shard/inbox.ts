@@ -2,8 +2,6 @@
 import { encodePayload } from "../../protocol/payload.js";
 import type { Input } from "./steps.js";
 
-type Report = Extract<Input, { type: "report" }>;
-
 interface Entry {
   readonly input: Input;
   /** What it counts towards the limit of its invocation. */
@@ -56,7 +54,7 @@ export class Inbox {
   }
 
   /** The report that finds the limit exceeded fails its run, so the later reports of that run do not count. */
-  #pushReport(input: Report): void {
+  #pushReport(input: Extract<Input, { type: "report" }>): void {
     const waiting = (this.#bytes ??= new Map<number, number>()).get(input.serial) ?? 0;
     if (waiting === Infinity) return;
     const { report } = input;

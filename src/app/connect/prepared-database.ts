@@ -18,12 +18,10 @@ interface Catalog {
   readonly ledgers: readonly string[];
 }
 
-type LedgerState = readonly [version: number, oldestReader: number];
-
 interface Records {
   /** Null if only `migrate` has prepared the schema. */
   readonly claim: RecordedClaim | null;
-  readonly ledgers: Readonly<Partial<Record<string, LedgerState>>>;
+  readonly ledgers: Readonly<Partial<Record<string, readonly [version: number, oldestReader: number]>>>;
 }
 
 const CATALOG = `select json_build_object(

@@ -34,11 +34,9 @@ export interface CoordinationRun {
   stop(): void;
 }
 
-export type CoordinationOptions = BeginningOptions & Pick<ResolvedNodeOptions, "clock" | "inspect">;
-
 export function coordinationRun(
   id: string,
-  options: CoordinationOptions,
+  options: BeginningOptions & Pick<ResolvedNodeOptions, "clock" | "inspect">,
   hasUplink: boolean,
   port: EffectPort,
 ): CoordinationRun {

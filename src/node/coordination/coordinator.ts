@@ -12,8 +12,6 @@ import type { NodeCore } from "../core/core.js";
 import type { StateChange } from "../core/events.js";
 import { type CoordinationRun, coordinationRun } from "./coordination-run.js";
 
-type StateEntered = Extract<CoordinationEffect, { type: "state.entered" }>;
-
 export interface CoordinatorPort {
   readonly children: { call(): void };
   readonly reporter: { announceState(): void };
@@ -132,7 +130,7 @@ export class Coordinator {
     this.#core.tap?.stepped(event);
   }
 
-  #entered({ state, reasons, failure }: StateEntered): void {
+  #entered({ state, reasons, failure }: Extract<CoordinationEffect, { type: "state.entered" }>): void {
     const from = this.state;
     const atMs = this.#core.now();
     if (from === state) this.#enteredAtMs = atMs;

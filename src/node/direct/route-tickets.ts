@@ -24,12 +24,6 @@ export interface RouteTicketsPort {
   wakeAt(atMs: number): void;
 }
 
-interface HeldTicket {
-  readonly ticket: Ticket;
-  readonly issuer: string;
-  readonly validUntilMs: number;
-}
-
 const REQUEST_TIMEOUT_MS = 5_000;
 const RETRY_MIN_MS = 100;
 const RETRY_AFTER_DENIAL_MS = 20_000;
@@ -45,7 +39,7 @@ export class RouteTickets {
   readonly name: string;
   readonly #port: RouteTicketsPort;
   /** The newest first, then the last of the issuer before: members that have not met the new issuer take only that. */
-  #held: readonly HeldTicket[] = [];
+  #held: readonly { readonly ticket: Ticket; readonly issuer: string; readonly validUntilMs: number }[] = [];
   #lifetimeMs = 0;
   #dueAtMs = NEVER_MS;
   #askedAtMs = NEVER_MS;

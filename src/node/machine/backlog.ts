@@ -8,15 +8,10 @@ const CHANGE_BYTES = 256;
 /** How long a watcher may take between an answer and its next question before it loses its place, in milliseconds. */
 const GAP_MS = 5_000;
 
-interface Cursor {
-  readonly after: number;
-  readonly untilMs: number;
-}
-
 export class Backlog<Change extends { readonly number: number }> {
   readonly #core: NodeCore;
   readonly #bytesOf: (change: Change) => number;
-  readonly #cursors = new Map<string, Cursor>();
+  readonly #cursors = new Map<string, { readonly after: number; readonly untilMs: number }>();
   readonly #kept: { readonly change: Change; readonly bytes: number }[] = [];
   #bytes = 0;
   #isTrimDue = false;

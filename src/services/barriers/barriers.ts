@@ -138,14 +138,12 @@ function keepForGood(lease: UsedLease): void {
   kept.add(lease);
 }
 
-type Settle = (notice: BarrierNotice) => void;
-
 class OpenBarrier implements Barrier {
   readonly name: string;
   readonly #client: ServiceClient;
   readonly #awaited: Set<OpenBarrier>;
   /** Those who wait for the end of a generation. */
-  readonly #waiting = new Map<number, Set<Settle>>();
+  readonly #waiting = new Map<number, Set<(notice: BarrierNotice) => void>>();
   /** Ends of generations that came while an arrival was not answered yet: it may have been in one of them. */
   readonly #early = new Map<number, BarrierNotice>();
   /** Ends the waits when it is closed. */

@@ -65,7 +65,6 @@ import { WorkerGroup } from "./worker-group.js";
 export type { Task, Tasks };
 
 type Declared = DeclaredTask<never, unknown>;
-type Count = { readonly count: number };
 
 export interface TasksClientOptions extends ServiceOptions {
   /** The root's backlog, for `create` with `transaction`. The node keeps it for later calls. @default none */
@@ -172,7 +171,7 @@ class TasksOfNode implements Tasks {
     selection: TaskSelection,
     options: TaskActionOptions & BulkOptions = {},
     wait?: HostWaitOptions,
-  ): Promise<Count> {
+  ): Promise<{ readonly count: number }> {
     known("selection", record("selection", selection), SELECTION);
     if (Object.values(selection).every((each) => each === undefined))
       throw new InvalidOptionError("selection", selection, "at least one of state, type and capability");

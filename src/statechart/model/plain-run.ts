@@ -31,12 +31,6 @@ export interface PlainRunOptions {
   readonly actors?: ListedActors | undefined;
 }
 
-/** A pending timer. */
-export interface NextTimer {
-  readonly type: string;
-  readonly inMs: number;
-}
-
 const ignore = (): void => {};
 
 export class PlainRun {
@@ -71,7 +65,7 @@ export class PlainRun {
   }
 
   /** The pending timers, the earliest first. */
-  get timers(): readonly NextTimer[] {
+  get timers(): readonly { readonly type: string; readonly inMs: number }[] {
     const { timers, nowMs } = this.#timers;
     const pending = timers.map(({ event, dueAtMs }) => ({ type: event.type, inMs: dueAtMs - nowMs }));
     return pending.toSorted((left, right) => left.inMs - right.inMs);

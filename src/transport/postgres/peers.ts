@@ -1,15 +1,10 @@
 /** The other transports of the tree, and the subjects that each has subscribed to. */
 
-interface Peer {
-  readonly patterns: Set<string>;
-  silentBeats: number;
-}
-
 /** A peer is forgotten after so many of this process's own heartbeats, so a stall of this process does not count. */
 const SILENT_BEATS_MAX = 8;
 
 export class Peers {
-  readonly #peers = new Map<string, Peer>();
+  readonly #peers = new Map<string, { readonly patterns: Set<string>; silentBeats: number }>();
 
   /** Notes that a peer has sent something. Returns true if it was unknown. */
   heard(id: string): boolean {

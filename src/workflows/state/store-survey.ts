@@ -33,11 +33,6 @@ interface Cached {
   readonly nextDueMs: number;
 }
 
-interface Due {
-  readonly entries: readonly StoreVersion[];
-  readonly nextDueMs: number;
-}
-
 const indexed = ({ value }: StoreVersion): Indexed => value as Indexed;
 const positionOf = ({ key }: StoreVersion): number => Number(key.split("/")[3]);
 
@@ -108,7 +103,7 @@ export class StoreSurvey {
     from: string | undefined,
     nowMs: number,
     isWanted: (run: Indexed) => boolean,
-  ): Promise<Due> {
+  ): Promise<{ readonly entries: readonly StoreVersion[]; readonly nextDueMs: number }> {
     const entries: StoreVersion[] = [];
     for (let [after, limit, scanned] = [from, PEEK, 0]; ; limit = Math.min(4 * limit, FREE_MAX)) {
       const page = (await this.#store.list(prefix, { limit, ...(after !== undefined && { after }) })).entries;
