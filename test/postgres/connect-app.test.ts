@@ -97,6 +97,19 @@ async function inboxRows(schema = "fractal_tree"): Promise<number> {
 }
 
 describe("without a replica", () => {
+  it("logs a task that is dropped because its id belongs to another type", async () => {
+    await prepare("conflict");
+    await using shop = await connectApp({ name: "shop", storage, schema: "conflict" });
+    await shop.tasks.create(email, "first", { id: "o-1" });
+    await shop.tasks.create(task("refund", operation<string, void>()), "second", { id: "o-1" });
+    const warnings: object[] = [];
+    const warn = (fields: object): void => void warnings.push(fields);
+    await using app = await startTills({ storage, schema: "conflict", logger: { ...logger, warn } });
+    const conflict = { event: "task.idConflict", task: "o-1", type: "refund", existing: "email" };
+    await expect.poll(() => warnings).toContainEqual(expect.objectContaining(conflict));
+    expect((await app.tasks.get("o-1"))?.type).toBe("email");
+  });
+
   it("stores every kind of work behind PgBouncer in transaction mode, also in transactions", async () => {
     await prepare("pooled");
     await using pooler = await startPgBouncer(postgres);

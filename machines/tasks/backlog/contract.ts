@@ -163,6 +163,8 @@ interface RowsRequest {
 export interface Taken {
   readonly count: number;
   readonly full: readonly number[];
+  /** The rows that created no task, because a task of the type `existing` has their id or key. */
+  readonly conflicts?: readonly (readonly [id: string, type: string, existing: string])[];
 }
 
 export type FeederRequest<Type extends keyof FeederCalls = keyof FeederCalls> = {

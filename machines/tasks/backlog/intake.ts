@@ -83,7 +83,8 @@ function wakePositionOf(board: Board, { lane, number, id, task: row }: StoredRow
 
 /** Creates the tasks of rows in the inbox, as `create` does. A task that is rejected becomes a dead letter. */
 export function ingestRows(board: Board, rows: readonly StoredRow[]): Taken {
-  return eachRow(board, rows, (stored, { id, type, input, by, creator, ...task }, row) => {
+  const conflicts: [string, string, string][] = [];
+  const taken = eachRow(board, rows, (stored, { id, type, input, by, creator, ...task }, row) => {
     take(board, stored);
     const createdMs = task.createdMs === NOT_CREATED ? board.nowMs : task.createdMs;
     const wish = { ...row[1], id, type, input } as TaskWish;
@@ -91,9 +92,11 @@ export function ingestRows(board: Board, rows: readonly StoredRow[]): Taken {
     if ("refusal" in outcome) {
       const { code, message } = outcome.refusal;
       bury(board, id, [type, row[1], by, creator, createdMs, null, input], `${message} (${code})`);
-    }
+    } else if (outcome.type === "task.known" && outcome.otherType !== undefined)
+      conflicts.push([outcome.id, type, outcome.otherType]);
     return true;
   });
+  return { ...taken, conflicts };
 }
 
 /** `handle` returns false if the row's lane has no room. The lane's later rows then stay, too (BKL3). */

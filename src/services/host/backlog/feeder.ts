@@ -30,6 +30,7 @@ import { TableWriter, type TableWriterPort } from "./table-writer.js";
 export interface FeederPort extends MachinePort, Pick<TableWriterPort, "log" | "term" | "table" | "rebuilt"> {
   /** The table cannot be used. The feeder tries again. */
   failed(error: unknown): void;
+  conflicted?(id: string, type: string, existing: string): void;
 }
 
 /** A client's request cannot be decided now, and the client is to send it again. */
@@ -281,7 +282,8 @@ export class Feeder {
   /** Has the machine deal with all rows, in as many decisions as that takes. */
   async #take(type: RowsCall, all: readonly StoredRow[], loaded = NO_ROWS): Promise<void> {
     for (let rows = all; rows.length > 0;) {
-      const { count, full } = await this.#takeFirst(type, rows, loaded);
+      const { count, full, conflicts = [] } = await this.#takeFirst(type, rows, loaded);
+      for (const conflict of conflicts) this.#port.conflicted?.(...conflict);
       const fullLanes = new Set(full);
       rows = rows.slice(count).filter(({ lane }) => !fullLanes.has(lane));
     }

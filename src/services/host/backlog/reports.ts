@@ -1,11 +1,12 @@
 /** Tells operators of trouble with the backlog. */
+import { IdConflictError } from "../../../errors.js";
 import { textOf, toError } from "../../../mishaps.js";
 import { coreOf } from "../../../node/core/endpoint-core.js";
 import type { Node } from "../../../node/node.js";
 import { LogLimiter } from "../log-limiter.js";
 import type { FeederPort } from "./feeder.js";
 
-export function backlogReports(node: Node): Pick<FeederPort, "failed" | "rebuilt"> {
+export function backlogReports(node: Node): Pick<FeederPort, "failed" | "conflicted" | "rebuilt"> {
   const { path } = node;
   const log = coreOf(node)?.log;
   const limiter = new LogLimiter(node.clock);
@@ -14,6 +15,10 @@ export function backlogReports(node: Node): Pick<FeederPort, "failed" | "rebuilt
       if (limiter.admit() === null) return;
       const message = `the backlog cannot be used, so its tasks wait: ${textOf(error)}`;
       log?.warn({ event: "backlog.unavailable", path, err: toError(error) }, message);
+    },
+    conflicted: (task, type, existing) => {
+      const { message } = new IdConflictError("task type", task, existing, type);
+      log?.warn({ event: "task.idConflict", path, task, type, existing }, message);
     },
     rebuilt: (rows) =>
       log?.warn(
