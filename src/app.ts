@@ -29,6 +29,7 @@ export {
   NotHostedError,
   OrchestrationError,
   PayloadTooLargeError,
+  RaftMemberError,
   RequestRefusedError,
   StaleTokenError,
   StateManagerError,
