@@ -1,7 +1,6 @@
 /** `fractal-tree raft init` and `fractal-tree raft recover`: the two verbs that work on a stopped member's folder. */
 import { present } from "../../observe/params.js";
 import { initRaftCluster, inspectRaftFolder, type RaftSurvivor, recoverRaftCluster } from "../../raft.js";
-import { othersOf } from "../../raft/recovery/recover.js";
 import { formatCount, formatTable } from "../format.js";
 import { folderOf } from "../storage.js";
 import { FLAG, parseOptions, TEXT, UsageError, wholeNumber } from "../usage.js";
@@ -70,7 +69,7 @@ function describeRisk(survivor: RaftSurvivor, dir: string): string {
     return [name, time, position.term, position.index, position.token, formatCount(count), unconfirmedEntries];
   });
   const heads = ["LOG", "LAST WRITE", "TERM", "RECORD", "REVISIONS UP TO", "ROWS", "UNCONFIRMED"];
-  const others = othersOf(survivor).join(", ");
+  const others = survivor.voters.filter((voter) => voter !== survivor.member).join(", ");
   const lost = `- Writes that only ${others} received are lost, even if they were acknowledged. These are any after the last write
   above, and any log that is not listed. If another folder has survived, compare: use the highest TERM, then RECORD.`;
   return [

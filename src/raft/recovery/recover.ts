@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { LogPosition } from "../../../machines/log/restored-state.js";
-import { union, without } from "../../../machines/raft/configuration.js";
+import { union } from "../../../machines/raft/configuration.js";
 import type { Saved } from "../../../machines/raft/messages.js";
 import type { WaitOptions } from "../../async/deadline.js";
 import { InvalidOptionError } from "../../errors.js";
@@ -102,11 +102,6 @@ export async function recoverRaftCluster(
   } finally {
     await folder.close();
   }
-}
-
-/** Returns the members whose disks may hold writes that the survivor lacks. */
-export function othersOf({ voters, member }: RaftSurvivor): readonly string[] {
-  return without(voters, [member]);
 }
 
 async function digestOf(file: string): Promise<string> {
