@@ -30,7 +30,7 @@ export interface Term {
   readonly signal: AbortSignal;
   /** Whether nobody else can lead at this moment. It may become true again after an outage, unlike `signal`. */
   readonly isSure: boolean;
-  /** Resolves when another one may lead, or does: after an outage that others did not use, the term goes on. */
+  /** Resolves when this process resigns or learns that it has lost the term, which can be late. Stop work by `signal`. */
   readonly ended: Promise<void>;
   /** Calls back whenever `isSure` changes. */
   onSurety(listener: (isSure: boolean) => void): Subscription;

@@ -24,7 +24,7 @@ export interface ChildTemplate {
   readonly shutdown?: Shutdown;
   /** Its end by itself can shut this node down, see `autoShutdown`; not for permanent children. @default false */
   readonly significant?: boolean;
-  /** Without it the node cannot be SYNCHRONIZED or start, and its failure fails the node. @default false */
+  /** The node needs it to start and to be SYNCHRONIZED. If it is remote, its failure fails the node. @default false */
   readonly critical?: boolean;
   /** From the call of `start` until its subtree is ready, milliseconds; longer is a failed start. @default 15_000 */
   readonly startTimeoutMs?: number;
