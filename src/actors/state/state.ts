@@ -31,7 +31,9 @@ export interface ActorState extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-export interface OpenKindOptions extends WaitOptions {
+type StateWaitOptions = Pick<WaitOptions, "timeoutMs" | "signal">;
+
+export interface OpenKindOptions extends StateWaitOptions {
   /** The number of shards if the kind is new (AST4). @default that of the state */
   readonly shards?: number;
   /** The node's clock. @default real time */
@@ -60,7 +62,7 @@ export interface KindStore {
    * waits until an owner in another process has released the shard or has fallen silent. PostgreSQL ignores `signal` once
    * the statement is sent, because the caller must learn that it has taken the shard.
    */
-  claim(shard: number, options?: WaitOptions): Promise<ShardStore>;
+  claim(shard: number, options?: StateWaitOptions): Promise<ShardStore>;
   /**
    * Writes the record of a host, which expires after `ttlMs`, and returns the kind's other records that have not expired.
    * Rejects if this process cannot write. Only a storage in which a claim takes a shard from a live owner needs it.
@@ -72,12 +74,12 @@ export interface KindStore {
    */
   prepareHistory?(): Promise<void>;
   /** Returns up to `limit` matching actors in the order of `compareIds`. */
-  list(query: PageQuery, options?: WaitOptions): Promise<readonly ActorSummary[]>;
+  list(query: PageQuery, options?: StateWaitOptions): Promise<readonly ActorSummary[]>;
   /** As `list`, with snapshots. For the dry run of a migration. Later pages may be as old as the first. */
   scan(query: PageQuery): Promise<readonly StoredActor[]>;
-  count(filter?: ActorFilter, options?: WaitOptions): Promise<ActorCounts>;
+  count(filter?: ActorFilter, options?: StateWaitOptions): Promise<ActorCounts>;
   /** Returns the latest dead letters, newest first. */
-  deadLetters(query: DeadLetterQuery, options?: WaitOptions): Promise<readonly DeadLetter[]>;
+  deadLetters(query: DeadLetterQuery, options?: StateWaitOptions): Promise<readonly DeadLetter[]>;
 }
 
 /** Says that a host is running. */
