@@ -1,9 +1,14 @@
 /** The endpoints by which Kubernetes, a load balancer or a script asks whether a process lives, and whether it is ready. */
 import type { AddressInfo } from "node:net";
 import { InvalidOptionError } from "../errors.js";
-import type { HttpResponse } from "../http-requests.js";
 import { known, record, withMethods } from "../option-checks.js";
 import type { Node } from "./node.js";
+
+/** What is used of a response of `node:http`, Express, or Fastify's `reply.raw`. */
+export interface HttpResponse {
+  writeHead(status: number, headers: Record<string, string>): unknown;
+  end(body: string): unknown;
+}
 
 /** Answers `/livez` and `/readyz`; returns false for any other request, which it leaves alone. */
 export type HealthHandler = (request: { readonly url?: string | undefined }, response: HttpResponse) => boolean;

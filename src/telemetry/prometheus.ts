@@ -1,5 +1,5 @@
 /** Metrics in Prometheus' text format, version 0.0.4. */
-import type { HttpResponse } from "../http-requests.js";
+import type { HttpResponse } from "../node/health.js";
 import { textOf } from "../mishaps.js";
 import type { Telemetry } from "../node/node.js";
 import { METRIC_NAMES, type MetricName, METRICS, prometheusName } from "./catalogue.js";
