@@ -3,7 +3,7 @@ import type { Log } from "./log.js";
 
 const hints = new WeakMap<Log, () => boolean>();
 
-/** Whoever gives the hint must also call `checkLog` when the leader announces its end. */
+/** The caller must also call `checkLog` when the leader announces its end. */
 export function setLeaderHint(log: Log, isHeard: () => boolean): void {
   hints.set(log, isHeard);
 }
