@@ -2,8 +2,10 @@
 import { CALM_MS, lengthOf, overlaps, type Span } from "../calm.js";
 import { groupBy } from "../check.js";
 import { broken, type Finding, held, undecided } from "../finding.js";
-import { type Execution, type History, type Task } from "../history.js";
+import { type History, type Task } from "../history.js";
 import { EXPLAIN_AGAIN_MS, NAMES_A_BOUND, PAUSED_TYPE, type RecordOf, recordsOf } from "../records.js";
+import { heldUpSpans } from "./held-up.js";
+import { blockedSpans, type Isolation, isolationsIn } from "./isolation.js";
 import { checkOwnSlots, isReceipt } from "./receipts.js";
 
 /** How many tasks of the other priority may start for each of its own that waits, and in addition. */
@@ -12,17 +14,23 @@ const TURNS = { each: 3, extra: 8 };
 export function* dueWorkStarts(history: History): Iterable<Finding> {
   for (const stall of recordsOf([...history.records, ...(history.restore?.records ?? [])], "stalled"))
     yield broken("work after a fault", `the application stalled: ${stall.what}`, [stall]);
-  yield* checkIdleSlots(history);
-  yield* checkOwnSlots(history, isolationSpans(history));
+  const isolations = isolationsIn(history);
+  const blocked = blockedSpans(history, isolations);
+  yield* checkIdleSlots(history, isolations, blocked);
+  yield* checkOwnSlots(history, blocked);
   for (const [campaign, tasks] of groupBy(history.tasks, (task) => task.campaign))
     if (campaign !== undefined) yield* tasks.flatMap((task) => checkTurns(history, task, tasks));
 }
 
-function* checkIdleSlots(history: History): Iterable<Finding> {
+function* checkIdleSlots(
+  history: History,
+  isolations: readonly Isolation[],
+  blocked: readonly Span[],
+): Iterable<Finding> {
   const situation = "a due task";
   const explanations = groupBy(history.of("explained"), ({ work }) => work);
   const byLimit = groupBy(history.tasks, ({ limitKey }) => limitKey);
-  const busy = [...fullSpans(history), ...isolationSpans(history)];
+  const busy = [...fullSpans(history), ...blocked];
   for (const task of history.tasks) {
     const { work, limitKey, executions, accepted, creating } = task;
     if (accepted === undefined || task.isCancelled || (task.sharedId ?? task.replaces) !== undefined) continue;
@@ -32,14 +40,18 @@ function* checkIdleSlots(history: History): Iterable<Finding> {
       continue;
     }
     const sharing = limitKey === undefined ? [] : (byLimit.get(limitKey) ?? []);
-    const limited = sharing.flatMap((each) => each.executions.map(({ span }) => span));
-    const idle = history.calm.longStretchIn(waited, [...busy, ...limited, ...pausesOf(history, task)]);
+    const limited = sharing.flatMap((each) => [
+      ...each.executions,
+      ...isolations.filter((one) => one.work === each.work),
+    ]);
+    const excused = [...busy, ...limited.map(({ span }) => span), ...pausesOf(history, task)];
+    const idle = history.calm.longStretchIn(waited, excused);
     if (idle === undefined) {
       yield held(situation);
       continue;
     }
     const explained = explanations.get(work)?.findLast((each) => describes(each, idle));
-    if (mayWaitForBound(history, waited, explained?.explanation)) yield undecided(situation);
+    if (mayWaitForBound(history, task, excused, explained?.explanation)) yield undecided(situation);
     else {
       const what = `${work} was due for ${Math.round(lengthOf(idle))} calm ms beside an idle slot`;
       yield broken(situation, what, [creating, accepted, explained, executions[0]?.start]);
@@ -54,10 +66,19 @@ function describes({ atMs, explanation }: RecordOf<"explained">, [fromMs, toMs]:
 }
 
 /** If the task was not explained at the time, or a pause hid the cause, only the log can name the bound. */
-function mayWaitForBound(history: History, waited: Span, explanation: string | undefined): boolean {
+function mayWaitForBound(
+  history: History,
+  task: Task,
+  excused: readonly Span[],
+  explanation: string | undefined,
+): boolean {
   if (explanation !== undefined && !explanation.includes("until the type is resumed"))
     return NAMES_A_BOUND.test(explanation);
-  return history.of("logged").some(({ event, atMs }) => event === "tasks.heldUp" && overlaps(waited, [atMs, atMs + 1]));
+  const waited = waitOf(history, task);
+  const isLogged = history
+    .of("logged")
+    .some(({ event, atMs }) => event === "tasks.heldUp" && overlaps(waited, [atMs, atMs + 1]));
+  return isLogged && history.calm.longStretchIn(waited, [...excused, ...heldUpSpans(history, task)]) === undefined;
 }
 
 function waitOf({ endMs }: History, { storedIn, dueMs = 0, executions }: Task): Span {
@@ -75,23 +96,6 @@ function fullSpans(history: History): Span[] {
     const running = handlers.filter(({ span }) => span[0] <= atMs && atMs < span[1]);
     const slots = history.plan.slots * history.workersIn([atMs, atMs + 1]).length;
     return running.length < slots - 1 ? [] : [[atMs, Math.min(...running.map(({ span }) => span[1]))]];
-  });
-}
-
-/**
- * A task that has lost its process twice runs alone, and other tasks wait before and during that attempt. A process that
- * only stalled counts if the task went to another one, because the root could not know better at the time.
- */
-function isolationSpans(history: History): Span[] {
-  const handlers = history.executions.filter(({ start }) => start.step === undefined);
-  return [...groupBy(handlers, ({ start }) => start.id).values()].flatMap((executions): Span[] => {
-    const [first, last] = [executions[0], executions.at(-1)] as [Execution, Execution];
-    const endMs = last.end?.outcome === "returned" ? last.span[1] : Infinity;
-    const ends = history.workersIn([first.span[0], last.span[0]]).filter(({ goneMs }) => goneMs < endMs);
-    const interrupted = executions.filter(({ end, abort }) => end === undefined || abort !== undefined);
-    const moved = interrupted.filter(({ start }) => start.process !== last.start.process);
-    const isAlone = (interrupted.length > 0 && ends.length >= 2) || moved.length >= 2;
-    return isAlone ? [[first.span[0], last.span[1]]] : [];
   });
 }
 

@@ -3,6 +3,7 @@ import type { Span } from "../calm.js";
 import { broken, type Finding, held, undecided, unfinished } from "../finding.js";
 import { type Execution, type History, indexBy } from "../history.js";
 import { RECEIPT_SLOTS, receiptOf } from "../records.js";
+import { heldUpSpans } from "./held-up.js";
 
 export function isReceipt({ start }: Execution): boolean {
   return start.work.startsWith(receiptOf(""));
@@ -49,13 +50,14 @@ function* checkLimit(receipts: readonly Execution[]): Iterable<Finding> {
 function* checkStarts(history: History, busy: readonly Span[]): Iterable<Finding> {
   const situation = "a due task with slots of its own";
   const events = history.of("acknowledged").filter(({ work }) => work === "event");
-  const heldUp = history.of("logged").filter(({ event }) => event === "tasks.heldUp");
+  const heldUp = heldUpSpans(history, { taskType: "receipt" });
   for (const [id, acknowledged] of indexBy(events, (event) => event.id)) {
     const start = history.executionsOf(receiptOf(id))[0]?.start;
     if (start === undefined) continue;
-    const idle = history.calm.longStretchIn([acknowledged.atMs, start.atMs], busy);
+    const waited: Span = [acknowledged.atMs, start.atMs];
+    const idle = history.calm.longStretchIn(waited, busy);
     if (idle === undefined) yield held(situation);
-    else if (heldUp.some(({ atMs }) => atMs < start.atMs)) yield undecided(situation);
+    else if (history.calm.longStretchIn(waited, [...busy, ...heldUp]) === undefined) yield undecided(situation);
     else yield broken(situation, `${start.work} waited while its own slots were idle`, [acknowledged, start]);
   }
 }

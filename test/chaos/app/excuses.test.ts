@@ -1,0 +1,208 @@
+/** Each excuse of the rules gets pairs of made-up histories: the promise allows the first, and forbids the second. */
+import { describe, expect, it } from "vitest";
+import { judge } from "./judge.js";
+import { at, create, execute, fault, runWith, worker } from "./made-up-history.js";
+import { type Release, RELEASES } from "./plan.js";
+import { type AppRecord, receiptOf, type TaskSpec } from "./records.js";
+
+type Pair = readonly [name: string, history: (isBroken: boolean) => AppRecord[]];
+
+const LANE = { limitKey: "lane", isOrdered: true };
+const TIMED_OUT = "TaskRevokedError: task p was taken back: it took longer than 450 ms";
+const LEASE_LOST = "LeaseLostError: the lease was lost";
+const KEYS_MAX = "7 tasks wait behind keys beyond keysMax: raise the backlog's keysMax";
+
+function itJudges(promise: number, message: string, pairs: readonly Pair[]): void {
+  const violationsIn = (records: AppRecord[]) =>
+    judge(records).verdicts[promise - 1]?.violations.map(({ what }) => what);
+
+  describe.each(pairs)("%s", (_, history) => {
+    it("excuses what the promise allows", () => {
+      expect(violationsIn(history(false))).toEqual([]);
+    });
+
+    it("reports what the promise forbids", () => {
+      expect(violationsIn(history(true))).toEqual([expect.stringContaining(message)]);
+    });
+  });
+}
+
+/** An attempt of the task `p` on `r2`, whose signal aborts after 450 ms. */
+function aborted(fromMs: number, reason: string): AppRecord[] {
+  return [
+    ...execute(fromMs, fromMs + 460, "p", { process: "r2", outcome: "aborted" }),
+    at(fromMs + 450, { type: "aborted", execution: `p@${fromMs}`, reason }, "r2"),
+  ];
+}
+
+function secondWorkerUntil(goneMs: number): AppRecord[] {
+  const records = worker("r2", 0, RELEASES[0] as Release).filter(({ atMs }) => atMs < goneMs);
+  return [...records, at(goneMs, { type: "gone", replica: "r2" }, "driver")];
+}
+
+/** The worker `r2` loses its lease twice while it runs `p`, and is gone at 4 s. The run is calm from 8.5 s on. */
+function lostTwice(reason = LEASE_LOST): AppRecord[] {
+  return [...secondWorkerUntil(4_000), ...fault(1_000, 4_000), ...aborted(1_000, reason), ...aborted(2_000, reason)];
+}
+
+function waiting(fromMs: number, toMs: number, more: Partial<TaskSpec> = {}): AppRecord[] {
+  return [...create(fromMs, "t", more), ...execute(toMs, toMs + 100, "t")];
+}
+
+function heldUp(atMs: number, message: string): AppRecord {
+  return at(atMs, { type: "logged", event: "tasks.heldUp", message });
+}
+
+function retriesOf(type: string): string {
+  const reason = `the tasks of the type ${type} that wait for a retry fill their quarter of tasksMax (200)`;
+  return `7 due tasks stay in the backlog, because ${reason}: cancel tasks, or raise tasksMax`;
+}
+
+/** The receipt of an event at 1 s starts at 30 s. */
+function lateReceipt(line: AppRecord): AppRecord[] {
+  const acknowledged = at(1_000, { type: "acknowledged", work: "event", id: "e" });
+  return runWith([at(1, { type: "enqueues" }), acknowledged, line, execute(30_000, 30_100, receiptOf("e"))]);
+}
+
+describe("a task that runs alone", () => {
+  itJudges(3, "t was due for", [
+    [
+      "has lost its process twice, and has not just timed out without a fault",
+      (isBroken) => {
+        const timeouts = [
+          worker("r2", 0, RELEASES[0] as Release),
+          aborted(1_000, TIMED_OUT),
+          aborted(2_000, TIMED_OUT),
+        ];
+        return runWith([...(isBroken ? timeouts : [lostTwice()]), execute(2_900, 30_000, "p"), waiting(3_000, 30_000)]);
+      },
+    ],
+    [
+      "has not just left handlers behind that never end",
+      (isBroken) => {
+        const hung = [1_000, 2_000].flatMap((atMs) => aborted(atMs, TIMED_OUT)).filter(({ type }) => type !== "ended");
+        const before = isBroken ? [...worker("r2", 0, RELEASES[0] as Release), ...hung] : lostTwice();
+        return runWith([before, execute(2_900, 30_000, "p"), waiting(3_000, 30_000)]);
+      },
+    ],
+    [
+      "has not just timed out during a fault",
+      (isBroken) =>
+        runWith([lostTwice(isBroken ? TIMED_OUT : LEASE_LOST), execute(5_000, 30_000, "p"), waiting(9_000, 30_000)]),
+    ],
+    [
+      "holds others up for 30 seconds at most",
+      (isBroken) => runWith([lostTwice(), execute(5_000, 50_000, "p"), waiting(9_000, isBroken ? 50_000 : 35_000)]),
+    ],
+    [
+      "holds up only its own replica",
+      (isBroken) =>
+        runWith([
+          lostTwice(),
+          isBroken ? worker("r3", 0, RELEASES[0] as Release) : [],
+          execute(5_000, 30_000, "p"),
+          waiting(9_000, 30_000),
+        ]),
+    ],
+    [
+      "holds up its own key on other replicas while it waits",
+      (isBroken) =>
+        runWith([
+          lostTwice(),
+          worker("r3", 0, RELEASES[0] as Release),
+          create(900, "p", { limitKey: isBroken ? "other" : "lane" }),
+          execute(500, 30_000, "other"),
+          execute(30_000, 30_100, "p"),
+          waiting(9_000, 30_100, LANE),
+        ]),
+    ],
+    [
+      "waits only while another handler runs",
+      (isBroken) =>
+        runWith([
+          lostTwice(),
+          execute(500, isBroken ? 9_000 : 30_000, "other"),
+          execute(30_000, 30_100, "p"),
+          waiting(9_000, 30_100),
+        ]),
+    ],
+    [
+      "holds nothing up before its second loss",
+      (isBroken) =>
+        runWith([
+          secondWorkerUntil(isBroken ? 26_000 : 4_000),
+          fault(1_000, 2_000),
+          aborted(1_000, LEASE_LOST),
+          execute(6_000, 30_000, "other"),
+          fault(isBroken ? 25_000 : 2_500, isBroken ? 26_000 : 3_500),
+          aborted(isBroken ? 25_000 : 2_500, LEASE_LOST),
+          execute(30_000, 30_100, "p"),
+          waiting(9_000, 30_100),
+        ]),
+    ],
+  ]);
+});
+
+describe.each([{ inTransaction: true }, { isConnected: true }] as const)("a task in the inbox, with %o", (how) => {
+  const overtakenAt = (dueMs: number, createdMs = 500): AppRecord[] => [
+    ...create(1_000, "a", { ...LANE, ...how }),
+    ...create(createdMs, "b", { ...LANE, dueMs }),
+    ...execute(15_100, 15_200, "b"),
+    ...execute(15_300, 15_400, "a"),
+  ];
+
+  itJudges(4, "b overtook a", [
+    ["is overtaken only until the root has read it", (isBroken) => runWith([overtakenAt(isBroken ? 15_000 : 1_500)])],
+    [
+      "stays unread for as long as a fault lasts",
+      (isBroken) => runWith([fault(1_100, isBroken ? 2_000 : 14_000), overtakenAt(15_000)]),
+    ],
+    ["is overtaken only by a delayed task", (isBroken) => runWith([overtakenAt(isBroken ? 100 : 1_500, 1_200)])],
+    [
+      "has been read once it has started",
+      (isBroken) => runWith([overtakenAt(2_000), isBroken ? execute(1_300, 1_400, "a", { outcome: "aborted" }) : []]),
+    ],
+  ]);
+});
+
+describe("the warning tasks.heldUp", () => {
+  itJudges(3, "t was due for", [
+    [
+      "must name a bound",
+      (isBroken) => runWith([waiting(1_000, 30_000), heldUp(2_000, isBroken ? "anything" : retriesOf("job"))]),
+    ],
+    [
+      "must name the task's type for tasksMax",
+      (isBroken) => runWith([waiting(1_000, 30_000), heldUp(2_000, retriesOf(isBroken ? "mail" : "job"))]),
+    ],
+    [
+      "may name the type of an earlier task with the same key",
+      (isBroken) =>
+        runWith([
+          create(900, "earlier", { taskType: "mail", limitKey: isBroken ? "other" : "lane" }),
+          execute(29_800, 29_900, "earlier"),
+          waiting(1_000, 30_000, LANE),
+          heldUp(2_000, retriesOf("mail")),
+        ]),
+    ],
+    [
+      "applies keysMax only to a task with a key",
+      (isBroken) => runWith([waiting(1_000, 30_000, isBroken ? {} : LANE), heldUp(2_000, KEYS_MAX)]),
+    ],
+    [
+      "does not explain the time before it",
+      (isBroken) => runWith([waiting(1_000, 30_000, LANE), heldUp(isBroken ? 29_000 : 2_000, KEYS_MAX)]),
+    ],
+  ]);
+
+  itJudges(3, "receipt of e waited", [
+    [
+      "must name the type of a receipt",
+      (isBroken) => lateReceipt(heldUp(2_000, retriesOf(isBroken ? "job" : "receipt"))),
+    ],
+    [
+      "explains a receipt's wait for a minute",
+      (isBroken) => lateReceipt(heldUp(isBroken ? -50_000 : 500, retriesOf("receipt"))),
+    ],
+  ]);
+});
