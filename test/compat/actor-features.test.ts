@@ -40,6 +40,8 @@ function kindOf({ actorKind, sendToActor }: Release, isLast: boolean, started: (
 it.for([
   ["current", PREVIOUS],
   [PREVIOUS, "current"],
+  ["current", "9c5d8c58"],
+  ["9c5d8c58", "current"],
   ["current", "13405a03"],
   ["13405a03", "current"],
 ] as const)("actors that %s wrote go on in %s", async ([writer, reader]) => {

@@ -17,42 +17,47 @@ const machine = setup({
   states: { idle: { on: { ask: "answering" } }, answering: { invoke: { src: "answer", onDone: "idle" } } },
 });
 
-test.each([
-  [PREVIOUS, "current", false],
-  [PREVIOUS, "current", true],
-  ["current", PREVIOUS, false],
-  ["current", PREVIOUS, true],
-])("a client of %s works with a gateway of %s (polling: %s)", async (clientRelease, gatewayRelease, isPolling) => {
-  const [{ connectActors }, server] = await Promise.all([loadRelease(clientRelease), loadRelease(gatewayRelease)]);
-  const kind = server.actorKind("chat", machine);
-  await using app = await server.startApp({ name: "helpdesk", storage: "memory", actors: [kind] });
-  const exposed = server.expose(kind, {
-    allow: () => true,
-    input: () => ({}),
-    events: { add: true, ask: true },
-    context: ({ context }) => context,
-    emits: ["added", "token"],
-  });
-  using gateway = server.actorGateway(app, { authenticate: () => "ann", kinds: [exposed] });
-  if (isPolling) {
-    Object.assign(globalThis, { document: Object.assign(new EventTarget(), { hidden: true }) });
-    onTestFinished(() => void Reflect.deleteProperty(globalThis, "document"));
-  }
-  const client = connectActors("http://localhost/actors", {
-    fetch: (url, init) => gateway.fetch(new Request(url, init)),
-  });
-  onTestFinished(client.close);
+const PAIRS = [PREVIOUS, "9c5d8c58"].flatMap((older): [string, string, boolean][] => [
+  [older, "current", false],
+  [older, "current", true],
+  ["current", older, false],
+  ["current", older, true],
+]);
 
-  const ref = client.ref("chat", "a", { create: true });
-  const heard: unknown[] = [];
-  ref.on("*", ({ type, text }) => heard.push(text ?? type));
-  await ref.ready;
-  await app.actors.of(kind).send("a", { type: "add" });
-  await client.ref("chat", "b", { create: true }).ready;
-  await eventually(() => expect([heard, ref.getSnapshot().context]).toEqual([["added"], { count: 1 }]));
-  await client.ref("chat", "c", { create: true }).ready;
-  await eventually(() => expect(client.status).toBe("connected"));
-  if (isPolling) return;
-  await ref.request({ type: "ask" });
-  await eventually(() => expect(heard).toEqual(["added", "a", "b"]));
-});
+test.each(PAIRS)(
+  "a client of %s works with a gateway of %s (polling: %s)",
+  async (clientRelease, gatewayRelease, isPolling) => {
+    const [{ connectActors }, server] = await Promise.all([loadRelease(clientRelease), loadRelease(gatewayRelease)]);
+    const kind = server.actorKind("chat", machine);
+    await using app = await server.startApp({ name: "helpdesk", storage: "memory", actors: [kind] });
+    const exposed = server.expose(kind, {
+      allow: () => true,
+      input: () => ({}),
+      events: { add: true, ask: true },
+      context: ({ context }) => context,
+      emits: ["added", "token"],
+    });
+    using gateway = server.actorGateway(app, { authenticate: () => "ann", kinds: [exposed] });
+    if (isPolling) {
+      Object.assign(globalThis, { document: Object.assign(new EventTarget(), { hidden: true }) });
+      onTestFinished(() => void Reflect.deleteProperty(globalThis, "document"));
+    }
+    const client = connectActors("http://localhost/actors", {
+      fetch: (url, init) => gateway.fetch(new Request(url, init)),
+    });
+    onTestFinished(client.close);
+
+    const ref = client.ref("chat", "a", { create: true });
+    const heard: unknown[] = [];
+    ref.on("*", ({ type, text }) => heard.push(text ?? type));
+    await ref.ready;
+    await app.actors.of(kind).send("a", { type: "add" });
+    await client.ref("chat", "b", { create: true }).ready;
+    await eventually(() => expect([heard, ref.getSnapshot().context]).toEqual([["added"], { count: 1 }]));
+    await client.ref("chat", "c", { create: true }).ready;
+    await eventually(() => expect(client.status).toBe("connected"));
+    if (isPolling) return;
+    await ref.request({ type: "ask" });
+    await eventually(() => expect(heard).toEqual(["added", "a", "b"]));
+  },
+);

@@ -14,7 +14,7 @@ import { entryPointsOf, importAll, type Release } from "./entry-points.js";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
 /** The latest release. */
-export const PREVIOUS = "9c5d8c58";
+export const PREVIOUS = "ffb50437";
 
 /**
  * Unpacks a tarball, once for all test files, and returns the package's folder. It lies below this package so that it
