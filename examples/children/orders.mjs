@@ -7,6 +7,7 @@ await runChild(({ path, transport, generation }) =>
     transport, // its parent's, through the channel between them; in production: await connectNats({ … })
     commands: {
       reserve: (/** @type {string} */ sku) => `${sku} reserved by incarnation ${generation}`,
+      pid: () => process.pid,
       crash: () => process.exit(1),
     },
   }),

@@ -1,4 +1,5 @@
-// `npm run demo`: runs a billing application, kills it with SIGKILL, starts it again, and counts what it has done.
+// `npm run demo` has two acts. In the first (tree.ts), a supervisor restarts a child process that is killed.
+// The second runs a billing application, kills it with SIGKILL, starts it again, and counts what it has done.
 // It needs no server. With `npm run demo -- --stay`, the application keeps running and serves its dashboard.
 import { type ChildProcess, fork, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -10,6 +11,7 @@ import { Provider } from "./provider.js";
 import { compare, CUSTOMERS, type Entry, EXPECTED } from "./records.js";
 import type { Report } from "./replica.js";
 import { MONTHS } from "./subscription.js";
+import { showTree } from "./tree.js";
 
 const args = process.argv.slice(2);
 if (args.some((arg) => arg !== "--stay")) {
@@ -22,6 +24,7 @@ const stays = args.length > 0;
 
 const REQUESTS = EXPECTED.filter(({ kind }) => kind !== "subscriptions").length;
 const SILENCE_MAX_MS = 30_000;
+const TREE_MAX_MS = 120_000;
 
 /** Aborts at Ctrl-C, when the replica ends by itself, and when the work has stalled. */
 const ending = new AbortController();
@@ -31,6 +34,20 @@ for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
     process.exitCode = 128 + constants.signals[name];
     ending.abort();
   });
+
+console.log("Act 1: a supervision tree\n");
+console.log("The node shop supervises three child processes. One of them is killed, three times.\n");
+const overdue = setTimeout(() => ending.abort(new Error("the tree has not recovered")), TREE_MAX_MS);
+try {
+  await showTree(say, signal);
+  signal.throwIfAborted();
+} catch (error) {
+  if (process.exitCode === undefined) reportFailure(error);
+  process.exit();
+}
+clearTimeout(overdue);
+
+console.log("\nAct 2: durable actors, tasks and workflows\n");
 const stall = setTimeout(() => ending.abort(new Error("the application has stopped working")), SILENCE_MAX_MS).unref();
 
 const provider = new Provider().on("recorded", () => stall.refresh());
@@ -42,8 +59,7 @@ try {
 } catch (error) {
   if (process.exitCode === undefined) {
     printCount(provider.records);
-    console.error(`The demo failed: ${String(signal.aborted ? signal.reason : error)}`);
-    process.exitCode = 1;
+    reportFailure(error);
   }
 } finally {
   await kill(replica);
@@ -80,6 +96,11 @@ async function show(): Promise<void> {
   console.log(`The dashboard is at ${report.dashboardUrl}\nPress Ctrl-C to stop.`);
   await once(replica, "exit", { signal });
   signal.throwIfAborted();
+}
+
+function reportFailure(error: unknown): void {
+  console.error(`The demo failed: ${String(signal.aborted ? signal.reason : error)}`);
+  process.exitCode = 1;
 }
 
 function startReplica(mode: "create" | "continue" | "stay"): ChildProcess {

@@ -1,4 +1,4 @@
-/** `npm run demo`: its count, its exit codes, and that it leaves no process or folder behind. */
+/** `npm run demo`: its two acts, its exit codes, and that it leaves no process or folder behind. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -41,9 +41,17 @@ function start(command: string, args: readonly string[]) {
 const startDemo = (...args: readonly string[]) =>
   start(process.execPath, [join(inject("programs"), "examples/demo/main.js"), ...args]);
 
-test("npm run demo repeats the interrupted charge, and loses or doubles nothing", async () => {
+test("npm run demo restarts a killed child, and then bills through a crash without losing or doubling", async () => {
   const { code, output } = await start("npm", ["run", "--silent", "demo"]).ended();
-  expect(output).toMatch(/kill -9 \d+.*idempotency key: [1-9].*monthly charges +450 +450 +0 +0\n.*Nothing was lost/s);
+  const [tree, billing] = output.split("Act 2");
+  const recoveries = tree?.split("kill -9").slice(1) ?? [];
+  expect(recoveries).toHaveLength(3);
+  for (const recovery of recoveries) {
+    expect(recovery).toMatch(/restarts orders after a backoff of \d+ ms/);
+    expect(recovery).toMatch(/-> DEGRADED.*stock still answers.*Process \d+ runs shop\.orders/s);
+    expect(recovery).toContain("DEGRADED -> SYNCHRONIZED");
+  }
+  expect(billing).toMatch(/kill -9 \d+.*idempotency key: [1-9].*monthly charges +450 +450 +0 +0\n.*Nothing was lost/s);
   expect(output).not.toContain("Warning");
   expect(code).toBe(0);
 });
@@ -54,6 +62,13 @@ test("with --stay it serves the dashboard until Ctrl-C", async () => {
   expect((await fetch(url)).status).toBe(200);
   demo.pressCtrlC();
   expect(await demo.ended()).toEqual({ code: 130, output: expect.stringMatching(/Ctrl-C to stop\.\n$/) as string });
+});
+
+test("Ctrl-C during the first act ends the tree's processes, and skips the second act", async () => {
+  const demo = startDemo();
+  await demo.printed(/runs shop\.mail/);
+  demo.pressCtrlC();
+  expect(await demo.ended()).toEqual({ code: 130, output: expect.not.stringMatching(/Act 2|failed/) as string });
 });
 
 test("Ctrl-C during the work ends it without a count", async () => {
