@@ -5,7 +5,10 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import type { App } from "../../src/app.js";
 import { type ActorAccess, actorGateway, expose } from "../../src/gateway.js";
 import { eventually } from "../support/eventually.js";
+import { ignoreStalls } from "../support/stall-free-clock.js";
 import { chat, chatGateway, connect, framesOf, logged, outcomeOf, post, startChats } from "./stage.js";
+
+ignoreStalls();
 
 let app: App;
 beforeAll(async () => void (app = await startChats()));

@@ -4,6 +4,7 @@ import type { App } from "../../src/app.js";
 import { connectActors } from "../../src/browser.js";
 import { ActorFeed } from "../../src/gateway/actor-feed.js";
 import { eventually } from "../support/eventually.js";
+import { PATIENCE_MS } from "../support/patience.js";
 import { chat, chatGateway, connect, framesOf, listen, post, say, startChats, tokensOf } from "./stage.js";
 
 let app: App;
@@ -263,7 +264,7 @@ describe("streams", () => {
     const slow = await post(gateway, "watch", watch);
     for (let count = 0; count < 10; count++) {
       const { revision } = await note("all/slow", count === 0 ? "x".repeat(70_000) : count);
-      await vi.waitUntil(() => fast.getSnapshot().revision === revision, { interval: 1, timeout: 30_000 });
+      await vi.waitUntil(() => fast.getSnapshot().revision === revision, { interval: 1, timeout: PATIENCE_MS });
     }
     const revisions: number[] = [];
     for await (const frame of framesOf(slow))

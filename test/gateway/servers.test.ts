@@ -7,8 +7,11 @@ import Fastify from "fastify";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import type { App } from "../../src/app.js";
 import { eventually } from "../support/eventually.js";
-import { within } from "../support/within.js";
-import { type ChatGateway, chatGateway, connect, listen, outcomeOf, post, startChats } from "./stage.js";
+import { PATIENCE_MS } from "../support/patience.js";
+import { ignoreStalls } from "../support/stall-free-clock.js";
+import { type ChatGateway, chatGateway, connect, framesOf, listen, outcomeOf, post, startChats } from "./stage.js";
+
+ignoreStalls();
 
 let app: App;
 beforeAll(async () => void (app = await startChats()));
@@ -16,8 +19,24 @@ afterAll(() => app.stop());
 
 const HEADERS = { authorization: "ann", "content-type": "application/json" };
 const WATCH = JSON.stringify({ actors: [{ kind: "chat", id: "ann/1", create: true }] });
+/** A stream that does not end for the reason under test must hang, and not end of old age. */
+const AGELESS = { streamAgeMaxMs: 10 * PATIENCE_MS };
 const watch = (url: string): Promise<Response> =>
   fetch(`${url}/watch`, { method: "POST", headers: HEADERS, body: WATCH });
+
+/** Reads a stream up to its first view, which may come long after the headers. `ended` reads the rest. */
+async function untilView(stream: Response): Promise<{ ended(): Promise<void> }> {
+  const frames = framesOf(stream);
+  for (let next = await frames.next(); !next.done; next = await frames.next()) {
+    if (!("view" in next.value)) continue;
+    return {
+      async ended() {
+        while (!(await frames.next()).done);
+      },
+    };
+  }
+  throw new Error("the stream ended without a view");
+}
 
 async function startFastify(gateway: ChatGateway): Promise<{ url: string; close(): Promise<unknown> }> {
   const server = Fastify().all("/actors/*", gateway.fastify);
@@ -71,11 +90,11 @@ it("frees the place of a browser that has gone", async () => {
 });
 
 it("ends its streams when the HTTP server closes", async () => {
-  const { url, server } = await listen(chatGateway(app).node);
-  const fastify = await startFastify(chatGateway(app));
-  const streams = await Promise.all([watch(url), watch(fastify.url)]);
+  const { url, server } = await listen(chatGateway(app, AGELESS).node);
+  const fastify = await startFastify(chatGateway(app, AGELESS));
+  const streams = await Promise.all([watch(url).then(untilView), watch(fastify.url).then(untilView)]);
   await Promise.all([once(server.close(), "close"), fastify.close()]);
-  for (const stream of streams) expect(await stream.text()).toContain('"view"');
+  for (const stream of streams) await expect(stream.ended()).resolves.toBeUndefined();
 });
 
 it.each(["send", "watch"])("lets the HTTP server close while a %s is being authenticated", async (route) => {
@@ -83,14 +102,14 @@ it.each(["send", "watch"])("lets the HTTP server close while a %s is being authe
     server.close();
     return { id: "ann" };
   };
-  const { url, server } = await listen(chatGateway(app, { authenticate }).node);
+  const { url, server } = await listen(chatGateway(app, { ...AGELESS, authenticate }).node);
   const closed = once(server, "close");
   const body = route === "watch" ? WATCH : "{}";
   const agent = new Agent({ keepAlive: true });
   const sending = request(`${url}/${route}`, { method: "POST", headers: HEADERS, agent }).end(body);
   const [response] = (await once(sending, "response")) as [IncomingMessage];
   expect(response.headers.connection).toBe("close");
-  await within(10_000, "the server's close", Promise.all([text(response), closed]));
+  await Promise.all([text(response), closed]);
 });
 
 it("keeps the connections of a server that does not listen by itself", async () => {
@@ -103,9 +122,10 @@ it("keeps the connections of a server that does not listen by itself", async () 
 });
 
 it("ends its streams when the replica stays unready", async () => {
-  const stream = await post(chatGateway(app, { timeoutMs: 500, recheckMs: 100 }), "watch", WATCH);
+  const gateway = chatGateway(app, { ...AGELESS, timeoutMs: 500, recheckMs: 100 });
+  const stream = await untilView(await post(gateway, "watch", WATCH));
   using _ = vi.spyOn(app.node, "health", "get").mockReturnValue({ ...app.health, ready: false });
-  expect(await within(10_000, "the stream's end", stream.text())).toContain('"view"');
+  await expect(stream.ended()).resolves.toBeUndefined();
 });
 
 it.each(["close", "stop"])("ends its streams at %s, and answers later requests with 503", async (how) => {
