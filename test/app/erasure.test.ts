@@ -3,13 +3,15 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
-import { Pool } from "pg";
+import { Pool, type PoolClient } from "pg";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { assign, createMachine } from "xstate";
 import { actorKind, type App, type AppOptions, startApp } from "../../src/app.js";
 import { SkippingClock } from "../../src/testing/index.js";
 import type { Timer } from "../../src/time/clock.js";
+import { eventually } from "../support/eventually.js";
 import { startNatsServer } from "../support/nats-server.js";
+import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { recorder } from "./shop.js";
 
@@ -66,7 +68,7 @@ function start(options: Omit<AppOptions, "name">): Promise<App> {
   return startApp({ name: "shop", actors: [customer], tasks, workflows: {}, logger, ...options });
 }
 
-type Write = (act: (options: object) => Promise<unknown>) => Promise<unknown>;
+type Write = (act: (options: { readonly transaction?: PoolClient }) => Promise<unknown>) => Promise<unknown>;
 
 function inTransaction(pool: Pool): Write {
   return async (act) => {
@@ -81,7 +83,7 @@ async function store(app: App, id: string, email: string, write: Write = (act) =
   await app.actors.of(customer).create(id, email);
   await app.actors.of(customer).send(id, { type: "change", email });
   await write((options) => app.tasks.create({ type: "email", input: email, id, ...options }));
-  await vi.waitFor(async () => expect(await app.tasks.result(id)).toBe(email), 30_000);
+  await eventually(async () => expect(await app.tasks.result(id)).toBe(email));
   await app.workflows.start([{ id: "approve", signal: "approval" }], { id, variables: { email } });
   await write((options) => app.workflows.signal(id, "approval", email, options));
   await app.workflows.result(id);
@@ -115,7 +117,7 @@ function filesWith(dir: string, text: string): string[] {
   return paths.flatMap((path) => (textOf(path).match(excerpt) ?? []).map((found) => `${path}: ${found}`));
 }
 
-async function tablesWith(pool: Pool, text: string): Promise<string[]> {
+async function tablesWith(pool: Pool | PoolClient, text: string): Promise<string[]> {
   const { rows } = await pool.query<{ name: string }>(
     "select schemaname || '.' || tablename as name from pg_tables where schemaname !~ '^(pg_|information_)'",
   );
@@ -150,13 +152,12 @@ async function streamsWith(servers: string, text: string): Promise<string[]> {
 
 /** Lets at most a day pass in an idle application, until `find` finds nothing. */
 async function expectGoneWithinDay(clock: HurriedClock, find: () => string[] | Promise<string[]>): Promise<void> {
-  expect(await find()).not.toEqual([]);
   let jumps = 0;
   const check = async (): Promise<void> => {
     if (jumps++ < 8) clock.jump(3 * HOUR_MS);
     expect(await find()).toEqual([]);
   };
-  await vi.waitFor(check, { timeout: 40_000, interval: 1_000 });
+  await vi.waitFor(check, { timeout: PATIENCE_MS, interval: 1_000 });
 }
 
 it("erases a folder at a stop, and at the start after a crash", async () => {
@@ -170,10 +171,10 @@ it("erases a folder at a stop, and at the start after a crash", async () => {
   expect(filesWith(crashed, ADA)).not.toEqual([]);
   for (const folder of [dir, crashed]) {
     await using again = await start({ storage: `file:${folder}` });
-    await vi.waitFor(() => expect(filesWith(folder, ADA)).toEqual([]), 20_000);
+    await eventually(() => expect(filesWith(folder, ADA)).toEqual([]));
     expect(await readBoth(again)).toEqual(KEPT);
   }
-}, 60_000);
+});
 
 it("erases deleted and expired data from the folder of an idle application", async () => {
   const [dir, clock] = [newFolder(), new HurriedClock()];
@@ -184,9 +185,10 @@ it("erases deleted and expired data from the folder of an idle application", asy
     await app.tasks.create({ type: "email", input: ADA })
   ).result;
   await erase(app, "1");
+  expect(filesWith(dir, ADA)).not.toEqual([]);
   await expectGoneWithinDay(clock, () => filesWith(dir, ADA));
   expect(await readBoth(app)).toEqual(KEPT);
-}, 60_000);
+});
 
 it("erases the tables of an idle application, with the inboxes", async () => {
   await using postgres = await startPostgres(await findPostgres());
@@ -195,14 +197,17 @@ it("erases the tables of an idle application, with the inboxes", async () => {
   await using app = await start({ storage: postgres.connectionString, clock });
   clock.jump(10_000);
   await Promise.all([store(app, "1", ADA, inTransaction(pool)), store(app, "2", BO)]);
-  await inTransaction(pool)((options) =>
-    app.actors.of(customer).post("1", { type: "change", email: ADA }, options as never),
-  );
+  // The replica empties the inbox soon after the commit, so only the transaction is sure to see the event there.
+  await inTransaction(pool)(async (options) => {
+    await app.actors.of(customer).post("1", { type: "change", email: ADA }, options as never);
+    expect(await tablesWith(options.transaction ?? pool, ADA)).toContain("fractal_tree.actor_inbox");
+  });
   await app.actors.of(customer).until("1", ({ revision }) => revision >= 3);
+  expect(await tablesWith(pool, ADA)).toContain("fractal_tree.actors");
   await erase(app, "1");
   await expectGoneWithinDay(clock, () => tablesWith(pool, ADA));
   expect(await readBoth(app)).toEqual(KEPT);
-}, 60_000);
+});
 
 it("erases the streams of an idle application", async () => {
   await using server = await startNatsServer({ jetstream: true });
@@ -211,6 +216,7 @@ it("erases the streams of an idle application", async () => {
   clock.jump(10_000);
   await Promise.all([store(app, "1", ADA), store(app, "2", BO)]);
   await erase(app, "1");
+  expect(await streamsWith(server.url, ADA)).not.toEqual([]);
   await expectGoneWithinDay(clock, () => streamsWith(server.url, ADA));
   expect(await readBoth(app)).toEqual(KEPT);
-}, 60_000);
+});

@@ -1,10 +1,11 @@
 /** `tasks.delete`, as an application calls it. */
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, type App, fromTask, operation, startApp, task } from "../../src/app.js";
 import { tasks } from "../../src/services.js";
 import { workflows, workSteps } from "../../src/workflows.js";
 import { Cluster } from "../actors/cluster/kit.js";
+import { eventually } from "../support/eventually.js";
 import { recorder } from "./shop.js";
 
 const email = task("email", operation<string, string>(), { retry: { maxAttempts: 1 } });
@@ -64,11 +65,11 @@ it("rejects a task that an actor waits for, until the actor is deleted", async (
   await using app = await startMailer();
   const askers = app.actors.of(asker);
   await askers.create("a");
-  await vi.waitFor(async () => expect((await askers.get("a"))?.status).toBe("paused"), 30_000);
+  await eventually(async () => expect((await askers.get("a"))?.status).toBe("paused"));
   const id = (await app.tasks.list({ state: "dead" }))[0]?.id ?? "";
   await expect(app.tasks.delete(id)).rejects.toThrow(/the actor asker a still waits/);
   await askers.delete("a");
-  expect(await vi.waitFor(() => app.tasks.delete(id), 30_000)).toBe(true);
+  expect(await eventually(() => app.tasks.delete(id))).toBe(true);
 });
 
 it("rejects the ended task of a step until its run has stored the result", async () => {
