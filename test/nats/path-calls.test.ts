@@ -3,6 +3,10 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { createNode, type HandlerContext, type Node, type NodeOptions } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { PATIENCE_MS } from "../support/patience.js";
+import { ignoreStalls } from "../support/stall-free-clock.js";
+
+ignoreStalls();
 
 let server: NatsServer;
 const nodes: Node[] = [];
@@ -41,7 +45,7 @@ beforeAll(async () => {
   const pass = (_: unknown, { call }: HandlerContext) => call("shop.orders.eu", "hang");
   prices = await join("shop.prices", { commands: { tell, pass } });
   eu = await join("shop.orders.eu", { commands: { tell, hang: hang(stopped) } });
-  await shop.until("SYNCHRONIZED", { timeoutMs: 60_000 });
+  await shop.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
 });
 
 afterAll(async () => {

@@ -1,5 +1,4 @@
 /** Posts and signals in the application's transactions. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { Pool, type PoolClient } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createMachine } from "xstate";
@@ -7,6 +6,7 @@ import { actorKind, postgresActors } from "../../src/actors.js";
 import { type App, startApp } from "../../src/app.js";
 import { postgresBacklog } from "../../src/postgres.js";
 import { partsOf } from "../../src/services/host/backlog/table.js";
+import { SkippingClock } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
 import { approval, salesUpTo, sold, startTills, till } from "./till.js";
@@ -63,7 +63,8 @@ describe("post", () => {
   });
 
   it("wins over a later deadline, also if no replica ran in between", async () => {
-    const limitMs = 1_000;
+    const limitMs = 3_600_000;
+    const clock = new SkippingClock();
     const machine = createMachine({
       initial: "new",
       states: {
@@ -74,17 +75,16 @@ describe("post", () => {
       },
     });
     const order = actorKind("order", machine);
-    const start = () => startApp({ name: "late", storage, schema: "late", actors: [order], logger });
+    const start = () => startApp({ name: "late", storage, schema: "late", actors: [order], logger, clock });
     const first = await start();
     const orders = first.actors.of(order);
     const transaction = await begin();
     for (const id of ["early", "none"]) await orders.create(id);
     await orders.post("early", { type: "pay" }, { transaction });
     for (const id of ["none", "early"]) await orders.send(id, { type: "open" });
-    const deadlineMs = Date.now() + limitMs;
     await first.stop();
     await transaction.query("commit");
-    await sleep(deadlineMs - Date.now());
+    clock.skip(limitMs);
     await using second = await start();
     const valueOf = async (id: string) => (await second.actors.of(order).get(id))?.value;
     await expect.poll(() => Promise.all(["early", "none"].map(valueOf))).toEqual(["paid", "expired"]);
@@ -244,7 +244,9 @@ describe("signal", () => {
     await app.workflows.signal(id, "approved", 1, { transaction });
     await app.workflows.cancel(id);
     await transaction.query("commit");
-    await expect.poll(() => warnings.at(-1)).toMatchObject({ event: "workflows.signalDropped", runId: id });
+    await expect
+      .poll(() => warnings.filter(({ event }) => event === "workflows.signalDropped"))
+      .toMatchObject([{ runId: id }]);
     expect(await count("workflow_signals")).toBe(0);
   });
 });
