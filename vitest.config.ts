@@ -8,13 +8,13 @@ import { COMPATIBILITY, FEW_SEEDS, ON_THE_BUNDLE, RELEASE, SEEDED, SLOW } from "
 
 /** Tests that run processes, servers or connections, or replace the process's timers. They wait for events, so that they bear all others beside them. */
 const REAL = [
-  "test/{benchmarks,cli,compat,dashboard,gateway,nats,postgres}/**/*.test.ts",
+  "test/{benchmarks,cli,compat,nats,operations/dashboard,postgres,web}/**/*.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/package/{pino,required-programs,site}.test.ts",
   "test/supervision/separate-*.test.ts",
-  "test/telemetry/traces.test.ts",
-  "test/services/tasks/late-result.test.ts",
-  "test/time/{batch,long-timers,timing-wheel}.test.ts",
+  "test/operations/telemetry/traces.test.ts",
+  "test/tasks/late-result.test.ts",
+  "test/base/time/{batch,long-timers,timing-wheel}.test.ts",
 ];
 
 /** Each wait within a test comes to its own end first, and says what it waited for. */
@@ -48,7 +48,10 @@ const OLDEST_XSTATE: TestProjectInlineConfiguration = {
   resolve: { alias: [{ find: /^xstate$/, replacement: "xstate-oldest" }] },
   test: {
     name: "oldest XState",
-    include: ["test/{actors/shard,machine-node}/differential.test.ts", "test/machine-node/rejected-events.test.ts"],
+    include: [
+      "test/{actors/shard,tree/machine-node}/differential.test.ts",
+      "test/tree/machine-node/rejected-events.test.ts",
+    ],
     setupFiles: [...SETUP_FILES, "test/support/seed-math-random.ts"],
     testTimeout: TEST_LIMIT_MS,
     isolate: false,

@@ -3,12 +3,12 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { type Bench, type Length, takeReadings } from "./bench.js";
+import { type Bench, type Length, takeReadings } from "./harness/bench.js";
 import { BENCHES } from "./benches.js";
-import { type Environment, nodeWarning, readEnvironment, REFERENCE_NODE, toHeader } from "./environment.js";
-import { readResults, type Result, saveResult, writeReport } from "./results.js";
-import { missing, type Row, toRows } from "./rows.js";
-import { toTable } from "./table.js";
+import { type Environment, nodeWarning, readEnvironment, REFERENCE_NODE, toHeader } from "./harness/environment.js";
+import { readResults, type Result, saveResult, writeReport } from "./harness/results.js";
+import { missing, type Row, toRows } from "./harness/rows.js";
+import { toTable } from "./harness/table.js";
 
 const USAGE = `Usage: npm run bench -- NAME [--long | --smoke] [--json] [--save] [--runs N] [--operations N] [--minutes N] [--no-peers] [--part NAME]
        npm run bench -- all      measures and saves every benchmark; with --smoke, saves nothing

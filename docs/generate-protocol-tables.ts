@@ -1,16 +1,16 @@
 /**
  * Writes the generated parts of `docs/reference/protocol.md`: the table of all kinds, from the layouts, and below each example's
- * value its bytes, annotated. Everything else in that file is written by hand; `test/protocol/examples.test.ts` holds it
+ * value its bytes, annotated. Everything else in that file is written by hand; `test/tree/protocol/examples.test.ts` holds it
  * true.
  *
  * `npx tsx docs/generate-protocol-tables.ts` writes; with `--check` it only compares and exits 1 when the file is stale.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { Packr } from "msgpackr";
-import { encodeFrame } from "../src/protocol/codec.js";
-import { type Field, type FieldType, LAYOUTS, UNSEQUENCED } from "../src/protocol/layouts.js";
-import { type Frame, type Message, Type } from "../src/protocol/messages.js";
-import { decodePayload } from "../src/protocol/payload.js";
+import { encodeFrame } from "../src/tree/protocol/codec.js";
+import { type Field, type FieldType, LAYOUTS, UNSEQUENCED } from "../src/tree/protocol/layouts.js";
+import { type Frame, type Message, Type } from "../src/tree/protocol/messages.js";
+import { decodePayload } from "../src/tree/protocol/payload.js";
 
 const FILE = new URL("reference/protocol.md", import.meta.url);
 

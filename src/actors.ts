@@ -9,8 +9,8 @@ export { sendToActor } from "./actors/kind/send-to-actor.js";
 export { logActors } from "./actors/state/log/log-actors.js";
 export { actorLogNames } from "./actors/state/log/names.js";
 export { postgresActors } from "./actors/state/postgres/postgres-actors.js";
-export { ActorError, StateManagerError } from "./errors.js";
-export { stepTimeMs } from "./user-context.js";
+export { ActorError, StateManagerError } from "./base/errors.js";
+export { stepTimeMs } from "./base/user-context.js";
 export type {
   ActorCallOptions,
   ActorCheck,
@@ -26,10 +26,10 @@ export type {
   KindHostInfo,
   KindInfo,
 } from "./actors/cluster/api.js";
-export type { ActorBulkOptions, ActorBulkResult } from "./actors/cluster/bulk-api.js";
+export type { ActorBulkOptions, ActorBulkResult } from "./actors/cluster/bulk/bulk-api.js";
 export type { ActorHistoryQuery } from "./actors/cluster/history.js";
-export type { ActorHost, ActorHostOptions } from "./actors/cluster/host.js";
-export type { HostedKindStatus } from "./actors/cluster/kind-host.js";
+export type { ActorHost, ActorHostOptions } from "./actors/cluster/hosting/host.js";
+export type { HostedKindStatus } from "./actors/cluster/hosting/kind-host.js";
 export type { ActorCount, ListedActor } from "./actors/cluster/queries.js";
 export type { FromTaskOptions } from "./actors/handoffs/from-task.js";
 export type { FromWorkflowOptions } from "./actors/handoffs/from-workflow.js";
@@ -67,6 +67,6 @@ export type { LogActorsOptions } from "./actors/state/log/log-actors.js";
 export type { ActorLogOptions } from "./actors/state/log/names.js";
 export type { PostgresActorsOptions, PostgresActorState } from "./actors/state/postgres/postgres-actors.js";
 export type { ActorState, IndexValue } from "./actors/state/state.js";
-export type { ActorErrorCode } from "./errors.js";
-export type { StoredChild, StoredSnapshot, StoredTimer } from "./statechart/stored-snapshot.js";
-export type { ActorPostOptions } from "./actors/cluster/post.js";
+export type { ActorErrorCode } from "./base/errors.js";
+export type { StoredChild, StoredSnapshot, StoredTimer } from "./tree/statechart/stored-snapshot.js";
+export type { ActorPostOptions } from "./actors/cluster/posts/post.js";

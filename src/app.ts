@@ -39,12 +39,12 @@ export {
   UnsupportedPayloadError,
   WaitTimeoutError,
   WrongStateError,
-} from "./errors.js";
-export { healthHandler } from "./node/health.js";
-export { operation } from "./node/options/contract.js";
-export { HandlerError } from "./node/options/handler-error.js";
-export { task, taskFailureOf } from "./services/tasks/task-definition.js";
-export { stepTimeMs } from "./user-context.js";
+} from "./base/errors.js";
+export { healthHandler } from "./tree/node/health.js";
+export { operation } from "./tree/node/options/contract.js";
+export { HandlerError } from "./tree/node/options/handler-error.js";
+export { task, taskFailureOf } from "./tasks/task-definition.js";
+export { stepTimeMs } from "./base/user-context.js";
 export { payload, workflow } from "./workflows/declarations/builder.js";
 export { stepType } from "./workflows/declarations/step-type.js";
 export type { App } from "./app/api.js";

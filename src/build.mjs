@@ -110,7 +110,7 @@ function removeAllBut(output) {
  */
 function writeManifests() {
   // One needs the real package.json for its version, the other for its `imports`.
-  const excluded = new Set(["cli", "dashboard"]);
+  const excluded = new Set(["cli", "operations"]);
   const folders = readdirSync("dist/modules/src", { withFileTypes: true })
     .filter((entry) => entry.isDirectory() && !excluded.has(entry.name))
     .map(({ name }) => `src/${name}`);

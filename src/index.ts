@@ -40,8 +40,8 @@ export {
   UnsupportedPayloadError,
   WaitTimeoutError,
   WrongStateError,
-} from "./errors.js";
-export { HandlerError, type HandlerErrorOptions } from "./node/options/handler-error.js";
+} from "./base/errors.js";
+export { HandlerError, type HandlerErrorOptions } from "./tree/node/options/handler-error.js";
 export { backupLog } from "./log/backup/backup.js";
 export { verifyBackup } from "./log/backup/file.js";
 export { restoreLog } from "./log/backup/restore.js";
@@ -59,19 +59,19 @@ export { elect } from "./log/elect.js";
 export { hostMachine } from "./log/host-machine.js";
 export { watchLeader } from "./log/leader.js";
 export { memoryLog } from "./log/memory-log.js";
-export { contract, operation } from "./node/options/contract.js";
-export { healthHandler, serveHealth } from "./node/health.js";
-export { callTree, nodeOf, nodeState } from "./node/machine/logic.js";
-export { machineAt } from "./node/machine/machine-at.js";
-export { pool } from "./node/pool.js";
-export { memberPath } from "./node/pools/member-path.js";
-export { poolAt } from "./node/pools/pool-at.js";
-export { failureOf } from "./node/options/failures.js";
-export { validated } from "./node/options/commands.js";
-export { createClient } from "./node/client.js";
-export { clientName } from "./protocol/client-path.js";
-export { nodeOperations } from "./node/operating/node-operations.js";
-export { createNode } from "./node/create-node.js";
+export { contract, operation } from "./tree/node/options/contract.js";
+export { healthHandler, serveHealth } from "./tree/node/health.js";
+export { callTree, nodeOf, nodeState } from "./tree/node/machine/logic.js";
+export { machineAt } from "./tree/node/machine/machine-at.js";
+export { pool } from "./tree/node/pool.js";
+export { memberPath } from "./tree/node/pools/member-path.js";
+export { poolAt } from "./tree/node/pools/pool-at.js";
+export { failureOf } from "./tree/node/options/failures.js";
+export { validated } from "./tree/node/options/commands.js";
+export { createClient } from "./tree/node/client.js";
+export { clientName } from "./tree/protocol/client-path.js";
+export { nodeOperations } from "./tree/node/operating/node-operations.js";
+export { createNode } from "./tree/node/create-node.js";
 export {
   CHILD_DEFAULTS,
   DETECTION_PRESETS,
@@ -79,26 +79,31 @@ export {
   POOL_DEFAULTS,
   RETRY_DEFAULTS,
   SUPERVISION_DEFAULTS,
-} from "./node/options/defaults.js";
-export { stopOnSignals } from "./node/signals.js";
-export { watchNode } from "./watch/watch.js";
-export { childProcess } from "./supervision/child-process.js";
-export { inProcess } from "./supervision/in-process.js";
-export { runChild } from "./supervision/run-child.js";
-export { workerThread } from "./supervision/worker-thread.js";
-export { memoryTransport } from "./transport/memory.js";
+} from "./tree/node/options/defaults.js";
+export { stopOnSignals } from "./tree/node/signals.js";
+export { watchNode } from "./tree/watch/watch.js";
+export { childProcess } from "./tree/supervision/child-process.js";
+export { inProcess } from "./tree/supervision/in-process.js";
+export { runChild } from "./tree/supervision/run-child.js";
+export { workerThread } from "./tree/supervision/worker-thread.js";
+export { memoryTransport } from "./tree/transport/memory.js";
 
 export type { SpareOptions } from "../machines/pools/sparing.js";
-export type { HealthHandler, HealthServer, ServeHealthOptions } from "./node/health.js";
-export type { Health } from "./node/obstacles.js";
-export type { MachineErrorCode } from "./errors.js";
-export type { CallTreeOptions, NodeStateEvent } from "./node/machine/logic.js";
-export type { MachineHandle } from "./node/machine/machine-at.js";
-export type { MachineChildSpec, MachineNodeOptions, MachineOptions, MachineTemplate } from "./node/machine/options.js";
-export type { MachineView, StateOf } from "./statechart/view.js";
-export type { PoolOptions } from "./node/options/pool-options.js";
-export type { CallAllOptions, MemberOutcome, Pool } from "./node/pools/pool-at.js";
-export type { PoolMember, PoolStatus } from "./node/pools/pool-status.js";
+export type { HealthHandler, HealthServer, ServeHealthOptions } from "./tree/node/health.js";
+export type { Health } from "./tree/node/obstacles.js";
+export type { MachineErrorCode } from "./base/errors.js";
+export type { CallTreeOptions, NodeStateEvent } from "./tree/node/machine/logic.js";
+export type { MachineHandle } from "./tree/node/machine/machine-at.js";
+export type {
+  MachineChildSpec,
+  MachineNodeOptions,
+  MachineOptions,
+  MachineTemplate,
+} from "./tree/node/machine/options.js";
+export type { MachineView, StateOf } from "./tree/statechart/view.js";
+export type { PoolOptions } from "./tree/node/options/pool-options.js";
+export type { CallAllOptions, MemberOutcome, Pool } from "./tree/node/pools/pool-at.js";
+export type { PoolMember, PoolStatus } from "./tree/node/pools/pool-status.js";
 export type { AutoShutdown, ExitKind, RestartType, Shutdown, Strategy } from "../machines/supervision/child-spec.js";
 export type { SupervisedState } from "../machines/supervision/supervised-child.js";
 export type { FailureDirective, SupervisionDecision } from "../machines/supervision/supervision.js";
@@ -107,7 +112,7 @@ export type { CommandStatus } from "../machines/node/command.js";
 export { compareEpochs, type Epoch } from "../machines/node/epoch.js";
 export type { LinkState } from "../machines/node/link.js";
 export type { Threshold } from "../machines/node/thresholds.js";
-export type { CommandErrorCode, ErrorCode } from "./errors.js";
+export type { CommandErrorCode, ErrorCode } from "./base/errors.js";
 export type {
   AlarmChange,
   Change,
@@ -127,8 +132,8 @@ export type { Leader, WatchLeaderOptions } from "./log/leader.js";
 export type { Author, Log, LogReader, OpenLog } from "./log/log.js";
 export type { MemoryLogOptions } from "./log/memory-log.js";
 export type { ResignOptions, Term } from "./log/term.js";
-export type { Clock, Random, Timer } from "./time/clock.js";
-export type { Hook, HookContext } from "./node/core/hooks.js";
+export type { Clock, Random, Timer } from "./base/time/clock.js";
+export type { Hook, HookContext } from "./tree/node/core/hooks.js";
 export type {
   Calls,
   CommandOptions,
@@ -139,7 +144,7 @@ export type {
   RequestOptions,
   CallRetryOptions,
   RetryOptions,
-} from "./node/options/calls.js";
+} from "./tree/node/options/calls.js";
 export type {
   ChildChange,
   ChildExited,
@@ -148,12 +153,12 @@ export type {
   NodeEvents,
   StateChange,
   SupervisionEvent,
-} from "./node/core/events.js";
-export type { Commands, Handler, HandlerContext, ValidatedHandler } from "./node/options/commands.js";
-export type { Contract, ServedOperation, ServiceHandlers } from "./node/options/contract.js";
-export type { FailedCall, Failure, UndeclaredCode } from "./node/options/failures.js";
-export type { Callable, Operation, Signature } from "./node/options/operation.js";
-export type { Endpoint, FailOptions, Node, NodeExtension, StopOptions } from "./node/node.js";
+} from "./tree/node/core/events.js";
+export type { Commands, Handler, HandlerContext, ValidatedHandler } from "./tree/node/options/commands.js";
+export type { Contract, ServedOperation, ServiceHandlers } from "./tree/node/options/contract.js";
+export type { FailedCall, Failure, UndeclaredCode } from "./tree/node/options/failures.js";
+export type { Callable, Operation, Signature } from "./tree/node/options/operation.js";
+export type { Endpoint, FailOptions, Node, NodeExtension, StopOptions } from "./tree/node/node.js";
 export type {
   ChildFailure,
   ChildSpec,
@@ -163,8 +168,8 @@ export type {
   ProgressRequirement,
   RemoteChildSpec,
   SupervisionOptions,
-} from "./node/options/child-options.js";
-export type { ChildCount, ChildInfo } from "./node/owned-children/child-operations.js";
+} from "./tree/node/options/child-options.js";
+export type { ChildCount, ChildInfo } from "./tree/node/owned-children/child-operations.js";
 export type {
   EpochStore,
   FailurePolicy,
@@ -172,19 +177,19 @@ export type {
   NodeOptions,
   OrphanPolicy,
   PassingCall,
-} from "./node/options/options.js";
-export type { SyncedDocument } from "./node/routing/synchronizer.js";
-export type { ChildStatus, ChildView, NodeStatus } from "./node/views.js";
-export type { WaitOptions } from "./node/wait.js";
-export type { NodeWatch, WatchNodeOptions, WatchOptions } from "./watch/watch.js";
-export type { NodeEnd } from "./watch/watched-node.js";
-export type { Meta } from "./protocol/messages.js";
-export type { ChildProcessOptions } from "./supervision/child-process.js";
-export type { ChildContext, RunChildOptions } from "./supervision/run-child.js";
-export type { WorkerLimits, WorkerThreadOptions } from "./supervision/worker-thread.js";
-export type { NodeFactory, StartableNode } from "./supervision/in-process.js";
-export type { ChildExit, StartContext, StartedChild, Starter } from "./supervision/starter.js";
-export type { MemoryTransportOptions } from "./transport/memory.js";
+} from "./tree/node/options/options.js";
+export type { SyncedDocument } from "./tree/node/routing/synchronizer.js";
+export type { ChildStatus, ChildView, NodeStatus } from "./tree/node/views.js";
+export type { WaitOptions } from "./tree/node/wait.js";
+export type { NodeWatch, WatchNodeOptions, WatchOptions } from "./tree/watch/watch.js";
+export type { NodeEnd } from "./tree/watch/watched-node.js";
+export type { Meta } from "./tree/protocol/messages.js";
+export type { ChildProcessOptions } from "./tree/supervision/child-process.js";
+export type { ChildContext, RunChildOptions } from "./tree/supervision/run-child.js";
+export type { WorkerLimits, WorkerThreadOptions } from "./tree/supervision/worker-thread.js";
+export type { NodeFactory, StartableNode } from "./tree/supervision/in-process.js";
+export type { ChildExit, StartContext, StartedChild, Starter } from "./tree/supervision/starter.js";
+export type { MemoryTransportOptions } from "./tree/transport/memory.js";
 export type {
   Letter,
   LetterListener,
@@ -193,8 +198,8 @@ export type {
   Route,
   Subscription,
   Transport,
-} from "./transport/transport.js";
-export type { Telemetry } from "./node/node.js";
+} from "./tree/transport/transport.js";
+export type { Telemetry } from "./tree/node/node.js";
 export type {
   Activity,
   ActivityEnd,
@@ -202,13 +207,13 @@ export type {
   FallbackReason,
   Measurement,
   Sample,
-} from "./node/options/activity.js";
-export type { RouteRefusal } from "./protocol/direct.js";
-export type { Client, ClientOptions } from "./node/client.js";
-export type { ClientView } from "./node/clients/client-desk.js";
-export type { TreeChange, TreeOptions, TreeRow, TreeView } from "./node/view/tree-view.js";
-export type { LoggedEvent } from "./node/core/last-events.js";
-export type { NodeHold } from "./node/handlers/hold.js";
+} from "./tree/node/options/activity.js";
+export type { RouteRefusal } from "./tree/protocol/direct.js";
+export type { Client, ClientOptions } from "./tree/node/client.js";
+export type { ClientView } from "./tree/node/clients/client-desk.js";
+export type { TreeChange, TreeOptions, TreeRow, TreeView } from "./tree/node/view/tree-view.js";
+export type { LoggedEvent } from "./tree/node/core/last-events.js";
+export type { NodeHold } from "./tree/node/handlers/hold.js";
 export type {
   ActionRecord,
   CallUnderWay,
@@ -217,5 +222,5 @@ export type {
   NodeActionInput,
   NodeActionResult,
   NodeDetail,
-} from "./node/operating/node-operations.js";
-export type { Incident, IncidentKind } from "./protocol/incident.js";
+} from "./tree/node/operating/node-operations.js";
+export type { Incident, IncidentKind } from "./tree/protocol/incident.js";

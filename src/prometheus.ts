@@ -1,4 +1,4 @@
 /** The public subpath `fractal-tree/prometheus`. */
-export { prometheusMetrics } from "./telemetry/prometheus.js";
-export type { PrometheusMetrics } from "./telemetry/prometheus.js";
-export type { MetricsOptions } from "./telemetry/recorder.js";
+export { prometheusMetrics } from "./operations/telemetry/prometheus.js";
+export type { PrometheusMetrics } from "./operations/telemetry/prometheus.js";
+export type { MetricsOptions } from "./operations/telemetry/recorder.js";

@@ -1,48 +1,48 @@
 /** The public subpath `fractal-tree/services`: what processes of one tree agree on. */
-export { barriers } from "./services/barriers/barriers.js";
-export { elections } from "./services/elections/elections.js";
-export { readGuarded, writeGuarded } from "./services/guards/file.js";
-export { guardRequests, TOKEN_HEADER } from "./services/guards/http.js";
-export { GUARD_TABLE, guardTable, guardTransaction } from "./services/guards/postgres.js";
-export { hosting } from "./services/host/hosting.js";
-export { hostStatus } from "./services/client/host-status.js";
-export { locks } from "./services/locks/locks.js";
-export { useMachine } from "./services/client/machine-service.js";
-export { replicas } from "./services/replicas/replicas.js";
-export { schedules } from "./services/schedules/schedules.js";
-export { singleton } from "./services/elections/singleton.js";
-export { stores } from "./services/store/store.js";
-export { task, taskFailureOf } from "./services/tasks/task-definition.js";
-export { tasks } from "./services/tasks/tasks.js";
-export { parseTemplate } from "./services/workstreams/template.js";
-export { workstreams } from "./services/workstreams/workstreams.js";
-export type { ArriveOptions, Barrier, Barriers, Passage } from "./services/barriers/barriers.js";
-export type { Elections, Leadership, NodeElectOptions } from "./services/elections/elections.js";
-export type { GuardRequestsOptions, RequestLike, ResponseLike } from "./services/guards/http.js";
-export type { GuardTableOptions, SqlClient } from "./services/guards/postgres.js";
-export type { HostStatus } from "./services/host/host-contract.js";
-export type { Hosting } from "./services/host/hosting.js";
-export type { HostingOptions } from "./services/host/hosting-options.js";
-export type { HeldLock } from "./services/locks/held-lock.js";
-export type { AcquireOptions, Lockable, Locks } from "./services/locks/locks.js";
-export type { HostWaitOptions } from "./services/client/client.js";
-export type { ServiceOptions } from "./services/client/per-host.js";
-export type { MachineService } from "./services/client/machine-service.js";
-export type { ReplicaOfTree, ReplicaOfTreeOptions, Replicas } from "./services/replicas/replicas.js";
-export type { ScheduledRunOptions, WorkflowStarter } from "./services/schedules/runs.js";
+export { barriers } from "./coordination/barriers/barriers.js";
+export { elections } from "./coordination/elections/elections.js";
+export { readGuarded, writeGuarded } from "./coordination/guards/file.js";
+export { guardRequests, TOKEN_HEADER } from "./coordination/guards/http.js";
+export { GUARD_TABLE, guardTable, guardTransaction } from "./coordination/guards/postgres.js";
+export { hosting } from "./root/hosting.js";
+export { hostStatus } from "./coordination/client/host-status.js";
+export { locks } from "./coordination/locks/locks.js";
+export { useMachine } from "./coordination/client/machine-service.js";
+export { replicas } from "./coordination/replicas/replicas.js";
+export { schedules } from "./schedules/schedules.js";
+export { singleton } from "./coordination/elections/singleton.js";
+export { stores } from "./coordination/store/store.js";
+export { task, taskFailureOf } from "./tasks/task-definition.js";
+export { tasks } from "./tasks/tasks.js";
+export { parseTemplate } from "./workstreams/template.js";
+export { workstreams } from "./workstreams/workstreams.js";
+export type { ArriveOptions, Barrier, Barriers, Passage } from "./coordination/barriers/barriers.js";
+export type { Elections, Leadership, NodeElectOptions } from "./coordination/elections/elections.js";
+export type { GuardRequestsOptions, RequestLike, ResponseLike } from "./coordination/guards/http.js";
+export type { GuardTableOptions, SqlClient } from "./coordination/guards/postgres.js";
+export type { HostStatus } from "./coordination/host/host-contract.js";
+export type { Hosting } from "./root/hosting.js";
+export type { HostingOptions } from "./root/hosting-options.js";
+export type { HeldLock } from "./coordination/locks/held-lock.js";
+export type { AcquireOptions, Lockable, Locks } from "./coordination/locks/locks.js";
+export type { HostWaitOptions } from "./coordination/client/client.js";
+export type { ServiceOptions } from "./coordination/client/per-host.js";
+export type { MachineService } from "./coordination/client/machine-service.js";
+export type { ReplicaOfTree, ReplicaOfTreeOptions, Replicas } from "./coordination/replicas/replicas.js";
+export type { ScheduledRunOptions, WorkflowStarter } from "./schedules/runs.js";
 export type {
   ScheduleOptions,
   SchedulePolicies,
   ScheduleTargetOptions,
   ScheduleTimingOptions,
-} from "./services/schedules/schedule-options.js";
+} from "./schedules/schedule-options.js";
 export type {
   Schedule,
   ScheduleGetOptions,
   ScheduleListOptions,
   Schedules,
   SchedulesClientOptions,
-} from "./services/schedules/schedules.js";
+} from "./schedules/schedules.js";
 export type {
   MissedPolicy,
   OverlapPolicy,
@@ -51,7 +51,7 @@ export type {
   ScheduleTiming,
   TickRecord,
 } from "../machines/schedules/requests.js";
-export type { Singleton, SingletonOptions } from "./services/elections/singleton.js";
+export type { Singleton, SingletonOptions } from "./coordination/elections/singleton.js";
 export type {
   PutOptions,
   Store,
@@ -61,32 +61,32 @@ export type {
   StoreListOptions,
   StoreTransaction,
   StoreWatchOptions,
-} from "./services/store/store-api.js";
+} from "./coordination/store/store-api.js";
 export type {
   DeclaredFailure,
   DeclaredTask,
   DeclaredTaskOptions,
   TaskDefaults,
   TaskDefinition,
-} from "./services/tasks/task-definition.js";
-export type { CancelTaskOptions, RedriveOptions, TaskActionOptions, TaskDetails } from "./services/tasks/task-api.js";
-export type { TaskRateLimit, TaskRetry } from "./services/tasks/task-policies.js";
+} from "./tasks/task-definition.js";
+export type { CancelTaskOptions, RedriveOptions, TaskActionOptions, TaskDetails } from "./tasks/task-api.js";
+export type { TaskRateLimit, TaskRetry } from "./tasks/task-policies.js";
 export type { StoredError } from "../machines/state/stored-error.js";
-export type { ClaimedTask, FailTaskOptions, RunningTask } from "./services/tasks/claimed-task.js";
-export type { TypedEntry, TypedStore, TypedVersion } from "./services/store/typed-store.js";
-export type { Blocker, BlockerOptions, OpenBlocker, Severity } from "./services/tasks/task-blockers.js";
-export type { TaskOptions, WorkOptions } from "./services/tasks/task-options.js";
+export type { ClaimedTask, FailTaskOptions, RunningTask } from "./tasks/claimed-task.js";
+export type { TypedEntry, TypedStore, TypedVersion } from "./coordination/store/typed-store.js";
+export type { Blocker, BlockerOptions, OpenBlocker, Severity } from "./tasks/task-blockers.js";
+export type { TaskOptions, WorkOptions } from "./tasks/task-options.js";
 export type {
   ListOptions,
   QueueListOptions,
   RedriveResult,
   TaskListOptions,
   TaskSelection,
-} from "./services/tasks/task-lists.js";
-export type { TrailOptions } from "./services/tasks/task-trail.js";
-export type { NextTaskOptions, TaskHandler, TaskWorker } from "./services/tasks/task-worker.js";
-export type { Witness, WitnessOptions, WitnessSink } from "./services/tasks/task-witness.js";
-export type { Task, Tasks } from "./services/tasks/tasks.js";
+} from "./tasks/task-lists.js";
+export type { TrailOptions } from "./tasks/task-trail.js";
+export type { NextTaskOptions, TaskHandler, TaskWorker } from "./tasks/task-worker.js";
+export type { Witness, WitnessOptions, WitnessSink } from "./tasks/task-witness.js";
+export type { Task, Tasks } from "./tasks/tasks.js";
 export type { LockDescription, LockMode, LocksOptions, WantedLock } from "../machines/locks/requests.js";
 export type {
   BarrierDescription,
@@ -117,19 +117,19 @@ export type {
 } from "../machines/tasks/descriptions.js";
 export type { Debounce, Replace, TaskLimit, TasksOptions } from "../machines/tasks/requests.js";
 export type { TaskState } from "../machines/tasks/task.js";
-export type { Convergence, WorkstreamGroup } from "./services/workstreams/group-api.js";
-export type { CancelGroupOptions, RetryMergeOptions } from "./services/workstreams/group-api.js";
-export type { GroupOptions, WorkstreamOptions } from "./services/workstreams/group-options.js";
+export type { Convergence, WorkstreamGroup } from "./workstreams/group-api.js";
+export type { CancelGroupOptions, RetryMergeOptions } from "./workstreams/group-api.js";
+export type { GroupOptions, WorkstreamOptions } from "./workstreams/group-options.js";
 export type {
   FileLock,
   ResourceGrant,
   RunningWorkstream,
   SendOptions,
   WorkstreamHandler,
-} from "./services/workstreams/running-workstream.js";
-export type { SharedState, StateChange } from "./services/workstreams/shared-state.js";
-export type { WorkstreamWaitOptions } from "./services/workstreams/waiting.js";
-export type { Workstreams, WorkstreamWorker, WorkstreamWorkOptions } from "./services/workstreams/workstreams.js";
+} from "./workstreams/running-workstream.js";
+export type { SharedState, StateChange } from "./workstreams/shared-state.js";
+export type { WorkstreamWaitOptions } from "./workstreams/waiting.js";
+export type { Workstreams, WorkstreamWorker, WorkstreamWorkOptions } from "./workstreams/workstreams.js";
 export type { FileConflict } from "../machines/workstreams/file-changes.js";
 export type {
   Amounts,

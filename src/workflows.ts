@@ -7,7 +7,7 @@ export {
   HandoffValidationError,
   OrchestrationError,
   StateManagerError,
-} from "./errors.js";
+} from "./base/errors.js";
 export { payload, workflow } from "./workflows/declarations/builder.js";
 export { stepType } from "./workflows/declarations/step-type.js";
 export { diamond, parallel, sequential } from "./workflows/definition/patterns.js";
@@ -66,7 +66,7 @@ export type {
   PreviousResult,
 } from "./workflows/handoff/schema.js";
 export type { RunOptions, WorkflowsOptions } from "./workflows/orchestration/options.js";
-export type { SqlConnection, SqlPool } from "./postgres/session.js";
+export type { SqlConnection, SqlPool } from "./base/postgres/session.js";
 export type { PostgresState, PostgresStateOptions } from "./workflows/state/postgres-state.js";
 export type {
   Commit,

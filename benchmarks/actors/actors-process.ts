@@ -1,5 +1,5 @@
 /** Plays one role of the actors benchmark. */
-import { answerParent, programInput, reportToParent } from "../child-process.js";
+import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
 import type { Role } from "./kit.js";
 import { type RoleName, ROLES } from "./roles.js";
 

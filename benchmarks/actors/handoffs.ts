@@ -1,7 +1,7 @@
 /** An actor that invokes a task, from its event to the applied result, and a queued workflow of DBOS as its peer. */
 import { setup } from "xstate";
 import { actorKind, fromTask, operation, startApp, task } from "fractal-tree/app";
-import type { Reading } from "../bench.js";
+import type { Reading } from "../harness/bench.js";
 import { openDbosQueue } from "../peers/workflow-engines.js";
 import type { Role } from "./kit.js";
 import { actorIds, type Load, type Send, sendEvents } from "./load.js";

@@ -1,6 +1,6 @@
 /** Sends events with a fixed number in flight, each to an actor that has no other event in flight. */
 import { randomUUID } from "node:crypto";
-import type { Reading } from "../bench.js";
+import type { Reading } from "../harness/bench.js";
 
 export type Send = (id: string, key: string) => Promise<unknown>;
 

@@ -2,8 +2,8 @@
 import * as xstate from "xstate";
 import { actorKind, logActors, postgresActors } from "fractal-tree/actors";
 import { raftLog } from "fractal-tree/raft";
-import { scratchFolder } from "../../test/raft/folders.js";
-import { countAllocation } from "../allocation.js";
+import { scratchFolder } from "../../test/log/raft/folders.js";
+import { countAllocation } from "../harness/allocation.js";
 import { byHand, type Sender } from "./by-hand.js";
 import { hostAlone, order, type Role, sendTo } from "./kit.js";
 import { actorIds, type Load, rateOf, sendEvents } from "./load.js";

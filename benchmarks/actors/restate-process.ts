@@ -6,7 +6,7 @@ import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type * as XState from "xstate";
-import { answerParent, programInput, reportToParent } from "../child-process.js";
+import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
 import { requireRestate, RESTATE_SERVER } from "../peers/restate.js";
 import { actorIds, type Load, rateOf, sendEvents } from "./load.js";
 import { ADD, orderMachine } from "./order.js";

@@ -3,8 +3,8 @@ import { randomUUID } from "node:crypto";
 import { shardOf } from "../../machines/actors/placement.js";
 import { postgresActors } from "fractal-tree/actors";
 import type { ShardStore, StoredActor } from "../../src/actors/state/state.js";
-import { heapBytes } from "../heap.js";
-import { median } from "../rows.js";
+import { heapBytes } from "../harness/heap.js";
+import { median } from "../harness/rows.js";
 import { hostAlone, order, type Role, sendTo } from "./kit.js";
 
 export interface SleepingInput {

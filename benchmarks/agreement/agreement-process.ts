@@ -1,5 +1,5 @@
 /** A process of the benchmark `agreement`. */
-import { answerParent, programInput, reportToParent } from "../child-process.js";
+import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
 import { candidate, killing, takeovers } from "./failures.js";
 import { bareClients, bareHost } from "./floor.js";
 import { etcdLocking, kvLocking, locking } from "./locking.js";

@@ -5,8 +5,8 @@
 import { existsSync } from "node:fs";
 import { startEtcd } from "../../test/support/etcd.js";
 import { startNatsServer } from "../../test/support/nats-server.js";
-import type { Bench, BenchOptions, Measure, Reading, Subject } from "../bench.js";
-import { type Program, together } from "../child-process.js";
+import type { Bench, BenchOptions, Measure, Reading, Subject } from "../harness/bench.js";
+import { type Program, together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";
 import type { Role } from "./agreement-process.js";
 import { begin, type Setting } from "./setting.js";

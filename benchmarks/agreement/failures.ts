@@ -4,8 +4,8 @@ import { jetStreamLog } from "fractal-tree/nats";
 import { hosting, locks } from "fractal-tree/services";
 import { setTimeout as sleep } from "node:timers/promises";
 import { PATIENCE_MS } from "../../test/support/patience.js";
-import type { Program } from "../child-process.js";
-import { quantile } from "../rows.js";
+import type { Program } from "../harness/child-process.js";
+import { quantile } from "../harness/rows.js";
 import { begin, child, connected, repeated, type Run, type Setting } from "./setting.js";
 
 const KILLS = { smoke: 1, short: 5, long: 10 };

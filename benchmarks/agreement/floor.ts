@@ -2,9 +2,9 @@
 import { connect, type Msg, type NatsConnection } from "@nats-io/transport-node";
 import { jetStreamLog } from "fractal-tree/nats";
 import { pack } from "msgpackr";
-import type { Reading } from "../bench.js";
-import { PAYLOAD } from "../payload.js";
-import { median, quantile } from "../rows.js";
+import type { Reading } from "../harness/bench.js";
+import { PAYLOAD } from "../harness/payload.js";
+import { median, quantile } from "../harness/rows.js";
 import { CLIENTS, contended } from "./locking.js";
 import { connected, loaded, repeated, type Run, type Setting, several } from "./setting.js";
 import { GENERATIONS, PARTICIPANTS } from "./telling.js";

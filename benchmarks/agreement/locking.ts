@@ -2,8 +2,8 @@
 import type { Node } from "fractal-tree";
 import { locks } from "fractal-tree/services";
 import { connect, type KV } from "nats";
-import type { Reading } from "../bench.js";
-import type { Call } from "../commands-load.js";
+import type { Reading } from "../harness/bench.js";
+import type { Call } from "../commands/commands-load.js";
 import { connectEtcd } from "../peers/etcd.js";
 import { child, connected, loaded, type Run, type Setting, several } from "./setting.js";
 

@@ -5,8 +5,8 @@ import { jetStreamLog } from "fractal-tree/nats";
 import { pack, unpack } from "msgpackr";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { decodeRecord } from "../../src/log/record-codec.js";
-import { PAYLOAD } from "../payload.js";
-import { PROCESSES } from "../services-contestants.js";
+import { PAYLOAD } from "../harness/payload.js";
+import { PROCESSES } from "../services/services-contestants.js";
 import { connected, loaded, type Run, type Setting, several } from "./setting.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
 

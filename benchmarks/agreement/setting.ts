@@ -1,9 +1,9 @@
 /** What the processes of the benchmark `agreement` share. */
 import { createNode, type Node, type Transport } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
-import type { Length, Reading } from "../bench.js";
-import { forkProgram, type Program } from "../child-process.js";
-import { type Call, drive, type Load } from "../commands-load.js";
+import type { Length, Reading } from "../harness/bench.js";
+import { forkProgram, type Program } from "../harness/child-process.js";
+import { type Call, drive, type Load } from "../commands/commands-load.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
 
 export interface Setting {

@@ -1,8 +1,8 @@
 /** How soon the root tells those who wait: at a barrier, and for changes of the store. */
 import type { Node } from "fractal-tree";
 import { type Barrier, barriers, stores } from "fractal-tree/services";
-import type { Reading } from "../bench.js";
-import { median, quantile } from "../rows.js";
+import type { Reading } from "../harness/bench.js";
+import { median, quantile } from "../harness/rows.js";
 import { child, connected, loaded, repeated, type Run, type Setting, several, WARMING_CALLS } from "./setting.js";
 
 export const PARTICIPANTS = 1_000;

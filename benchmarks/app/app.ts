@@ -1,7 +1,7 @@
 /** Applications of `startApp`: their throughput beside other products, their pauses, and what they cost when idle. */
 import { startNatsServer } from "../../test/support/nats-server.js";
-import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../bench.js";
-import { compiledFolder } from "../child-process.js";
+import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
+import { compiledFolder } from "../harness/child-process.js";
 import { measureCommit } from "./commit.js";
 import { measureDeploy, measureKill, measureStall } from "./disruptions.js";
 import { guarded, reportFailure } from "./failures.js";

@@ -1,7 +1,7 @@
 /** The time from the commit of a transaction to the handler of the task that it created. */
 import { openReplica, type Replica, type ReplicaSettings } from "../backlog/replica.js";
-import type { Reading } from "../bench.js";
-import { median } from "../rows.js";
+import type { Reading } from "../harness/bench.js";
+import { median } from "../harness/rows.js";
 import type { Stage } from "./fleet.js";
 import { programOf } from "./previous.js";
 import { forkRemote, type Remote } from "./remote.js";

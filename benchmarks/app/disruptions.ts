@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { sharedNowMs } from "../../test/chaos/records.js";
 import { queryOnce } from "../../test/support/postgres-replica.js";
 import { within } from "../../test/support/within.js";
-import type { Reading } from "../bench.js";
+import type { Reading } from "../harness/bench.js";
 import { Fleet, type SetUp, type Stage } from "./fleet.js";
 import { PATIENCE_MS, type Remote } from "./remote.js";
 import type { ByCall, Replica } from "./replica.js";

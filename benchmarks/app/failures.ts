@@ -1,5 +1,5 @@
 /** A measurement that fails is reported and sets the exit code, and the others go on. */
-import type { Subject } from "../bench.js";
+import type { Subject } from "../harness/bench.js";
 
 export function reportFailure(what: string, error: unknown): void {
   console.error(`app: ${what} failed:`, error);

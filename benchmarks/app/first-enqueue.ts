@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { within } from "../../test/support/within.js";
-import type { Reading } from "../bench.js";
-import { forkProgram } from "../child-process.js";
+import type { Reading } from "../harness/bench.js";
+import { forkProgram } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";
 import { Fleet, type Stage } from "./fleet.js";
 import { PATIENCE_MS } from "./remote.js";

@@ -1,6 +1,6 @@
 /** The replicas of one measurement, as an application of their own on the benchmark's servers. */
 import type { Postgres } from "../../test/support/postgres.js";
-import type { BenchOptions } from "../bench.js";
+import type { BenchOptions } from "../harness/bench.js";
 import { PREVIOUS, programOf, type Release } from "./previous.js";
 import { forkRemote, type Remote } from "./remote.js";
 import { openReplica, type Replica } from "./replica.js";

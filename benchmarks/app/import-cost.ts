@@ -1,7 +1,7 @@
 /** The CPU time of a process that only imports `fractal-tree/app`. */
 import { within } from "../../test/support/within.js";
-import type { Measure, Subject } from "../bench.js";
-import { forkProgram } from "../child-process.js";
+import type { Measure, Subject } from "../harness/bench.js";
+import { forkProgram } from "../harness/child-process.js";
 import { guarded } from "./failures.js";
 import { releasesOf, type Stage } from "./fleet.js";
 import { programOf, type Release } from "./previous.js";

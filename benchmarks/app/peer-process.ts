@@ -1,6 +1,6 @@
 /** One process of another product. */
 import { type Load, sendEvents } from "../actors/load.js";
-import { programInput } from "../child-process.js";
+import { programInput } from "../harness/child-process.js";
 import { openGraphileQueue, openPgBossQueue } from "../peers/job-queues.js";
 import { openDbos } from "../peers/workflow-engines.js";
 import type { PeerSettings } from "./peers.js";

@@ -1,5 +1,5 @@
 /** The processes of other products in one measurement. */
-import { together } from "../child-process.js";
+import { together } from "../harness/child-process.js";
 import type { GraphileSettings } from "../peers/job-queues.js";
 import { installPeers } from "../peers/moleculer.js";
 import type { Stage } from "./fleet.js";

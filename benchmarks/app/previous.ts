@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { compiledFolder } from "../child-process.js";
+import { compiledFolder } from "../harness/child-process.js";
 
 export const PREVIOUS = "9c5d8c58";
 

@@ -1,6 +1,6 @@
 /** Calls the methods of an object in another process. Every call has a time limit, so that no part hangs the others. */
 import { within } from "../../test/support/within.js";
-import { answerParent, forkProgram, reportToParent } from "../child-process.js";
+import { answerParent, forkProgram, reportToParent } from "../harness/child-process.js";
 
 export const PATIENCE_MS = 45_000;
 

@@ -1,5 +1,5 @@
 /** A replica in a process of its own. */
-import { programInput } from "../child-process.js";
+import { programInput } from "../harness/child-process.js";
 import { serveParent } from "./remote.js";
 import { openReplica } from "./replica.js";
 import type { ShopSettings } from "./shop.js";

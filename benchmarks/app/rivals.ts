@@ -1,5 +1,5 @@
 /** Two replicas on PostgreSQL alone against two processes each of DBOS, pg-boss and Graphile Worker. */
-import type { Measure, Reading, Subject } from "../bench.js";
+import type { Measure, Reading, Subject } from "../harness/bench.js";
 import { guarded, reportFailure } from "./failures.js";
 import { Fleet, type Stage } from "./fleet.js";
 import { Peers, type PeerSettings } from "./peers.js";

@@ -2,8 +2,8 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Reading } from "../bench.js";
-import { median } from "../rows.js";
+import type { Reading } from "../harness/bench.js";
+import { median } from "../harness/rows.js";
 import { Fleet, type Stage } from "./fleet.js";
 import { forkRemote } from "./remote.js";
 

@@ -1,7 +1,7 @@
 /** The CPU time that two processes and PostgreSQL spend on a task, at loads that applications have. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { queryOnce } from "../../test/support/postgres-replica.js";
-import type { Measure, Reading } from "../bench.js";
+import type { Measure, Reading } from "../harness/bench.js";
 import { guarded } from "./failures.js";
 import { Fleet, releasesOf, type Stage } from "./fleet.js";
 import { Peers, type PeerSettings } from "./peers.js";

@@ -1,6 +1,6 @@
 /** The same replicas with messages through PostgreSQL and through NATS. */
 import type { Load } from "../actors/load.js";
-import type { Reading } from "../bench.js";
+import type { Reading } from "../harness/bench.js";
 import { Fleet, type SetUp, type Stage } from "./fleet.js";
 import { totalRate } from "./throughput.js";
 

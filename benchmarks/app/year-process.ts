@@ -2,7 +2,7 @@
 import { testApp } from "fractal-tree/testing";
 import { billing } from "../../examples/subscriptions/billing.js";
 import { DAY, subscription } from "../../examples/subscriptions/subscription.js";
-import { programInput } from "../child-process.js";
+import { programInput } from "../harness/child-process.js";
 import { serveParent } from "./remote.js";
 
 export interface YearPlan {

@@ -1,5 +1,5 @@
 /** What a year costs under `testApp`. */
-import type { Reading } from "../bench.js";
+import type { Reading } from "../harness/bench.js";
 import type { Stage } from "./fleet.js";
 import { forkRemote } from "./remote.js";
 import type { YearPlan, YearProcess } from "./year-process.js";

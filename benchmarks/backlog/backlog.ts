@@ -1,7 +1,7 @@
 /** The task backlog in PostgreSQL: what a task costs, and what changes when millions wait. */
 import { startServer } from "../app/server.js";
-import type { Bench, BenchOptions, Goal, Measure } from "../bench.js";
-import { median } from "../rows.js";
+import type { Bench, BenchOptions, Goal, Measure } from "../harness/bench.js";
+import { median } from "../harness/rows.js";
 import { BATCHED, measureCost, UNBATCHED } from "./cost.js";
 import { LARGE, measureDepth, measureFairness, SMALL } from "./depth.js";
 import { Stage } from "./stage.js";

@@ -3,7 +3,7 @@ import type { Postgres } from "../../test/support/postgres.js";
 import { queryOnce } from "../../test/support/postgres-replica.js";
 import { forkRemote, type Remote } from "../app/remote.js";
 import { serverCpuMicros } from "../app/server.js";
-import type { Measure, Reading } from "../bench.js";
+import type { Measure, Reading } from "../harness/bench.js";
 import { installPeers } from "../peers/moleculer.js";
 import type { Stage } from "./stage.js";
 

@@ -1,7 +1,7 @@
 /** What a large backlog changes: for the root, and for a tenant who arrives behind it. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Measure, Reading, Subject } from "../bench.js";
-import { median } from "../rows.js";
+import type { Measure, Reading, Subject } from "../harness/bench.js";
+import { median } from "../harness/rows.js";
 import { costOf } from "./cost.js";
 import type { Size, Stage } from "./stage.js";
 

@@ -1,7 +1,7 @@
 /** Graphile Worker in a process of its own. Its handlers wait until `work` is called, so its jobs pile up as ours do. */
 import { serveParent } from "../app/remote.js";
 import { runsJobs } from "../app/throughput.js";
-import { programInput } from "../child-process.js";
+import { programInput } from "../harness/child-process.js";
 import { openGraphileQueue } from "../peers/job-queues.js";
 import type { Queue } from "./cost.js";
 import { Counter } from "./counter.js";

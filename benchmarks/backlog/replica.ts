@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { operation, startApp, task } from "fractal-tree/app";
 import { Client } from "pg";
 import { cpuMicros } from "../actors/load.js";
-import { heapBytes } from "../heap.js";
+import { heapBytes } from "../harness/heap.js";
 import { Counter } from "./counter.js";
 
 export interface ReplicaSettings {

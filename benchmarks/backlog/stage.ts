@@ -2,8 +2,8 @@
 import type { Postgres } from "../../test/support/postgres.js";
 import { queryOnce } from "../../test/support/postgres-replica.js";
 import { forkRemote, type Remote } from "../app/remote.js";
-import type { BenchOptions } from "../bench.js";
-import { together } from "../child-process.js";
+import type { BenchOptions } from "../harness/bench.js";
+import { together } from "../harness/child-process.js";
 import { openReplica, type Replica } from "./replica.js";
 
 export type Size = "small" | "large";

@@ -1,6 +1,6 @@
 /** Heartbeats by the bare client, and nothing else: `a` sends them as often as Raft does, the others answer. */
 import { connect } from "@nats-io/transport-node";
-import { answerParent, programInput, reportToParent } from "../child-process.js";
+import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
 
 const { servers, member } = programInput() as { readonly servers: string; readonly member: string };
 const connection = await connect({ servers, noAsyncTraces: true });

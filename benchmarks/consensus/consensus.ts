@@ -1,9 +1,9 @@
 /** Raft beside etcd and JetStream: three processes each, on the same disk. */
-import { scratchFolder } from "../../test/raft/folders.js";
+import { scratchFolder } from "../../test/log/raft/folders.js";
 import { startEtcd } from "../../test/support/etcd.js";
 import { startNatsServer } from "../../test/support/nats-server.js";
-import type { Bench, BenchOptions, Measure, Reading, Subject } from "../bench.js";
-import { forkProgram } from "../child-process.js";
+import type { Bench, BenchOptions, Measure, Reading, Subject } from "../harness/bench.js";
+import { forkProgram } from "../harness/child-process.js";
 import { beating, failovers, type Ground, idling, restarts, startThree } from "./members.js";
 import { etcdFailover, etcdLeader, jetStreamFailover } from "./peers.js";
 

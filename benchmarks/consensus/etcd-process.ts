@@ -1,6 +1,6 @@
 /** A client of etcd's leader. It speaks gRPC by bare HTTP/2: with a client library, that library would be measured. */
 import { connect } from "node:http2";
-import { answerParent, programInput } from "../child-process.js";
+import { answerParent, programInput } from "../harness/child-process.js";
 import { driveLoads, VALUE } from "./loads.js";
 
 const { url, operations } = programInput() as { readonly url: string; readonly operations: number | null };

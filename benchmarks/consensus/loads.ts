@@ -1,6 +1,6 @@
 /** What everybody who is compared has to commit. */
-import type { Reading } from "../bench.js";
-import { type Call, drive } from "../commands-load.js";
+import type { Reading } from "../harness/bench.js";
+import { type Call, drive } from "../commands/commands-load.js";
 
 export const VALUE = "v".repeat(256);
 

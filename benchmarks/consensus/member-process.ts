@@ -4,8 +4,8 @@ import { elect, type OpenLog, RequestRefusedError, type Term } from "fractal-tre
 import { connectNats } from "fractal-tree/nats";
 import { raftLog, type RaftLogOptions } from "fractal-tree/raft";
 import { PATIENCE_MS } from "../../test/support/patience.js";
-import { answerParent, programInput, reportToParent } from "../child-process.js";
-import { heapBytes } from "../heap.js";
+import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
+import { heapBytes } from "../harness/heap.js";
 import { driveLoads, VALUE } from "./loads.js";
 
 export interface MemberInput {

@@ -1,9 +1,9 @@
 /** What is measured on members of Raft, each a process. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Reading } from "../bench.js";
-import { forkProgram, together } from "../child-process.js";
-import { quantile } from "../rows.js";
+import type { Reading } from "../harness/bench.js";
+import { forkProgram, together } from "../harness/child-process.js";
+import { quantile } from "../harness/rows.js";
 import type { Acts, MemberInput } from "./member-process.js";
 
 export interface Ground {

@@ -4,8 +4,8 @@ import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { type Etcd, startEtcd } from "../../test/support/etcd.js";
 import { startNatsCluster } from "../../test/support/nats-cluster.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
-import type { Reading } from "../bench.js";
-import { closing } from "../child-process.js";
+import type { Reading } from "../harness/bench.js";
+import { closing } from "../harness/child-process.js";
 
 const ATTEMPT_MS = 100;
 

@@ -1,7 +1,7 @@
 /** A tree, a client and the dashboard's handler in one process, whose CPU is therefore that of all three. */
 import { dashboard } from "fractal-tree/dashboard";
-import { answerParent, programInput, reportToParent } from "../child-process.js";
-import { cpuPercent, startWideTree, type ViewInput } from "../wide-tree.js";
+import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
+import { cpuPercent, startWideTree, type ViewInput } from "../harness/wide-tree.js";
 
 /** With a rate, that many leaves change each second from now on. Without one, the answer is the CPU. */
 export interface Question {

@@ -5,9 +5,9 @@ import { pipeline } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Browser, Page } from "playwright-core";
 import { startNatsServer } from "../../test/support/nats-server.js";
-import type { Bench, BenchOptions, Measure, Reading } from "../bench.js";
-import { forkProgram, type Program } from "../child-process.js";
-import type { ViewInput } from "../wide-tree.js";
+import type { Bench, BenchOptions, Measure, Reading } from "../harness/bench.js";
+import { forkProgram, type Program } from "../harness/child-process.js";
+import type { ViewInput } from "../harness/wide-tree.js";
 import type { Question } from "./dashboard-process.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
 

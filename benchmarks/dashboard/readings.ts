@@ -1,10 +1,10 @@
 /** What the screens of a large board and of a large run cost the process that reads them and hosts the services. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNode, memoryLog, memoryTransport, type Node } from "../../src/index.js";
-import { Observer } from "../../src/observe/observer.js";
+import { Observer } from "../../src/operations/observe/observer.js";
 import { hosting, tasks } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
-import type { Bench, Reading } from "../bench.js";
+import type { Bench, Reading } from "../harness/bench.js";
 
 /** One a second, for as long as the costliest answer is kept. */
 const LOOKS = 10;

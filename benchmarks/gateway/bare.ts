@@ -2,7 +2,7 @@
 import type { ServerResponse } from "node:http";
 import { connect } from "@nats-io/transport-node";
 import { Client } from "pg";
-import { listen } from "../../src/dashboard/listen.js";
+import { listen } from "../../src/operations/dashboard/listen.js";
 import { type Burst, produce } from "./chunks.js";
 import type { ReplicaSettings } from "./replica.js";
 

@@ -4,7 +4,7 @@ import { startNatsServer } from "../../test/support/nats-server.js";
 import { findPostgres, startPostgres } from "../../test/support/postgres.js";
 import { queryOnce } from "../../test/support/postgres-replica.js";
 import { forkRemote, type Remote } from "../app/remote.js";
-import type { Bench, BenchOptions, Goal, Measure } from "../bench.js";
+import type { Bench, BenchOptions, Goal, Measure } from "../harness/bench.js";
 import { type Bare, openBare } from "./bare.js";
 import {
   measureAnswer,

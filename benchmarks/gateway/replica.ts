@@ -3,8 +3,8 @@ import { randomBytes } from "node:crypto";
 import { actorKind, startApp } from "fractal-tree/app";
 import { actorGateway, expose } from "fractal-tree/gateway";
 import { assign, fromCallback, fromPromise, setup } from "xstate";
-import { listen } from "../../src/dashboard/listen.js";
-import { heapBytes } from "../heap.js";
+import { listen } from "../../src/operations/dashboard/listen.js";
+import { heapBytes } from "../harness/heap.js";
 import { type Burst, type Chunk, MARK, produce } from "./chunks.js";
 
 export interface ReplicaSettings {

@@ -2,11 +2,11 @@
 import { setTimeout as after } from "node:timers/promises";
 import { createNode, memoryTransport, type Node, pool, poolAt } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
-import type { Reading } from "../bench.js";
-import { answerParent, programInput, reportToParent } from "../child-process.js";
-import { drive, type Load } from "../commands-load.js";
-import { PAYLOAD } from "../payload.js";
-import { quantile } from "../rows.js";
+import type { Reading } from "../harness/bench.js";
+import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
+import { drive, type Load } from "../commands/commands-load.js";
+import { PAYLOAD } from "../harness/payload.js";
+import { quantile } from "../harness/rows.js";
 
 export interface Question {
   /** Called in turn. */

@@ -2,8 +2,8 @@
 import { type DeploysResult, runDeploys } from "../../test/chaos/deploys/run.js";
 import { startNatsServer } from "../../test/support/nats-server.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
-import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../bench.js";
-import { compiledFolder, forkProgram, type Program } from "../child-process.js";
+import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
+import { compiledFolder, forkProgram, type Program } from "../harness/child-process.js";
 import type { Question } from "./pools-process.js";
 import { viewSubjects } from "./view.js";
 

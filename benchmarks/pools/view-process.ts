@@ -2,10 +2,10 @@
 import { Screen } from "../../src/cli/terminal/screen.js";
 import { Top } from "../../src/cli/terminal/top.js";
 import { TreePage } from "../../src/cli/terminal/tree-page.js";
-import type { Reading } from "../bench.js";
-import { programInput, reportToParent } from "../child-process.js";
-import { median } from "../rows.js";
-import { cpuPercent, startWideTree, type ViewInput } from "../wide-tree.js";
+import type { Reading } from "../harness/bench.js";
+import { programInput, reportToParent } from "../harness/child-process.js";
+import { median } from "../harness/rows.js";
+import { cpuPercent, startWideTree, type ViewInput } from "../harness/wide-tree.js";
 
 const input = programInput() as ViewInput;
 const { width, windowMs } = input;

@@ -1,8 +1,8 @@
 /** What it costs to see the whole tree. */
 import { startNatsServer } from "../../test/support/nats-server.js";
-import type { Length, Reading, Subject } from "../bench.js";
-import { forkProgram } from "../child-process.js";
-import type { ViewInput } from "../wide-tree.js";
+import type { Length, Reading, Subject } from "../harness/bench.js";
+import { forkProgram } from "../harness/child-process.js";
+import type { ViewInput } from "../harness/wide-tree.js";
 
 const IN_MEMORY = "10,101 nodes in memory";
 const OVER_NATS = "10,101 nodes over NATS";

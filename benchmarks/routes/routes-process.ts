@@ -4,9 +4,9 @@ import { createClient, createNode, memberPath, pool, poolAt } from "fractal-tree
 import { connectNats } from "fractal-tree/nats";
 import { pack, unpack } from "msgpackr";
 import { PATIENCE_MS } from "../../test/support/patience.js";
-import { answerParent, programInput, reportToParent } from "../child-process.js";
-import { type Call, drive, type Load } from "../commands-load.js";
-import { PAYLOAD } from "../payload.js";
+import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
+import { type Call, drive, type Load } from "../commands/commands-load.js";
+import { PAYLOAD } from "../harness/payload.js";
 
 export interface ProcessInput {
   readonly servers: string;

@@ -4,9 +4,9 @@
  */
 import { readFile } from "node:fs/promises";
 import { type NatsServer, startNatsServer } from "../../test/support/nats-server.js";
-import type { Bench, BenchOptions, Measure, Reading } from "../bench.js";
-import { forkProgram, type Program, together } from "../child-process.js";
-import type { Load } from "../commands-load.js";
+import type { Bench, BenchOptions, Measure, Reading } from "../harness/bench.js";
+import { forkProgram, type Program, together } from "../harness/child-process.js";
+import type { Load } from "../commands/commands-load.js";
 import type { ProcessInput, Question } from "./routes-process.js";
 
 const DIRECT = "direct pool";

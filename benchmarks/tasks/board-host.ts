@@ -5,7 +5,7 @@ import { hosting, stores, tasks } from "fractal-tree/services";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { withParts } from "../agreement/logging.js";
 import { child, connected, type Run, type Setting, several } from "../agreement/setting.js";
-import { heapBytes } from "../heap.js";
+import { heapBytes } from "../harness/heap.js";
 import { FLOWING, INPUT } from "./loads.js";
 
 async function root(setting: Setting, watched = (log: Log): Log => log): Promise<Node> {

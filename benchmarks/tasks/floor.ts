@@ -2,7 +2,7 @@
 import { connect, type Msg } from "@nats-io/transport-node";
 import { jetStreamLog } from "fractal-tree/nats";
 import { connected, loaded, repeated, type Run, type Setting, several } from "../agreement/setting.js";
-import type { Reading } from "../bench.js";
+import type { Reading } from "../harness/bench.js";
 import { contend, CONTENDERS, nap, overhead, timed, WORKERS } from "./loads.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
 

@@ -1,7 +1,7 @@
 /** The same work for all who are compared. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Reading } from "../bench.js";
-import { quantile } from "../rows.js";
+import type { Reading } from "../harness/bench.js";
+import { quantile } from "../harness/rows.js";
 
 export const WORKERS = 100;
 export const CONTENDERS = 8;

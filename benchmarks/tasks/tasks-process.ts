@@ -1,7 +1,7 @@
 /** A process of the benchmark `tasks`. */
 import { answering, requests } from "../agreement/logging.js";
 import type { Setting } from "../agreement/setting.js";
-import { answerParent, programInput, reportToParent } from "../child-process.js";
+import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
 import { backlog, host } from "./board-host.js";
 import { claiming, contending, flowing, telling, working } from "./board-users.js";
 import { recorded, recording } from "./floor.js";

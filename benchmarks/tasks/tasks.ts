@@ -2,8 +2,8 @@
 import { foundOrUnpacked } from "../../test/support/debian-package.js";
 import { signalChild, spawnServer, startNatsServer } from "../../test/support/nats-server.js";
 import { freePort } from "../../test/support/ports.js";
-import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../bench.js";
-import { forkProgram, type Program, together } from "../child-process.js";
+import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
+import { forkProgram, type Program, together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";
 import type { Role } from "./tasks-process.js";
 

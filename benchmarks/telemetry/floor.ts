@@ -1,7 +1,7 @@
 /** What OpenTelemetry's SDK costs by itself: the same two spans for one call in a hundred, made by hand on nodes without `telemetry`. */
 import { propagation, ROOT_CONTEXT, SpanKind, trace } from "@opentelemetry/api";
 import type { Node } from "fractal-tree";
-import { PAYLOAD } from "../payload.js";
+import { PAYLOAD } from "../harness/payload.js";
 
 const tracer = trace.getTracer("bench");
 const attributes = { "rpc.system.name": "fractal-tree", "rpc.method": "echo", path: "bench", peer: "bench.worker" };

@@ -1,9 +1,9 @@
 /** A process of the benchmark `telemetry`: it calls or answers. */
 import { createNode } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
-import { answerParent, programInput, reportToParent } from "../child-process.js";
-import { drive, type Load } from "../commands-load.js";
-import { PAYLOAD } from "../payload.js";
+import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
+import { drive, type Load } from "../commands/commands-load.js";
+import { PAYLOAD } from "../harness/payload.js";
 import { callByHand, echoByHand } from "./floor.js";
 import { BY_HAND, VARIANTS } from "./variants.js";
 

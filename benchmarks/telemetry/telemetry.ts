@@ -1,7 +1,7 @@
 /** Commands to another process over NATS, with telemetry at both ends. Each variant has its two processes to itself. */
 import { startNatsServer } from "../../test/support/nats-server.js";
-import type { Bench, BenchOptions, Goal, Measure, Reading } from "../bench.js";
-import { forkProgram, together } from "../child-process.js";
+import type { Bench, BenchOptions, Goal, Measure, Reading } from "../harness/bench.js";
+import { forkProgram, together } from "../harness/child-process.js";
 import { BY_HAND, CONTEXT, METRICS, NONE, SAMPLED, SAMPLED_IN_CONTEXT, VARIANTS } from "./variants.js";
 
 const load = { label: "128 in flight", inFlight: 128, isStaggered: false };

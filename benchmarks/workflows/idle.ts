@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createNode, memoryTransport } from "fractal-tree";
 import { postgresState, type SqlPool, workflows } from "fractal-tree/workflows";
 import { Pool } from "pg";
-import type { Reading } from "../bench.js";
+import type { Reading } from "../harness/bench.js";
 
 const SETTLE_MS = 1_000;
 const MEASURE_MS = 5_000;

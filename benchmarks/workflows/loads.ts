@@ -4,9 +4,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Store } from "fractal-tree/services";
 import { resultOf, sequential, type Workflows } from "fractal-tree/workflows";
 import { Client } from "pg";
-import type { Reading } from "../bench.js";
-import { heapBytes } from "../heap.js";
-import { median, quantile } from "../rows.js";
+import type { Reading } from "../harness/bench.js";
+import { heapBytes } from "../harness/heap.js";
+import { median, quantile } from "../harness/rows.js";
 
 async function timed(work: () => Promise<unknown>): Promise<number> {
   const startedMs = performance.now();

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { seededRandom } from "fractal-tree/testing";
 import type { Workflows } from "fractal-tree/workflows";
-import type { Reading } from "../bench.js";
+import type { Reading } from "../harness/bench.js";
 
 const SLOTS = 10;
 

@@ -2,8 +2,8 @@
 import { createNode, memoryLog, memoryTransport } from "fractal-tree";
 import { hosting, stores } from "fractal-tree/services";
 import { postgresState, sequential, workflows } from "fractal-tree/workflows";
-import type { Length, Reading } from "../bench.js";
-import { answerParent, programInput, reportToParent } from "../child-process.js";
+import type { Length, Reading } from "../harness/bench.js";
+import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
 import { openDbos, openPgBoss, type RunStages } from "../peers/workflow-engines.js";
 import { idleCost } from "./idle.js";
 import { barePuts, bareUpdates, crowd, fanOut, updates } from "./loads.js";

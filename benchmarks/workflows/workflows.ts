@@ -1,7 +1,7 @@
 /** Workflows on PostgreSQL and on the store in memory, beside pg-boss's flows and DBOS on the same server; each in a process of its own. */
 import { findPostgres, startPostgres } from "../../test/support/postgres.js";
-import type { Bench, BenchOptions, Goal, Measure, Reading } from "../bench.js";
-import { forkProgram, together } from "../child-process.js";
+import type { Bench, BenchOptions, Goal, Measure, Reading } from "../harness/bench.js";
+import { forkProgram, together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";
 
 const IDLE = "idle PostgreSQL";

@@ -7,7 +7,7 @@ import { createNode, type Log, memoryLog, memoryTransport, type Node, type Trans
 import { connectNats, jetStreamLog } from "fractal-tree/nats";
 import { type GroupOptions, hosting, workstreams as service } from "fractal-tree/services";
 import { startNatsServer } from "../../test/support/nats-server.js";
-import type { Bench, Reading } from "../bench.js";
+import type { Bench, Reading } from "../harness/bench.js";
 
 const OVERHEAD = "16 streams of 1 s, overhead";
 const FILES = 500;

@@ -1,10 +1,10 @@
 import type { Actors } from "../actors/cluster/api.js";
-import type { Node, StopOptions } from "../node/node.js";
-import type { Health } from "../node/obstacles.js";
-import type { Locks } from "../services/locks/locks.js";
-import type { Schedules } from "../services/schedules/schedules.js";
-import type { Store } from "../services/store/store-api.js";
-import type { Tasks } from "../services/tasks/tasks.js";
+import type { Node, StopOptions } from "../tree/node/node.js";
+import type { Health } from "../tree/node/obstacles.js";
+import type { Locks } from "../coordination/locks/locks.js";
+import type { Schedules } from "../schedules/schedules.js";
+import type { Store } from "../coordination/store/store-api.js";
+import type { Tasks } from "../tasks/tasks.js";
 import type { Workflows } from "../workflows/api.js";
 
 /** One running replica of an application, from `startApp`. */

@@ -1,8 +1,8 @@
 /** The record of the application that owns a PostgreSQL schema, and the table of its replicas. */
-import { InvalidOptionError } from "../errors.js";
-import type { Database } from "../postgres/database.js";
-import type { Ledger } from "../postgres/migrations.js";
-import { quoteInput } from "../text-input.js";
+import { InvalidOptionError } from "../base/errors.js";
+import type { Database } from "../base/postgres/database.js";
+import type { Ledger } from "../base/postgres/migrations.js";
+import { quoteInput } from "../base/text-input.js";
 
 export const APP_LEDGER: Ledger = {
   table: "app_migrations",

@@ -1,8 +1,8 @@
 /** The transport and the storage that a replica runs on. */
 import type { ActorState } from "../actors/state/state.js";
 import type { Log } from "../log/log.js";
-import type { TaskBacklog } from "../services/host/backlog/table.js";
-import type { Transport } from "../transport/transport.js";
+import type { TaskBacklog } from "../tasks/backlog/table.js";
+import type { Transport } from "../tree/transport/transport.js";
 import type { StateManager } from "../workflows/state/state-manager.js";
 
 export interface AppStorage {

@@ -3,7 +3,7 @@
  * answers its open requests and then calls `process.exit`, with no hook in between. So that one call is put off.
  */
 import { constants } from "node:os";
-import { surface } from "../mishaps.js";
+import { surface } from "../base/mishaps.js";
 
 interface ExitSteps {
   /** Called at the signal. */

@@ -5,11 +5,11 @@
  *      candidate again when it has reconnected.
  * AX2. Once the replica has started, a database that rejects its candidate does not end it: the candidate tries again.
  */
-import { whenAborted } from "../async/abort.js";
-import { sleep } from "../async/sleep.js";
-import { StateManagerError } from "../errors.js";
-import { propertyOf } from "../mishaps.js";
-import type { Transport } from "../transport/transport.js";
+import { whenAborted } from "../base/async/abort.js";
+import { sleep } from "../base/async/sleep.js";
+import { StateManagerError } from "../base/errors.js";
+import { propertyOf } from "../base/mishaps.js";
+import type { Transport } from "../tree/transport/transport.js";
 import type { ResolvedAppOptions } from "./options.js";
 import type { RootCandidate } from "./root-candidate.js";
 

@@ -1,14 +1,14 @@
 /** Finds a wrong option of the parts before anything is written, with the parts' own checks and nodes that never start. */
 import { runtimeOf } from "../actors/cluster/directory-client.js";
-import { resolveOptions as resolveHostOptions } from "../actors/cluster/host.js";
-import { InvalidOptionError } from "../errors.js";
+import { resolveOptions as resolveHostOptions } from "../actors/cluster/hosting/host.js";
+import { InvalidOptionError } from "../base/errors.js";
 import { memoryLog } from "../log/memory-log.js";
-import type { Node } from "../node/node.js";
-import { callable, record } from "../option-checks.js";
-import type { WorkflowStarter } from "../services/schedules/runs.js";
-import { scheduleName, type ScheduleOptions, toSpec } from "../services/schedules/schedule-options.js";
-import { toWorkerWish } from "../services/tasks/task-options.js";
-import { memoryTransport } from "../transport/memory.js";
+import type { Node } from "../tree/node/node.js";
+import { callable, record } from "../base/option-checks.js";
+import type { WorkflowStarter } from "../schedules/runs.js";
+import { scheduleName, type ScheduleOptions, toSpec } from "../schedules/schedule-options.js";
+import { toWorkerWish } from "../tasks/task-options.js";
+import { memoryTransport } from "../tree/transport/memory.js";
 import { isDeclaredWorkflow } from "../workflows/declarations/builder.js";
 import { checkWorkflow } from "../workflows/definition/definition-checks.js";
 import { checkName } from "../workflows/definition/json.js";

@@ -1,6 +1,6 @@
 /** What a replica has opened, to be closed in reverse order. */
-import { deadlineOf } from "../async/deadline.js";
-import type { Clock } from "../time/clock.js";
+import { deadlineOf } from "../base/async/deadline.js";
+import type { Clock } from "../base/time/clock.js";
 
 interface Closable {
   close(): Promise<unknown>;

@@ -1,16 +1,16 @@
 /** The options of `startApp` except `nats`, whose types need a later TypeScript than `fractal-tree/testing` does. */
 import type { WorkflowDefinition } from "../../machines/workflows/definition.js";
-import type { ActorHostOptions } from "../actors/cluster/host.js";
+import type { ActorHostOptions } from "../actors/cluster/hosting/host.js";
 import type { ActorKind } from "../actors/kind/actor-kind.js";
-import type { NodeExtension } from "../node/node.js";
-import type { Logger, NodeOptions } from "../node/options/options.js";
-import type { SqlPool } from "../postgres/session.js";
-import type { BacklogOptions } from "../services/backlog/backlog-options.js";
-import type { HostingOptions } from "../services/host/hosting-options.js";
-import type { ScheduleOptions } from "../services/schedules/schedule-options.js";
-import type { WorkOptions } from "../services/tasks/task-options.js";
-import type { TaskHandler } from "../services/tasks/task-worker.js";
-import type { Clock } from "../time/clock.js";
+import type { NodeExtension } from "../tree/node/node.js";
+import type { Logger, NodeOptions } from "../tree/node/options/options.js";
+import type { SqlPool } from "../base/postgres/session.js";
+import type { BacklogOptions } from "../tasks/backlog/backlog-options.js";
+import type { HostingOptions } from "../root/hosting-options.js";
+import type { ScheduleOptions } from "../schedules/schedule-options.js";
+import type { WorkOptions } from "../tasks/task-options.js";
+import type { TaskHandler } from "../tasks/task-worker.js";
+import type { Clock } from "../base/time/clock.js";
 import type { DeclaredWorkflow } from "../workflows/declarations/builder-types.js";
 import type { WorkflowsOptions } from "../workflows/orchestration/options.js";
 

@@ -1,8 +1,8 @@
 /** Declares an application's schedules, and reports stored ones that it no longer lists. */
-import { unlessAborted } from "../async/abort.js";
-import type { Node } from "../node/node.js";
-import type { ScheduleOptions } from "../services/schedules/schedule-options.js";
-import { declarationOf, schedules as schedulesOf } from "../services/schedules/schedules.js";
+import { unlessAborted } from "../base/async/abort.js";
+import type { Node } from "../tree/node/node.js";
+import type { ScheduleOptions } from "../schedules/schedule-options.js";
+import { declarationOf, schedules as schedulesOf } from "../schedules/schedules.js";
 import type { ResolvedAppOptions } from "./options.js";
 import type { ReplicaSettings } from "./replica-settings.js";
 

@@ -5,7 +5,7 @@
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { Footprint } from "../../machines/log/footprint.js";
-import { RateLimit } from "../time/rate-limit.js";
+import { RateLimit } from "../base/time/rate-limit.js";
 import type { ResolvedAppOptions } from "./options.js";
 
 export interface Memory {

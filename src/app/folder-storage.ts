@@ -2,9 +2,9 @@
 import { resolve } from "node:path";
 import { logActors } from "../actors/state/log/log-actors.js";
 import { measure } from "../log/footprints.js";
-import { DELAY_MAX_MS } from "../option-checks.js";
-import { raftLog } from "../raft/raft-log.js";
-import type { Transport } from "../transport/transport.js";
+import { DELAY_MAX_MS } from "../base/option-checks.js";
+import { raftLog } from "../log/raft/raft-log.js";
+import type { Transport } from "../tree/transport/transport.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
 import { FolderLimit, memoryOfProcess } from "./folder-limit.js";

@@ -2,14 +2,14 @@
 import { logActors } from "../actors/state/log/log-actors.js";
 import { DEFAULT_PREFIX, DEFAULT_SHARDS, shardLogs } from "../actors/state/log/names.js";
 import type { ActorState } from "../actors/state/state.js";
-import { unlessAborted } from "../async/abort.js";
-import { withDeadline } from "../async/deadline.js";
+import { unlessAborted } from "../base/async/abort.js";
+import { withDeadline } from "../base/async/deadline.js";
 import { replayLog } from "../log/backup/image.js";
 import { JetStreamApi, type JetStreamConnection } from "../log/jet-stream-api.js";
 import { jetStreamLog } from "../log/jet-stream-log.js";
 import type { Log } from "../log/log.js";
-import { apiPrefixOf } from "../transport/jet-stream-prefix.js";
-import type { Transport } from "../transport/transport.js";
+import { apiPrefixOf } from "../tree/transport/jet-stream-prefix.js";
+import type { Transport } from "../tree/transport/transport.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
 import { openNats } from "./nats.js";

@@ -1,12 +1,12 @@
 /** The two nodes of a replica: a candidate for the root, and a member of the root's one pool, which runs all user code. */
-import { propertyOf } from "../mishaps.js";
-import { createNode } from "../node/create-node.js";
-import type { DeathHints } from "../node/directory/death-hints.js";
-import type { Node, NodeExtension } from "../node/node.js";
-import type { Logger, NodeOptions } from "../node/options/options.js";
-import { pool } from "../node/pool.js";
-import { hostingIn, type HostingReplica } from "../services/host/hosting.js";
-import type { SettingsSource } from "../services/host/root-settings.js";
+import { propertyOf } from "../base/mishaps.js";
+import { createNode } from "../tree/node/create-node.js";
+import type { DeathHints } from "../tree/node/directory/death-hints.js";
+import type { Node, NodeExtension } from "../tree/node/node.js";
+import type { Logger, NodeOptions } from "../tree/node/options/options.js";
+import { pool } from "../tree/node/pool.js";
+import { hostingIn, type HostingReplica } from "../root/hosting.js";
+import type { SettingsSource } from "../root/root-settings.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
 import { RootCandidate } from "./root-candidate.js";
 import type { AppStorage } from "./app-storage.js";

@@ -1,10 +1,10 @@
 /** The options of `startApp`, and their validation. Each part validates the options that are passed on to it. */
-import { checkKinds } from "../actors/cluster/host.js";
-import { InvalidOptionError } from "../errors.js";
-import { WARNING_NAME } from "../mishaps.js";
-import { guardedLogger } from "../node/options/guarded.js";
-import type { Logger } from "../node/options/options.js";
-import { memberPath } from "../node/pools/member-path.js";
+import { checkKinds } from "../actors/cluster/hosting/host.js";
+import { InvalidOptionError } from "../base/errors.js";
+import { WARNING_NAME } from "../base/mishaps.js";
+import { guardedLogger } from "../tree/node/options/guarded.js";
+import type { Logger } from "../tree/node/options/options.js";
+import { memberPath } from "../tree/node/pools/member-path.js";
 import {
   abortSignal,
   atLeast,
@@ -17,12 +17,12 @@ import {
   list,
   record,
   withMethods,
-} from "../option-checks.js";
-import { assertToken } from "../protocol/path.js";
-import { BACKLOG_OPTIONS } from "../services/backlog/backlog-options.js";
-import type { WorkOptions } from "../services/tasks/task-options.js";
-import { realClock } from "../time/real-clock.js";
-import type { NatsOptions } from "../transport/connect-nats.js";
+} from "../base/option-checks.js";
+import { assertToken } from "../tree/protocol/path.js";
+import { BACKLOG_OPTIONS } from "../tasks/backlog/backlog-options.js";
+import type { WorkOptions } from "../tasks/task-options.js";
+import { realClock } from "../base/time/real-clock.js";
+import type { NatsOptions } from "../tree/transport/connect-nats.js";
 import type { CommonAppOptions } from "./common-options.js";
 import { type StorageAddress, storageAddressOf } from "./storage-address.js";
 

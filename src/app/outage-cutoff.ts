@@ -2,10 +2,10 @@
  * Shortens the stop of a replica whose storage is down. A handover needs the storage, so the stop would otherwise use
  * all of its time. Running user code keeps its time: the storage may be back when the code has finished.
  */
-import { sleep } from "../async/sleep.js";
-import { onDrain } from "../node/core/background-work.js";
-import type { Node } from "../node/node.js";
-import { ownSlotsOf, withOwnSlots } from "../services/tasks/own-slots.js";
+import { sleep } from "../base/async/sleep.js";
+import { onDrain } from "../tree/node/core/background-work.js";
+import type { Node } from "../tree/node/node.js";
+import { ownSlotsOf, withOwnSlots } from "../tasks/own-slots.js";
 import type { ResolvedAppOptions } from "./options.js";
 import type { Handlers } from "./start-gate.js";
 import { timeoutsOf } from "./timeouts.js";

@@ -9,13 +9,13 @@
  * AY3. A list from before a restart or a failover of the database is ignored.
  */
 import { hostname } from "node:os";
-import { sleep } from "../async/sleep.js";
-import { InvalidOptionError } from "../errors.js";
-import type { Database } from "../postgres/database.js";
-import { type DatabaseIdentity, IDENTITY } from "../postgres/identity.js";
-import { PoolBackends } from "../postgres/pool-backends.js";
-import { queryJson, type SqlPool, type SqlSession } from "../postgres/session.js";
-import { realClock } from "../time/real-clock.js";
+import { sleep } from "../base/async/sleep.js";
+import { InvalidOptionError } from "../base/errors.js";
+import type { Database } from "../base/postgres/database.js";
+import { type DatabaseIdentity, IDENTITY } from "../base/postgres/identity.js";
+import { PoolBackends } from "../base/postgres/pool-backends.js";
+import { queryJson, type SqlPool, type SqlSession } from "../base/postgres/session.js";
+import { realClock } from "../base/time/real-clock.js";
 import type { ResolvedAppOptions } from "./options.js";
 
 /** A replica on the other transport whose row has not expired. */

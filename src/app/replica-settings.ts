@@ -16,17 +16,17 @@ import {
   type SettingValues,
 } from "../../machines/settings/requests.js";
 import type { ActorKind } from "../actors/kind/actor-kind.js";
-import { unlessAborted, whenAborted } from "../async/abort.js";
-import { sleep } from "../async/sleep.js";
-import { codeOf, textOf } from "../mishaps.js";
-import type { Node } from "../node/node.js";
-import { answerOf } from "../services/client/answers.js";
-import { clientOf, type ServiceClient } from "../services/client/client.js";
-import { recordsSettings } from "../services/client/job-health.js";
-import type { UsedLease } from "../services/client/used-lease.js";
-import type { RootLimits, SettingsSource } from "../services/host/root-settings.js";
-import { propose } from "../services/schedules/schedules-host.js";
-import type { Declaration } from "../services/schedules/schedules.js";
+import { unlessAborted, whenAborted } from "../base/async/abort.js";
+import { sleep } from "../base/async/sleep.js";
+import { codeOf, textOf } from "../base/mishaps.js";
+import type { Node } from "../tree/node/node.js";
+import { answerOf } from "../coordination/client/answers.js";
+import { clientOf, type ServiceClient } from "../coordination/client/client.js";
+import { recordsSettings } from "../coordination/client/job-health.js";
+import type { UsedLease } from "../coordination/client/used-lease.js";
+import type { RootLimits, SettingsSource } from "../root/root-settings.js";
+import { propose } from "../schedules/schedules-host.js";
+import type { Declaration } from "../schedules/schedules.js";
 import type { Retention } from "../workflows/state/state-manager.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
 import { describeRootOptions, givenValues, kindRetentionOf, rootLimitsOf, runRetentionOf } from "./setting-values.js";

@@ -1,8 +1,8 @@
 /** A candidate for the root: it stands by, leads, and stands by again when another process has taken over. */
-import { sleep } from "../async/sleep.js";
-import { withCode } from "../mishaps.js";
-import type { Node } from "../node/node.js";
-import { onAbort } from "../shared-listeners.js";
+import { sleep } from "../base/async/sleep.js";
+import { withCode } from "../base/mishaps.js";
+import type { Node } from "../tree/node/node.js";
+import { onAbort } from "../base/shared-listeners.js";
 
 export interface RootCandidatePort {
   /** Creates a root with `hosting(log, { onSurety })`, whose `start` waits for the election. */

@@ -1,7 +1,7 @@
 /** Closes the user's HTTP server without cutting off a request, and without waiting for keep-alive connections. */
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
-import { withMethods } from "../option-checks.js";
+import { withMethods } from "../base/option-checks.js";
 
 /** A server of `node:http` or `node:https`: what Express's `listen` returns, or Fastify's `server`. */
 export interface HttpServer {

@@ -3,7 +3,7 @@ import { FOREVER_MS } from "../../machines/settings/lenient-limits.js";
 import type { AppliedSettings, SettingValues } from "../../machines/settings/requests.js";
 import { type ActorKind, type ActorRetention, givenRetention, resolveRetention } from "../actors/kind/actor-kind.js";
 import { type ActorHistoryOptions, resolveHistory } from "../actors/kind/history.js";
-import type { RootLimits } from "../services/host/root-settings.js";
+import type { RootLimits } from "../root/root-settings.js";
 import type { Retention } from "../workflows/state/state-manager.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { timeoutsOf } from "./timeouts.js";

@@ -4,9 +4,9 @@
  * AZ3. Two replicas of one name never run in a process at once: a new one starts when the last one has ended.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { WrongStateError } from "../errors.js";
-import { record } from "../option-checks.js";
-import { assertToken } from "../protocol/path.js";
+import { WrongStateError } from "../base/errors.js";
+import { record } from "../base/option-checks.js";
+import { assertToken } from "../tree/protocol/path.js";
 import type { App } from "./api.js";
 import { beforeExit } from "./before-exit.js";
 import { type AppGetter, CLOSING } from "./app-getter.js";

@@ -1,7 +1,7 @@
-import { InvalidOptionError } from "../errors.js";
-import type { Node } from "../node/node.js";
-import { stopOnSignals as stopNodeOnSignals, type StopOnSignalsOptions } from "../node/signals.js";
-import { callable, record } from "../option-checks.js";
+import { InvalidOptionError } from "../base/errors.js";
+import type { Node } from "../tree/node/node.js";
+import { stopOnSignals as stopNodeOnSignals, type StopOnSignalsOptions } from "../tree/node/signals.js";
+import { callable, record } from "../base/option-checks.js";
 import type { App } from "./api.js";
 import { type HttpServer, ServerCloser } from "./server-closer.js";
 

@@ -1,6 +1,6 @@
 /** `startApp`: assembles a replica from the public parts. It has no scheduler, lease or protocol of its own. */
-import { deadlineOf } from "../async/deadline.js";
-import { textOf, toError } from "../mishaps.js";
+import { deadlineOf } from "../base/async/deadline.js";
+import { textOf, toError } from "../base/mishaps.js";
 import type { App } from "./api.js";
 import { checkParts } from "./check-parts.js";
 import { Closers } from "./closers.js";

@@ -2,7 +2,7 @@
  * Holds back task handlers and step executors until `startApp` has returned. They usually refer to the variable `app`,
  * and stored work would otherwise call them before it is assigned.
  */
-import { ownSlotsOf, withOwnSlots } from "../services/tasks/own-slots.js";
+import { ownSlotsOf, withOwnSlots } from "../tasks/own-slots.js";
 
 export type Handlers<Argument> = Readonly<Record<string, (argument: Argument) => unknown>>;
 

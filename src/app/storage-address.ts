@@ -1,11 +1,11 @@
 /** Reads the option `storage`. A value that it does not know selects nothing, so a typo never loses data silently. */
-import { InvalidOptionError } from "../errors.js";
-import { propertyOf } from "../mishaps.js";
-import { flag } from "../option-checks.js";
-import { sizeOf } from "../postgres/connection-limit.js";
-import type { Address } from "../postgres/connections.js";
-import { quotedSchema } from "../postgres/schema-name.js";
-import type { SqlPool } from "../postgres/session.js";
+import { InvalidOptionError } from "../base/errors.js";
+import { propertyOf } from "../base/mishaps.js";
+import { flag } from "../base/option-checks.js";
+import { sizeOf } from "../base/postgres/connection-limit.js";
+import type { Address } from "../base/postgres/connections.js";
+import { quotedSchema } from "../base/postgres/schema-name.js";
+import type { SqlPool } from "../base/postgres/session.js";
 import { type NamedStorage, parsePostgresUrl, parseStorage, withoutSecrets } from "./storage-text.js";
 
 export type StorageAddress =

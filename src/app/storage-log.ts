@@ -1,5 +1,5 @@
 /** Logs where an application's data is, so that a start on the wrong storage can be seen. */
-import { quoteInput } from "../text-input.js";
+import { quoteInput } from "../base/text-input.js";
 import type { ResolvedAppOptions } from "./options.js";
 
 /** `location` must not contain a password. */

@@ -1,8 +1,8 @@
 /** Reads a storage as people type it, for `startApp` and the command line. No error shows a password. */
 import { fileURLToPath } from "node:url";
-import { InvalidOptionError } from "../errors.js";
+import { InvalidOptionError } from "../base/errors.js";
 import { folderPathOf } from "../log/folder-path.js";
-import { quoteInput, unwrapSetting } from "../text-input.js";
+import { quoteInput, unwrapSetting } from "../base/text-input.js";
 
 export type NamedStorage =
   | { readonly kind: "memory" }

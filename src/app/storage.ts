@@ -1,6 +1,6 @@
 /** Opens the transport and the storage of an application, for each of the five set-ups. */
 import { memoryLog } from "../log/memory-log.js";
-import { memoryTransport } from "../transport/memory.js";
+import { memoryTransport } from "../tree/transport/memory.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
 import type { ResolvedAppOptions } from "./options.js";

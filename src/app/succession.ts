@@ -2,15 +2,15 @@
  * Chooses the replica that a stopping root resigns to: the newest candidate that has read the log. In a rolling deploy
  * the root then moves once, instead of from one old replica to the next, and the next root can serve at once.
  */
-import { deadlineOf } from "../async/deadline.js";
-import { sleep } from "../async/sleep.js";
+import { deadlineOf } from "../base/async/deadline.js";
+import { sleep } from "../base/async/sleep.js";
 import { checkLog, type Election } from "../log/elect.js";
-import type { Node } from "../node/node.js";
-import { contract, operation } from "../node/options/contract.js";
-import { lastToken } from "../protocol/path.js";
-import { endSubject } from "../protocol/subjects.js";
-import type { HostingReplica } from "../services/host/hosting.js";
-import type { Transport } from "../transport/transport.js";
+import type { Node } from "../tree/node/node.js";
+import { contract, operation } from "../tree/node/options/contract.js";
+import { lastToken } from "../tree/protocol/path.js";
+import { endSubject } from "../tree/protocol/subjects.js";
+import type { HostingReplica } from "../root/hosting.js";
+import type { Transport } from "../tree/transport/transport.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
 
 const replicaContract = contract("ft-replica", 1, {

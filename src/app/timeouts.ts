@@ -1,5 +1,5 @@
 /** Derives the timeouts of the parts from the option `failoverMs`. */
-import type { NodeOptions } from "../node/options/options.js";
+import type { NodeOptions } from "../tree/node/options/options.js";
 
 export interface Timeouts {
   /** Of the log. An election ends 1.5 to 2 times this after the root's last record. */

@@ -1,5 +1,5 @@
 /** Reports the errors of an application's transport, whichever it is. */
-import { textOf } from "../mishaps.js";
+import { textOf } from "../base/mishaps.js";
 import type { ResolvedAppOptions } from "./options.js";
 
 /** Returns the transport's option `onError`. */

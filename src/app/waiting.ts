@@ -1,7 +1,7 @@
 /** Waits for a server that is down while the replica starts. */
-import { unlessAborted } from "../async/abort.js";
-import { sleep } from "../async/sleep.js";
-import { textOf } from "../mishaps.js";
+import { unlessAborted } from "../base/async/abort.js";
+import { sleep } from "../base/async/sleep.js";
+import { textOf } from "../base/mishaps.js";
 import type { ResolvedAppOptions } from "./options.js";
 
 const RETRY_MS = 500;

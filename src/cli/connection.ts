@@ -1,11 +1,11 @@
 /** How every command reaches a tree: flags, else environment variables, which are named like those of the `nats` tool. */
 import { readFileSync } from "node:fs";
 import { type Authenticator, jwtAuthenticator, nkeyAuthenticator } from "@nats-io/transport-node";
-import { toError } from "../mishaps.js";
-import { present } from "../observe/params.js";
-import { decodeText } from "../text-input.js";
-import { connectNats, type NatsOptions } from "../transport/connect-nats.js";
-import type { Transport } from "../transport/transport.js";
+import { toError } from "../base/mishaps.js";
+import { present } from "../operations/observe/params.js";
+import { decodeText } from "../base/text-input.js";
+import { connectNats, type NatsOptions } from "../tree/transport/connect-nats.js";
+import type { Transport } from "../tree/transport/transport.js";
 import { environment } from "./environment.js";
 import { TEXT, UsageError } from "./usage.js";
 

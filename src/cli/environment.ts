@@ -1,7 +1,7 @@
 /** Environment variables that several commands read. */
 import type { TasksOptions } from "../../machines/tasks/requests.js";
-import { present } from "../observe/params.js";
-import { decodeText, quoteInput, splitList } from "../text-input.js";
+import { present } from "../operations/observe/params.js";
+import { decodeText, quoteInput, splitList } from "../base/text-input.js";
 import type { PostgresStateOptions } from "../workflows.js";
 import { UsageError } from "./usage.js";
 

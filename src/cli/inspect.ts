@@ -1,6 +1,6 @@
 /** `fractal-tree inspect` */
 import { serveInspector } from "../dashboard.js";
-import { present } from "../observe/params.js";
+import { present } from "../operations/observe/params.js";
 import { printHelp, visit } from "./terminal/visit.js";
 import { FLAG, parseArguments, TEXT, TEXTS, wholeNumber } from "./usage.js";
 import { PAGE_HELP, PAGE_OPTIONS, pageOf } from "./web-page.js";

@@ -1,6 +1,6 @@
 /** Parses the JSON that users pass to a command, as an argument or on stdin. */
 import { buffer } from "node:stream/consumers";
-import { parseJsonText } from "../text-input.js";
+import { parseJsonText } from "../base/text-input.js";
 import { UsageError } from "./usage.js";
 
 /** Reads stdin if `input` is `-`. @throws UsageError */

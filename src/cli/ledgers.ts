@@ -4,8 +4,8 @@ import { INBOX_LEDGER } from "../actors/state/postgres/inbox-schema.js";
 import { LEDGER as ACTOR_LEDGER } from "../actors/state/postgres/schema.js";
 import { APP_LEDGER } from "../app/app-schema.js";
 import { LOG_LEDGER } from "../log/postgres/schema.js";
-import type { Ledger } from "../postgres/migrations.js";
-import { BACKLOG_LEDGER } from "../services/backlog/postgres-schema.js";
+import type { Ledger } from "../base/postgres/migrations.js";
+import { BACKLOG_LEDGER } from "../tasks/backlog/postgres-schema.js";
 import { WORKFLOW_LEDGER } from "../workflows/state/postgres-schema.js";
 import { SIGNAL_LEDGER } from "../workflows/state/postgres-signals.js";
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 /** The `fractal-tree` command. Exit codes: 0 done, 1 failed, 2 bad arguments, 128 + n ended by signal n. */
 import { readFileSync } from "node:fs";
-import { codeOf, textOf } from "../mishaps.js";
-import { redactSecrets } from "../text-input.js";
+import { codeOf, textOf } from "../base/mishaps.js";
+import { redactSecrets } from "../base/text-input.js";
 import { SECTIONS, suggestionFor } from "./commands.js";
 import { packagePath } from "./package-path.js";
 import { parseOptions, UsageError } from "./usage.js";

@@ -1,8 +1,8 @@
 /** `fractal-tree migrate`: creates or updates all tables of an application in PostgreSQL. */
-import { CachedStatements } from "../postgres/cached-statements.js";
-import { migrate, missingMigrations } from "../postgres/migrations.js";
-import { quotedSchema } from "../postgres/schema-name.js";
-import type { SqlSession } from "../postgres/session.js";
+import { CachedStatements } from "../base/postgres/cached-statements.js";
+import { migrate, missingMigrations } from "../base/postgres/migrations.js";
+import { quotedSchema } from "../base/postgres/schema-name.js";
+import type { SqlSession } from "../base/postgres/session.js";
 import { LEDGERS } from "./ledgers.js";
 import { folderOf, STORAGE_HELP, STORAGE_OPTIONS, storageOf, withSession } from "./storage.js";
 import { OUTPUT_OPTIONS, parseOptions, showHelp, UsageError } from "./usage.js";

@@ -1,12 +1,12 @@
 /** How a command finds an application of `startApp` in PostgreSQL: the flags `--storage` and `--schema`. */
 import { describeOtherEnvironment } from "../app/app-schema.js";
 import { type NamedStorage, parseStorage } from "../app/storage-text.js";
-import { InvalidOptionError, StateManagerError, WaitTimeoutError } from "../errors.js";
+import { InvalidOptionError, StateManagerError, WaitTimeoutError } from "../base/errors.js";
 import { folderPathOf } from "../log/folder-path.js";
-import { Connections } from "../postgres/connections.js";
-import { quotedSchema, schemaInUrl } from "../postgres/schema-name.js";
-import { queryJson, type SqlSession } from "../postgres/session.js";
-import type { Transport } from "../transport/transport.js";
+import { Connections } from "../base/postgres/connections.js";
+import { quotedSchema, schemaInUrl } from "../base/postgres/schema-name.js";
+import { queryJson, type SqlSession } from "../base/postgres/session.js";
+import type { Transport } from "../tree/transport/transport.js";
 import { closing, CONNECTION_OPTIONS, type ConnectionFlags } from "./connection.js";
 import { describeSetting, environment } from "./environment.js";
 import { TEXT, UsageError } from "./usage.js";
@@ -202,6 +202,6 @@ export async function openNotifications(
   { connectionString, schema }: Storage,
   name: string,
 ): Promise<Transport & AsyncDisposable> {
-  const { postgresTransport } = await import("../transport/postgres/postgres-transport.js");
+  const { postgresTransport } = await import("../tree/transport/postgres/postgres-transport.js");
   return closing(await postgresTransport({ connectionString, tree: name, namespace: schema }));
 }

@@ -1,6 +1,6 @@
 /** Arguments that make no sense: told with a usage line, exit code 2. */
 import { parseArgs, type ParseArgsConfig } from "node:util";
-import { DELAY_MAX_MS } from "../option-checks.js";
+import { DELAY_MAX_MS } from "../base/option-checks.js";
 
 export class UsageError extends Error {
   override readonly name = "UsageError";

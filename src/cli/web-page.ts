@@ -1,9 +1,9 @@
 /** What the commands share that serve a page to browsers. */
 import type { Listening } from "../dashboard.js";
-import { InvalidOptionError } from "../errors.js";
-import { textOf } from "../mishaps.js";
-import { present } from "../observe/params.js";
-import { onAbort } from "../shared-listeners.js";
+import { InvalidOptionError } from "../base/errors.js";
+import { textOf } from "../base/mishaps.js";
+import { present } from "../operations/observe/params.js";
+import { onAbort } from "../base/shared-listeners.js";
 import { environment } from "./environment.js";
 import { type Visit, VISIT_OPTIONS } from "./terminal/visit.js";
 import { FLAG, type parseOptions, TEXT, TEXTS, UsageError, wholeNumber } from "./usage.js";

@@ -1,7 +1,7 @@
 /** Notices when the wall clock jumps, by comparing it with the monotonic clock, and when it catches up with the log. */
 import { CLOCK_TOLERANCE_MS } from "../../machines/state/wall-clock.js";
-import type { Clock, Timer } from "../time/clock.js";
-import { isManual } from "../time/manual-clock.js";
+import type { Clock, Timer } from "../base/time/clock.js";
+import { isManual } from "../base/time/manual-clock.js";
 
 export interface ClockWatchPort {
   readonly clock: Clock;

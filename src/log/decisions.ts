@@ -6,9 +6,9 @@
  */
 import type { Change, Facts, Tables } from "../../machines/state/log-machine.js";
 import type { LogTables } from "../../machines/log/log-tables.js";
-import { InvalidOptionError, LogBusyError, PayloadTooLargeError } from "../errors.js";
-import { encodePayload } from "../protocol/payload.js";
-import type { Clock } from "../time/clock.js";
+import { InvalidOptionError, LogBusyError, PayloadTooLargeError } from "../base/errors.js";
+import { encodePayload } from "../tree/protocol/payload.js";
+import type { Clock } from "../base/time/clock.js";
 import { toRuns } from "./change-runs.js";
 import { DECISION_OVERHEAD_BYTES, RECORD_OVERHEAD_BYTES } from "./record-codec.js";
 import { CONTINUED } from "./replica.js";

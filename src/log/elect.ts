@@ -1,11 +1,11 @@
 /** Elections: of all processes that stand for a name, one leads at a time. */
-import type { Settlers } from "../async/settlers.js";
-import { onAbort } from "../shared-listeners.js";
-import { abortSignal, delayOrNone, known, positiveInteger, withMethods } from "../option-checks.js";
-import { assertPath, assertToken } from "../protocol/path.js";
-import { type Clock, type Random, randomId } from "../time/clock.js";
-import { realClock } from "../time/real-clock.js";
-import { steadyClock } from "../time/steady-clock.js";
+import type { Settlers } from "../base/async/settlers.js";
+import { onAbort } from "../base/shared-listeners.js";
+import { abortSignal, delayOrNone, known, positiveInteger, withMethods } from "../base/option-checks.js";
+import { assertPath, assertToken } from "../tree/protocol/path.js";
+import { type Clock, type Random, randomId } from "../base/time/clock.js";
+import { realClock } from "../base/time/real-clock.js";
+import { steadyClock } from "../base/time/steady-clock.js";
 import type { Log } from "./log.js";
 import { type Leader, leaderOf } from "./leader.js";
 import { Member, type MemberOptions } from "./member.js";

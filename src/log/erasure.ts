@@ -6,8 +6,8 @@
  * deletion is not rewritten.
  */
 import type { LogTables } from "../../machines/log/log-tables.js";
-import { Alarm } from "../time/alarm.js";
-import type { Clock } from "../time/clock.js";
+import { Alarm } from "../base/time/alarm.js";
+import type { Clock } from "../base/time/clock.js";
 import type { Holder } from "./holder.js";
 import type { Log, OpenLog } from "./log.js";
 import type { CompleteSnapshot, SnapshotHistory } from "./snapshots.js";

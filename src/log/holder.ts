@@ -1,7 +1,7 @@
 /** What a process does while it holds a log: it decides, writes that, and now and then a snapshot. */
 import type { Holding, Sent } from "../../machines/log/holding.js";
 import type { Place, ResignRecord, WriteRecord } from "../../machines/log/record.js";
-import { TermOverError } from "../errors.js";
+import { TermOverError } from "../base/errors.js";
 import { Decisions, type DecisionsPort, type Turn, type Waiting } from "./decisions.js";
 import { type Content, encodeRecord, type SnapshotPart } from "./record-codec.js";
 import { type SnapshotHistory, SnapshotWriter } from "./snapshots.js";

@@ -1,10 +1,10 @@
 /** Hosts a pure machine of the user's own on any log. */
 import type { AlarmChange, LogMachine, Notice } from "../../machines/state/log-machine.js";
-import { RequestRefusedError } from "../errors.js";
-import { callUser, surface } from "../mishaps.js";
-import { known, withMethods } from "../option-checks.js";
-import type { Clock } from "../time/clock.js";
-import { realClock } from "../time/real-clock.js";
+import { RequestRefusedError } from "../base/errors.js";
+import { callUser, surface } from "../base/mishaps.js";
+import { known, withMethods } from "../base/option-checks.js";
+import type { Clock } from "../base/time/clock.js";
+import { realClock } from "../base/time/real-clock.js";
 import type { Decide } from "./decisions.js";
 import { MachineAlarms } from "./machine-alarms.js";
 import { MachineSteps, type Step } from "./machine-steps.js";

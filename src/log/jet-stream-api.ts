@@ -5,13 +5,13 @@
  * JS4. No request has a record as its answer. In base64 a record can exceed `max_payload`, and a leaf node then drops
  *      the link to its hub.
  */
-import { withDeadline } from "../async/deadline.js";
-import { LogUnavailableError } from "../errors.js";
-import { propertyOf, textOf } from "../mishaps.js";
-import { type Names, streamOfLog } from "../protocol/subjects.js";
-import { type Clock, type Random, randomId } from "../time/clock.js";
-import { DEFAULT_API_PREFIX } from "../transport/jet-stream-prefix.js";
-import type { NatsConnectionLike, NatsMessageLike } from "../transport/nats-connection.js";
+import { withDeadline } from "../base/async/deadline.js";
+import { LogUnavailableError } from "../base/errors.js";
+import { propertyOf, textOf } from "../base/mishaps.js";
+import { type Names, streamOfLog } from "../tree/protocol/subjects.js";
+import { type Clock, type Random, randomId } from "../base/time/clock.js";
+import { DEFAULT_API_PREFIX } from "../tree/transport/jet-stream-prefix.js";
+import type { NatsConnectionLike, NatsMessageLike } from "../tree/transport/nats-connection.js";
 import { assertStreamOfLog, configOf, type StreamConfig, type StreamPlan } from "./jet-stream-config.js";
 import {
   type ApiError,

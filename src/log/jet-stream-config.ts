@@ -1,6 +1,6 @@
 /** The configuration of a log's stream: what a new stream gets, and what an existing one must have to be read. */
-import { LogTooNewError, LogUnavailableError } from "../errors.js";
-import { logOfSubject, logSubject, type Names, streamOfLog } from "../protocol/subjects.js";
+import { LogTooNewError, LogUnavailableError } from "../base/errors.js";
+import { logOfSubject, logSubject, type Names, streamOfLog } from "../tree/protocol/subjects.js";
 
 export interface StreamPlan {
   readonly stream: string;

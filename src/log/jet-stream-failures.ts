@@ -1,6 +1,6 @@
 /** Classifies JetStream's errors: which are temporary, and what an operator can do about each. */
-import { LogUnavailableError } from "../errors.js";
-import { codeOf, propertyOf } from "../mishaps.js";
+import { LogUnavailableError } from "../base/errors.js";
+import { codeOf, propertyOf } from "../base/mishaps.js";
 
 export interface ApiError {
   readonly code: number;

@@ -1,10 +1,10 @@
 /** Logs on JetStream, the storage of NATS servers: one stream for each, replicated if wanted. */
-import { InvalidOptionError } from "../errors.js";
-import { delay, known, positiveInteger } from "../option-checks.js";
-import type { Clock, Random } from "../time/clock.js";
-import { realClock } from "../time/real-clock.js";
-import { apiPrefixOf, type JetStreamAddress } from "../transport/jet-stream-prefix.js";
-import { type Transport, withoutSecrets } from "../transport/transport.js";
+import { InvalidOptionError } from "../base/errors.js";
+import { delay, known, positiveInteger } from "../base/option-checks.js";
+import type { Clock, Random } from "../base/time/clock.js";
+import { realClock } from "../base/time/real-clock.js";
+import { apiPrefixOf, type JetStreamAddress } from "../tree/transport/jet-stream-prefix.js";
+import { type Transport, withoutSecrets } from "../tree/transport/transport.js";
 import type { JetStreamConnection } from "./jet-stream-api.js";
 import type { Log } from "./log.js";
 import { OpenJetStreamLog } from "./open-jet-stream-log.js";

@@ -4,7 +4,7 @@
  * JS1. It takes only the sequence that follows. Where it goes on after an interruption it reads the last record again first, which
  *      must be the same: otherwise the stream was made anew, or restored from a backup, and grew since.
  */
-import type { NatsMessageLike } from "../transport/nats-connection.js";
+import type { NatsMessageLike } from "../tree/transport/nats-connection.js";
 
 /** Where a reader has arrived; the time is that at which the server took the record, and knows it from another one of its sequence. */
 export interface Bookmark {

@@ -1,12 +1,12 @@
 /** Who leads, for those who only want to know. */
-import { EventStream } from "../event-stream.js";
-import { surface } from "../mishaps.js";
-import { abortSignal, known, withMethods } from "../option-checks.js";
-import { assertPath } from "../protocol/path.js";
-import { onAbort } from "../shared-listeners.js";
-import type { Clock } from "../time/clock.js";
-import { realClock } from "../time/real-clock.js";
-import { steadyClock } from "../time/steady-clock.js";
+import { EventStream } from "../base/event-stream.js";
+import { surface } from "../base/mishaps.js";
+import { abortSignal, known, withMethods } from "../base/option-checks.js";
+import { assertPath } from "../tree/protocol/path.js";
+import { onAbort } from "../base/shared-listeners.js";
+import type { Clock } from "../base/time/clock.js";
+import { realClock } from "../base/time/real-clock.js";
+import { steadyClock } from "../base/time/steady-clock.js";
 import type { Log } from "./log.js";
 import { Member } from "./member.js";
 

@@ -5,9 +5,9 @@
  */
 import type { AlarmChange } from "../../machines/state/log-machine.js";
 import { lagOf } from "../../machines/state/wall-clock.js";
-import { codeOf, surface } from "../mishaps.js";
-import type { Clock, Timer } from "../time/clock.js";
-import { isManual } from "../time/manual-clock.js";
+import { codeOf, surface } from "../base/mishaps.js";
+import type { Clock, Timer } from "../base/time/clock.js";
+import { isManual } from "../base/time/manual-clock.js";
 import { ClockWatch } from "./clock-watch.js";
 import type { Decide } from "./decisions.js";
 import type { ClockChange } from "./machine-steps.js";

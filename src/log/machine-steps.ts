@@ -24,7 +24,7 @@ import {
   viewOf,
 } from "../../machines/state/log-machine.js";
 import { lagOf } from "../../machines/state/wall-clock.js";
-import { LogTooNewError, LogUnavailableError } from "../errors.js";
+import { LogTooNewError, LogUnavailableError } from "../base/errors.js";
 import type { Decided } from "./decisions.js";
 
 /** What a machine has decided, once that counts. */

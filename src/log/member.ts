@@ -3,9 +3,9 @@ import { Candidate, type CandidateAction, type Reading } from "../../machines/lo
 import { Footprint } from "../../machines/log/footprint.js";
 import type { Sent } from "../../machines/log/holding.js";
 import type { LogRecord, Place } from "../../machines/log/record.js";
-import { LogDamagedError, LogTooNewError, TermOverError } from "../errors.js";
-import { Alarm } from "../time/alarm.js";
-import type { Clock, Random } from "../time/clock.js";
+import { LogDamagedError, LogTooNewError, TermOverError } from "../base/errors.js";
+import { Alarm } from "../base/time/alarm.js";
+import type { Clock, Random } from "../base/time/clock.js";
 import type { Decide } from "./decisions.js";
 import { Erasure } from "./erasure.js";
 import { footprintsOf } from "./footprints.js";

@@ -3,8 +3,8 @@
  *
  * Whoever has the same object shares its logs. None of them can die without the others, so that nobody is ever doubted.
  */
-import type { Clock } from "../time/clock.js";
-import { realClock } from "../time/real-clock.js";
+import type { Clock } from "../base/time/clock.js";
+import { realClock } from "../base/time/real-clock.js";
 import type { Log, LogReader, OpenLog } from "./log.js";
 import { processIdentity } from "./process-identity.js";
 

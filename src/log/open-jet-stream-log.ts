@@ -5,11 +5,11 @@
  *      is still the one that was read, which grows.
  * JS3. What is written while there is no connection is dropped: the client would send it late.
  */
-import { LogDamagedError, LogUnavailableError, TransportClosedError } from "../errors.js";
-import { propertyOf, surface, textOf, toError, withCode } from "../mishaps.js";
-import { logSubject } from "../protocol/subjects.js";
-import { randomId, type Timer } from "../time/clock.js";
-import type { Subscription, Transport } from "../transport/transport.js";
+import { LogDamagedError, LogUnavailableError, TransportClosedError } from "../base/errors.js";
+import { propertyOf, surface, textOf, toError, withCode } from "../base/mishaps.js";
+import { logSubject } from "../tree/protocol/subjects.js";
+import { randomId, type Timer } from "../base/time/clock.js";
+import type { Subscription, Transport } from "../tree/transport/transport.js";
 import { type Consumer, JetStreamApi, type JetStreamApiOptions, type StreamState } from "./jet-stream-api.js";
 import { BEGINNING, StreamCopies } from "./jet-stream-copies.js";
 import { PassingFailure } from "./jet-stream-failures.js";

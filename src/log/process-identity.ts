@@ -1,7 +1,7 @@
 /** Identifies an operating system process, so that another process can later prove that it has exited. */
 import { readFileSync, readlinkSync } from "node:fs";
 import { hostname } from "node:os";
-import { codeOf } from "../mishaps.js";
+import { codeOf } from "../base/mishaps.js";
 
 /** A field that the platform does not offer is empty. */
 interface Identity {

@@ -1,7 +1,7 @@
 /** Records to bytes and back: one MessagePack array each, whose first element is the version of this layout. */
 import type { LogRecord } from "../../machines/log/record.js";
-import { Reader, UNREADABLE } from "../protocol/reader.js";
-import { Writer } from "../protocol/writer.js";
+import { Reader, UNREADABLE } from "../tree/protocol/reader.js";
+import { Writer } from "../tree/protocol/writer.js";
 
 /** What a `write` carries besides its place in the log. */
 export interface Content {

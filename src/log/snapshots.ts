@@ -6,8 +6,8 @@
  *     removes those before the last one, once the backend has that on its disks.
  */
 import type { Change } from "../../machines/state/log-machine.js";
-import { encodePayload } from "../protocol/payload.js";
-import { Writer } from "../protocol/writer.js";
+import { encodePayload } from "../tree/protocol/payload.js";
+import { Writer } from "../tree/protocol/writer.js";
 import type { Run } from "./change-runs.js";
 import type { SnapshotPart } from "./record-codec.js";
 

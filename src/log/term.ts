@@ -1,9 +1,9 @@
 /** One holding of a log, as its user has it. */
-import { TermOverError } from "../errors.js";
-import { guardedController } from "../guarded-signal.js";
-import { callUser, surface } from "../mishaps.js";
-import { assertToken } from "../protocol/path.js";
-import type { Subscription } from "../transport/transport.js";
+import { TermOverError } from "../base/errors.js";
+import { guardedController } from "../base/guarded-signal.js";
+import { callUser, surface } from "../base/mishaps.js";
+import { assertToken } from "../tree/protocol/path.js";
+import type { Subscription } from "../tree/transport/transport.js";
 import type { Decide } from "./decisions.js";
 import type { Member } from "./member.js";
 

@@ -1,5 +1,5 @@
 /** What the runtime is tested with, for users' tests too: virtual time, seeded randomness, a network full of faults. */
-export { ActorTestError } from "../errors.js";
+export { ActorTestError } from "../base/errors.js";
 export { actorPaths, testActor } from "./actors/test-actor.js";
 export { testApp } from "./app/test-app.js";
 export { seededRandom } from "./world/prng.js";
@@ -11,7 +11,7 @@ export { SimulatedWorld } from "./world/simulated-world.js";
 export { simulate } from "./simulation/simulate.js";
 export { blockConvergence, deadlockStreams, silenceStream } from "./workstream-faults.js";
 
-export type { InvocationOutcome } from "../statechart/model/stand-ins.js";
+export type { InvocationOutcome } from "../tree/statechart/model/stand-ins.js";
 export type { ActorFault, ActorTestOptions, ActorUnderTest, ModelState } from "./actors/options.js";
 export type { ActorTestPath, ActorTestReport } from "./actors/test-actor.js";
 export type { TestApp, TestAppOptions } from "./app/test-app.js";

@@ -2,11 +2,11 @@
 import { hasEnded } from "../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../machines/workflows/records.js";
 import type { WorkflowState } from "../../machines/workflows/views.js";
-import { type WaitOptions, withDeadline } from "../async/deadline.js";
-import { sleep } from "../async/sleep.js";
-import { duration } from "../option-checks.js";
-import type { Clock, Timer } from "../time/clock.js";
-import { realClock } from "../time/real-clock.js";
+import { type WaitOptions, withDeadline } from "../base/async/deadline.js";
+import { sleep } from "../base/async/sleep.js";
+import { duration } from "../base/option-checks.js";
+import type { Clock, Timer } from "../base/time/clock.js";
+import { realClock } from "../base/time/real-clock.js";
 import type { Workflows } from "../workflows/api.js";
 
 type Runs = Pick<Workflows, "list" | "get">;

@@ -1,9 +1,9 @@
 /** Makes handlers of workstreams misbehave, so that a test sees what the guardian does about it. Works in real and in virtual time. */
 import { randomUUID } from "node:crypto";
-import { muteAttempt } from "../services/workstreams/attempt.js";
-import type { RunningWorkstream, WorkstreamHandler } from "../services/workstreams/running-workstream.js";
-import { Bell } from "../services/workstreams/waiting.js";
-import { unlessAborted } from "../async/abort.js";
+import { muteAttempt } from "../workstreams/attempt.js";
+import type { RunningWorkstream, WorkstreamHandler } from "../workstreams/running-workstream.js";
+import { Bell } from "../workstreams/waiting.js";
+import { unlessAborted } from "../base/async/abort.js";
 
 export interface StreamFaultOptions {
   /** How many attempts have the fault; later ones are healthy. `Infinity` climbs the whole ladder. @default 1 */

@@ -4,8 +4,8 @@ import type { Workflow, WorkflowDefinition, WorkflowName } from "../../machines/
 import type { RunChange, RunSummary } from "../../machines/workflows/records.js";
 import type { RerunDifference } from "../../machines/workflows/rewind.js";
 import type { RunExplanation, WorkflowState } from "../../machines/workflows/views.js";
-import type { WaitOptions } from "../async/deadline.js";
-import type { Given } from "../node/options/operation.js";
+import type { WaitOptions } from "../base/async/deadline.js";
+import type { Given } from "../tree/node/options/operation.js";
 import type { ChangeOptions, RerunOptions, RestartOptions, SendSignalOptions } from "./change-options.js";
 import type { DeclaredWorkflow, WorkflowTypes } from "./declarations/builder-types.js";
 import type { TypedRuns } from "./declarations/run-types.js";

@@ -1,6 +1,6 @@
 /** The options of each call. */
 import { runTable, stepTable } from "../../machines/workflows/lifecycles.js";
-import { abortSignal, delay, flag, list, positiveInteger, record } from "../option-checks.js";
+import { abortSignal, delay, flag, list, positiveInteger, record } from "../base/option-checks.js";
 import { anything, type Check, count, duration, fields, listOf, rule, words } from "./definition/fields.js";
 import { checkName } from "./definition/json.js";
 

@@ -2,7 +2,7 @@
 import type { SignalOptions } from "../../machines/workflows/control.js";
 import type { Workflow } from "../../machines/workflows/definition.js";
 import type { Attribution, Values } from "../../machines/workflows/records.js";
-import type { WaitOptions } from "../async/deadline.js";
+import type { WaitOptions } from "../base/async/deadline.js";
 import type { SqlSession, UserWrite } from "./state/state-manager.js";
 
 /** What every change of a run takes. `timeoutMs` and `signal` end the wait: the change may still be written. */

@@ -6,7 +6,7 @@ import { namesIn } from "../../machines/workflows/references.js";
 import { rerun, type RerunDifference } from "../../machines/workflows/rewind.js";
 import type { Run } from "../../machines/workflows/run.js";
 import { unsettledChildren } from "../../machines/workflows/undo.js";
-import { known } from "../option-checks.js";
+import { known } from "../base/option-checks.js";
 import type { RerunOptions } from "./change-options.js";
 import { resolve } from "./definition/catalog.js";
 import { checkVariables, checkWorkflow } from "./definition/definition-checks.js";

@@ -17,7 +17,7 @@ import { type RerunDifference, rollBack } from "../../machines/workflows/rewind.
 import type { Run } from "../../machines/workflows/run.js";
 import { retryUndo } from "../../machines/workflows/undo.js";
 import { type RunExplanation, stateOf, type WorkflowState } from "../../machines/workflows/views.js";
-import { type WaitOptions, waitOptionsOf, withDeadline } from "../async/deadline.js";
+import { type WaitOptions, waitOptionsOf, withDeadline } from "../base/async/deadline.js";
 import {
   ExecutionError,
   FractalTreeError,
@@ -25,16 +25,16 @@ import {
   InvalidOptionError,
   OrchestrationError,
   WrongStateError,
-} from "../errors.js";
-import { propertyOf } from "../mishaps.js";
-import { coreOf } from "../node/core/endpoint-core.js";
-import type { Endpoint } from "../node/node.js";
-import { instrumentsOf } from "../node/options/instruments.js";
-import { callable, positiveInteger, withMethods } from "../option-checks.js";
-import type { Meta } from "../protocol/messages.js";
-import { protectStepTasks } from "../services/tasks/task-deleter.js";
-import { isManual } from "../time/manual-clock.js";
-import { asLongWait } from "../user-context.js";
+} from "../base/errors.js";
+import { propertyOf } from "../base/mishaps.js";
+import { coreOf } from "../tree/node/core/endpoint-core.js";
+import type { Endpoint } from "../tree/node/node.js";
+import { instrumentsOf } from "../tree/node/options/instruments.js";
+import { callable, positiveInteger, withMethods } from "../base/option-checks.js";
+import type { Meta } from "../tree/protocol/messages.js";
+import { protectStepTasks } from "../tasks/task-deleter.js";
+import { isManual } from "../base/time/manual-clock.js";
+import { asLongWait } from "../base/user-context.js";
 import type { Workflows } from "./api.js";
 import type { ChangeOptions, RerunOptions, RestartOptions, SendSignalOptions } from "./change-options.js";
 import { CHECKS, checkStepId } from "./argument-checks.js";

@@ -1,11 +1,11 @@
 /** An inbox of posts in memory, with the rules of the one in PostgreSQL, for tests in virtual time. */
 import type { AnyEventObject } from "xstate";
 import { shardOf } from "../../machines/actors/placement.js";
-import { encodeMessage } from "../../src/actors/shard/messages.js";
+import { encodeMessage } from "../../src/actors/shard/messages/messages.js";
 import { POSTS_SOURCE, type PostPage, type ShardPosts } from "../../src/actors/state/posts.js";
 import type { Commit } from "../../src/actors/state/state.js";
-import { sleep } from "../../src/async/sleep.js";
-import type { Clock } from "../../src/time/clock.js";
+import { sleep } from "../../src/base/async/sleep.js";
+import type { Clock } from "../../src/base/time/clock.js";
 
 export interface InboxClaim {
   readonly shard: number;

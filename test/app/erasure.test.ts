@@ -8,7 +8,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { assign, createMachine } from "xstate";
 import { actorKind, type App, type AppOptions, startApp } from "../../src/app.js";
 import { SkippingClock } from "../../src/testing/index.js";
-import type { Timer } from "../../src/time/clock.js";
+import type { Timer } from "../../src/base/time/clock.js";
 import { eventually } from "../support/eventually.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";

@@ -4,7 +4,7 @@ import { Closers } from "../../src/app/closers.js";
 import { resolveAppOptions } from "../../src/app/options.js";
 import { Replica } from "../../src/app/replica.js";
 import { memoryActors } from "../../src/actors/state/memory.js";
-import { sleep } from "../../src/async/sleep.js";
+import { sleep } from "../../src/base/async/sleep.js";
 import type { Log } from "../../src/log/log.js";
 import { type SimulatedHost, SimulatedWorld } from "../../src/testing/index.js";
 import { simulatedLog } from "../log/simulation/simulated-log.js";

@@ -6,8 +6,8 @@ import { createMachine } from "xstate";
 import { Footprint } from "../../machines/log/footprint.js";
 import { actorKind, type App, startApp } from "../../src/app.js";
 import { FolderLimit } from "../../src/app/folder-limit.js";
-import { realClock } from "../../src/time/real-clock.js";
-import { scratchFolder } from "../raft/folders.js";
+import { realClock } from "../../src/base/time/real-clock.js";
+import { scratchFolder } from "../log/raft/folders.js";
 import { double, recorder } from "./shop.js";
 
 const MIB = 2 ** 20;

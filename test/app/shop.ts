@@ -2,7 +2,7 @@
 import { expect } from "vitest";
 import { assign, createMachine } from "xstate";
 import { actorKind, type App, type AppOptions, operation, startApp, stepType, task, workflow } from "../../src/app.js";
-import type { Logger } from "../../src/node/options/options.js";
+import type { Logger } from "../../src/tree/node/options/options.js";
 
 export const counter = actorKind(
   "counter",

@@ -1,9 +1,9 @@
 /** `startTimeoutMs` is the only bound on the start of an application whose disk stalls. Time and the disk are simulated. */
 import { afterEach, expect, it, vi } from "vitest";
-import { sleep } from "../../src/async/sleep.js";
-import { Folder } from "../../src/raft/storage/folder.js";
+import { sleep } from "../../src/base/async/sleep.js";
+import { Folder } from "../../src/log/raft/storage/folder.js";
 import { SimulatedClock } from "../../src/testing/index.js";
-import { realClock } from "../../src/time/real-clock.js";
+import { realClock } from "../../src/base/time/real-clock.js";
 import { failureOf, recorder, startShop } from "./shop.js";
 
 afterEach(() => void vi.restoreAllMocks());

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { type App, startApp } from "../../src/app.js";
 import { Closers } from "../../src/app/closers.js";
-import { sleep } from "../../src/async/sleep.js";
+import { sleep } from "../../src/base/async/sleep.js";
 import { SimulatedClock, SkippingClock } from "../../src/testing/index.js";
 import { double, recorder, startShop, useShop, welcome } from "./shop.js";
 

@@ -1,9 +1,9 @@
 /** The benchmark `detection`: its figures follow from the seed, and its bounds are those of the Poisson distribution. */
 import { describe, expect, it } from "vitest";
-import { OURS } from "../../benchmarks/detection-arena.js";
-import { FIXED, MOLECULER, PEKKO } from "../../benchmarks/detection-peers.js";
-import { atMost } from "../../benchmarks/detection-proof.js";
-import { toReadings, traceOf } from "../../benchmarks/detection-trace.js";
+import { OURS } from "../../benchmarks/detection/detection-arena.js";
+import { FIXED, MOLECULER, PEKKO } from "../../benchmarks/detection/detection-peers.js";
+import { atMost } from "../../benchmarks/detection/detection-proof.js";
+import { toReadings, traceOf } from "../../benchmarks/detection/detection-trace.js";
 
 const CALM = { drop: 0, maxDelayMs: 5, stallsMs: null, parentStalls: false };
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { nodeWarning } from "../../benchmarks/environment.js";
+import { nodeWarning } from "../../benchmarks/harness/environment.js";
 
 it("does not warn on the reference version of Node", () => {
   expect(nodeWarning("24.1.0")).toBeNull();

@@ -1,8 +1,14 @@
 /** The harness of the benchmarks: what rows say, how they are printed, and that the program keeps its word. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { type Bench, type Goal, type RunOptions, takeReadings, type TakenReading } from "../../benchmarks/bench.js";
-import { median, missing, quantile, type Row, rounded, toRows } from "../../benchmarks/rows.js";
-import { toTable, verdict } from "../../benchmarks/table.js";
+import {
+  type Bench,
+  type Goal,
+  type RunOptions,
+  takeReadings,
+  type TakenReading,
+} from "../../benchmarks/harness/bench.js";
+import { median, missing, quantile, type Row, rounded, toRows } from "../../benchmarks/harness/rows.js";
+import { toTable, verdict } from "../../benchmarks/harness/table.js";
 import { findNatsServer } from "../support/find-nats-server.js";
 import { run, runProgram } from "./program.js";
 

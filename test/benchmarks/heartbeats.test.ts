@@ -1,7 +1,7 @@
 /** What the benchmark `heartbeats` counts, in virtual time: the promise that traffic replaces beats, and the rule compared with. */
 import { expect, test } from "vitest";
-import { FixedBeats } from "../../benchmarks/heartbeats-fixed.js";
-import { World, type WorldOptions } from "../../benchmarks/heartbeats-world.js";
+import { FixedBeats } from "../../benchmarks/heartbeats/heartbeats-fixed.js";
+import { World, type WorldOptions } from "../../benchmarks/heartbeats/heartbeats-world.js";
 
 async function signsPerMinute(options: Partial<WorldOptions>): Promise<number> {
   const world = new World({ seed: 1, commandEveryMs: null, drop: 0, ...options });

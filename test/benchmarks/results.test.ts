@@ -3,11 +3,11 @@ import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { pathToFileURL } from "node:url";
 import { describe, expect, it } from "vitest";
-import { toChart } from "../../benchmarks/chart.js";
-import { isReliable, toReport } from "../../benchmarks/report.js";
-import { TOPICS } from "../../benchmarks/report-topics.js";
-import { readResults, type Result, saveResult, writeReport } from "../../benchmarks/results.js";
-import { type Row, toRows } from "../../benchmarks/rows.js";
+import { toChart } from "../../benchmarks/harness/chart.js";
+import { isReliable, toReport } from "../../benchmarks/harness/report.js";
+import { TOPICS } from "../../benchmarks/harness/report-topics.js";
+import { readResults, type Result, saveResult, writeReport } from "../../benchmarks/harness/results.js";
+import { type Row, toRows } from "../../benchmarks/harness/rows.js";
 
 const BENCHMARKS = new URL("../../benchmarks/", import.meta.url);
 const PAGE = "../docs/reference/performance.md";

@@ -1,8 +1,8 @@
 /** Runs every benchmark with `--smoke`, so that none breaks unnoticed. It asserts that results exist, never a speed. */
 import { describe, expect, it } from "vitest";
 import { BENCHES } from "../../benchmarks/benches.js";
-import { TOPICS } from "../../benchmarks/report-topics.js";
-import type { Row } from "../../benchmarks/rows.js";
+import { TOPICS } from "../../benchmarks/harness/report-topics.js";
+import type { Row } from "../../benchmarks/harness/rows.js";
 import { runProgram } from "./program.js";
 
 const SUMMARIES = TOPICS.flatMap((topic) => topic.benchmarks);

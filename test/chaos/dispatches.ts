@@ -1,6 +1,6 @@
 /** Which commands a process hands to its children, and when: no event of a node tells that, only the wire does. */
 import type { Transport } from "fractal-tree";
-import { decodeFrame } from "../../src/protocol/codec.js";
+import { decodeFrame } from "../../src/tree/protocol/codec.js";
 import type { JournalWriter } from "./records.js";
 
 /** Has whatever commands are published written down first. */

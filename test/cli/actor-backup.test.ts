@@ -8,7 +8,7 @@ import { jetStreamLog } from "../../src/nats.js";
 import { raftLog } from "../../src/raft.js";
 import { actor, idsOf } from "../actors/state/samples.js";
 import { connect, QUICK } from "../nats/jet-stream-kit.js";
-import { scratchFolder } from "../raft/folders.js";
+import { scratchFolder } from "../log/raft/folders.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { runCli } from "./run-cli.js";
 

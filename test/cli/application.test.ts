@@ -10,8 +10,8 @@ import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from
 import { createMachine } from "xstate";
 import { actorKind, type App, type AppOptions, startApp } from "../../src/app.js";
 import { SECTIONS } from "../../src/cli/commands.js";
-import { TOKEN_HEADER } from "../../src/dashboard/wire.js";
-import { textOf } from "../../src/mishaps.js";
+import { TOKEN_HEADER } from "../../src/operations/dashboard/wire.js";
+import { textOf } from "../../src/base/mishaps.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";

@@ -8,7 +8,7 @@ import { StreamChecks } from "../../src/cli/doctor/stream.js";
 import { createNode } from "../../src/index.js";
 import { stores } from "../../src/services.js";
 import { postgresState, serveSteps, workflows } from "../../src/workflows.js";
-import { explainedAt } from "../dashboard/link.js";
+import { explainedAt } from "../operations/dashboard/link.js";
 import { eventually } from "../support/eventually.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { PASSWORD, startDependencies } from "./compose.js";

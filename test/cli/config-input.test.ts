@@ -8,7 +8,7 @@ import { parseJsonInput } from "../../src/cli/json-input.js";
 import { serve } from "../../src/cli/serve/command.js";
 import { openConfigFile, readConfig } from "../../src/cli/serve/config.js";
 import { jsonLogger } from "../../src/cli/serve/json-logger.js";
-import { textOf } from "../../src/mishaps.js";
+import { textOf } from "../../src/base/mishaps.js";
 import { runCli } from "./run-cli.js";
 
 const folder = mkdtempSync(join(tmpdir(), "fractal-tree-config-"));

@@ -7,7 +7,7 @@ import { elect } from "../../src/index.js";
 import { natsPermissions, raftPermissions } from "../../src/nats.js";
 import { raftLog, raftOperator } from "../../src/raft.js";
 import { authorization, openAs, speaker, TREE as tree } from "../nats/permission-stage.js";
-import { scratchFolder } from "../raft/folders.js";
+import { scratchFolder } from "../log/raft/folders.js";
 import { eventually } from "../support/eventually.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { runCli } from "./run-cli.js";

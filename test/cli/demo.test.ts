@@ -13,7 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { explainedAt, printedLink } from "../dashboard/link.js";
+import { explainedAt, printedLink } from "../operations/dashboard/link.js";
 import { type CliRun, processesOf, runCli, startCli } from "./run-cli.js";
 
 interface Summary {

@@ -3,7 +3,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { startShop, useShop } from "../app/shop.js";
-import { scratchFolder } from "../raft/folders.js";
+import { scratchFolder } from "../log/raft/folders.js";
 import { runCli } from "./run-cli.js";
 
 it("saves all of a running application with one command, and notices a missing file", async () => {

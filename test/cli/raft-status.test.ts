@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { connectNats } from "../../src/nats.js";
 import { raftLog } from "../../src/raft.js";
-import { scratchFolder } from "../raft/folders.js";
+import { scratchFolder } from "../log/raft/folders.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { runCli } from "./run-cli.js";
 

@@ -9,7 +9,7 @@ import { createClient } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { inspectRaftFolder } from "../../src/raft.js";
 import { stores } from "../../src/services.js";
-import { scratchFolder } from "../raft/folders.js";
+import { scratchFolder } from "../log/raft/folders.js";
 import { eventually } from "../support/eventually.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { runCli, startCli } from "./run-cli.js";

@@ -5,7 +5,7 @@ import { boardLimits } from "../../src/cli/environment.js";
 import { Account } from "../../src/cli/demos/tasks/account.js";
 import { processesOf, runCli } from "./run-cli.js";
 
-const FOLDER = "test/scenarios";
+const FOLDER = "test/tree/scenarios";
 const DEMO = ["tasks", "--dir", FOLDER];
 /** Beside the files: a greeting for each of four workers, and the comparison. */
 const TASKS = readdirSync(FOLDER).length + 5;

@@ -17,9 +17,9 @@ import { contract, HandlerError, memoryLog, nodeOperations, operation } from "..
 import { clientPermissions } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
-import { explainedAt, printedLink } from "../dashboard/link.js";
+import { explainedAt, printedLink } from "../operations/dashboard/link.js";
 import { authorization, type LiveTree, startTree, TREE } from "../nats/permission-stage.js";
-import { gate } from "../node/kit.js";
+import { gate } from "../tree/node/kit.js";
 import { requiredProgram } from "../support/required-programs.js";
 import { eventually } from "../support/eventually.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";

@@ -6,12 +6,12 @@ import { servicePages } from "../../src/cli/terminal/service-pages.js";
 import { toJson } from "../../src/cli/terminal/text.js";
 import { Top } from "../../src/cli/terminal/top.js";
 import { TreePage } from "../../src/cli/terminal/tree-page.js";
-import { Observer } from "../../src/observe/observer.js";
-import { epochText } from "../../src/observe/words.js";
+import { Observer } from "../../src/operations/observe/observer.js";
+import { epochText } from "../../src/operations/observe/words.js";
 import { barriers, elections, locks, schedules, tasks, workstreams } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
-import { forever } from "../node/kit.js";
-import { hostedTree } from "../services/kit.js";
+import { forever } from "../tree/node/kit.js";
+import { hostedTree } from "../coordination/kit.js";
 
 async function stage({ allowsActions = true, rows = 10 } = {}) {
   const tree = await hostedTree();

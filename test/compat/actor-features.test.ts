@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { assign, createMachine, fromPromise, sendTo, spawnChild, stopChild } from "xstate";
 import { memoryActors } from "../../src/actors/state/memory.js";
-import { fromRow } from "../../src/actors/shard/record.js";
+import { fromRow } from "../../src/actors/shard/steps/record.js";
 import type { StoredActor } from "../../src/actors/state/state.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import type { Release } from "./entry-points.js";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { ROOT } from "../package/user-shell.js";
-import { scratchFolder } from "../raft/folders.js";
+import { scratchFolder } from "../log/raft/folders.js";
 import { startNatsServer } from "../support/nats-server.js";
 
 const PROGRAM = `

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { transform } from "esbuild";
 import { expect, inject, onTestFailed, onTestFinished } from "vitest";
-import { listen } from "../../src/dashboard/listen.js";
+import { listen } from "../../src/operations/dashboard/listen.js";
 import { freePort } from "../support/ports.js";
 
 const EXAMPLE = fileURLToPath(new URL("../../examples/chat/", import.meta.url));

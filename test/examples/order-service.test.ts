@@ -7,7 +7,7 @@ import { json } from "node:stream/consumers";
 import { transform } from "esbuild";
 import { Client } from "pg";
 import { expect, inject, onTestFailed, onTestFinished, test } from "vitest";
-import { listen } from "../../src/dashboard/listen.js";
+import { listen } from "../../src/operations/dashboard/listen.js";
 import { runCli } from "../cli/run-cli.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";

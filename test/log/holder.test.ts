@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import type { LogMachine } from "../../machines/state/log-machine.js";
 import { elect, hostMachine, type Log, memoryLog, type Term } from "../../src/index.js";
 import { decodeRecord } from "../../src/log/record-codec.js";
-import { World } from "../node/kit.js";
-import { slowLog } from "../services/slow-log.js";
+import { World } from "../tree/node/kit.js";
+import { slowLog } from "../coordination/slow-log.js";
 
 async function lead(world: World, log: Log, snapshotEvery = 1_000): Promise<Term> {
   return (await world.settle(elect("x", { log, clock: world.clock, snapshotEvery }).next())).value as Term;

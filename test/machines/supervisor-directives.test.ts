@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { ChildPlan } from "../../machines/supervision/child-spec.js";
 import type { FailureDirective, SupervisedExit, SupervisorAction } from "../../machines/supervision/supervision.js";
 import { Supervisor } from "../../machines/supervision/supervisor.js";
-import { resolveSupervision } from "../../src/node/options/child-options.js";
+import { resolveSupervision } from "../../src/tree/node/options/child-options.js";
 
 const PLAN = {
   restart: "permanent",

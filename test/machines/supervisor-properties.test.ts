@@ -7,7 +7,7 @@ import { describe, expect, test } from "vitest";
 import type { ChildPlan, ExitKind, RestartType, Shutdown } from "../../machines/supervision/child-spec.js";
 import type { FailureDirective, SupervisorOptions } from "../../machines/supervision/supervision.js";
 import { Supervisor } from "../../machines/supervision/supervisor.js";
-import { resolveSupervision } from "../../src/node/options/child-options.js";
+import { resolveSupervision } from "../../src/tree/node/options/child-options.js";
 import { complain, SupervisorModel } from "./supervisor-model.js";
 
 const HAPPENINGS = [

@@ -8,7 +8,7 @@ import { connectNats, formatNatsPermissions, jetStreamLog, natsPermissions } fro
 import { raftLog } from "../../src/raft.js";
 import { conformsToActorState } from "../actors/state/conformance.js";
 import { actor, COMMITTED, FENCED, idsOf } from "../actors/state/samples.js";
-import { scratchFolder } from "../raft/folders.js";
+import { scratchFolder } from "../log/raft/folders.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { startTcpProxy } from "../support/tcp-proxy.js";

@@ -8,7 +8,7 @@ import { backupLog, type Log, memoryLog, restoreLog, restoreLogs } from "../../s
 import { restoreRaftFolder } from "../../src/raft.js";
 import { actor, idsOf } from "../actors/state/samples.js";
 import { loadRelease } from "../compat/releases.js";
-import { scratchFolder } from "../raft/folders.js";
+import { scratchFolder } from "../log/raft/folders.js";
 
 const SHARDS = [0, 1, 2];
 const ALL = ["o-0", "o-1", "o-2"];

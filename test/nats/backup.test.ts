@@ -14,8 +14,8 @@ import { restoreLog } from "../../src/log/backup/restore.js";
 import { connectNats, jetStreamLog, type JetStreamLogOptions } from "../../src/nats.js";
 import { raftLog } from "../../src/raft.js";
 import { hosting, locks, stores } from "../../src/services.js";
-import { HostDecisions } from "../../src/services/host/host-decisions.js";
-import { scratchFolder } from "../raft/folders.js";
+import { HostDecisions } from "../../src/coordination/host/host-decisions.js";
+import { scratchFolder } from "../log/raft/folders.js";
 import { eventually } from "../support/eventually.js";
 import { startNatsServer } from "../support/nats-server.js";
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type Client, createClient, type HandlerContext, memoryLog } from "../../src/index.js";
 import { clientPermissions } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
-import { CLIENT_USES } from "../services/client-uses.js";
+import { CLIENT_USES } from "../coordination/client-uses.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { type ChildChange, type CommandOutcome, createNode, type HandlerContext, type Node } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import type { Transport } from "../../src/transport/transport.js";
+import type { Transport } from "../../src/tree/transport/transport.js";
 import { type NatsCluster, startNatsCluster } from "../support/nats-cluster.js";
 import { PATIENCE_MS } from "../support/patience.js";
 

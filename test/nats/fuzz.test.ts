@@ -1,12 +1,12 @@
-/** Hostile input at a live tree through a real server: less of it than in test/fuzz, and in real time. */
+/** Hostile input at a live tree through a real server: less of it than in test/tree/fuzz, and in real time. */
 import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { decodeFrame } from "../../src/protocol/codec.js";
-import { FLOODS, subjectOf } from "../fuzz/floods.js";
-import { BLIND, type Knowledge } from "../fuzz/knowledge.js";
-import { PATHS, SUBJECTS } from "../fuzz/live-tree.js";
-import { anyBytesShot, anyOutsiderShot, anyReplay } from "../fuzz/shots.js";
-import { surfaced } from "../fuzz/surfaced.js";
+import { decodeFrame } from "../../src/tree/protocol/codec.js";
+import { FLOODS, subjectOf } from "../tree/fuzz/floods.js";
+import { BLIND, type Knowledge } from "../tree/fuzz/knowledge.js";
+import { PATHS, SUBJECTS } from "../tree/fuzz/live-tree.js";
+import { anyBytesShot, anyOutsiderShot, anyReplay } from "../tree/fuzz/shots.js";
+import { surfaced } from "../tree/fuzz/surfaced.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { authorization, type LiveTree, observe, startTree, type Wire } from "./permission-stage.js";

@@ -1,12 +1,12 @@
 /**
  * The shortest path to every situation of the coordination machine, driven by real causes against real nodes over a real
- * nats-server. `test/node/generated-paths.test.ts` plays many more of them in virtual time.
+ * nats-server. `test/tree/node/generated-paths.test.ts` plays many more of them in virtual time.
  */
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { Coverage, drive } from "../node/paths/drive.js";
-import type { Style, Timing } from "../node/paths/family.js";
-import { type ModelPath, pathsCovering } from "../node/paths/model.js";
+import { Coverage, drive } from "../tree/node/paths/drive.js";
+import type { Style, Timing } from "../tree/node/paths/family.js";
+import { type ModelPath, pathsCovering } from "../tree/node/paths/model.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { natsStage } from "./nats-stage.js";
 

@@ -1,11 +1,11 @@
 /** A connection that is silent without being closed (a dead host, a lost route, a stopped server), or breaks too early. */
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { connectNats } from "../../src/nats.js";
-import { realClock } from "../../src/time/real-clock.js";
+import { realClock } from "../../src/base/time/real-clock.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENTLY } from "../support/patience.js";
 import { startTcpProxy } from "../support/tcp-proxy.js";
-import { settled } from "../transport/conformance.js";
+import { settled } from "../tree/transport/conformance.js";
 import { openDefault, openUser2, openUser3 } from "./clients.js";
 
 describe("connectNats", () => {

@@ -1,11 +1,11 @@
 /** What only a transport over a server can show: the server's view of it, and what the server refuses. */
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { InvalidOptionError, InvalidPathError } from "../../src/errors.js";
+import { InvalidOptionError, InvalidPathError } from "../../src/base/errors.js";
 import type { NatsTransportSettings } from "../../src/nats.js";
-import type { Transport } from "../../src/transport/transport.js";
+import type { Transport } from "../../src/tree/transport/transport.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENTLY } from "../support/patience.js";
-import { collect, settled, transportConformance } from "../transport/conformance.js";
+import { collect, settled, transportConformance } from "../tree/transport/conformance.js";
 
 export interface Opened {
   readonly transport: Transport;

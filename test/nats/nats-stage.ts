@@ -1,11 +1,11 @@
 /** A stage over a real NATS server in real time: every host is cut off by subject, and dies by losing clock and transport. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Clock, Timer, Transport } from "../../src/index.js";
-import { realClock } from "../../src/time/real-clock.js";
+import { realClock } from "../../src/base/time/real-clock.js";
 import { type NatsConnectionLike, natsTransport } from "../../src/nats.js";
-import { broadcastSubject, childrenSubject, downSubject, upSubject } from "../../src/protocol/subjects.js";
-import type { Subscription } from "../../src/transport/transport.js";
-import { type Cuts, type Host, NODE, type Stage } from "../node/paths/stage.js";
+import { broadcastSubject, childrenSubject, downSubject, upSubject } from "../../src/tree/protocol/subjects.js";
+import type { Subscription } from "../../src/tree/transport/transport.js";
+import { type Cuts, type Host, NODE, type Stage } from "../tree/node/paths/stage.js";
 
 const POLL_MS = 5;
 

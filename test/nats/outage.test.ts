@@ -3,14 +3,14 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { PayloadTooLargeError, TransportClosedError } from "../../src/errors.js";
+import { PayloadTooLargeError, TransportClosedError } from "../../src/base/errors.js";
 import { connectNats, type NatsOptions, natsTransport } from "../../src/nats.js";
-import { realClock } from "../../src/time/real-clock.js";
-import type { Transport } from "../../src/transport/transport.js";
+import { realClock } from "../../src/base/time/real-clock.js";
+import type { Transport } from "../../src/tree/transport/transport.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENTLY } from "../support/patience.js";
 import { startTcpProxy } from "../support/tcp-proxy.js";
-import { collect, settled } from "../transport/conformance.js";
+import { collect, settled } from "../tree/transport/conformance.js";
 import { openDefault, openUser2, openUser3 } from "./clients.js";
 import { type Opened, serverSubscriptions } from "./nats-conformance.js";
 

@@ -9,8 +9,8 @@ import {
   natsPermissions,
   type NatsPermissionsOptions,
 } from "../../src/nats.js";
-import { decodeFrame } from "../../src/protocol/codec.js";
-import type { InitOpen } from "../../src/protocol/messages.js";
+import { decodeFrame } from "../../src/tree/protocol/codec.js";
+import type { InitOpen } from "../../src/tree/protocol/messages.js";
 import type { NatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS, PATIENTLY } from "../support/patience.js";
 

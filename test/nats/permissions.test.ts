@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { createNode, elect, type Transport, watchNode } from "../../src/index.js";
 import { connectNats, jetStreamLog, natsPermissions } from "../../src/nats.js";
 import { hosting, locks } from "../../src/services.js";
-import { said } from "../fuzz/speech.js";
+import { said } from "../tree/fuzz/speech.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";

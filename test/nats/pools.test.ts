@@ -16,7 +16,7 @@ import {
   type Transport,
 } from "../../src/index.js";
 import { natsPermissions } from "../../src/nats.js";
-import { gate } from "../node/kit.js";
+import { gate } from "../tree/node/kit.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { authorization, openAs, speaker, TREE } from "./permission-stage.js";

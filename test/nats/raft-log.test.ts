@@ -1,8 +1,8 @@
 /** The conformance suite of logs on Raft: real folders, and a real server without JetStream. */
 import { raftLog } from "../../src/raft.js";
 import { describeLog } from "../log/conformance.js";
-import { scratchFolder } from "../raft/folders.js";
-import { startMembers } from "../raft/real-members.js";
+import { scratchFolder } from "../log/raft/folders.js";
+import { startMembers } from "../log/raft/real-members.js";
 import { startNatsServer } from "../support/nats-server.js";
 
 describeLog("one folder", async () => {

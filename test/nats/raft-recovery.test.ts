@@ -16,8 +16,8 @@ import {
 } from "../../src/raft.js";
 import { loadRelease } from "../compat/releases.js";
 import { eventually } from "../support/eventually.js";
-import { scratchFolder } from "../raft/folders.js";
-import { get, put } from "../raft/kit.js";
+import { scratchFolder } from "../log/raft/folders.js";
+import { get, put } from "../log/raft/kit.js";
 
 const members = ["a", "b", "c"];
 

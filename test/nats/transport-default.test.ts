@@ -1,6 +1,6 @@
 import { connect } from "@nats-io/transport-node";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { InvalidOptionError, TransportUnavailableError } from "../../src/errors.js";
+import { InvalidOptionError, TransportUnavailableError } from "../../src/base/errors.js";
 import { connectNats, type NatsOptions, natsTransport } from "../../src/nats.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { openDefault, openUser3 } from "./clients.js";

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { createNode, type Node, type NodeOptions, pool } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import { Observer } from "../../src/observe/observer.js";
+import { Observer } from "../../src/operations/observe/observer.js";
 import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";

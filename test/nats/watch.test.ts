@@ -4,7 +4,7 @@ import { createNode, type Node, type NodeEnd, type Transport, watchNode } from "
 import { connectNats } from "../../src/nats.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { settled } from "../transport/conformance.js";
+import { settled } from "../tree/transport/conformance.js";
 
 const TREE = "watched";
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { createNode, memoryLog, memoryTransport, type Node, type Transport } from "../../src/index.js";
 import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { hosting, type RunningWorkstream, workstreams } from "../../src/services.js";
-import { startMembers } from "../raft/real-members.js";
+import { startMembers } from "../log/raft/real-members.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";
 import { convergenceConformance } from "../workstreams/conformance/convergence.js";

@@ -20,7 +20,7 @@ async function outputOf(program: string, ...flags: readonly string[]): Promise<s
 
 it("holds no module twice, and no dependency", () => {
   const sources = FILES.flatMap(sourcesOf);
-  expect(sources).toContain("src/errors.ts");
+  expect(sources).toContain("src/base/errors.ts");
   expect(sources.filter((source, index) => sources.indexOf(source) !== index)).toEqual([]);
   expect(sources.filter((source) => !/^(?:machines|src)\//.test(source))).toEqual([]);
 });

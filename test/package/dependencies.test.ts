@@ -25,7 +25,9 @@ test("the shipped code imports only dependencies and peer dependencies", () => {
     readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" }).map((file) => join(ROOT, folder, file)),
   );
   // The dashboard's page is bundled with its libraries.
-  const shipped = files.filter((file) => file.endsWith(".ts") && !file.includes(join("src", "dashboard", "ui")));
+  const shipped = files.filter(
+    (file) => file.endsWith(".ts") && !file.includes(join("src", "operations", "dashboard", "ui")),
+  );
   const bare = shipped.flatMap(importsOf).filter((name) => !/^(?:\.|#|node:)/.test(name));
   const packages = new Set(bare.map((name) => name.split("/", name.startsWith("@") ? 2 : 1).join("/")));
 

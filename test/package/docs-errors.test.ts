@@ -14,8 +14,8 @@ function documented(heading: string): string[] {
 }
 
 describe("the error reference", () => {
-  it("lists exactly the codes of src/errors.ts", () => {
-    const unions = read("src/errors.ts").match(/type \w*ErrorCode =[^;]+/g) ?? [];
+  it("lists exactly the codes of src/base/errors.ts", () => {
+    const unions = read("src/base/errors.ts").match(/type \w*ErrorCode =[^;]+/g) ?? [];
     expect(unions).not.toHaveLength(0);
     expect(documented("Error codes")).toEqual(codesIn(unions.join("\n")));
   });

@@ -53,7 +53,7 @@ test("a link out of the package is reported, and a page that is named in a code 
 
 test("messages and docstrings name only packed pages", () => {
   // The protocol's modules cite their specification in their headers, which no tooltip shows.
-  const sources = globSync(["src/**/*.{ts,tsx}", "machines/**/*.ts", "!src/protocol"], { cwd: ROOT });
+  const sources = globSync(["src/**/*.{ts,tsx}", "machines/**/*.ts", "!src/tree/protocol"], { cwd: ROOT });
   const named = sources.flatMap((file) => read(file).match(/\bdocs\/[\w/-]+\.md/g) ?? []);
   expect(named).toContain("docs/operations/troubleshooting.md");
   expect(named.filter((page) => !PACKED_MANUAL.includes(page))).toEqual([]);

@@ -1,7 +1,7 @@
 /** Every error says its class by `name` and what went wrong by a literal `code`. */
 import { describe, expect, it } from "vitest";
-import * as errors from "../../src/errors.js";
-import { FractalTreeError } from "../../src/errors.js";
+import * as errors from "../../src/base/errors.js";
+import { FractalTreeError } from "../../src/base/errors.js";
 
 type ErrorClass = new (...args: never[]) => FractalTreeError;
 

@@ -18,8 +18,8 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   cli: ["entries"],
   entries: ["telemetry", "raft", "dashboard", "workflows", "testing", "app", "gateway"],
   gateway: ["app", "browser"],
-  browser: ["browser/brand.ts"],
-  "browser/brand.ts": [],
+  browser: ["base/brand.ts"],
+  "base/brand.ts": [],
   app: ["workflows", "actors/cluster", "raft", "log/postgres", "transport/postgres"],
   "log/postgres": ["log", "postgres"],
   "transport/postgres": ["transport", "postgres"],
@@ -101,7 +101,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   async: ["time"],
   protocol: ["ground"],
   time: ["ground"],
-  ground: ["machines", "browser/brand.ts"],
+  ground: ["machines", "base/brand.ts"],
   machines: [],
 };
 
@@ -161,7 +161,7 @@ function filesBelow(folder: string): readonly string[] {
     .toSorted();
 }
 
-/** `src/node/core/core.ts` belongs to node/core, `src/cli/demos/demo/play.ts` to cli, `src/errors.ts` to the ground. */
+/** `src/tree/node/core/core.ts` belongs to node/core, `src/cli/demos/demo/play.ts` to cli, `src/base/errors.ts` to the ground. */
 function roomOf(file: string): string {
   const [top = "", ...inside] = file.split("/");
   if (top !== "src") return top;
@@ -183,9 +183,11 @@ const IMPORTS = FILES.flatMap(importsOf);
 
 describe("rooms", () => {
   it("are read at all", () => {
-    const errors = IMPORTS.find((each) => each.file === "src/protocol/path.ts" && each.target === "src/errors.ts");
+    const errors = IMPORTS.find(
+      (each) => each.file === "src/tree/protocol/path.ts" && each.target === "src/base/errors.ts",
+    );
     expect(errors?.isType).toBe(false);
-    const epoch = IMPORTS.find((each) => each.file === "src/protocol/messages.ts");
+    const epoch = IMPORTS.find((each) => each.file === "src/tree/protocol/messages.ts");
     expect(epoch).toMatchObject({ target: "machines/node/epoch.ts", isType: true });
   });
 

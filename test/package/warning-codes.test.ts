@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { expect, it, vi } from "vitest";
 import { unseal } from "../../machines/workflows/format.js";
-import { surface, withCode } from "../../src/mishaps.js";
+import { surface, withCode } from "../../src/base/mishaps.js";
 
 const REFERENCE = readFileSync(new URL("../../docs/reference/errors.md", import.meta.url), "utf8");
 

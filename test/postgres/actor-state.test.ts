@@ -4,7 +4,7 @@ import { Pool, type PoolConfig } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { postgresActors, type PostgresActorsOptions } from "../../src/actors/state/postgres/postgres-actors.js";
 import type { KindStore } from "../../src/actors/state/state.js";
-import type { SqlPool } from "../../src/postgres/session.js";
+import type { SqlPool } from "../../src/base/postgres/session.js";
 import { postgresState } from "../../src/workflows.js";
 import { conformsToActorState } from "../actors/state/conformance.js";
 import { actor, COMMITTED, FENCED, idsOf } from "../actors/state/samples.js";

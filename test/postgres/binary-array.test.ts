@@ -1,7 +1,7 @@
 /** Binary arrays, as a real PostgreSQL reads them. */
 import { Client } from "pg";
 import { expect, it } from "vitest";
-import { BinaryArray } from "../../src/postgres/binary-array.js";
+import { BinaryArray } from "../../src/base/postgres/binary-array.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
 it("sends numbers, texts, bytes and nulls unchanged, in one or two dimensions", async () => {

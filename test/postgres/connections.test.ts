@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, actors, postgresActors } from "../../src/actors.js";
 import { createClient, createNode, memoryTransport } from "../../src/index.js";
-import { secretsIn } from "../../src/postgres/errors.js";
+import { secretsIn } from "../../src/base/postgres/errors.js";
 import { postgresState } from "../../src/workflows.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";

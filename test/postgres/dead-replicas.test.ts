@@ -4,7 +4,7 @@ import { afterEach, beforeAll, expect, it } from "vitest";
 import { APP_LEDGER } from "../../src/app/app-schema.js";
 import { resolveAppOptions } from "../../src/app/options.js";
 import { Registration } from "../../src/app/registration.js";
-import { Database } from "../../src/postgres/database.js";
+import { Database } from "../../src/base/postgres/database.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
 import { startTcpProxy } from "../support/tcp-proxy.js";

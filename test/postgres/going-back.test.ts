@@ -9,11 +9,11 @@ import type { RunChange } from "../../machines/workflows/records.js";
 import { Run } from "../../machines/workflows/run.js";
 import { actorKind, actors, postgresActors, sendToActor } from "../../src/actors.js";
 import { createNode, memoryLog, memoryTransport, type Node } from "../../src/index.js";
-import type { SqlConnection, SqlPool } from "../../src/postgres/session.js";
+import type { SqlConnection, SqlPool } from "../../src/base/postgres/session.js";
 import { hosting } from "../../src/services.js";
 import { type Commit, postgresState, sequential, type StoredRun, workflows } from "../../src/workflows.js";
 import { actor, COMMITTED } from "../actors/state/samples.js";
-import { forever, gate, logbook } from "../node/kit.js";
+import { forever, gate, logbook } from "../tree/node/kit.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
 

@@ -2,7 +2,7 @@
 import { Client } from "pg";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { type App, startApp } from "../../src/app.js";
-import { workPollOf } from "../../src/postgres/work-poll.js";
+import { workPollOf } from "../../src/base/postgres/work-poll.js";
 import { postgresState } from "../../src/workflows/state/postgres-state.js";
 import { counter, double, recorder, type SetUp, startShop } from "../app/shop.js";
 import { eventually } from "../support/eventually.js";

@@ -9,7 +9,7 @@ import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { backupLog, elect, type Log, memoryLog, restoreLog, type Term } from "../../src/index.js";
 import type { OpenLog } from "../../src/log/log.js";
 import { postgresLog, type PostgresLog, type PostgresLogOptions } from "../../src/postgres.js";
-import { isOutage, toStateError } from "../../src/postgres/errors.js";
+import { isOutage, toStateError } from "../../src/base/postgres/errors.js";
 import { describeLog } from "../log/conformance.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";

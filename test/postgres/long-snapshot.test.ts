@@ -1,7 +1,7 @@
 /** Another session holds a snapshot, as `pg_dump` does, so that deleted rows stay in the tables. */
 import { Client } from "pg";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
-import { type InboxAnswer, InboxPoll } from "../../src/postgres/inbox-poll.js";
+import { type InboxAnswer, InboxPoll } from "../../src/base/postgres/inbox-poll.js";
 import { counter, double, startShop } from "../app/shop.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";

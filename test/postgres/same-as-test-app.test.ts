@@ -14,7 +14,7 @@ import {
   task,
   workflow,
 } from "../../src/app.js";
-import type { SqlSession } from "../../src/postgres/session.js";
+import type { SqlSession } from "../../src/base/postgres/session.js";
 import { testApp } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";

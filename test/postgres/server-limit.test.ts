@@ -2,8 +2,8 @@
 import { setImmediate } from "node:timers/promises";
 import { Pool } from "pg";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
-import { Checkout } from "../../src/postgres/checkout.js";
-import { serverLimitOf } from "../../src/postgres/server-limit.js";
+import { Checkout } from "../../src/base/postgres/checkout.js";
+import { serverLimitOf } from "../../src/base/postgres/server-limit.js";
 import { startShop, welcome } from "../app/shop.js";
 import { eventually } from "../support/eventually.js";
 import { PATIENCE_MS } from "../support/patience.js";

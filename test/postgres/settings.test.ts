@@ -3,9 +3,9 @@ import { inspect } from "node:util";
 import { Pool, type PoolConfig } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createNode, memoryTransport } from "../../src/index.js";
-import { codeOf } from "../../src/mishaps.js";
-import { toStateError } from "../../src/postgres/errors.js";
-import { guardTable, guardTransaction } from "../../src/services/guards/postgres.js";
+import { codeOf } from "../../src/base/mishaps.js";
+import { toStateError } from "../../src/base/postgres/errors.js";
+import { guardTable, guardTransaction } from "../../src/coordination/guards/postgres.js";
 import { parallel, postgresState, type PostgresStateOptions, sequential, workflows } from "../../src/workflows.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 

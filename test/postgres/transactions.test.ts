@@ -5,7 +5,7 @@ import { createMachine } from "xstate";
 import { actorKind, postgresActors } from "../../src/actors.js";
 import { type App, startApp } from "../../src/app.js";
 import { postgresBacklog } from "../../src/postgres.js";
-import { partsOf } from "../../src/services/host/backlog/table.js";
+import { partsOf } from "../../src/tasks/backlog/table.js";
 import { SkippingClock } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";

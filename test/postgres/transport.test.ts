@@ -5,15 +5,15 @@ import { inspect } from "node:util";
 import { Pool, type PoolClient } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { postgresTransport, type PostgresTransportOptions } from "../../src/postgres.js";
-import { limitOf } from "../../src/postgres/connection-limit.js";
-import { Connections } from "../../src/postgres/connections.js";
-import { type Message, PacketReader, PacketWriter } from "../../src/transport/postgres/packets.js";
-import { PostgresTransport } from "../../src/transport/postgres/postgres-transport.js";
-import type { Transport } from "../../src/transport/transport.js";
+import { limitOf } from "../../src/base/postgres/connection-limit.js";
+import { Connections } from "../../src/base/postgres/connections.js";
+import { type Message, PacketReader, PacketWriter } from "../../src/tree/transport/postgres/packets.js";
+import { PostgresTransport } from "../../src/tree/transport/postgres/postgres-transport.js";
+import type { Transport } from "../../src/tree/transport/transport.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
 import { startTcpProxy } from "../support/tcp-proxy.js";
-import { collect, settled, transportConformance } from "../transport/conformance.js";
+import { collect, settled, transportConformance } from "../tree/transport/conformance.js";
 
 /** What the release that introduced the format sends in the tree `shop`. It must never change. */
 const FROZEN = JSON.parse(readFileSync(join(import.meta.dirname, "frozen", "packets-format-1.json"), "utf8")) as {

@@ -18,7 +18,7 @@ import {
 } from "../../src/workflows.js";
 import type { Peer } from "../../src/workflows/state/state-manager.js";
 import { runCli } from "../cli/run-cli.js";
-import { forever } from "../node/kit.js";
+import { forever } from "../tree/node/kit.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { conflictLogger, testIds } from "../workflows/conformance/ids.js";
 import { testPort } from "../workflows/conformance/port.js";

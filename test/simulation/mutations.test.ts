@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { expect, it } from "vitest";
 import { applyEdit } from "./mutations/mutation.js";
 import { MUTATIONS } from "./mutations/run-mutations.js";
-import { AGREEMENT_MUTATIONS } from "../services/simulation/mutations/run-mutation.js";
+import { AGREEMENT_MUTATIONS } from "../coordination/simulation/mutations/run-mutation.js";
 
 const ALL = [...MUTATIONS, ...AGREEMENT_MUTATIONS];
 

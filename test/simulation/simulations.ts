@@ -1,12 +1,12 @@
 /** Everything that `npm run simulate` can run: trees, or what a flag names. */
 import { shrink } from "fractal-tree/testing";
 import { ACTORS } from "../actors/simulation/simulation.js";
-import { POOLS } from "../pools/simulation/simulation.js";
-import { RAFT } from "../raft/simulation/simulation.js";
-import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../services/simulation/mutations/run-mutation.js";
-import { tellServices } from "../services/simulation/tell.js";
-import { BACKLOGS } from "../services/backlog/simulation/simulation.js";
-import { BOARDS } from "../services/tasks/simulation/simulation.js";
+import { POOLS } from "../tree/pools/simulation/simulation.js";
+import { RAFT } from "../log/raft/simulation/simulation.js";
+import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../coordination/simulation/mutations/run-mutation.js";
+import { tellServices } from "../coordination/simulation/tell.js";
+import { BACKLOGS } from "../tasks/backlog/simulation/simulation.js";
+import { BOARDS } from "../tasks/simulation/simulation.js";
 import { WORKFLOWS } from "../workflows/simulation/simulation.js";
 import { WORKSTREAMS } from "../workstreams/simulation/simulation.js";
 import { CLIENTS } from "./clients/simulation.js";
@@ -54,8 +54,8 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   workstreams: WORKSTREAMS,
   agreement: {
     what: "logs with locks, barriers, elections and a store on them",
-    program: new URL("../services/simulation/seed-worker.ts", import.meta.url),
-    compiled: "test/services/simulation/seed-worker.js",
+    program: new URL("../coordination/simulation/seed-worker.ts", import.meta.url),
+    compiled: "test/coordination/simulation/seed-worker.js",
     mutations: AGREEMENT_MUTATIONS,
     runMutation: runAgreementMutation,
     tell: tellServices,

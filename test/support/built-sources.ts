@@ -7,7 +7,7 @@ import type { Plugin } from "vitest/config";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
 /** The dashboard's page is bundled, so `dist/modules` does not have its modules. */
-const BUILT = /^(?:machines|src)\/(?!dashboard\/ui\/).*\.js$/;
+const BUILT = /^(?:machines|src)\/(?!operations\/dashboard\/ui\/).*\.js$/;
 
 /**
  * Node loads the built modules itself, which makes loading and running them much faster than through Vite. With

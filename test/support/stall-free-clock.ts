@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll } from "vitest";
-import type { Clock, Timer } from "../../src/time/clock.js";
-import { realClock } from "../../src/time/real-clock.js";
+import type { Clock, Timer } from "../../src/base/time/clock.js";
+import { realClock } from "../../src/base/time/real-clock.js";
 
 /** A copy, because `ignoreStalls` changes the original. */
 const real: Clock = { ...realClock };

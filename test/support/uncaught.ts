@@ -1,4 +1,4 @@
-import { WARNING_NAME } from "../../src/mishaps.js";
+import { WARNING_NAME } from "../../src/base/mishaps.js";
 
 /**
  * Collects what surfaces while `run` is under way, as an uncaught exception or as a warning of this package, instead of

@@ -1,6 +1,6 @@
 /** An id that belongs to another workflow, on the store. */
 import { expect, it } from "vitest";
-import { createRun, discardRun } from "../../src/services/schedules/runs.js";
+import { createRun, discardRun } from "../../src/schedules/runs.js";
 import { attemptId } from "../../src/workflows/execution/assignment.js";
 import { testIds } from "./conformance/ids.js";
 import { openStore } from "./features/store-backend.js";

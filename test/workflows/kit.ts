@@ -1,8 +1,8 @@
 /** An orchestrator at `shop.a` of a hosted tree in virtual time. Each call of `flows` lets time pass until it is answered. */
 import type { HostingOptions } from "../../src/services.js";
 import { type Executors, workflows, type Workflows, type WorkflowsOptions } from "../../src/workflows.js";
-import { forever, type World } from "../node/kit.js";
-import { hostedTree } from "../services/kit.js";
+import { forever, type World } from "../tree/node/kit.js";
+import { hostedTree } from "../coordination/kit.js";
 import { fail, statuses } from "./conformance/stage.js";
 
 export function settling(world: World, flows: Workflows): Workflows {

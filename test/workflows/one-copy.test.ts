@@ -2,8 +2,8 @@
 import { describe, expect, it, vi } from "vitest";
 import type { Node } from "../../src/index.js";
 import { type Executors, serveSteps, storeState, workflows, workSteps } from "../../src/workflows.js";
-import { forever, type World } from "../node/kit.js";
-import { hostedTree } from "../services/kit.js";
+import { forever, type World } from "../tree/node/kit.js";
+import { hostedTree } from "../coordination/kit.js";
 import { settling } from "./kit.js";
 
 /** An executor that ignores its signal. Its first call takes `firstMs`, and later ones end at once. */

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { z } from "zod";
 import { operation } from "../../src/index.js";
 import { stepType, workflow } from "../../src/workflows.js";
-import { MINUTE, scheduledTree } from "../services/schedules/kit.js";
+import { MINUTE, scheduledTree } from "../schedules/kit.js";
 import { openStage } from "./conformance/stage.js";
 import { openStore } from "./features/store-backend.js";
 

@@ -12,8 +12,8 @@ import {
   storeState,
   workflows,
 } from "../../src/workflows.js";
-import { forever, type World } from "../node/kit.js";
-import { hostedTree } from "../services/kit.js";
+import { forever, type World } from "../tree/node/kit.js";
+import { hostedTree } from "../coordination/kit.js";
 import { orchestrated, settling, work } from "./kit.js";
 
 const after = (world: World, ms: number) => () => new Promise<void>((resolve) => world.clock.setTimeout(resolve, ms));

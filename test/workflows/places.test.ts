@@ -16,8 +16,8 @@ import {
   workflows,
   workSteps,
 } from "../../src/workflows.js";
-import { forever, gate, World } from "../node/kit.js";
-import { hostedTree } from "../services/kit.js";
+import { forever, gate, World } from "../tree/node/kit.js";
+import { hostedTree } from "../coordination/kit.js";
 import { orchestrated, settling, work } from "./kit.js";
 
 describe.each([

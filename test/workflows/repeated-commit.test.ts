@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { memoryLog } from "../../src/index.js";
 import { hosting } from "../../src/services.js";
 import { parallel, type StepContext, storeState, workflows } from "../../src/workflows.js";
-import { forever, World } from "../node/kit.js";
+import { forever, World } from "../tree/node/kit.js";
 
 // The second start has the version, the writer and the time of the first, and took the first one's commit for its own.
 it("a second start in the same millisecond begins no step when its commit fails once", async () => {

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { stores } from "../../src/services.js";
 import { parallel, resultOf, sequential, variable, workflows } from "../../src/workflows.js";
-import { gate } from "../node/kit.js";
+import { gate } from "../tree/node/kit.js";
 import { fail, statuses } from "./conformance/stage.js";
 import { orchestrated, settling, work } from "./kit.js";
 

@@ -1,7 +1,7 @@
 /** Wrong options, wrong templates, and every limit. */
 import { expect, it } from "vitest";
 import { parseTemplate, stores, workstreams } from "../../src/services.js";
-import { inMemory } from "../services/engines.js";
+import { inMemory } from "../coordination/engines.js";
 import { failureOf, pair } from "./kit.js";
 import { inVirtualTime } from "./virtual-tree.js";
 

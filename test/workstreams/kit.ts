@@ -14,7 +14,7 @@ import {
   workstreams,
   type WorkstreamWorkOptions,
 } from "../../src/services.js";
-import { unlessAborted } from "../../src/async/abort.js";
+import { unlessAborted } from "../../src/base/async/abort.js";
 
 export type Handlers = Readonly<Record<string, WorkstreamHandler>>;
 

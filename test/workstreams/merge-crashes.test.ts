@@ -6,9 +6,9 @@ import { expect, it, onTestFinished } from "vitest";
 import type { Briefing } from "../../machines/workstreams/requests.js";
 import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
 import { type HeldLock, hosting, locks, type Locks } from "../../src/services.js";
-import { Target } from "../../src/services/workstreams/files/target.js";
-import { Workspace } from "../../src/services/workstreams/files/workspace.js";
-import { resolveGroupOptions } from "../../src/services/workstreams/group-options.js";
+import { Target } from "../../src/workstreams/files/target.js";
+import { Workspace } from "../../src/workstreams/files/workspace.js";
+import { resolveGroupOptions } from "../../src/workstreams/group-options.js";
 import { filesIn, folderWith, gate } from "./kit.js";
 
 const BEFORE = { gone: "old", kind: "old", kept: "old" };

@@ -1,7 +1,7 @@
 /** What an attempt can still do when the stream has gone on without it. */
 import { expect, it } from "vitest";
 import { type GroupOptions, workstreams } from "../../src/services.js";
-import { hostedTree } from "../services/kit.js";
+import { hostedTree } from "../coordination/kit.js";
 import { filesIn, folderWith, puppet } from "./kit.js";
 import { inVirtualTime } from "./virtual-tree.js";
 

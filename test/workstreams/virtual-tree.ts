@@ -1,6 +1,6 @@
 /** Workstreams in virtual time: the root opens groups, and shop.a works. */
 import { workstreams } from "../../src/services.js";
-import { hostedTree } from "../services/kit.js";
+import { hostedTree } from "../coordination/kit.js";
 import { all, type Run, streamsOf } from "./kit.js";
 
 type TreeOptions = Parameters<typeof hostedTree>[0];

@@ -1,19 +1,19 @@
 /** `actors(node).of(kind)`: checks the arguments of each call, and passes it on. */
 import type { AnyStateMachine } from "xstate";
 import { shardOf } from "../../../machines/actors/placement.js";
-import type { WaitOptions } from "../../async/deadline.js";
-import { ActorError, InvalidOptionError, UnsupportedPayloadError } from "../../errors.js";
-import { propertyOf } from "../../mishaps.js";
-import { flag, known, positiveInteger, record } from "../../option-checks.js";
-import { encodePayload, type Payload, toPayload } from "../../protocol/payload.js";
-import type { MachineChart } from "../../statechart/describe.js";
+import type { WaitOptions } from "../../base/async/deadline.js";
+import { ActorError, InvalidOptionError, UnsupportedPayloadError } from "../../base/errors.js";
+import { propertyOf } from "../../base/mishaps.js";
+import { flag, known, positiveInteger, record } from "../../base/option-checks.js";
+import { encodePayload, type Payload, toPayload } from "../../tree/protocol/payload.js";
+import type { MachineChart } from "../../tree/statechart/describe.js";
 import type { ActorHistoryEntry } from "../kind/history.js";
 import type { StreamChunk, StreamOptions } from "../kind/chunks.js";
 import type { ActorAnswer, ActorChange, ActorDeadLetter, ActorExplanation, ActorView } from "../kind/views.js";
 import { checkEvent, checkId, checkKey } from "../shard/checks.js";
-import { encodeImport } from "../shard/import.js";
+import { encodeImport } from "../shard/steps/import.js";
 import type { ActorState } from "../state/state.js";
-import type { ActorCalls } from "./actor-calls.js";
+import type { ActorCalls } from "./calls/actor-calls.js";
 import type {
   ActorCallOptions,
   ActorCountOptions,
@@ -23,19 +23,19 @@ import type {
   ActorsOf,
   ActorWriteOptions,
 } from "./api.js";
-import type { ActorBulkOptions, ActorBulkResult } from "./bulk-api.js";
-import { type BulkPort, deleteMany, migrateAll, resumeMany } from "./bulk.js";
+import type { ActorBulkOptions, ActorBulkResult } from "./bulk/bulk-api.js";
+import { type BulkPort, deleteMany, migrateAll, resumeMany } from "./bulk/bulk.js";
 import { FILTER_FIELDS, filterOf, text } from "./filters.js";
-import { type Goal, untilState, watchActor } from "./following.js";
+import { type Goal, untilState, watchActor } from "./watches/following.js";
 import { type ActorHistoryQuery, listHistory } from "./history.js";
 import type { ActorOperation } from "./messages.js";
-import type { ActorCall } from "./pending-call.js";
-import { type ActorPostOptions, post } from "./post.js";
+import type { ActorCall } from "./calls/pending-call.js";
+import { type ActorPostOptions, post } from "./posts/post.js";
 import { type ActorCount, countActors, listActors, listDeadLetters, type ListedActor } from "./queries.js";
-import type { Router } from "./router.js";
-import { Chunks } from "./stream-reader.js";
-import { untilAnswered, withinWait } from "./waits.js";
-import type { Watches } from "./watches.js";
+import type { Router } from "./calls/router.js";
+import { Chunks } from "./streams/stream-reader.js";
+import { untilAnswered, withinWait } from "./calls/waits.js";
+import type { Watches } from "./watches/watches.js";
 
 /** What all handles of one kind on one node share. */
 export interface KindClient {

@@ -1,29 +1,29 @@
 /** `actors(node)`: one object for each node or client, made at the first call. */
 import type { AnyStateMachine } from "xstate";
 import { ownersOf } from "../../../machines/actors/hosts.js";
-import { type WaitOptions, withDeadline } from "../../async/deadline.js";
-import { sleep } from "../../async/sleep.js";
-import { InvalidOptionError, NodeEndedError } from "../../errors.js";
-import { textOf } from "../../mishaps.js";
-import { type KindListing, LIST_KINDS } from "../../node/directory/protocol.js";
-import type { Endpoint } from "../../node/node.js";
-import type { NodeRuntime } from "../../node/runtime.js";
-import { known, list, positiveInteger, record } from "../../option-checks.js";
-import { onAbort } from "../../shared-listeners.js";
+import { type WaitOptions, withDeadline } from "../../base/async/deadline.js";
+import { sleep } from "../../base/async/sleep.js";
+import { InvalidOptionError, NodeEndedError } from "../../base/errors.js";
+import { textOf } from "../../base/mishaps.js";
+import { type KindListing, LIST_KINDS } from "../../tree/node/directory/protocol.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import type { NodeRuntime } from "../../tree/node/runtime.js";
+import { known, list, positiveInteger, record } from "../../base/option-checks.js";
+import { onAbort } from "../../base/shared-listeners.js";
 import { type ActorKind, assertKindName, checkKind } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
 import { checkId } from "../shard/checks.js";
 import { dryRun, versionWarnings } from "../shard/dry-run.js";
 import { checkState } from "../state/check-state.js";
-import { ActorCalls } from "./actor-calls.js";
+import { ActorCalls } from "./calls/actor-calls.js";
 import { type KindClient, KindHandle } from "./actors-of.js";
 import type { ActorCheck, ActorCheckOptions, Actors, ActorsOf, ActorsOfOptions, KindInfo } from "./api.js";
 import { askDirectory, isTransient, runtimeOf } from "./directory-client.js";
-import { type ActorHost, type ActorHostOptions, checkKinds, Hosts } from "./host.js";
-import { Router } from "./router.js";
-import { subscribe } from "./stream-reader.js";
+import { type ActorHost, type ActorHostOptions, checkKinds, Hosts } from "./hosting/host.js";
+import { Router } from "./calls/router.js";
+import { subscribe } from "./streams/stream-reader.js";
 import { type ActorsInternals, INTERNALS } from "./subscription.js";
-import { Watches } from "./watches.js";
+import { Watches } from "./watches/watches.js";
 
 const byEndpoint = new WeakMap<Endpoint, Actors>();
 

@@ -1,8 +1,8 @@
 /** The public types of `actors(node)`. */
 import type { AnyStateMachine } from "xstate";
-import type { WaitOptions } from "../../async/deadline.js";
-import type { MachineChart } from "../../statechart/describe.js";
-import type { StateOf } from "../../statechart/view.js";
+import type { WaitOptions } from "../../base/async/deadline.js";
+import type { MachineChart } from "../../tree/statechart/describe.js";
+import type { StateOf } from "../../tree/statechart/view.js";
 import type { ActorEvent, ActorInput, ActorKind } from "../kind/actor-kind.js";
 import type { ActorHistoryEntry } from "../kind/history.js";
 import type { StreamChunk, StreamOptions } from "../kind/chunks.js";
@@ -15,10 +15,10 @@ import type {
   DryRunReport,
 } from "../kind/views.js";
 import type { ActorState, IndexValue } from "../state/state.js";
-import type { ActorBulkOptions, ActorBulkResult } from "./bulk-api.js";
+import type { ActorBulkOptions, ActorBulkResult } from "./bulk/bulk-api.js";
 import type { ActorHistoryQuery } from "./history.js";
-import type { ActorHost, ActorHostOptions } from "./host.js";
-import type { ActorPostOptions } from "./post.js";
+import type { ActorHost, ActorHostOptions } from "./hosting/host.js";
+import type { ActorPostOptions } from "./posts/post.js";
 import type { ActorCount, ListedActor } from "./queries.js";
 
 /** The durable actors of the tree that a node or client is in. */

@@ -1,12 +1,12 @@
 /** How the actors' code calls the tree, and the root's directory of actor hosts in particular. */
-import { InvalidOptionError, WrongStateError } from "../../errors.js";
-import { codeOf } from "../../mishaps.js";
-import type { NodeCore } from "../../node/core/core.js";
-import { coreOf } from "../../node/core/endpoint-core.js";
-import { directoryOf } from "../../node/directory/host-directory.js";
-import type { Endpoint } from "../../node/node.js";
-import type { NodeRuntime } from "../../node/runtime.js";
-import { rootOf } from "../../protocol/path.js";
+import { InvalidOptionError, WrongStateError } from "../../base/errors.js";
+import { codeOf } from "../../base/mishaps.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import { directoryOf } from "../../tree/node/directory/host-directory.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import type { NodeRuntime } from "../../tree/node/runtime.js";
+import { rootOf } from "../../tree/protocol/path.js";
 
 /** How long one request may take, in milliseconds. It is long, so that a slow root still gets its answers through. */
 const REQUEST_MS = 10_000;

@@ -1,9 +1,9 @@
 /** Checks the filters of `list`, `count` and the bulk calls, as users give them. */
-import { InvalidOptionError } from "../../errors.js";
-import { instant, list, oneOf, record } from "../../option-checks.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { instant, list, oneOf, record } from "../../base/option-checks.js";
 import type { ActorFilter } from "../state/state.js";
 import type { ActorCountOptions } from "./api.js";
-import { statesOf } from "./following.js";
+import { statesOf } from "./watches/following.js";
 
 export const FILTER_FIELDS = ["state", "status", "version", "tags", "index", "updatedSinceMs", "updatedBeforeMs"];
 

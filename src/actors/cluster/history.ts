@@ -4,23 +4,23 @@
  */
 import type { StateValue } from "xstate";
 import { shardOf } from "../../../machines/actors/placement.js";
-import type { WaitOptions } from "../../async/deadline.js";
-import { ActorError, InvalidOptionError } from "../../errors.js";
-import { known, positiveInteger, record } from "../../option-checks.js";
-import { isUint } from "../../protocol/fields.js";
-import { encodePayload } from "../../protocol/payload.js";
+import type { WaitOptions } from "../../base/async/deadline.js";
+import { ActorError, InvalidOptionError } from "../../base/errors.js";
+import { known, positiveInteger, record } from "../../base/option-checks.js";
+import { isUint } from "../../tree/protocol/fields.js";
+import { encodePayload } from "../../tree/protocol/payload.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorHistoryEntry } from "../kind/history.js";
 import type { StepSource } from "../kind/views.js";
 import { checkId } from "../shard/checks.js";
-import { decodeEvent } from "../shard/history-event.js";
-import { bytesOfEntries } from "../shard/history-reader.js";
+import { decodeEvent } from "../shard/history/history-event.js";
+import { bytesOfEntries } from "../shard/history/history-reader.js";
 import type { HistoryPage, HistoryRequest } from "../shard/ports.js";
 import type { StoredEntry } from "../state/history.js";
 import type { KindStore } from "../state/state.js";
 import type { ActorRequest, ItemResult } from "./messages.js";
-import type { Router } from "./router.js";
-import { untilAnswered, withinWait } from "./waits.js";
+import type { Router } from "./calls/router.js";
+import { untilAnswered, withinWait } from "./calls/waits.js";
 
 /** Which entries `history` returns. `timeoutMs` is the node's `commandTimeoutMs` by default. */
 export interface ActorHistoryQuery extends WaitOptions {

@@ -1,7 +1,7 @@
 /** What callers and hosts of durable actors send each other. Each operation travels as `ft.actor.<kind>.<operation>`. */
-import type { ActorErrorDetails } from "../../errors.js";
-import type { Meta } from "../../protocol/messages.js";
-import type { StreamStart } from "../shard/stream-cursor.js";
+import type { ActorErrorDetails } from "../../base/errors.js";
+import type { Meta } from "../../tree/protocol/messages.js";
+import type { StreamStart } from "../shard/streams/stream-cursor.js";
 import type { ActorFilter } from "../state/state.js";
 
 /** The operations on one actor. They take an `ActorRequest`, and answer with an `ItemResult` for each item. */

@@ -1,14 +1,14 @@
 /** Reads over all shards of a kind: what a host answers, and how a caller gathers and merges the answers. */
-import type { WaitOptions } from "../../async/deadline.js";
-import { codeOf } from "../../mishaps.js";
-import { isUint } from "../../protocol/fields.js";
+import type { WaitOptions } from "../../base/async/deadline.js";
+import { codeOf } from "../../base/mishaps.js";
+import { isUint } from "../../tree/protocol/fields.js";
 import type { ActorDeadLetter, ActorView } from "../kind/views.js";
-import { toDeadLetter } from "../shard/messages.js";
+import { toDeadLetter } from "../shard/messages/messages.js";
 import { compareIds } from "../state/names.js";
 import type { ActorSummary, IndexValue, KindStore } from "../state/state.js";
-import { attemptInParts } from "./large-answers.js";
+import { attemptInParts } from "./calls/large-answers.js";
 import type { Query, QueryAnswer, QueryOperation } from "./messages.js";
-import type { Router } from "./router.js";
+import type { Router } from "./calls/router.js";
 
 /** One actor in the result of `list`. Use `get` for its context. */
 export interface ListedActor extends Pick<

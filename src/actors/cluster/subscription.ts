@@ -2,10 +2,10 @@
  * What the gateway needs from a node's actors beyond their public API. A framework may bundle the gateway apart from the
  * application, so it is reached through a registered symbol, which all copies of this package share.
  */
-import type { NodeCore } from "../../node/core/core.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
 import type { Actors } from "./api.js";
-import type { ReplayListener } from "./stream-follower.js";
-import type { ActorListener } from "./stream-reader.js";
+import type { ReplayListener } from "./streams/stream-follower.js";
+import type { ActorListener } from "./streams/stream-reader.js";
 
 export type { ActorListener, ReplayListener };
 

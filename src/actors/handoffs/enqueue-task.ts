@@ -8,15 +8,10 @@ import type {
   ParameterizedObject,
 } from "xstate";
 import type { TaskWish } from "../../../machines/tasks/requests.js";
-import { InvalidOptionError } from "../../errors.js";
-import type { Given } from "../../node/options/operation.js";
-import {
-  type DeclaredTask,
-  type DeclaredTaskOptions,
-  isDeclared,
-  mergeOptions,
-} from "../../services/tasks/task-definition.js";
-import { toWish } from "../../services/tasks/task-options.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import type { Given } from "../../tree/node/options/operation.js";
+import { type DeclaredTask, type DeclaredTaskOptions, isDeclared, mergeOptions } from "../../tasks/task-definition.js";
+import { toWish } from "../../tasks/task-options.js";
 import { enqueueAction } from "../kind/enqueue-action.js";
 import { compute, type Computed } from "../kind/send-to-actor.js";
 import { checkInputNow, optionsFor } from "./input-checks.js";

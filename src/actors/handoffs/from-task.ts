@@ -1,15 +1,10 @@
 /** `fromTask`: actor logic whose work a task does. */
 import type { PromiseActorLogic } from "xstate";
 import type { TaskWish } from "../../../machines/tasks/requests.js";
-import { InvalidOptionError } from "../../errors.js";
-import { propertyOf } from "../../mishaps.js";
-import {
-  type DeclaredTask,
-  type DeclaredTaskOptions,
-  isDeclared,
-  mergeOptions,
-} from "../../services/tasks/task-definition.js";
-import { toWish } from "../../services/tasks/task-options.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { propertyOf } from "../../base/mishaps.js";
+import { type DeclaredTask, type DeclaredTaskOptions, isDeclared, mergeOptions } from "../../tasks/task-definition.js";
+import { toWish } from "../../tasks/task-options.js";
 import { handoffLogic } from "../kind/handoff-logic.js";
 import { checkInputNow, type OptionsFor, optionsFor } from "./input-checks.js";
 

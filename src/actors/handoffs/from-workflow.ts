@@ -2,8 +2,8 @@
 import type { PromiseActorLogic } from "xstate";
 import { hashOf } from "../../../machines/pools/choice.js";
 import type { CancelOptions } from "../../../machines/workflows/control.js";
-import { InvalidOptionError } from "../../errors.js";
-import { oneOf } from "../../option-checks.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { oneOf } from "../../base/option-checks.js";
 import { CHECKS } from "../../workflows/argument-checks.js";
 import type { DeclaredWorkflow, WorkflowTypes } from "../../workflows/declarations/builder-types.js";
 import { isDeclaredWorkflow } from "../../workflows/declarations/builder.js";

@@ -1,8 +1,8 @@
 /** Checks what a machine gives to a task or workflow, within the step that starts it. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import { InvalidOptionError } from "../../errors.js";
-import { describeIssues } from "../../node/options/schema-issues.js";
-import { known, record } from "../../option-checks.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { describeIssues } from "../../tree/node/options/schema-issues.js";
+import { known, record } from "../../base/option-checks.js";
 
 /** Options for all invocations, or a function that makes them from the input of one. */
 export type OptionsFor<Options, Input> = Options | ((input: Input) => Options);

@@ -1,12 +1,12 @@
 /** The services of a node that run the hand-offs of its actors. */
-import { WrongStateError } from "../../errors.js";
-import type { Endpoint } from "../../node/node.js";
-import { heldTasksOf } from "../../services/tasks/tasks.js";
+import { WrongStateError } from "../../base/errors.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { heldTasksOf } from "../../tasks/tasks.js";
 import { heldRunsOf } from "../../workflows/workflows.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import { enqueuesTasks } from "../kind/enqueue-action.js";
 import { handoffSpecsOf } from "../kind/handoff-logic.js";
-import type { HandoffPort } from "../shard/handoff-port.js";
+import type { HandoffPort } from "../shard/handoffs/handoff-port.js";
 import { TaskChannel } from "./task-channel.js";
 import { WorkflowChannel } from "./workflow-channel.js";
 

@@ -6,13 +6,13 @@ import type {
   HeldTaskStart,
   TaskWish,
 } from "../../../machines/tasks/requests.js";
-import { RequestRefusedError, TaskFailedError } from "../../errors.js";
-import type { Endpoint } from "../../node/node.js";
-import { instrumentsOf, type Measured } from "../../node/options/instruments.js";
-import type { HeldTasks } from "../../services/tasks/held-tasks.js";
-import { fitsTask } from "../../services/tasks/task-options.js";
-import { unpackValue } from "../../services/tasks/task-values.js";
-import { heldTasksOf } from "../../services/tasks/tasks.js";
+import { RequestRefusedError, TaskFailedError } from "../../base/errors.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { instrumentsOf, type Measured } from "../../tree/node/options/instruments.js";
+import type { HeldTasks } from "../../tasks/held-tasks.js";
+import { fitsTask } from "../../tasks/task-options.js";
+import { unpackValue } from "../../tasks/task-values.js";
+import { heldTasksOf } from "../../tasks/tasks.js";
 import type { HandoffStatus } from "../kind/views.js";
 import type {
   HandoffChannel,
@@ -23,7 +23,7 @@ import type {
   HandoffStart,
   StartsAhead,
   TaskEnqueue,
-} from "../shard/handoff-port.js";
+} from "../shard/handoffs/handoff-port.js";
 
 export class TaskChannel implements HandoffChannel {
   readonly #node: Endpoint;

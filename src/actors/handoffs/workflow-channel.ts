@@ -8,11 +8,11 @@
  */
 import type { RunHold } from "../../../machines/workflows/records.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
-import { withDeadline } from "../../async/deadline.js";
-import { sleep } from "../../async/sleep.js";
-import { ExecutionError, WrongStateError } from "../../errors.js";
-import type { Endpoint } from "../../node/node.js";
-import { toLiveError } from "../../statechart/snapshot-codec.js";
+import { withDeadline } from "../../base/async/deadline.js";
+import { sleep } from "../../base/async/sleep.js";
+import { ExecutionError, WrongStateError } from "../../base/errors.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { toLiveError } from "../../tree/statechart/snapshot-codec.js";
 import type { DeclaredWorkflow } from "../../workflows/declarations/builder-types.js";
 import { outputOf, variablesOf } from "../../workflows/declarations/typed-runs.js";
 import { headersIn } from "../../workflows/execution/measured-steps.js";
@@ -28,7 +28,7 @@ import type {
   HandoffOutcome,
   HandoffResult,
   HandoffStart,
-} from "../shard/handoff-port.js";
+} from "../shard/handoffs/handoff-port.js";
 import type { PreparedRun, WorkflowSpec } from "./from-workflow.js";
 
 const RETRY_MS = 1_000;

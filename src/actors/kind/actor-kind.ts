@@ -2,8 +2,8 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { AnyActorLogic, AnyStateMachine, EmittedFrom, EventFromLogic, EventObject, InputFrom } from "xstate";
 import type { RetryPolicy } from "../../../machines/workflows/retry.js";
-import { InvalidOptionError } from "../../errors.js";
-import { propertyOf } from "../../mishaps.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { propertyOf } from "../../base/mishaps.js";
 import {
   atLeast,
   callable,
@@ -14,12 +14,12 @@ import {
   positiveInteger,
   record,
   withMethods,
-} from "../../option-checks.js";
-import { isMachine } from "../../statechart/describe.js";
-import { checkSystemId } from "../../statechart/system-ids.js";
-import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
-import type { MachineView } from "../../statechart/view.js";
-import { assertSupportedMachine } from "../../statechart/xstate-version.js";
+} from "../../base/option-checks.js";
+import { isMachine } from "../../tree/statechart/describe.js";
+import { checkSystemId } from "../../tree/statechart/system-ids.js";
+import type { StoredSnapshot } from "../../tree/statechart/stored-snapshot.js";
+import type { MachineView } from "../../tree/statechart/view.js";
+import { assertSupportedMachine } from "../../tree/statechart/xstate-version.js";
 import type { IndexValue } from "../state/state.js";
 import { type ActorHistoryOptions, type HistorySettings, resolveHistory } from "./history.js";
 import type { ActorAddress } from "./views.js";

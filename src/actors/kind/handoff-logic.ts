@@ -1,8 +1,8 @@
 /** Actor logic whose work a task or a workflow run does. The runtime recognises it, and never starts it as a promise. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { type AnyActorLogic, type AnyStateNode, fromPromise, type PromiseActorLogic } from "xstate";
-import { WrongStateError } from "../../errors.js";
-import { isMachine } from "../../statechart/describe.js";
+import { WrongStateError } from "../../base/errors.js";
+import { isMachine } from "../../tree/statechart/describe.js";
 import type { ActorKind } from "./actor-kind.js";
 import type { ActorHandoff } from "./views.js";
 

@@ -1,6 +1,6 @@
 /** The `history` option of a kind, and the entries that `history(id)` returns. */
 import type { AnyEventObject, StateValue } from "xstate";
-import { callable, duration, flag, known, positiveInteger, record } from "../../option-checks.js";
+import { callable, duration, flag, known, positiveInteger, record } from "../../base/option-checks.js";
 import type { StepSource } from "./views.js";
 
 /** Makes a kind store an entry for each revision of its actors, in the same commit as the step. */

@@ -8,8 +8,8 @@ import type {
   MachineContext,
   ParameterizedObject,
 } from "xstate";
-import { propertyOf } from "../../mishaps.js";
-import { messageAction } from "../../statechart/durable-logic.js";
+import { propertyOf } from "../../base/mishaps.js";
+import { messageAction } from "../../tree/statechart/durable-logic.js";
 import { type ActorEvent, type ActorKind, assertKindName } from "./actor-kind.js";
 
 /** What the action leaves in its step. The id and the event are not yet checked. */

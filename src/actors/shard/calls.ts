@@ -1,15 +1,15 @@
 /** Turns a caller's request into a step, whose `done` answers the caller. */
-import { ActorError, type ActorErrorCode } from "../../errors.js";
-import { toFailure } from "../../statechart/durable-actor.js";
-import { StepFailure } from "../../statechart/step-failure.js";
+import { ActorError, type ActorErrorCode } from "../../base/errors.js";
+import { toFailure } from "../../tree/statechart/durable-actor.js";
+import { StepFailure } from "../../tree/statechart/step-failure.js";
 import type { ActorView } from "../kind/views.js";
 import { failureError, type Validated } from "./checks.js";
 import { readStorage, type ShardContext } from "./context.js";
-import { deletionKey } from "./deletion-key.js";
-import type { ActorRecord } from "./record.js";
-import type { Stepper } from "./stepper.js";
-import type { Call, Cause, Change } from "./steps.js";
-import { describePause } from "./supervision.js";
+import { deletionKey } from "./steps/deletion-key.js";
+import type { ActorRecord } from "./steps/record.js";
+import type { Stepper } from "./steps/stepper.js";
+import type { Call, Cause, Change } from "./steps/steps.js";
+import { describePause } from "./steps/supervision.js";
 import { type Content, explanationOf, viewOf } from "./views.js";
 
 /** The actor that a call is for. */

@@ -1,15 +1,15 @@
 /** Checks of what callers pass, and the errors for failed steps. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { AnyEventObject } from "xstate";
-import { withDeadline } from "../../async/deadline.js";
-import { ActorError, type ActorErrorCode, InvalidOptionError } from "../../errors.js";
-import { shortened, textOf } from "../../mishaps.js";
-import { describeIssues } from "../../node/options/schema-issues.js";
-import { toStoredError } from "../../protocol/stored-error.js";
-import type { StepFailure } from "../../statechart/step-failure.js";
-import { eventProblem } from "../../statechart/view.js";
-import type { Clock } from "../../time/clock.js";
-import { realClock } from "../../time/real-clock.js";
+import { withDeadline } from "../../base/async/deadline.js";
+import { ActorError, type ActorErrorCode, InvalidOptionError } from "../../base/errors.js";
+import { shortened, textOf } from "../../base/mishaps.js";
+import { describeIssues } from "../../tree/node/options/schema-issues.js";
+import { toStoredError } from "../../tree/protocol/stored-error.js";
+import type { StepFailure } from "../../tree/statechart/step-failure.js";
+import { eventProblem } from "../../tree/statechart/view.js";
+import type { Clock } from "../../base/time/clock.js";
+import { realClock } from "../../base/time/real-clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import { isStorableName, NAME_BYTES_MAX } from "../state/names.js";
 

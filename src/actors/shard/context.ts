@@ -1,14 +1,14 @@
 /** What the parts of one shard's runtime share. */
-import { textOf } from "../../mishaps.js";
-import { sleep } from "../../async/sleep.js";
-import type { Surroundings } from "./activation.js";
-import type { HistoryRecorder } from "./history-recorder.js";
-import type { MemoryBudget } from "./memory-budget.js";
-import type { InvocationHost } from "./invocation-host.js";
+import { textOf } from "../../base/mishaps.js";
+import { sleep } from "../../base/async/sleep.js";
+import type { Surroundings } from "./residents/activation.js";
+import type { HistoryRecorder } from "./history/history-recorder.js";
+import type { MemoryBudget } from "./residents/memory-budget.js";
+import type { InvocationHost } from "./invocations/invocation-host.js";
 import type { PostSource, ShardEnd, ShardObserver, ShardOptions } from "./ports.js";
-import type { Streams } from "./streams.js";
+import type { Streams } from "./streams/streams.js";
 import type { Tracing } from "./tracing.js";
-import type { WindDown } from "./wind-down.js";
+import type { WindDown } from "./invocations/wind-down.js";
 
 export interface ShardContext extends Surroundings, Pick<ShardOptions, "store" | "clock" | "random" | "logger"> {
   readonly observer: ShardObserver;

@@ -3,17 +3,24 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { AnyStateNode } from "xstate";
 import { storedWakeAtMs } from "../../../machines/actors/progress.js";
-import { shortened, textOf } from "../../mishaps.js";
-import type { Finding } from "../../statechart/missed-transitions.js";
-import { decodeSnapshot } from "../../statechart/snapshot-codec.js";
-import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
-import { upgradeFindings } from "../../statechart/upgrade-findings.js";
-import { statePath } from "../../statechart/view.js";
+import { shortened, textOf } from "../../base/mishaps.js";
+import type { Finding } from "../../tree/statechart/missed-transitions.js";
+import { decodeSnapshot } from "../../tree/statechart/snapshot-codec.js";
+import type { StoredSnapshot } from "../../tree/statechart/stored-snapshot.js";
+import { upgradeFindings } from "../../tree/statechart/upgrade-findings.js";
+import { statePath } from "../../tree/statechart/view.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
 import type { KindStore, StoredActor } from "../state/state.js";
-import { activate, snapshotBytesMax, type Stepped, steppedBy, type Surroundings, tooNewReason } from "./activation.js";
-import { type ActorRecord, fromRow } from "./record.js";
+import {
+  activate,
+  snapshotBytesMax,
+  type Stepped,
+  steppedBy,
+  type Surroundings,
+  tooNewReason,
+} from "./residents/activation.js";
+import { type ActorRecord, fromRow } from "./steps/record.js";
 
 export interface DryRunOptions {
   readonly signal?: AbortSignal | undefined;

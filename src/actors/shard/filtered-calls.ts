@@ -6,9 +6,9 @@ import { matches } from "../state/filter.js";
 import type { ActorFilter } from "../state/state.js";
 import { type Callee, takeCall, unavailable } from "./calls.js";
 import { readStorage, type ShardContext } from "./context.js";
-import { type ActorRecord, statusOf } from "./record.js";
-import { Revision } from "./revision.js";
-import type { Call } from "./steps.js";
+import { type ActorRecord, statusOf } from "./steps/record.js";
+import { Revision } from "./steps/revision.js";
+import type { Call } from "./steps/steps.js";
 
 /** The caller gets false if the actor does not match. */
 export function takeFilteredCall(context: ShardContext, callee: Callee, call: Call, filter: ActorFilter): void {

@@ -1,5 +1,5 @@
 /** Guards the observer of a shard, which may be the user's: what it throws must not interrupt a commit's answers. */
-import { callUser, surfaceOnce } from "../../mishaps.js";
+import { callUser, surfaceOnce } from "../../base/mishaps.js";
 import type { ShardObserver } from "./ports.js";
 
 const METHODS = ["step", "commit", "count", "incident", "tooNew"] as const;

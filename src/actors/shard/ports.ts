@@ -1,13 +1,13 @@
 /** What the runtime of one owned shard needs from its host, and what it reports. It knows no network. */
 import type { EventObject } from "xstate";
-import type { Logger } from "../../node/options/options.js";
-import type { Clock, Random } from "../../time/clock.js";
+import type { Logger } from "../../tree/node/options/options.js";
+import type { Clock, Random } from "../../base/time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorAddress, ActorView, StepSource } from "../kind/views.js";
 import type { EntryQuery, StoredEntry } from "../state/history.js";
 import type { ShardStore } from "../state/state.js";
-import type { HandoffPort, WaitingScan } from "./handoff-port.js";
-import type { InvocationHost } from "./invocation-host.js";
+import type { HandoffPort, WaitingScan } from "./handoffs/handoff-port.js";
+import type { InvocationHost } from "./invocations/invocation-host.js";
 import type { Tracing } from "./tracing.js";
 
 export interface ShardEnd {

@@ -5,36 +5,44 @@
  * (`stepper.ts`), and the steps of all actors are committed in groups (`committer.ts`). Effects and answers follow.
  */
 import type { AnyEventObject } from "xstate";
-import { ActorError } from "../../errors.js";
-import type { Meta } from "../../protocol/messages.js";
-import { eventProblem } from "../../statechart/view.js";
+import { ActorError } from "../../base/errors.js";
+import type { Meta } from "../../tree/protocol/messages.js";
+import { eventProblem } from "../../tree/statechart/view.js";
 import type { ActorAnswer, ActorChange, ActorExplanation, ActorView } from "../kind/views.js";
-import { snapshotBytesMax } from "./activation.js";
+import { snapshotBytesMax } from "./residents/activation.js";
 import { unavailable } from "./calls.js";
 import { checkEvent, checkId, checkKey, validateEvent } from "./checks.js";
-import { Committer } from "./committer.js";
+import { Committer } from "./steps/committer.js";
 import { readStorage, type ShardContext } from "./context.js";
-import { Feed } from "./feed.js";
-import { withHandoffStatus } from "./handoff-status.js";
-import { ENQUEUES } from "./handoff-commands.js";
-import { Handoffs } from "./handoffs.js";
-import { readHistory } from "./history-reader.js";
-import { HistoryRecorder } from "./history-recorder.js";
-import { MemoryBudget } from "./memory-budget.js";
-import { invocationHost } from "./invocation-host.js";
+import { Feed } from "./residents/feed.js";
+import { withHandoffStatus } from "./handoffs/handoff-status.js";
+import { ENQUEUES } from "./handoffs/handoff-commands.js";
+import { Handoffs } from "./handoffs/handoffs.js";
+import { readHistory } from "./history/history-reader.js";
+import { HistoryRecorder } from "./history/history-recorder.js";
+import { MemoryBudget } from "./residents/memory-budget.js";
+import { invocationHost } from "./invocations/invocation-host.js";
 import { guardObserver } from "./observer.js";
-import type { OutboxPort } from "./outbox-queue.js";
-import { Outbox } from "./outbox.js";
-import { type Overflow, storedOverflows } from "./overflow.js";
+import type { OutboxPort } from "./messages/outbox-queue.js";
+import { Outbox } from "./messages/outbox.js";
+import { type Overflow, storedOverflows } from "./messages/overflow.js";
 import type { HistoryPage, HistoryRequest, MessageBatch, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
-import { Receiver } from "./receiver.js";
-import type { Resident } from "./resident.js";
-import { Residents, type ResidentsPort } from "./residents.js";
-import { type Answered, Call, type CallType, type Input, isCall, PromisedAnswer, type SentEvent } from "./steps.js";
-import { Streams } from "./streams.js";
+import { Receiver } from "./messages/receiver.js";
+import type { Resident } from "./residents/resident.js";
+import { Residents, type ResidentsPort } from "./residents/residents.js";
+import {
+  type Answered,
+  Call,
+  type CallType,
+  type Input,
+  isCall,
+  PromisedAnswer,
+  type SentEvent,
+} from "./steps/steps.js";
+import { Streams } from "./streams/streams.js";
 import { withUndelivered } from "./views.js";
-import { Waker } from "./waker.js";
-import { WindDown } from "./wind-down.js";
+import { Waker } from "./residents/waker.js";
+import { WindDown } from "./invocations/wind-down.js";
 
 /**
  * Runs the actors of one claimed shard. Calls for one actor are applied in the order in which they are made, and

@@ -2,12 +2,12 @@
  * Reports the steps and invocations of a shard's actors to the node's `telemetry`. A step is reported after its commit,
  * so a step that is rolled back and taken again has one span.
  */
-import type { Instruments, Measured } from "../../node/options/instruments.js";
-import type { Meta } from "../../protocol/messages.js";
-import type { InvocationReport } from "../../statechart/invocation.js";
-import { innermostStates } from "../../statechart/view.js";
-import type { ActorRecord } from "./record.js";
-import type { Cause } from "./steps.js";
+import type { Instruments, Measured } from "../../tree/node/options/instruments.js";
+import type { Meta } from "../../tree/protocol/messages.js";
+import type { InvocationReport } from "../../tree/statechart/invocation.js";
+import { innermostStates } from "../../tree/statechart/view.js";
+import type { ActorRecord } from "./steps/record.js";
+import type { Cause } from "./steps/steps.js";
 
 export class Tracing {
   readonly #instruments: Instruments;

@@ -1,13 +1,13 @@
 /** Builds what callers see from a record. Each view is a fresh copy, and shares nothing with the running machine. */
 import type { StateValue } from "xstate";
 import { handoffOf, MESSAGE_SERIAL, retryOf } from "../../../machines/actors/progress.js";
-import { copyIfSmall } from "../../protocol/payload-copy.js";
-import type { StepResult } from "../../statechart/durable-actor.js";
-import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../statechart/snapshot-codec.js";
-import { innermostStates } from "../../statechart/view.js";
+import { copyIfSmall } from "../../tree/protocol/payload-copy.js";
+import type { StepResult } from "../../tree/statechart/durable-actor.js";
+import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../tree/statechart/snapshot-codec.js";
+import { innermostStates } from "../../tree/statechart/view.js";
 import type { ActorExplanation, ActorHandoff, ActorRetry, ActorView, UndeliveredMessages } from "../kind/views.js";
-import { decodeRecentEvents } from "./recent-events.js";
-import { type ActorRecord, invocationKey, statusOf } from "./record.js";
+import { decodeRecentEvents } from "./steps/recent-events.js";
+import { type ActorRecord, invocationKey, statusOf } from "./steps/record.js";
 
 export interface Content {
   readonly value: StateValue;

@@ -1,5 +1,5 @@
-import { InvalidOptionError } from "../../errors.js";
-import { propertyOf } from "../../mishaps.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { propertyOf } from "../../base/mishaps.js";
 import type { ActorState } from "./state.js";
 
 const RULE = "the result of postgresActors({ connectionString }) or logActors(log)";

@@ -1,10 +1,10 @@
 /** Actors in the memory of this process. A claim takes a shard at once, as on PostgreSQL. */
 import { LogTables } from "../../../machines/log/log-tables.js";
 import type { Tables } from "../../../machines/state/log-machine.js";
-import { TermOverError } from "../../errors.js";
+import { TermOverError } from "../../base/errors.js";
 import type { Decided } from "../../log/decisions.js";
-import { assertToken } from "../../protocol/path.js";
-import { randomId } from "../../time/clock.js";
+import { assertToken } from "../../tree/protocol/path.js";
+import { randomId } from "../../base/time/clock.js";
 import { shardCount } from "./names.js";
 import type { ActorState, KindStore, OpenKindOptions } from "./state.js";
 import { tableKind } from "./tables/table-kind.js";

@@ -1,5 +1,5 @@
 /** The rules for ids and other names that every engine can store, and the order in which ids are listed. */
-import { InvalidOptionError } from "../../errors.js";
+import { InvalidOptionError } from "../../base/errors.js";
 import type { WakeTime } from "./state.js";
 
 /** Two such names fit into one entry of a PostgreSQL index. */

@@ -12,9 +12,9 @@
  * prefix and an id. The caller checks that. Other strings are free.
  * Values that are passed in or returned must not be changed afterwards. Times are whole milliseconds since 1970.
  */
-import type { WaitOptions } from "../../async/deadline.js";
-import type { SqlSession } from "../../postgres/session.js";
-import type { Clock, Random } from "../../time/clock.js";
+import type { WaitOptions } from "../../base/async/deadline.js";
+import type { SqlSession } from "../../base/postgres/session.js";
+import type { Clock, Random } from "../../base/time/clock.js";
 import type { EntryQuery, HistoryChanges, StoredEntry } from "./history.js";
 import type { Post, ShardPosts } from "./posts.js";
 

@@ -1,7 +1,7 @@
 /** `connectApp`: checks the options, and only then loads the code for PostgreSQL. */
-import { knownOptions } from "../../option-checks.js";
-import { quotedSchema } from "../../postgres/schema-name.js";
-import { assertToken } from "../../protocol/path.js";
+import { knownOptions } from "../../base/option-checks.js";
+import { quotedSchema } from "../../base/postgres/schema-name.js";
+import { assertToken } from "../../tree/protocol/path.js";
 import { databaseAddressOf } from "../storage-address.js";
 import type { ConnectAppOptions, ConnectedApp } from "./api.js";
 

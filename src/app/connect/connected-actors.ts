@@ -1,13 +1,13 @@
 /** `actors` of `connectApp`. */
 import { randomUUID } from "node:crypto";
-import type { ActorPostOptions } from "../../actors/cluster/post.js";
-import { checkPost, encodePost, type PostCall } from "../../actors/cluster/post-encoding.js";
+import type { ActorPostOptions } from "../../actors/cluster/posts/post.js";
+import { checkPost, encodePost, type PostCall } from "../../actors/cluster/posts/post-encoding.js";
 import { assertKindName, checkKind } from "../../actors/kind/actor-kind.js";
 import { INBOX_LEDGER } from "../../actors/state/postgres/inbox-schema.js";
 import { neverHosted, PostWriter } from "../../actors/state/postgres/post-writer.js";
-import { joinTransaction } from "../../postgres/joined-transaction.js";
-import { queryJson, type SqlSession } from "../../postgres/session.js";
-import { realClock } from "../../time/real-clock.js";
+import { joinTransaction } from "../../base/postgres/joined-transaction.js";
+import { queryJson, type SqlSession } from "../../base/postgres/session.js";
+import { realClock } from "../../base/time/real-clock.js";
 import type { ConnectedActors } from "./api.js";
 import type { PreparedDatabase } from "./prepared-database.js";
 import type { Writer } from "./writer.js";

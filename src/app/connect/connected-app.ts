@@ -1,9 +1,9 @@
 /** Assembles the result of `connectApp`. */
 import { INBOX_LEDGER } from "../../actors/state/postgres/inbox-schema.js";
-import { sizeOf } from "../../postgres/connection-limit.js";
-import type { Address } from "../../postgres/connections.js";
-import { createPool } from "../../postgres/database.js";
-import { schemaInUrl } from "../../postgres/schema-name.js";
+import { sizeOf } from "../../base/postgres/connection-limit.js";
+import type { Address } from "../../base/postgres/connections.js";
+import { createPool } from "../../base/postgres/database.js";
+import { schemaInUrl } from "../../base/postgres/schema-name.js";
 import { SIGNAL_LEDGER } from "../../workflows/state/postgres-signals.js";
 import { urlOf } from "../storage-address.js";
 import type { ConnectedApp } from "./api.js";

@@ -1,14 +1,14 @@
 /** `tasks` of `connectApp`. */
 import { randomUUID } from "node:crypto";
 import type { TaskWish } from "../../../machines/tasks/requests.js";
-import type { WaitOptions } from "../../async/deadline.js";
-import { InvalidOptionError } from "../../errors.js";
-import { record } from "../../option-checks.js";
-import { PostgresInbox } from "../../services/backlog/postgres-inbox.js";
-import { BACKLOG_LEDGER } from "../../services/backlog/postgres-schema.js";
-import type { InTransaction } from "../../services/tasks/task-api.js";
-import { checkInput, isDeclared, mergeOptions } from "../../services/tasks/task-definition.js";
-import { type TaskOptions, toWish } from "../../services/tasks/task-options.js";
+import type { WaitOptions } from "../../base/async/deadline.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { record } from "../../base/option-checks.js";
+import { PostgresInbox } from "../../tasks/backlog/postgres-inbox.js";
+import { BACKLOG_LEDGER } from "../../tasks/backlog/postgres-schema.js";
+import type { InTransaction } from "../../tasks/task-api.js";
+import { checkInput, isDeclared, mergeOptions } from "../../tasks/task-definition.js";
+import { type TaskOptions, toWish } from "../../tasks/task-options.js";
 import type { ConnectedTasks } from "./api.js";
 import type { Writer } from "./writer.js";
 

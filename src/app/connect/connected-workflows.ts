@@ -1,5 +1,5 @@
 /** `workflows` of `connectApp`. The code that decides about runs is loaded by the first call. */
-import { InvalidOptionError } from "../../errors.js";
+import { InvalidOptionError } from "../../base/errors.js";
 import { isDeclaredWorkflow } from "../../workflows/declarations/builder.js";
 import { typedWrites } from "../../workflows/declarations/typed-runs.js";
 import type { ConnectedWorkflows } from "./api.js";

@@ -2,12 +2,12 @@
  * An application's database, as a process sees it that only writes work. Call `inspect` first: its two statements
  * replace the checks and migrations with which a replica opens each part of the schema.
  */
-import { StateManagerError } from "../../errors.js";
-import { Database } from "../../postgres/database.js";
-import { type DatabaseIdentity, IDENTITY } from "../../postgres/identity.js";
-import type { TransactionNeeds } from "../../postgres/joined-transaction.js";
-import { checkOldestReader, type Ledger } from "../../postgres/migrations.js";
-import type { SqlPool } from "../../postgres/session.js";
+import { StateManagerError } from "../../base/errors.js";
+import { Database } from "../../base/postgres/database.js";
+import { type DatabaseIdentity, IDENTITY } from "../../base/postgres/identity.js";
+import type { TransactionNeeds } from "../../base/postgres/joined-transaction.js";
+import { checkOldestReader, type Ledger } from "../../base/postgres/migrations.js";
+import type { SqlPool } from "../../base/postgres/session.js";
 import { APP_LEDGER, checkClaim, type RecordedClaim, type SchemaClaim } from "../app-schema.js";
 
 interface Catalog {

@@ -1,11 +1,11 @@
 /** Starts and signals runs for `connectApp`, as an orchestrator does in a transaction. */
 import { randomUUID } from "node:crypto";
-import { waitOptionsOf } from "../../async/deadline.js";
-import { IdConflictError, InvalidOptionError } from "../../errors.js";
-import { surface } from "../../mishaps.js";
-import { joinTransaction } from "../../postgres/joined-transaction.js";
-import type { SqlSession } from "../../postgres/session.js";
-import { realClock } from "../../time/real-clock.js";
+import { waitOptionsOf } from "../../base/async/deadline.js";
+import { IdConflictError, InvalidOptionError } from "../../base/errors.js";
+import { surface } from "../../base/mishaps.js";
+import { joinTransaction } from "../../base/postgres/joined-transaction.js";
+import type { SqlSession } from "../../base/postgres/session.js";
+import { realClock } from "../../base/time/real-clock.js";
 import type { Workflows } from "../../workflows/api.js";
 import { CHECKS } from "../../workflows/argument-checks.js";
 import { isDeclaredWorkflow } from "../../workflows/declarations/builder.js";

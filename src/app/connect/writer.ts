@@ -5,14 +5,14 @@
  * CON2. A call whose connection is lost is repeated once, unless that could store its work twice. A process that was
  *       suspended, or a pooler that has restarted, leaves a connection whose loss only the next statement shows.
  */
-import { type WaitOptions, withDeadline } from "../../async/deadline.js";
-import { StateManagerError, WrongStateError } from "../../errors.js";
-import { ConnectionLimit } from "../../postgres/connection-limit.js";
-import { isOutage } from "../../postgres/errors.js";
-import { Autocommit } from "../../postgres/joined-transaction.js";
-import type { Ledger } from "../../postgres/migrations.js";
-import type { SqlSession } from "../../postgres/session.js";
-import { realClock } from "../../time/real-clock.js";
+import { type WaitOptions, withDeadline } from "../../base/async/deadline.js";
+import { StateManagerError, WrongStateError } from "../../base/errors.js";
+import { ConnectionLimit } from "../../base/postgres/connection-limit.js";
+import { isOutage } from "../../base/postgres/errors.js";
+import { Autocommit } from "../../base/postgres/joined-transaction.js";
+import type { Ledger } from "../../base/postgres/migrations.js";
+import type { SqlSession } from "../../base/postgres/session.js";
+import { realClock } from "../../base/time/real-clock.js";
 import type { PreparedDatabase } from "./prepared-database.js";
 
 export interface Write {

@@ -12,12 +12,12 @@ import { createGunzip, createGzip } from "node:zlib";
 import { syncFolder } from "../../log/backup/atomic-file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
 import type { LogImage } from "../../log/backup/image.js";
-import { codeOf, textOf } from "../../mishaps.js";
-import { migrate } from "../../postgres/migrations.js";
-import { quotedSchema } from "../../postgres/schema-name.js";
-import { queryJson, type SqlSession } from "../../postgres/session.js";
-import { BACKLOG_LEDGER } from "../../services/backlog/postgres-schema.js";
-import { countBacklog } from "../../services/host/backlog/missing-backlog.js";
+import { codeOf, textOf } from "../../base/mishaps.js";
+import { migrate } from "../../base/postgres/migrations.js";
+import { quotedSchema } from "../../base/postgres/schema-name.js";
+import { queryJson, type SqlSession } from "../../base/postgres/session.js";
+import { BACKLOG_LEDGER } from "../../tasks/backlog/postgres-schema.js";
+import { countBacklog } from "../../tasks/backlog/missing-backlog.js";
 import { type Storage, withSession } from "../storage.js";
 
 interface Header {

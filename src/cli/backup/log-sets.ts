@@ -3,7 +3,7 @@ import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { shardLogsIn } from "../../actors/state/log/catalog.js";
 import { catalogLog } from "../../actors/state/log/names.js";
-import { RequestRefusedError } from "../../errors.js";
+import { RequestRefusedError } from "../../base/errors.js";
 import { type BackupFileOptions, loadBackup, unreadable } from "../../log/backup/file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
 import { beginOperation, filePath, type Operation, type ProgressOptions } from "../../log/backup/progress.js";

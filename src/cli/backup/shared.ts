@@ -1,11 +1,11 @@
 /** What `backup`, `restore`, `raft init` and `raft recover` share: options, progress and the text of their results. */
 import type { LogPosition } from "../../../machines/log/restored-state.js";
-import { FractalTreeError, InvalidOptionError, InvalidPathError, RaftMemberError } from "../../errors.js";
+import { FractalTreeError, InvalidOptionError, InvalidPathError, RaftMemberError } from "../../base/errors.js";
 import type { BackupInfo } from "../../log/backup/format.js";
 import type { BackupProgress, ProgressOptions } from "../../log/backup/progress.js";
-import { present } from "../../observe/params.js";
+import { present } from "../../operations/observe/params.js";
 import type { RaftClusterSettings } from "../../raft.js";
-import { splitList } from "../../text-input.js";
+import { splitList } from "../../base/text-input.js";
 import { environment } from "../environment.js";
 import { formatBytes, formatCount, formatCounted } from "../format.js";
 import { interruptible } from "../interruption.js";

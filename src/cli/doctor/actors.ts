@@ -2,7 +2,7 @@
 import { compareVersions } from "../../../machines/actors/versions.js";
 import { actors, type KindInfo } from "../../actors.js";
 import type { Endpoint } from "../../index.js";
-import { codeOf, textOf } from "../../mishaps.js";
+import { codeOf, textOf } from "../../base/mishaps.js";
 import { formatCount, formatCounted } from "../format.js";
 import { type Finding, judged } from "./finding.js";
 

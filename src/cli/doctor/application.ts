@@ -1,6 +1,6 @@
 /** The checks of `doctor --storage` in their order. A check is left out if one that it depends on has failed. */
-import { textOf } from "../../mishaps.js";
-import type { Transport } from "../../transport/transport.js";
+import { textOf } from "../../base/mishaps.js";
+import type { Transport } from "../../tree/transport/transport.js";
 import { postgresState } from "../../workflows/state/postgres-state.js";
 import {
   applicationName,

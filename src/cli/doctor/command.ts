@@ -1,8 +1,8 @@
 /** `fractal-tree doctor`: checks what a tree depends on, and says what to fix. */
-import { present } from "../../observe/params.js";
-import { redactSecrets } from "../../text-input.js";
-import { apiPrefixOf, type JetStreamAddress } from "../../transport/jet-stream-prefix.js";
-import { clientPermissions, natsPermissions } from "../../transport/nats-permissions.js";
+import { present } from "../../operations/observe/params.js";
+import { redactSecrets } from "../../base/text-input.js";
+import { apiPrefixOf, type JetStreamAddress } from "../../tree/transport/jet-stream-prefix.js";
+import { clientPermissions, natsPermissions } from "../../tree/transport/nats-permissions.js";
 import { rejectFlags } from "../backup/shared.js";
 import { CONNECTION_HELP, identityOf, natsOptionsOf } from "../connection.js";
 import { environment, visitedDatabase } from "../environment.js";

@@ -1,7 +1,7 @@
 /** Checks of the server and the tables of an application on PostgreSQL. They only read. */
-import { missingMigrations } from "../../postgres/migrations.js";
-import { quotedSchema } from "../../postgres/schema-name.js";
-import { queryJson, type SqlSession } from "../../postgres/session.js";
+import { missingMigrations } from "../../base/postgres/migrations.js";
+import { quotedSchema } from "../../base/postgres/schema-name.js";
+import { queryJson, type SqlSession } from "../../base/postgres/session.js";
 import { LEDGERS } from "../ledgers.js";
 import { formatCounted } from "../format.js";
 import { type Finding, judged, type Rule } from "./finding.js";

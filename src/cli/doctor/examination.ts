@@ -1,10 +1,10 @@
 /** All checks in their order. One that throws is a finding, and the others go on. */
 import type { ServerInfo } from "@nats-io/transport-node";
-import { textOf } from "../../mishaps.js";
-import { present } from "../../observe/params.js";
-import { credentials, type NatsOptions } from "../../transport/connect-nats.js";
-import { clientPermissions, type NatsPermissions } from "../../transport/nats-permissions.js";
-import { addressesOf } from "../../transport/server-list.js";
+import { textOf } from "../../base/mishaps.js";
+import { present } from "../../operations/observe/params.js";
+import { credentials, type NatsOptions } from "../../tree/transport/connect-nats.js";
+import { clientPermissions, type NatsPermissions } from "../../tree/transport/nats-permissions.js";
+import { addressesOf } from "../../tree/transport/server-list.js";
 import { postgresState, type PostgresStateOptions } from "../../workflows/state/postgres-state.js";
 import { silentRootAdvice, withSession } from "../storage.js";
 import { checkWritable } from "./database.js";

@@ -2,7 +2,7 @@
 import type { ScheduleTrouble } from "../../../machines/schedules/requests.js";
 import { isNearlyFull } from "../../../machines/tasks/health.js";
 import type { Endpoint } from "../../index.js";
-import { schedulesHealth, tasksHealth } from "../../services/client/job-health.js";
+import { schedulesHealth, tasksHealth } from "../../coordination/client/job-health.js";
 import { formatCount, formatCounted } from "../format.js";
 import { type Finding, judged } from "./finding.js";
 

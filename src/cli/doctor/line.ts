@@ -1,7 +1,7 @@
 /** A connection made as a node makes it, with the NATS client's own object beside the transport. */
 import type { NatsConnection } from "@nats-io/transport-node";
-import { connectNats, type NatsOptions } from "../../transport/connect-nats.js";
-import type { NatsTransport } from "../../transport/nats.js";
+import { connectNats, type NatsOptions } from "../../tree/transport/connect-nats.js";
+import type { NatsTransport } from "../../tree/transport/nats.js";
 
 export interface Line extends AsyncDisposable {
   readonly transport: NatsTransport;

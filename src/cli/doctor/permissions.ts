@@ -5,10 +5,10 @@
  * So a probe with such a reply is judged, and never delivered.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { NatsOptions } from "../../transport/connect-nats.js";
-import type { NatsStatusLike } from "../../transport/nats-connection.js";
-import type { NatsPermissions } from "../../transport/nats-permissions.js";
-import { refusalIn } from "../../transport/refusals.js";
+import type { NatsOptions } from "../../tree/transport/connect-nats.js";
+import type { NatsStatusLike } from "../../tree/transport/nats-connection.js";
+import type { NatsPermissions } from "../../tree/transport/nats-permissions.js";
+import { refusalIn } from "../../tree/transport/refusals.js";
 import { type Finding, judged } from "./finding.js";
 import { openLine } from "./line.js";
 

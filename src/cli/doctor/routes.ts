@@ -1,7 +1,7 @@
 /** Finds the direct pools of a tree, and why calls to them, or to actor hosts, go through the tree. */
 import { clientName, type Endpoint, type NodeDetail, nodeOperations, poolAt, type TreeRow } from "../../index.js";
-import { codeOf, propertyOf, textOf } from "../../mishaps.js";
-import { isReservedName, OPERATION_HEADER, TICKET_REQUEST } from "../../protocol/direct.js";
+import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
+import { isReservedName, OPERATION_HEADER, TICKET_REQUEST } from "../../tree/protocol/direct.js";
 import { type Finding, judged } from "./finding.js";
 
 export interface RoutesCheck {

@@ -1,7 +1,7 @@
 /** Shows the settings that an application has recorded, and where its running replicas disagree. */
 import { describeDisagreement } from "../../../machines/settings/health.js";
 import type { Endpoint } from "../../index.js";
-import { settingsHealth } from "../../services/client/job-health.js";
+import { settingsHealth } from "../../coordination/client/job-health.js";
 import { formatCounted } from "../format.js";
 import { type Finding, judged } from "./finding.js";
 

@@ -1,9 +1,9 @@
 /** Checks of the tree that runs, as a client sees it. */
-import { withDeadline } from "../../async/deadline.js";
+import { withDeadline } from "../../base/async/deadline.js";
 import { type ClientOptions, createClient, type Endpoint, type TreeRow } from "../../index.js";
-import { codeOf, textOf } from "../../mishaps.js";
-import { tasks } from "../../services/tasks/tasks.js";
-import { realClock } from "../../time/real-clock.js";
+import { codeOf, textOf } from "../../base/mishaps.js";
+import { tasks } from "../../tasks/tasks.js";
+import { realClock } from "../../base/time/real-clock.js";
 import { storeState } from "../../workflows/state/store-state.js";
 import { formatCounted } from "../format.js";
 import { rewordSilence } from "../storage.js";

@@ -8,11 +8,11 @@ import {
   memoryTransport,
   type Transport,
 } from "../../index.js";
-import { textOf, toError } from "../../mishaps.js";
+import { textOf, toError } from "../../base/mishaps.js";
 import { connectNats, jetStreamLog } from "../../nats.js";
 import { prometheusMetrics } from "../../prometheus.js";
 import { raftLog, type RaftLogOptions } from "../../raft.js";
-import { resolveRaftOptions } from "../../raft/options.js";
+import { resolveRaftOptions } from "../../log/raft/options.js";
 import { postgresState } from "../../workflows.js";
 import {
   type Closable,

@@ -1,9 +1,9 @@
 /** The config file of `fractal-tree serve`: reads it, and explains its mistakes by line without showing a secret. */
 import { readFileSync } from "node:fs";
-import { InvalidOptionError, type InvalidPathError } from "../../errors.js";
-import { codeOf, propertyOf } from "../../mishaps.js";
-import { decodeText, quoteInput, redactSecrets } from "../../text-input.js";
-import { type ParsedYaml, parseYaml, YamlError, type YamlField } from "../../yaml-input.js";
+import { InvalidOptionError, type InvalidPathError } from "../../base/errors.js";
+import { codeOf, propertyOf } from "../../base/mishaps.js";
+import { decodeText, quoteInput, redactSecrets } from "../../base/text-input.js";
+import { type ParsedYaml, parseYaml, YamlError, type YamlField } from "../../base/yaml-input.js";
 import { describeSetting, describeType } from "../environment.js";
 import { UsageError } from "../usage.js";
 

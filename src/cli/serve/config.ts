@@ -1,15 +1,15 @@
 /** The settings of `fractal-tree serve`: a file, overridden by environment variables. Its sections are the library's own options. */
 import { existsSync } from "node:fs";
 import type { DashboardOptions } from "../../dashboard.js";
-import { InvalidOptionError } from "../../errors.js";
+import { InvalidOptionError } from "../../base/errors.js";
 import type { NodeOptions, PoolOptions } from "../../index.js";
-import { propertyOf } from "../../mishaps.js";
-import { present } from "../../observe/params.js";
-import { known, oneOf, record } from "../../option-checks.js";
+import { propertyOf } from "../../base/mishaps.js";
+import { present } from "../../operations/observe/params.js";
+import { known, oneOf, record } from "../../base/option-checks.js";
 import type { MetricsOptions } from "../../prometheus.js";
 import type { HostingOptions } from "../../services.js";
-import { text } from "../../services/client/request-checks.js";
-import { splitList } from "../../text-input.js";
+import { text } from "../../coordination/client/request-checks.js";
+import { splitList } from "../../base/text-input.js";
 import type { PostgresStateOptions, WorkflowsOptions } from "../../workflows.js";
 import { CONNECTION_OPTIONS, type ConnectionFlags } from "../connection.js";
 import { boardLimits, environment, integerVariable, listVariable, postgresVariables } from "../environment.js";

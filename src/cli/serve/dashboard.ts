@@ -1,11 +1,11 @@
 /** The dashboard of `fractal-tree serve`. It looks through the root, so a standby has none; the token lasts as long as the process. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { dashboard, type Dashboard, type DashboardOptions } from "../../dashboard.js";
-import { Admission } from "../../dashboard/admission.js";
-import { type Guard, Refusal } from "../../dashboard/guard.js";
-import { sendError } from "../../dashboard/http.js";
+import { Admission } from "../../operations/dashboard/admission.js";
+import { type Guard, Refusal } from "../../operations/dashboard/guard.js";
+import { sendError } from "../../operations/dashboard/http.js";
 import type { Node } from "../../index.js";
-import { flag } from "../../option-checks.js";
+import { flag } from "../../base/option-checks.js";
 import type { ServeConfig } from "./config.js";
 
 export class RootDashboard {

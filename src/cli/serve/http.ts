@@ -1,9 +1,9 @@
 /** The one HTTP port of `fractal-tree serve`. */
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
-import { sendError } from "../../dashboard/http.js";
-import { listen, type Listening } from "../../dashboard/listen.js";
+import { sendError } from "../../operations/dashboard/http.js";
+import { listen, type Listening } from "../../operations/dashboard/listen.js";
 import type { HealthHandler } from "../../index.js";
-import { textOf } from "../../mishaps.js";
+import { textOf } from "../../base/mishaps.js";
 import { isLoopback } from "../loopback.js";
 import type { ServeConfig } from "./config.js";
 import type { RootDashboard } from "./dashboard.js";

@@ -1,8 +1,8 @@
 /** Lines of JSON on stdout, in pino's format, so that the command needs no pino. */
 import { hostname } from "node:os";
 import type { Logger } from "../../index.js";
-import { codeOf } from "../../mishaps.js";
-import { redactSecrets } from "../../text-input.js";
+import { codeOf } from "../../base/mishaps.js";
+import { redactSecrets } from "../../base/text-input.js";
 
 const NUMBERS = { debug: 20, info: 30, warn: 40, error: 50 } as const;
 

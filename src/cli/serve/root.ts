@@ -11,8 +11,8 @@ import {
   type Telemetry,
   type Transport,
 } from "../../index.js";
-import { list } from "../../option-checks.js";
-import { assertToken } from "../../protocol/path.js";
+import { list } from "../../base/option-checks.js";
+import { assertToken } from "../../tree/protocol/path.js";
 import { hosting, type HostingOptions } from "../../services.js";
 import { workflows, type WorkflowsOptions } from "../../workflows.js";
 import { resolveOptions } from "../../workflows/orchestration/options.js";

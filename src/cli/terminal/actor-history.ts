@@ -1,6 +1,6 @@
 /** `fractal-tree actor history` */
-import { WrongStateError } from "../../errors.js";
-import type { Read } from "../../observe/model.js";
+import { WrongStateError } from "../../base/errors.js";
+import type { Read } from "../../operations/observe/model.js";
 import { read } from "./list-page.js";
 import { type Columns, type ListOutput, printList } from "./subcommands.js";
 import type { Visit } from "./visit.js";

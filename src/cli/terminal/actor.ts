@@ -1,8 +1,8 @@
 /** `fractal-tree actor` */
 import type { ActorHandoff } from "../../actors/kind/views.js";
-import type { Explanation } from "../../observe/explanations.js";
-import type { Done, Read, ReadingParams } from "../../observe/model.js";
-import { counted } from "../../observe/words.js";
+import type { Explanation } from "../../operations/observe/explanations.js";
+import type { Done, Read, ReadingParams } from "../../operations/observe/model.js";
+import { counted } from "../../operations/observe/words.js";
 import { readJsonInput } from "../json-input.js";
 import { FLAG, parseArguments, TEXT, TEXTS, wholeNumber } from "../usage.js";
 import { printHistory } from "./actor-history.js";

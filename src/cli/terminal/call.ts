@@ -1,7 +1,7 @@
 /** `fractal-tree call`: one call to any node. */
 import type { ServedOperation } from "../../index.js";
-import { isOfApplication } from "../../observe/words.js";
-import { shapeOf } from "../../observe/schemas.js";
+import { isOfApplication } from "../../operations/observe/words.js";
+import { shapeOf } from "../../operations/observe/schemas.js";
 import { readJsonInput } from "../json-input.js";
 import { FLAG, parseArguments, TEXT, UsageError } from "../usage.js";
 import { printLines, toJson } from "./text.js";

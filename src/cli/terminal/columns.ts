@@ -1,6 +1,6 @@
 /** The columns of the lists that both `top` and the `list` subcommands show. */
-import type { Read } from "../../observe/model.js";
-import { ownerText, timingText } from "../../observe/words.js";
+import type { Read } from "../../operations/observe/model.js";
+import { ownerText, timingText } from "../../operations/observe/words.js";
 import { timeOf } from "./list-page.js";
 import type { Columns } from "./subcommands.js";
 

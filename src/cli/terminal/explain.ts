@@ -1,5 +1,5 @@
 /** `fractal-tree explain` */
-import { type Kind, KINDS } from "../../observe/explanations.js";
+import { type Kind, KINDS } from "../../operations/observe/explanations.js";
 import { parseArguments } from "../usage.js";
 import { explainActor } from "./actor.js";
 import { explainMachine } from "./machine.js";

@@ -1,7 +1,7 @@
 /** Makes pages of `top` from readings that are lists. */
-import type { Window } from "../../observe/lists.js";
-import type { ActionName, ActionParams, Read, ReadingName, ReadingParams } from "../../observe/model.js";
-import { toneOfState } from "../../observe/words.js";
+import type { Window } from "../../operations/observe/lists.js";
+import type { ActionName, ActionParams, Read, ReadingName, ReadingParams } from "../../operations/observe/model.js";
+import { toneOfState } from "../../operations/observe/words.js";
 import type { Action, Page } from "./page.js";
 import { factsPage, type Items, ReadPage } from "./pages.js";
 import type { Tone } from "./screen.js";

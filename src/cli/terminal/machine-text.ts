@@ -1,6 +1,6 @@
 /** The output that `fractal-tree machine` and `fractal-tree actor` share. */
-import type { Read } from "../../observe/model.js";
-import type { Payload } from "../../observe/payloads.js";
+import type { Read } from "../../operations/observe/model.js";
+import type { Payload } from "../../operations/observe/payloads.js";
 import { timeOf } from "./list-page.js";
 import { toJson } from "./text.js";
 

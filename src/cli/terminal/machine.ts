@@ -1,6 +1,6 @@
 /** `fractal-tree machine` */
-import type { Explanation } from "../../observe/explanations.js";
-import type { Read } from "../../observe/model.js";
+import type { Explanation } from "../../operations/observe/explanations.js";
+import type { Read } from "../../operations/observe/model.js";
 import { readJsonInput } from "../json-input.js";
 import { parseArguments, TEXT } from "../usage.js";
 import { read, timeOf } from "./list-page.js";

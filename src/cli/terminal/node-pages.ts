@@ -1,7 +1,7 @@
 /** The pages of `top` for one node and for the incidents, and the keys that act on nodes. */
 import type { CallUnderWay, ChildDetail, IncidentKind, LoggedEvent, NodeDetail, ServedOperation } from "../../index.js";
-import { shapeOf } from "../../observe/schemas.js";
-import { holdOf, stateOf } from "../../observe/words.js";
+import { shapeOf } from "../../operations/observe/schemas.js";
+import { holdOf, stateOf } from "../../operations/observe/words.js";
 import { actionsOf, timeOf } from "./list-page.js";
 import type { Item, Page } from "./page.js";
 import { factsPage, type Items, ReadPage, waysOf } from "./pages.js";

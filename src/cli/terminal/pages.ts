@@ -1,6 +1,6 @@
 /** The pages of `top` that are read again and again while they are shown. */
-import { textOf } from "../../mishaps.js";
-import type { Kind } from "../../observe/explanations.js";
+import { textOf } from "../../base/mishaps.js";
+import type { Kind } from "../../operations/observe/explanations.js";
 import type { Item, Page } from "./page.js";
 import { toJson } from "./text.js";
 import type { Visit } from "./visit.js";

@@ -1,9 +1,9 @@
 /** The pages of `top` for the runs of workflows. */
-import { mapped } from "../../observe/lists.js";
-import type { Read } from "../../observe/model.js";
-import { LIMIT_MAX as limit } from "../../observe/params.js";
-import type { Span } from "../../observe/run-history.js";
-import { countsText, isWait } from "../../observe/words.js";
+import { mapped } from "../../operations/observe/lists.js";
+import type { Read } from "../../operations/observe/model.js";
+import { LIMIT_MAX as limit } from "../../operations/observe/params.js";
+import type { Span } from "../../operations/observe/run-history.js";
+import { countsText, isWait } from "../../operations/observe/words.js";
 import { RUN_COLUMNS } from "./columns.js";
 import { actionsOf, listPage, menu, read, timeOf, toneOf, whole } from "./list-page.js";
 import type { Action, Page } from "./page.js";

@@ -1,7 +1,7 @@
 /** The pages of `top` for coordination, tasks, schedules and workstreams. */
-import type { ReadingParams } from "../../observe/model.js";
-import { LIMIT_MAX as limit } from "../../observe/params.js";
-import { countsText, payloadText } from "../../observe/words.js";
+import type { ReadingParams } from "../../operations/observe/model.js";
+import { LIMIT_MAX as limit } from "../../operations/observe/params.js";
+import { countsText, payloadText } from "../../operations/observe/words.js";
 import { PAUSED_COLUMNS, SCHEDULE_COLUMNS, TASK_COLUMNS } from "./columns.js";
 import { actionsOf, listPage, menu, read, timeOf, toneOf, whole } from "./list-page.js";
 import type { Page } from "./page.js";

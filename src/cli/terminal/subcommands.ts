@@ -1,9 +1,9 @@
 /** Runs a command of the form `fractal-tree NOUN VERB …`, such as `task retry`. */
-import type { Kind } from "../../observe/explanations.js";
-import type { Window } from "../../observe/lists.js";
-import type { ActionName, ActionParams, Done } from "../../observe/model.js";
-import { LIMIT_MAX } from "../../observe/params.js";
-import type { Source } from "../../observe/source.js";
+import type { Kind } from "../../operations/observe/explanations.js";
+import type { Window } from "../../operations/observe/lists.js";
+import type { ActionName, ActionParams, Done } from "../../operations/observe/model.js";
+import { LIMIT_MAX } from "../../operations/observe/params.js";
+import type { Source } from "../../operations/observe/source.js";
 import { formatTable } from "../format.js";
 import { TEXT, UsageError, wholeNumber } from "../usage.js";
 import { printable, printLines, toJson } from "./text.js";

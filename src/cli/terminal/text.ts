@@ -1,7 +1,7 @@
 /** Texts for a terminal. What nodes and their users named is never a control sequence. */
 import type { TreeRow } from "../../index.js";
-import { plain } from "../../observe/payloads.js";
-import { epochText, isOfApplication, stateOf } from "../../observe/words.js";
+import { plain } from "../../operations/observe/payloads.js";
+import { epochText, isOfApplication, stateOf } from "../../operations/observe/words.js";
 
 const CONTROL = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
 

@@ -1,5 +1,5 @@
 /** The model of `top`: keys go in, frames come out. It knows no terminal. */
-import { textOf } from "../../mishaps.js";
+import { textOf } from "../../base/mishaps.js";
 import { formatCount } from "../format.js";
 import { type Action, type Page, Place } from "./page.js";
 import type { Line, Size } from "./screen.js";

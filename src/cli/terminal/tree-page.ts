@@ -1,6 +1,6 @@
 /** The first page of `top`: a followed subtree. */
 import type { TreeChange, TreeView } from "../../index.js";
-import { toneOfNode } from "../../observe/words.js";
+import { toneOfNode } from "../../operations/observe/words.js";
 import type { Item, Page } from "./page.js";
 import { EPOCH_COLUMN, indented, TREE_HEAD, treeCells } from "./text.js";
 

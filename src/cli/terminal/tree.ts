@@ -1,6 +1,6 @@
 /** `fractal-tree tree` and `fractal-tree watch`: a subtree once, and its changes. */
 import type { TreeRow, TreeView } from "../../index.js";
-import { stateOf } from "../../observe/words.js";
+import { stateOf } from "../../operations/observe/words.js";
 import { formatTable } from "../format.js";
 import { FLAG, parseArguments, TEXT, wholeNumber } from "../usage.js";
 import { EPOCH_COLUMN, fitted, indented, printLines, toJson, TREE_HEAD, treeCells } from "./text.js";

@@ -1,14 +1,14 @@
 /** What the commands share that look at a tree or act on it: their flags, a client, signals, and how they fail. */
 import { userInfo } from "node:os";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { CommandError, InvalidOptionError, InvalidPathError, WaitTimeoutError } from "../../errors.js";
+import { CommandError, InvalidOptionError, InvalidPathError, WaitTimeoutError } from "../../base/errors.js";
 import { type Client, createClient } from "../../index.js";
-import { codeOf, textOf } from "../../mishaps.js";
-import { declineDirectRoutes } from "../../node/direct/offers.js";
-import { Observer } from "../../observe/observer.js";
-import { assertPath, rootOf } from "../../protocol/path.js";
-import { redactSecrets } from "../../text-input.js";
-import type { Transport } from "../../transport/transport.js";
+import { codeOf, textOf } from "../../base/mishaps.js";
+import { declineDirectRoutes } from "../../tree/node/direct/offers.js";
+import { Observer } from "../../operations/observe/observer.js";
+import { assertPath, rootOf } from "../../tree/protocol/path.js";
+import { redactSecrets } from "../../base/text-input.js";
+import type { Transport } from "../../tree/transport/transport.js";
 import type { PostgresStateOptions, Workflows } from "../../workflows.js";
 import { CLIENT_OPTIONS, CONNECTION_HELP, CONNECTION_OPTIONS, identityOf, openTransport } from "../connection.js";
 import { environment, visitedDatabase } from "../environment.js";

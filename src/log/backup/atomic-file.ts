@@ -1,7 +1,7 @@
 /** Writes files so that a crash leaves either the old content or the new one. */
 import { open, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
-import { randomId } from "../../time/clock.js";
+import { randomId } from "../../base/time/clock.js";
 
 /** Writes and syncs a temporary file, then renames it. A symbolic link is followed, and a replaced file keeps its owner. */
 export async function writeAtomically(

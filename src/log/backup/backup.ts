@@ -1,9 +1,9 @@
 /** Takes a backup of a running log on any engine. */
 import { RESTORING } from "../../../machines/log/restored-state.js";
-import { RequestRefusedError } from "../../errors.js";
-import { withMethods } from "../../option-checks.js";
-import { assertPath } from "../../protocol/path.js";
-import { realClock } from "../../time/real-clock.js";
+import { RequestRefusedError } from "../../base/errors.js";
+import { withMethods } from "../../base/option-checks.js";
+import { assertPath } from "../../tree/protocol/path.js";
+import { realClock } from "../../base/time/real-clock.js";
 import type { Log } from "../log.js";
 import { type BackupFileOptions, saveBackup } from "./file.js";
 import { type BackupInfo, encodeBackup, type EncodedBackup } from "./format.js";

@@ -2,9 +2,9 @@
 import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { dirname } from "node:path";
-import { RequestRefusedError } from "../../errors.js";
-import { codeOf } from "../../mishaps.js";
-import { flag } from "../../option-checks.js";
+import { RequestRefusedError } from "../../base/errors.js";
+import { codeOf } from "../../base/mishaps.js";
+import { flag } from "../../base/option-checks.js";
 import { writeAtomically } from "./atomic-file.js";
 import { type BackupInfo, decodeBackup, type EncodedBackup } from "./format.js";
 import { readPieces } from "./pieces.js";

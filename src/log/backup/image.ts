@@ -2,8 +2,8 @@
 import type { LogTables } from "../../../machines/log/log-tables.js";
 import { BEGINNING, follow, type Place, placeBefore, weigh } from "../../../machines/log/record.js";
 import type { LogPosition } from "../../../machines/log/restored-state.js";
-import type { Deadline } from "../../async/deadline.js";
-import { LogDamagedError, LogTooNewError } from "../../errors.js";
+import type { Deadline } from "../../base/async/deadline.js";
+import { LogDamagedError, LogTooNewError } from "../../base/errors.js";
 import type { Log } from "../log.js";
 import { decodeRecord } from "../record-codec.js";
 import { Replica } from "../replica.js";

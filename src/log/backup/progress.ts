@@ -1,9 +1,9 @@
 /** The options that every backup and restore takes: progress and a deadline. */
-import { type Deadline, deadlineOf, type WaitOptions } from "../../async/deadline.js";
-import { InvalidOptionError } from "../../errors.js";
-import { callUser, surface } from "../../mishaps.js";
-import { callable, known, record } from "../../option-checks.js";
-import { realClock } from "../../time/real-clock.js";
+import { type Deadline, deadlineOf, type WaitOptions } from "../../base/async/deadline.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { callUser, surface } from "../../base/mishaps.js";
+import { callable, known, record } from "../../base/option-checks.js";
+import { realClock } from "../../base/time/real-clock.js";
 
 /** How far a backup or restore has come. Each first reads its source, then writes its target. */
 export interface BackupProgress {

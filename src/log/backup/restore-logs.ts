@@ -6,8 +6,8 @@
  * RS5. The index of a set is marked first and restored last. Hosts read it first, so none starts on a part of the set.
  */
 import { BEGINNING, type Place } from "../../../machines/log/record.js";
-import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
-import { list, withMethods } from "../../option-checks.js";
+import { InvalidOptionError, RequestRefusedError } from "../../base/errors.js";
+import { list, withMethods } from "../../base/option-checks.js";
 import { loadBackup } from "./file.js";
 import type { BackupInfo } from "./format.js";
 import { replayLog } from "./image.js";

@@ -6,11 +6,11 @@
  */
 import { claim, type Place } from "../../../machines/log/record.js";
 import { claimForRestore, disownLeases, RESTORING } from "../../../machines/log/restored-state.js";
-import { PayloadTooLargeError } from "../../errors.js";
-import { delayOrNone } from "../../option-checks.js";
-import { encodePayload } from "../../protocol/payload.js";
-import { randomId } from "../../time/clock.js";
-import { realClock } from "../../time/real-clock.js";
+import { PayloadTooLargeError } from "../../base/errors.js";
+import { delayOrNone } from "../../base/option-checks.js";
+import { encodePayload } from "../../tree/protocol/payload.js";
+import { randomId } from "../../base/time/clock.js";
+import { realClock } from "../../base/time/real-clock.js";
 import type { Run } from "../change-runs.js";
 import { encodeRecord } from "../record-codec.js";
 import { CONTINUED } from "../replica.js";

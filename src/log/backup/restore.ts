@@ -1,8 +1,8 @@
 /** Loads a backup into an empty log on any engine. */
 import { RESTORING } from "../../../machines/log/restored-state.js";
-import { RequestRefusedError } from "../../errors.js";
-import { withMethods } from "../../option-checks.js";
-import { assertPath } from "../../protocol/path.js";
+import { RequestRefusedError } from "../../base/errors.js";
+import { withMethods } from "../../base/option-checks.js";
+import { assertPath } from "../../tree/protocol/path.js";
 import type { Log } from "../log.js";
 import { loadBackup } from "./file.js";
 import { type BackupInfo, countRows } from "./format.js";

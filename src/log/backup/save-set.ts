@@ -1,7 +1,7 @@
 /** Writes a set of backups into a folder. The files appear there only when all of them have been taken. */
 import { mkdir, mkdtemp, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { randomId } from "../../time/clock.js";
+import { randomId } from "../../base/time/clock.js";
 import { syncFolder, writeAtomically } from "./atomic-file.js";
 import { assertReplaceable, type BackupFileOptions } from "./file.js";
 import { type BackupInfo, withSet } from "./format.js";

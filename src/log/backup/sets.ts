@@ -1,6 +1,6 @@
 /** Sets of backups: files that are only of use together, such as the logs of durable actors. */
-import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
-import { flag } from "../../option-checks.js";
+import { InvalidOptionError, RequestRefusedError } from "../../base/errors.js";
+import { flag } from "../../base/option-checks.js";
 import type { BackupInfo } from "./format.js";
 
 export interface PartialSetOptions {

@@ -1,6 +1,6 @@
 /** Writes the records of a restore into a log. */
-import { LogDamagedError, RequestRefusedError } from "../../errors.js";
-import { realClock } from "../../time/real-clock.js";
+import { LogDamagedError, RequestRefusedError } from "../../base/errors.js";
+import { realClock } from "../../base/time/real-clock.js";
 import type { Log, LogReader, OpenLog } from "../log.js";
 import { encodeRecord } from "../record-codec.js";
 import { Replay } from "./image.js";

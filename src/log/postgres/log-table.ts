@@ -1,7 +1,7 @@
 /** The statements on one log's rows. Each is one round trip and one transaction. */
-import { BinaryArray } from "../../postgres/binary-array.js";
-import type { CachedStatement } from "../../postgres/cached-statements.js";
-import type { Database } from "../../postgres/database.js";
+import { BinaryArray } from "../../base/postgres/binary-array.js";
+import type { CachedStatement } from "../../base/postgres/cached-statements.js";
+import type { Database } from "../../base/postgres/database.js";
 
 /** The latest record that a reader has got. */
 export interface Position {

@@ -8,11 +8,11 @@
  * PL5. A standby reads only once for each of the leader's heartbeats while the log is quiet and the leader is heard by
  *      other means, which would also announce its resignation.
  */
-import { sleep } from "../../async/sleep.js";
-import { toError, withCode } from "../../mishaps.js";
-import { isOutage } from "../../postgres/errors.js";
-import { randomId } from "../../time/clock.js";
-import { realClock } from "../../time/real-clock.js";
+import { sleep } from "../../base/async/sleep.js";
+import { toError, withCode } from "../../base/mishaps.js";
+import { isOutage } from "../../base/postgres/errors.js";
+import { randomId } from "../../base/time/clock.js";
+import { realClock } from "../../base/time/real-clock.js";
 import type { LogReader, OpenLog } from "../log.js";
 import type { LogTable, Page, Position } from "./log-table.js";
 

@@ -1,8 +1,8 @@
 /** Logs in PostgreSQL. */
-import { callUser, surface, textOf, warningOf } from "../../mishaps.js";
-import { atLeast, callable, delay, knownOptions } from "../../option-checks.js";
-import { Database, type DatabaseOptions } from "../../postgres/database.js";
-import { assertPath } from "../../protocol/path.js";
+import { callUser, surface, textOf, warningOf } from "../../base/mishaps.js";
+import { atLeast, callable, delay, knownOptions } from "../../base/option-checks.js";
+import { Database, type DatabaseOptions } from "../../base/postgres/database.js";
+import { assertPath } from "../../tree/protocol/path.js";
 import { isLeaderHeard } from "../leader-hints.js";
 import type { Log, OpenLog } from "../log.js";
 import { LogTable } from "./log-table.js";

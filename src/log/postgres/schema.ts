@@ -1,5 +1,5 @@
 /** The tables of logs in PostgreSQL. */
-import type { Ledger } from "../../postgres/migrations.js";
+import type { Ledger } from "../../base/postgres/migrations.js";
 import { LOG_STATEMENTS } from "./log-table.js";
 
 /**

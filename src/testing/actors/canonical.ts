@@ -1,7 +1,7 @@
 /** Writes values as text that is equal for the model and the hosted actor whenever the values mean the same. */
 import { inspect, types } from "node:util";
-import { propertyOf } from "../../mishaps.js";
-import { isBytes, isPlainPrototype } from "../../realms.js";
+import { propertyOf } from "../../base/mishaps.js";
+import { isBytes, isPlainPrototype } from "../../base/realms.js";
 
 const UNABRIDGED = { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Infinity } as const;
 

@@ -1,9 +1,9 @@
 /** Makes the stand-in of a task or workflow behave as the real one does: it checks its input and result, and wraps its errors. */
 import { type HandoffSpec, handoffSpecOf } from "../../actors/kind/handoff-logic.js";
-import { ExecutionError, InvalidOptionError, TaskFailedError } from "../../errors.js";
-import { describeIssues } from "../../node/options/schema-issues.js";
-import { retryHintsOf, toStoredError } from "../../protocol/stored-error.js";
-import type { InvocationOutcome, StandIn } from "../../statechart/model/stand-ins.js";
+import { ExecutionError, InvalidOptionError, TaskFailedError } from "../../base/errors.js";
+import { describeIssues } from "../../tree/node/options/schema-issues.js";
+import { retryHintsOf, toStoredError } from "../../tree/protocol/stored-error.js";
+import type { InvocationOutcome, StandIn } from "../../tree/statechart/model/stand-ins.js";
 
 /** The id of each task, run and step. */
 const ID = "stand-in";

@@ -3,10 +3,10 @@ import type { AnyEventObject, AnyStateMachine, ContextFrom } from "xstate";
 import { type ActorEvent, type ActorInput, type ActorKind, checkKind } from "../../actors/kind/actor-kind.js";
 import type { StreamChunk } from "../../actors/kind/chunks.js";
 import type { ActorExplanation } from "../../actors/kind/views.js";
-import { InvalidOptionError } from "../../errors.js";
-import { callable, known, list, nonNegativeInteger, positiveInteger, record } from "../../option-checks.js";
-import type { InvocationOutcome, StandIn } from "../../statechart/model/stand-ins.js";
-import type { MachineView } from "../../statechart/view.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { callable, known, list, nonNegativeInteger, positiveInteger, record } from "../../base/option-checks.js";
+import type { InvocationOutcome, StandIn } from "../../tree/statechart/model/stand-ins.js";
+import type { MachineView } from "../../tree/statechart/view.js";
 
 /** A kind, or a function that builds it again for each simulated process, as a restarted program does. */
 export type ActorUnderTest<Machine extends AnyStateMachine = AnyStateMachine> =

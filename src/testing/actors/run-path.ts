@@ -1,5 +1,5 @@
 /** Takes the steps of one path on a hosted actor, with faults between them, and compares the actor with its model. */
-import { textOf } from "../../mishaps.js";
+import { textOf } from "../../base/mishaps.js";
 import { HostedActor } from "./hosted-actor.js";
 import { describeView, OUTSIDE_CONTEXT, type Visit } from "./model.js";
 import type { TestSettings } from "./options.js";

@@ -1,8 +1,8 @@
 /** The steps of a path, and their descriptions. */
 import type { AnyEventObject } from "xstate";
-import { ActorTestError } from "../../errors.js";
-import { durationText } from "../../statechart/describe.js";
-import type { InvocationOutcome, StandIn } from "../../statechart/model/stand-ins.js";
+import { ActorTestError } from "../../base/errors.js";
+import { durationText } from "../../tree/statechart/describe.js";
+import type { InvocationOutcome, StandIn } from "../../tree/statechart/model/stand-ins.js";
 import { canonical } from "./canonical.js";
 
 export type Step =

@@ -2,8 +2,8 @@
 import { memoryActors } from "../../actors/state/memory.js";
 import { type Post, type PostListener, type PostPage, POSTS_SOURCE } from "../../actors/state/posts.js";
 import type { ActorState, KindStore, ShardStore } from "../../actors/state/state.js";
-import { ActorError } from "../../errors.js";
-import type { Clock } from "../../time/clock.js";
+import { ActorError } from "../../base/errors.js";
+import type { Clock } from "../../base/time/clock.js";
 
 export function actorsWithPosts(clock: Clock): ActorState {
   const state = memoryActors({ shards: 1 });

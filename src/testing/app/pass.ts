@@ -1,7 +1,7 @@
 /** Moves the date of a `testApp` from one due time to the next. */
 import { setImmediate } from "node:timers/promises";
-import { Deadline } from "../../async/deadline.js";
-import { WaitTimeoutError } from "../../errors.js";
+import { Deadline } from "../../base/async/deadline.js";
+import { WaitTimeoutError } from "../../base/errors.js";
 import type { TestClock } from "./test-clock.js";
 import { unfakedClock } from "./unfaked-clock.js";
 

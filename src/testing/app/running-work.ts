@@ -1,7 +1,7 @@
 /** The handlers, executors and invoked promises that a `testApp` runs, and which of them hold its date up. */
 import { AsyncLocalStorage } from "node:async_hooks";
-import type { UserWork } from "../../time/manual-clock.js";
-import { type TestContext, userContext } from "../../user-context.js";
+import type { UserWork } from "../../base/time/manual-clock.js";
+import { type TestContext, userContext } from "../../base/user-context.js";
 
 interface Work {
   readonly name: string;

@@ -1,6 +1,6 @@
 /** The clock of a `testApp`. It knows what is due at which date, and whether the runtime is idle. */
-import type { Timer } from "../../time/clock.js";
-import type { ManualClock, UserWork } from "../../time/manual-clock.js";
+import type { Timer } from "../../base/time/clock.js";
+import type { ManualClock, UserWork } from "../../base/time/manual-clock.js";
 import { type Entry, TimerHeap } from "../world/timer-heap.js";
 import { RunningWork } from "./running-work.js";
 import { unfakedClock } from "./unfaked-clock.js";

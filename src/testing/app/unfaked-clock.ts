@@ -1,7 +1,7 @@
 /** The real time of a `testApp`, which goes on while a test runner's fake timers replace the globals. */
-import type { Clock } from "../../time/clock.js";
-import { realClock } from "../../time/real-clock.js";
-import { TimingWheel } from "../../time/timing-wheel.js";
+import type { Clock } from "../../base/time/clock.js";
+import { realClock } from "../../base/time/real-clock.js";
+import { TimingWheel } from "../../base/time/timing-wheel.js";
 
 const { performance, setTimeout, clearTimeout } = globalThis;
 const wheel = new TimingWheel({ now: () => performance.now(), setTimeout, clearTimeout });

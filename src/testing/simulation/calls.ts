@@ -1,7 +1,7 @@
 /** One call that the workload made, and what must hold of how it ends. */
 import { compareEpochs } from "../../../machines/node/epoch.js";
-import type { CommandError } from "../../errors.js";
-import type { CommandOutcome } from "../../node/options/calls.js";
+import type { CommandError } from "../../base/errors.js";
+import type { CommandOutcome } from "../../tree/node/options/calls.js";
 import type { HandlerRun } from "./journal.js";
 import { isLiving, pausedMs, type SimulatedProcess } from "./process.js";
 import type { SimulatedTree, WorkInput } from "./simulated-tree.js";

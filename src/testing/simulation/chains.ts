@@ -1,5 +1,5 @@
 /** Calls that handlers make through their contexts: who is told to have made them, and until when they run. */
-import type { HandlerContext } from "../../node/options/commands.js";
+import type { HandlerContext } from "../../tree/node/options/commands.js";
 import type { Span } from "./process.js";
 import type { SentInput, SimulatedTree } from "./simulated-tree.js";
 

@@ -1,5 +1,5 @@
 /** A child that is started, terminated, restarted and deleted at run time. */
-import type { Random } from "../../time/clock.js";
+import type { Random } from "../../base/time/clock.js";
 import type { SimulatedProcess } from "./process.js";
 import type { SimulatedTree } from "./simulated-tree.js";
 

@@ -3,7 +3,7 @@
  * forgiven, or a broken connection, makes a living child dead. The parent's own stalls are no excuse.
  */
 import { forgivenStallMs } from "../../../machines/node/failure-detector.js";
-import type { ChildChange, StateChange } from "../../node/core/events.js";
+import type { ChildChange, StateChange } from "../../tree/node/core/events.js";
 import { isLiving, pausedMs, type SimulatedProcess } from "./process.js";
 import type { SimulatedTree } from "./simulated-tree.js";
 

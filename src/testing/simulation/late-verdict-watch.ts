@@ -2,7 +2,7 @@
  * Watches that a process which stood still judges nobody, when it wakes, whose messages are waiting to be read. Otherwise
  * a busy event loop looks like the death of everyone else.
  */
-import type { ChildChange } from "../../node/core/events.js";
+import type { ChildChange } from "../../tree/node/core/events.js";
 import { isLiving, type SimulatedProcess, type Span } from "./process.js";
 import type { SimulatedTree } from "./simulated-tree.js";
 

@@ -1,8 +1,8 @@
 /** What tree a seed stands for: its shape, who starts whom, who is critical, and how its nodes are set. */
 import type { Shutdown } from "../../../machines/supervision/child-spec.js";
-import type { Random } from "../../time/clock.js";
-import type { SupervisionOptions } from "../../node/options/child-options.js";
-import type { NodeOptions, OrphanPolicy } from "../../node/options/options.js";
+import type { Random } from "../../base/time/clock.js";
+import type { SupervisionOptions } from "../../tree/node/options/child-options.js";
+import type { NodeOptions, OrphanPolicy } from "../../tree/node/options/options.js";
 import { seededRandom } from "../world/prng.js";
 
 /**

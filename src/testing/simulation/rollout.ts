@@ -1,5 +1,5 @@
 /** A rolling deploy in a tree that is well: a newer process takes a path while the older one is at work, and no call is lost. */
-import type { Random } from "../../time/clock.js";
+import type { Random } from "../../base/time/clock.js";
 import { seededRandom } from "../world/prng.js";
 import { canHandOver } from "./plan.js";
 import type { SimulatedProcess } from "./process.js";

@@ -1,5 +1,5 @@
 /** One seed: a tree under work and faults, then quiet, then an ordered end. */
-import { nonNegativeInteger } from "../../option-checks.js";
+import { nonNegativeInteger } from "../../base/option-checks.js";
 import { watchChains } from "./chains.js";
 import { watchBudgets } from "./budget-watch.js";
 import { FalseDeathWatch } from "./false-death-watch.js";
@@ -14,8 +14,8 @@ import { SimulatedTree } from "./simulated-tree.js";
 import { watchStrategies } from "./strategy-watch.js";
 import { Workload } from "./workload.js";
 import { seededRandom } from "../world/prng.js";
-import { InvalidOptionError } from "../../errors.js";
-import { toError, WARNING_NAME } from "../../mishaps.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { toError, WARNING_NAME } from "../../base/mishaps.js";
 
 export interface SimulationOptions {
   /** Everything that happens follows from it. */

@@ -2,8 +2,8 @@
  * Starts children in simulated processes of their own, as a fork would: it takes a while, may fail, and the exit is told to
  * the parent a little later and only while that runs.
  */
-import { exitOfEnd } from "../../supervision/exit.js";
-import type { ChildExit, StartedChild, Starter } from "../../supervision/starter.js";
+import { exitOfEnd } from "../../tree/supervision/exit.js";
+import type { ChildExit, StartedChild, Starter } from "../../tree/supervision/starter.js";
 import { isLiving, type SimulatedProcess } from "./process.js";
 import type { SimulatedHost } from "../world/simulated-host.js";
 

@@ -2,16 +2,16 @@
  * A whole tree in virtual time: simulated processes with one node or several, what their handlers did, and an operator who
  * starts again what has ended and is nobody's child.
  */
-import type { EndReason } from "../../node/core/events.js";
-import { createNode } from "../../node/create-node.js";
-import type { Node } from "../../node/node.js";
-import type { ChildSpec, OwnedChildSpec } from "../../node/options/child-options.js";
-import type { HandlerContext } from "../../node/options/commands.js";
-import type { EpochStore, NodeOptions } from "../../node/options/options.js";
-import type { ChildView } from "../../node/views.js";
-import { inProcess } from "../../supervision/in-process.js";
-import type { StartContext } from "../../supervision/starter.js";
-import type { Random } from "../../time/clock.js";
+import type { EndReason } from "../../tree/node/core/events.js";
+import { createNode } from "../../tree/node/create-node.js";
+import type { Node } from "../../tree/node/node.js";
+import type { ChildSpec, OwnedChildSpec } from "../../tree/node/options/child-options.js";
+import type { HandlerContext } from "../../tree/node/options/commands.js";
+import type { EpochStore, NodeOptions } from "../../tree/node/options/options.js";
+import type { ChildView } from "../../tree/node/views.js";
+import { inProcess } from "../../tree/supervision/in-process.js";
+import type { StartContext } from "../../tree/supervision/starter.js";
+import type { Random } from "../../base/time/clock.js";
 import { seededRandom } from "../world/prng.js";
 import { SimulatedClock } from "../world/simulated-clock.js";
 import type { SimulatedHost } from "../world/simulated-host.js";

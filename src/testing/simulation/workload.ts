@@ -1,7 +1,7 @@
 /** What users do to a tree while faults happen: calls down and up, fan-outs, documents, reports. */
-import { CommandError } from "../../errors.js";
-import type { Random } from "../../time/clock.js";
-import type { CommandOptions, CommandOutcome } from "../../node/options/calls.js";
+import { CommandError } from "../../base/errors.js";
+import type { Random } from "../../base/time/clock.js";
+import type { CommandOptions, CommandOutcome } from "../../tree/node/options/calls.js";
 import { seededRandom } from "../world/prng.js";
 import { checkEnding, type IssuedCall, isRefusedByEnd, toEpoch, track } from "./calls.js";
 import { checkHandover } from "./handover-check.js";

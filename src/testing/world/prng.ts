@@ -1,5 +1,5 @@
 /** A seeded source of randomness: mulberry32, by Tommy Ettinger, public domain. */
-import type { Random } from "../../time/clock.js";
+import type { Random } from "../../base/time/clock.js";
 
 /** Numbers in [0, 1) that depend on the seed alone. */
 export function seededRandom(seed: number): Random {

@@ -3,8 +3,8 @@
  *
  * Handlers are async functions, so between two instants the clock lets all promise reactions run before time moves on.
  */
-import { duration } from "../../option-checks.js";
-import type { Clock, Timer } from "../../time/clock.js";
+import { duration } from "../../base/option-checks.js";
+import type { Clock, Timer } from "../../base/time/clock.js";
 import { type Entry, TimerHeap } from "./timer-heap.js";
 
 export interface SimulatedClockOptions {

@@ -1,8 +1,8 @@
 /** One simulated process: a clock view and a transport that stop with it. */
-import { PayloadTooLargeError, TransportClosedError } from "../../errors.js";
-import type { Clock, Random, Timer } from "../../time/clock.js";
-import { Outbox } from "../../transport/outbox.js";
-import type { MessageListener, PublishOptions, Subscription, Transport } from "../../transport/transport.js";
+import { PayloadTooLargeError, TransportClosedError } from "../../base/errors.js";
+import type { Clock, Random, Timer } from "../../base/time/clock.js";
+import { Outbox } from "../../tree/transport/outbox.js";
+import type { MessageListener, PublishOptions, Subscription, Transport } from "../../tree/transport/transport.js";
 import type { SimulatedClock } from "./simulated-clock.js";
 
 export interface HostOptions {

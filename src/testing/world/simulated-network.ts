@@ -5,10 +5,10 @@
  * Each host is one simulated process: its own clock view and its own transport. What happens to one does not touch the
  * others, except through messages.
  */
-import type { Clock, Random } from "../../time/clock.js";
-import { InvalidOptionError } from "../../errors.js";
+import type { Clock, Random } from "../../base/time/clock.js";
+import { InvalidOptionError } from "../../base/errors.js";
 import type { SimulatedClock } from "./simulated-clock.js";
-import { nearPatternsOf, patternsOf } from "../../transport/subscriptions.js";
+import { nearPatternsOf, patternsOf } from "../../tree/transport/subscriptions.js";
 import { SimulatedHost } from "./simulated-host.js";
 
 /** What may happen to a message between two hosts. */

@@ -2,14 +2,14 @@
  * A user's own tree in virtual time: each process is simulated, so that it can be killed, stopped and cut off, and a
  * whole run follows from one seed.
  */
-import { InvalidOptionError } from "../../errors.js";
-import { nonNegativeInteger } from "../../option-checks.js";
-import type { Clock, Random } from "../../time/clock.js";
-import type { Client } from "../../node/client.js";
-import type { Node } from "../../node/node.js";
-import { exitOfEnd } from "../../supervision/exit.js";
-import type { ChildExit, StartContext, StartedChild, Starter } from "../../supervision/starter.js";
-import type { Transport } from "../../transport/transport.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { nonNegativeInteger } from "../../base/option-checks.js";
+import type { Clock, Random } from "../../base/time/clock.js";
+import type { Client } from "../../tree/node/client.js";
+import type { Node } from "../../tree/node/node.js";
+import { exitOfEnd } from "../../tree/supervision/exit.js";
+import type { ChildExit, StartContext, StartedChild, Starter } from "../../tree/supervision/starter.js";
+import type { Transport } from "../../tree/transport/transport.js";
 import { seededRandom } from "./prng.js";
 import { SimulatedClock } from "./simulated-clock.js";
 import type { SimulatedHost } from "./simulated-host.js";

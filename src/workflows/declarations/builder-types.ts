@@ -7,7 +7,7 @@ import type {
   WorkflowDefinition,
 } from "../../../machines/workflows/definition.js";
 import type { FirstSignal } from "../../../machines/workflows/waits.js";
-import type { Given, Signature } from "../../node/options/operation.js";
+import type { Given, Signature } from "../../tree/node/options/operation.js";
 import type { References, SelectWhole, Template, TypedReference } from "./typed-references.js";
 
 /** What the compiler knows of a declared workflow. */

@@ -2,11 +2,11 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { StepDefinition, WorkflowDefinition } from "../../../machines/workflows/definition.js";
 import { item, resultOf, variable } from "../../../machines/workflows/references.js";
-import { InvalidOptionError } from "../../errors.js";
-import { propertyOf } from "../../mishaps.js";
-import { assertSchema } from "../../node/options/commands.js";
-import type { Signature } from "../../node/options/operation.js";
-import { callable, known, record } from "../../option-checks.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { propertyOf } from "../../base/mishaps.js";
+import { assertSchema } from "../../tree/node/options/commands.js";
+import type { Signature } from "../../tree/node/options/operation.js";
+import { callable, known, record } from "../../base/option-checks.js";
 import { checkWorkflow } from "../definition/definition-checks.js";
 import { checkName } from "../definition/json.js";
 import type { DeclaredWorkflow, Payload, SignalType, StepRunner, WorkflowBuilder } from "./builder-types.js";

@@ -2,8 +2,8 @@
 import type { CancelOptions, StepUpdate } from "../../../machines/workflows/control.js";
 import type { RerunDifference } from "../../../machines/workflows/rewind.js";
 import type { StepState, WorkflowState } from "../../../machines/workflows/views.js";
-import type { WaitOptions } from "../../async/deadline.js";
-import type { Failure } from "../../node/options/failures.js";
+import type { WaitOptions } from "../../base/async/deadline.js";
+import type { Failure } from "../../tree/node/options/failures.js";
 import type { ChangeOptions, RerunOptions, RestartOptions, SendSignalOptions } from "../change-options.js";
 import type { RunOptions } from "../orchestration/options.js";
 import type { WorkflowTypes } from "./builder-types.js";

@@ -1,7 +1,7 @@
 /** Declares a type of step: its name, input, result and errors, for the workflows that use it and for its executor. */
-import type { Signature } from "../../node/options/operation.js";
-import { validate } from "../../node/options/schema-issues.js";
-import { callable } from "../../option-checks.js";
+import type { Signature } from "../../tree/node/options/operation.js";
+import { validate } from "../../tree/node/options/schema-issues.js";
+import { callable } from "../../base/option-checks.js";
 import { checkName } from "../definition/json.js";
 import type { Executors } from "../execution/agents.js";
 import type { Executor, StepContext } from "../execution/executor.js";

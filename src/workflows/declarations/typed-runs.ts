@@ -4,12 +4,12 @@ import type { WorkflowDefinition } from "../../../machines/workflows/definition.
 import type { Values } from "../../../machines/workflows/records.js";
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
-import type { WaitOptions } from "../../async/deadline.js";
-import { type ExecutionError, InvalidOptionError, OrchestrationError } from "../../errors.js";
-import { codeOf, propertyOf } from "../../mishaps.js";
-import type { Failure } from "../../node/options/failures.js";
-import { validate } from "../../node/options/schema-issues.js";
-import { record } from "../../option-checks.js";
+import type { WaitOptions } from "../../base/async/deadline.js";
+import { type ExecutionError, InvalidOptionError, OrchestrationError } from "../../base/errors.js";
+import { codeOf, propertyOf } from "../../base/mishaps.js";
+import type { Failure } from "../../tree/node/options/failures.js";
+import { validate } from "../../tree/node/options/schema-issues.js";
+import { record } from "../../base/option-checks.js";
 import type { Workflows } from "../api.js";
 import type { ChangeOptions, RerunOptions } from "../change-options.js";
 import type { RunOptions } from "../orchestration/options.js";

@@ -1,9 +1,9 @@
 /** Applies the optional Standard Schemas of a declaration. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import { InvalidOptionError } from "../../errors.js";
-import { assertSchema } from "../../node/options/commands.js";
-import { validate } from "../../node/options/schema-issues.js";
-import { propertyOf } from "../../mishaps.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { assertSchema } from "../../tree/node/options/commands.js";
+import { validate } from "../../tree/node/options/schema-issues.js";
+import { propertyOf } from "../../base/mishaps.js";
 
 export interface Schemas {
   readonly input: StandardSchemaV1 | null;

@@ -2,8 +2,8 @@
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { StepDefinition, WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
 import { formatOf, seal, unseal } from "../../../machines/workflows/format.js";
-import { OrchestrationError } from "../../errors.js";
-import { list } from "../../option-checks.js";
+import { OrchestrationError } from "../../base/errors.js";
+import { list } from "../../base/option-checks.js";
 import type { DefinedWorkflow, DefinitionReader, StateManager } from "../state/state-manager.js";
 import { checkWorkflow, toObject } from "./definition-checks.js";
 import { checkName } from "./json.js";

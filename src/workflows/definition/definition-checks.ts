@@ -13,12 +13,12 @@ import { isName, NAME_RULE, type Values } from "../../../machines/workflows/reco
 import { fillIn, isReference, namesIn, type Reference, referencesIn } from "../../../machines/workflows/references.js";
 import { TRIGGER_RULES } from "../../../machines/workflows/trigger-rules.js";
 import { SLEEP_RULE, TIMEOUT, wakeTimeOf } from "../../../machines/workflows/waits.js";
-import { DependencyError, InvalidOptionError } from "../../errors.js";
-import { atLeast, DURATION_MAX_MS, flag, list, positiveInteger, record } from "../../option-checks.js";
-import { assertPath } from "../../protocol/path.js";
-import { isDate } from "../../realms.js";
-import { text } from "../../services/client/request-checks.js";
-import { toWish } from "../../services/tasks/task-options.js";
+import { DependencyError, InvalidOptionError } from "../../base/errors.js";
+import { atLeast, DURATION_MAX_MS, flag, list, positiveInteger, record } from "../../base/option-checks.js";
+import { assertPath } from "../../tree/protocol/path.js";
+import { isDate } from "../../base/realms.js";
+import { text } from "../../coordination/client/request-checks.js";
+import { toWish } from "../../tasks/task-options.js";
 import { anything, between, type Check, duration, fields, listOf, rule, words } from "./fields.js";
 import { checkName, copyJson, type Path } from "./json.js";
 import { checkSize } from "./size.js";

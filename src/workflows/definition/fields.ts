@@ -1,7 +1,7 @@
 /** Objects whose fields each have a rule. */
 import { DURATION_MAX_MS } from "../../../machines/workflows/times.js";
-import { InvalidOptionError } from "../../errors.js";
-import { known, list, oneOf, record } from "../../option-checks.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { known, list, oneOf, record } from "../../base/option-checks.js";
 
 /** @throws InvalidOptionError */
 export type Check = (option: string, value: never) => unknown;

@@ -1,8 +1,8 @@
 /** What a run keeps is JSON. What would come back as something else is refused where it is given. */
 import { exceedsBytes } from "../../../machines/state/value-size.js";
 import { isName, NAME_RULE } from "../../../machines/workflows/records.js";
-import { InvalidOptionError, UnsupportedPayloadError } from "../../errors.js";
-import { expandsTooFar } from "../../protocol/expanded-size.js";
+import { InvalidOptionError, UnsupportedPayloadError } from "../../base/errors.js";
+import { expandsTooFar } from "../../tree/protocol/expanded-size.js";
 
 const JSON_DEPTH_MAX = 100;
 const KEPT_LENGTH_MAX = 2_000;

@@ -3,8 +3,8 @@
  * each of them, so a definition that is small in memory can be far too large to store.
  */
 import { STEPS_MAX } from "../../../machines/workflows/advance.js";
-import { InvalidOptionError } from "../../errors.js";
-import { propertyOf } from "../../mishaps.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { propertyOf } from "../../base/mishaps.js";
 import { between } from "./fields.js";
 
 /** A definition is stored as one JSON string, and V8 has no longer strings. */

@@ -2,8 +2,8 @@
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import { exceedsBytes } from "../../../machines/state/value-size.js";
 import type { StepError } from "../../../machines/workflows/retry.js";
-import { propertyOf } from "../../mishaps.js";
-import { retryHintsOf, toStoredError } from "../../protocol/stored-error.js";
+import { propertyOf } from "../../base/mishaps.js";
+import { retryHintsOf, toStoredError } from "../../tree/protocol/stored-error.js";
 import { copyJson } from "./json.js";
 
 /** Above what `toStoredError` produces. */

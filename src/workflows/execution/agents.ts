@@ -1,16 +1,16 @@
 /** Executors at other nodes than the orchestrator's. They need no state: a step arrives as a handoff, and its outcome is the answer. */
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
-import { whenAborted } from "../../async/abort.js";
-import { sleepForLimit } from "../../async/sleep.js";
-import { WrongStateError } from "../../errors.js";
-import { guardedController } from "../../guarded-signal.js";
-import { callUser, propertyOf } from "../../mishaps.js";
-import type { Endpoint } from "../../node/node.js";
-import { contract, operation } from "../../node/options/contract.js";
-import { callable, record } from "../../option-checks.js";
-import type { TaskHandler, TaskWorker } from "../../services/tasks/task-worker.js";
-import type { WorkOptions } from "../../services/tasks/task-options.js";
-import { tasks } from "../../services/tasks/tasks.js";
+import { whenAborted } from "../../base/async/abort.js";
+import { sleepForLimit } from "../../base/async/sleep.js";
+import { WrongStateError } from "../../base/errors.js";
+import { guardedController } from "../../base/guarded-signal.js";
+import { callUser, propertyOf } from "../../base/mishaps.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { contract, operation } from "../../tree/node/options/contract.js";
+import { callable, record } from "../../base/option-checks.js";
+import type { TaskHandler, TaskWorker } from "../../tasks/task-worker.js";
+import type { WorkOptions } from "../../tasks/task-options.js";
+import { tasks } from "../../tasks/tasks.js";
 import { checkName } from "../definition/json.js";
 import { HandoffProtocol } from "../handoff/protocol.js";
 import type { HandoffMessage } from "../handoff/schema.js";

@@ -3,10 +3,10 @@ import { type ChildOrder, childOrderOf } from "../../../machines/workflows/child
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
-import { WrongStateError } from "../../errors.js";
-import { guardedController } from "../../guarded-signal.js";
-import type { Endpoint } from "../../node/node.js";
-import { intervalNow } from "../../time/manual-clock.js";
+import { WrongStateError } from "../../base/errors.js";
+import { guardedController } from "../../base/guarded-signal.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { intervalNow } from "../../base/time/manual-clock.js";
 import type { HandoffMessage } from "../handoff/schema.js";
 import type { StateManager, UserWrite } from "../state/state-manager.js";
 import { assignmentOf, attemptId, toHandoff } from "./assignment.js";

@@ -2,7 +2,7 @@
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import type { StepDefinition } from "../../../machines/workflows/definition.js";
 import type { Values } from "../../../machines/workflows/records.js";
-import { codeOf, textOf } from "../../mishaps.js";
+import { codeOf, textOf } from "../../base/mishaps.js";
 import { boundedJson, boundedResult, copyJson, shortText } from "../definition/json.js";
 import { toStepError } from "../definition/step-error.js";
 import type { HandoffMessage, PreviousResult } from "../handoff/schema.js";

@@ -7,11 +7,11 @@
  */
 import { createHash } from "node:crypto";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
-import { unlessAborted } from "../../async/abort.js";
-import { CommandError } from "../../errors.js";
-import { codeOf, propertyOf } from "../../mishaps.js";
-import type { Endpoint } from "../../node/node.js";
-import { stores } from "../../services/store/store.js";
+import { unlessAborted } from "../../base/async/abort.js";
+import { CommandError } from "../../base/errors.js";
+import { codeOf, propertyOf } from "../../base/mishaps.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { stores } from "../../coordination/store/store.js";
 import { HandoffProtocol } from "../handoff/protocol.js";
 import type { HandoffContext, HandoffMessage } from "../handoff/schema.js";
 import { compress, expand, PART_BYTES, PREFIX } from "../state/store-layout.js";

@@ -1,8 +1,8 @@
 /** Runs and steps as `telemetry` hears of them. The context of a trace is kept in the `context` of the run. */
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import type { Values } from "../../../machines/workflows/records.js";
-import type { Activity, ActivityEnd } from "../../node/options/activity.js";
-import type { Meta } from "../../protocol/messages.js";
+import type { Activity, ActivityEnd } from "../../tree/node/options/activity.js";
+import type { Meta } from "../../tree/protocol/messages.js";
 import type { Assignment } from "./executor.js";
 
 /** Those of W3C. All else in the context of a run is the user's own data. */

@@ -5,10 +5,10 @@
  * node that does not, the orchestrator measures it from the call.
  */
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
-import { sleep } from "../../async/sleep.js";
-import { CommandError } from "../../errors.js";
-import type { Endpoint } from "../../node/node.js";
-import type { Meta } from "../../protocol/messages.js";
+import { sleep } from "../../base/async/sleep.js";
+import { CommandError } from "../../base/errors.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import type { Meta } from "../../tree/protocol/messages.js";
 import type { HandoffMessage } from "../handoff/schema.js";
 import { stepsContract, stepTimeoutsContract } from "./agents.js";
 import type { Attempt } from "./attempt.js";

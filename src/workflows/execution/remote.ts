@@ -1,6 +1,6 @@
 /** Turns what a node, a worker or a child workflow answered, or the failure to reach it, into an attempt's outcome. */
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
-import { codeOf, propertyOf, textOf } from "../../mishaps.js";
+import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
 import { shortText } from "../definition/json.js";
 import { readStepError } from "../definition/step-error.js";
 import type { Attempt } from "./attempt.js";

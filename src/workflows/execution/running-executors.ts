@@ -2,10 +2,10 @@
  * The executors that run in this process. An executor that ignores its signal outlives its attempt, and the next attempt
  * of that step must not start beside it. Ask `holdsBack` before a start, and run each executor through `track`.
  */
-import { coreOf } from "../../node/core/endpoint-core.js";
-import type { Endpoint } from "../../node/node.js";
-import { hungAfterMs } from "../../services/tasks/local-attempts.js";
-import { intervalNow, isManual, pollAt, runAsWork } from "../../time/manual-clock.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { hungAfterMs } from "../../tasks/local-attempts.js";
+import { intervalNow, isManual, pollAt, runAsWork } from "../../base/time/manual-clock.js";
 import type { Assignment } from "./executor.js";
 
 export type AttemptName = Pick<Assignment, "runId" | "stepId" | "attempt" | "idempotencyKey">;

@@ -1,13 +1,13 @@
 /** Runs an attempt as a task. The task queue measures `timeoutMs`, from the handler's start and without an orchestrator. */
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
-import { sleep } from "../../async/sleep.js";
-import { TaskFailedError } from "../../errors.js";
-import { codeOf, propertyOf } from "../../mishaps.js";
-import type { Endpoint } from "../../node/node.js";
-import type { Meta } from "../../protocol/messages.js";
-import { fitsTask } from "../../services/tasks/task-options.js";
-import { tasks } from "../../services/tasks/tasks.js";
+import { sleep } from "../../base/async/sleep.js";
+import { TaskFailedError } from "../../base/errors.js";
+import { codeOf, propertyOf } from "../../base/mishaps.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import type { Meta } from "../../tree/protocol/messages.js";
+import { fitsTask } from "../../tasks/task-options.js";
+import { tasks } from "../../tasks/tasks.js";
 import { toStepError } from "../definition/step-error.js";
 import { taskTypeOf } from "./agents.js";
 import type { Attempt } from "./attempt.js";

@@ -1,6 +1,6 @@
 /** Retry delays and timestamps of workflows. */
 import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
-import type { Clock } from "../../time/clock.js";
+import type { Clock } from "../../base/time/clock.js";
 
 /** The pause after so many failures in a row, milliseconds. */
 export function pauseAfterMs(failures: number): number {

@@ -2,11 +2,11 @@
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
 import type { Ajv2020, ErrorObject, ValidateFunction } from "ajv/dist/2020.js";
-import { HandoffValidationError, UnsupportedPayloadError } from "../../errors.js";
-import { textOf } from "../../mishaps.js";
-import { known, record } from "../../option-checks.js";
-import { isBytes } from "../../realms.js";
-import { parseJsonText, quoteInput } from "../../text-input.js";
+import { HandoffValidationError, UnsupportedPayloadError } from "../../base/errors.js";
+import { textOf } from "../../base/mishaps.js";
+import { known, record } from "../../base/option-checks.js";
+import { isBytes } from "../../base/realms.js";
+import { parseJsonText, quoteInput } from "../../base/text-input.js";
 import { copyJson } from "../definition/json.js";
 import {
   HANDOFF_SCHEMA,

@@ -1,8 +1,8 @@
 /** Finds mistakes in a handoff that its schema allows. They cause a warning, because version 1.0 readers accept them. */
 import { parseTime, TIME_RULE } from "../../../machines/workflows/times.js";
-import type { HandoffValidationError } from "../../errors.js";
-import { propertyOf, surface } from "../../mishaps.js";
-import { quoteInput } from "../../text-input.js";
+import type { HandoffValidationError } from "../../base/errors.js";
+import { propertyOf, surface } from "../../base/mishaps.js";
+import { quoteInput } from "../../base/text-input.js";
 
 export type Issue = HandoffValidationError["issues"][number];
 

@@ -2,7 +2,7 @@
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import { stateOf, type WorkflowState } from "../../../machines/workflows/views.js";
-import { GroupCommit } from "../../async/group-commit.js";
+import { GroupCommit } from "../../base/async/group-commit.js";
 import { findRun } from "../reading.js";
 import type { StateManager } from "../state/state-manager.js";
 

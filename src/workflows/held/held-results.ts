@@ -6,10 +6,10 @@ import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import { HELD_PREFIX } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import { stateOf, type WorkflowState } from "../../../machines/workflows/views.js";
-import { pollPause } from "../../async/sleep.js";
-import { onAbort } from "../../shared-listeners.js";
-import type { Clock } from "../../time/clock.js";
-import { pollAt } from "../../time/manual-clock.js";
+import { pollPause } from "../../base/async/sleep.js";
+import { onAbort } from "../../base/shared-listeners.js";
+import type { Clock } from "../../base/time/clock.js";
+import { pollAt } from "../../base/time/manual-clock.js";
 import { findRun } from "../reading.js";
 import { HELD_PAGE_MAX, type HeldPage, type HeldRun, type StateManager } from "../state/state-manager.js";
 

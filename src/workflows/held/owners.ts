@@ -2,7 +2,7 @@
 import { isGivenUp } from "../../../machines/workflows/given-up.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
-import { codeOf, textOf } from "../../mishaps.js";
+import { codeOf, textOf } from "../../base/mishaps.js";
 import type { StateManager } from "../state/state-manager.js";
 
 const USE_FORCE = "use force to run it anyway";

@@ -3,7 +3,7 @@ import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { stateOf, type WorkflowState } from "../../../machines/workflows/views.js";
-import type { Settlers } from "../../async/settlers.js";
+import type { Settlers } from "../../base/async/settlers.js";
 import type { StateManager } from "../state/state-manager.js";
 import { runNotFound } from "./run-writer.js";
 

@@ -2,8 +2,8 @@
 import type { RunChange, StepRecord } from "../../../machines/workflows/records.js";
 import type { StepError } from "../../../machines/workflows/retry.js";
 import type { Run } from "../../../machines/workflows/run.js";
-import type { Endpoint } from "../../node/node.js";
-import { coreOf } from "../../node/core/endpoint-core.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
 
 /** A step keeps its error until an attempt succeeds, so later changes carry the same object again. */
 const logged = new WeakSet<StepError>();

@@ -5,9 +5,9 @@
  * WL1. An orchestrator that could not reach the state considers no other gone for a whole lease: they may have had the same outage.
  */
 import { isSameData } from "../../../machines/state/plain-data.js";
-import type { Endpoint } from "../../node/node.js";
-import type { Clock } from "../../time/clock.js";
-import { intervalNow } from "../../time/manual-clock.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import type { Clock } from "../../base/time/clock.js";
+import { intervalNow } from "../../base/time/manual-clock.js";
 import { wallMs } from "../execution/waiting.js";
 import { type EndedChild, FREE_MAX, type FreeRun, type Peer, type StateManager } from "../state/state-manager.js";
 import { logRestart } from "./failure-log.js";

@@ -1,11 +1,11 @@
 /** What users say of an orchestrator and of a run. */
 import type { Values } from "../../../machines/workflows/records.js";
-import { InvalidOptionError } from "../../errors.js";
-import { surface } from "../../mishaps.js";
-import { shutdownMsOf } from "../../node/core/background-work.js";
-import type { Endpoint } from "../../node/node.js";
-import { callable, delay, delayOrNone, positiveInteger, withMethods } from "../../option-checks.js";
-import type { Random } from "../../time/clock.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { surface } from "../../base/mishaps.js";
+import { shutdownMsOf } from "../../tree/node/core/background-work.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { callable, delay, delayOrNone, positiveInteger, withMethods } from "../../base/option-checks.js";
+import type { Random } from "../../base/time/clock.js";
 import { anything, count, duration, fields } from "../definition/fields.js";
 import type { Executors } from "../execution/agents.js";
 import type { Retention, SqlSession, StateManager, UserWrite } from "../state/state-manager.js";

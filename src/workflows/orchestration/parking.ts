@@ -8,7 +8,7 @@
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
-import { codeOf } from "../../mishaps.js";
+import { codeOf } from "../../base/mishaps.js";
 import type { Attempt } from "../execution/attempt.js";
 import type { EndedChild, StateManager } from "../state/state-manager.js";
 import type { Operation } from "./run-writer.js";

@@ -8,10 +8,10 @@
 import { advance } from "../../../machines/workflows/advance.js";
 import { signal } from "../../../machines/workflows/control.js";
 import { Run } from "../../../machines/workflows/run.js";
-import { OrchestrationError } from "../../errors.js";
-import { codeOf, textOf } from "../../mishaps.js";
-import { coreOf } from "../../node/core/endpoint-core.js";
-import type { Endpoint } from "../../node/node.js";
+import { OrchestrationError } from "../../base/errors.js";
+import { codeOf, textOf } from "../../base/mishaps.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import type { Endpoint } from "../../tree/node/node.js";
 import { wallMs } from "../execution/waiting.js";
 import {
   type QueuedSignal,

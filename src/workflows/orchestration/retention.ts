@@ -2,9 +2,9 @@
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
-import { sleep } from "../../async/sleep.js";
-import type { Clock } from "../../time/clock.js";
-import { intervalNow } from "../../time/manual-clock.js";
+import { sleep } from "../../base/async/sleep.js";
+import type { Clock } from "../../base/time/clock.js";
+import { intervalNow } from "../../base/time/manual-clock.js";
 import { wallMs } from "../execution/waiting.js";
 import type { Retention, RunQuery, StateManager } from "../state/state-manager.js";
 

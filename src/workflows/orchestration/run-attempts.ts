@@ -6,8 +6,8 @@
 import { attemptOf, type AttemptOutcome, type AttemptRules, endAttempt } from "../../../machines/workflows/attempts.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
-import { sleep } from "../../async/sleep.js";
-import type { Endpoint } from "../../node/node.js";
+import { sleep } from "../../base/async/sleep.js";
+import type { Endpoint } from "../../tree/node/node.js";
 import { toStepError } from "../definition/step-error.js";
 import { Attempt, type AttemptPort } from "../execution/attempt.js";
 import { WITHDRAWN } from "../execution/task-steps.js";

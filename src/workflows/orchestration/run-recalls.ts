@@ -5,7 +5,7 @@
 import { type ChildEnd, recallKey, settleRecalls } from "../../../machines/workflows/children.js";
 import type { Recall, RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
-import { sleep } from "../../async/sleep.js";
+import { sleep } from "../../base/async/sleep.js";
 import { attemptId } from "../execution/assignment.js";
 import { pauseAfterMs } from "../execution/waiting.js";
 import type { RunWriter, WriterPort } from "./run-writer.js";

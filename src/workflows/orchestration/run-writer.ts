@@ -11,11 +11,11 @@
 import { advance } from "../../../machines/workflows/advance.js";
 import type { RunChange, RunSummary } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
-import { OrchestrationError, StateManagerError } from "../../errors.js";
-import { textOf } from "../../mishaps.js";
-import type { Clock } from "../../time/clock.js";
+import { OrchestrationError, StateManagerError } from "../../base/errors.js";
+import { textOf } from "../../base/mishaps.js";
+import type { Clock } from "../../base/time/clock.js";
 import { pauseAfterMs, wallMs } from "../execution/waiting.js";
-import { sleep } from "../../async/sleep.js";
+import { sleep } from "../../base/async/sleep.js";
 import type { Commit, CommitOutcome, StateManager, UserWrite } from "../state/state-manager.js";
 
 export interface Operation {

@@ -3,10 +3,10 @@
  * id would wait for the transaction, and occupy a connection that other runs need. All waiters share one polling loop.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Settlers } from "../../async/settlers.js";
-import { StateManagerError } from "../../errors.js";
-import type { Database } from "../../postgres/database.js";
-import { queryJson } from "../../postgres/session.js";
+import type { Settlers } from "../../base/async/settlers.js";
+import { StateManagerError } from "../../base/errors.js";
+import type { Database } from "../../base/postgres/database.js";
+import { queryJson } from "../../base/postgres/session.js";
 
 const POLL_MS = 100;
 /** Ids in one poll. Each held id takes a millisecond. */

@@ -1,5 +1,5 @@
 /** The tables and functions of workflows in PostgreSQL, as a list of migrations. */
-import type { Ledger } from "../../postgres/migrations.js";
+import type { Ledger } from "../../base/postgres/migrations.js";
 
 /** Rows change often: room beside each for its next version, and a vacuum that comes early. */
 const HOT = "with (fillfactor = 60, autovacuum_vacuum_scale_factor = 0.05, autovacuum_vacuum_cost_limit = 1000)";

@@ -5,11 +5,11 @@
  * The table has a ledger of its own, so a database gets it only with its first such signal or from an explicit
  * migration. Older releases never see it.
  */
-import type { Database } from "../../postgres/database.js";
-import { type InboxAnswer, InboxPoll } from "../../postgres/inbox-poll.js";
-import { joinTransaction, type TransactionNeeds } from "../../postgres/joined-transaction.js";
-import type { Ledger } from "../../postgres/migrations.js";
-import { queryJson, type SqlSession } from "../../postgres/session.js";
+import type { Database } from "../../base/postgres/database.js";
+import { type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
+import { joinTransaction, type TransactionNeeds } from "../../base/postgres/joined-transaction.js";
+import type { Ledger } from "../../base/postgres/migrations.js";
+import { queryJson, type SqlSession } from "../../base/postgres/session.js";
 import { loadStatement, type LoadRow, makeWrites, storedRunOf } from "./postgres-statements.js";
 import {
   type QueuedSignal,

@@ -3,15 +3,15 @@
  * A run's cursor is the generation of the server in which its writer has read or written it (WM2).
  */
 import { HELD_PREFIX, type Plan, type RunChange, type RunSummary } from "../../../machines/workflows/records.js";
-import { atLeast, delay, knownOptions } from "../../option-checks.js";
-import { Database, type DatabaseOptions } from "../../postgres/database.js";
-import { isLockTimeout } from "../../postgres/errors.js";
-import { GENERATION } from "../../postgres/generation.js";
-import { GroupCommit } from "../../async/group-commit.js";
-import { joinTransaction } from "../../postgres/joined-transaction.js";
-import { queryJson } from "../../postgres/session.js";
-import { transact } from "../../postgres/user-transaction.js";
-import { QUIET_POLL_MS } from "../../postgres/work-poll.js";
+import { atLeast, delay, knownOptions } from "../../base/option-checks.js";
+import { Database, type DatabaseOptions } from "../../base/postgres/database.js";
+import { isLockTimeout } from "../../base/postgres/errors.js";
+import { GENERATION } from "../../base/postgres/generation.js";
+import { GroupCommit } from "../../base/async/group-commit.js";
+import { joinTransaction } from "../../base/postgres/joined-transaction.js";
+import { queryJson } from "../../base/postgres/session.js";
+import { transact } from "../../base/postgres/user-transaction.js";
+import { QUIET_POLL_MS } from "../../base/postgres/work-poll.js";
 import { PostgresDefinitions } from "./postgres-definitions.js";
 import { HeldIds } from "./postgres-held-ids.js";
 import { WORKFLOW_LEDGER } from "./postgres-schema.js";

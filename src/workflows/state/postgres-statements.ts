@@ -1,6 +1,6 @@
 /** The statements whose texts or values depend on what is asked. `s` is the schema, quoted. */
 import type { Plan, RunChange, RunSummary, StepRecord } from "../../../machines/workflows/records.js";
-import { GENERATION } from "../../postgres/generation.js";
+import { GENERATION } from "../../base/postgres/generation.js";
 import type { Commit, CommitOutcome, RunQuery, SqlSession, StoredRun, UserWrite } from "./state-manager.js";
 
 type Statement = [text: string, values: unknown[]];

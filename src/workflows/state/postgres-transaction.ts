@@ -1,9 +1,9 @@
 /** Reads and creates runs in a transaction that the application has begun. */
 import type { RunSummary } from "../../../machines/workflows/records.js";
-import { InvalidOptionError } from "../../errors.js";
-import { propertyOf } from "../../mishaps.js";
-import type { JoinedTransaction, TransactionNeeds } from "../../postgres/joined-transaction.js";
-import { queryJson, type SqlSession } from "../../postgres/session.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { propertyOf } from "../../base/mishaps.js";
+import type { JoinedTransaction, TransactionNeeds } from "../../base/postgres/joined-transaction.js";
+import { queryJson, type SqlSession } from "../../base/postgres/session.js";
 import { PostgresDefinitions } from "./postgres-definitions.js";
 import { WORKFLOW_LEDGER } from "./postgres-schema.js";
 import { type CommitRow, commitStatement, listStatement, makeWrites, outcomeOf } from "./postgres-statements.js";

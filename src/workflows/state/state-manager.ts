@@ -9,7 +9,7 @@ import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflo
 import type { RunStatus, StepStatus } from "../../../machines/workflows/lifecycles.js";
 import type { RunChange, RunSummary, Snapshot } from "../../../machines/workflows/records.js";
 import type { StoreOperation } from "../../../machines/store/requests.js";
-import type { SqlSession } from "../../postgres/session.js";
+import type { SqlSession } from "../../base/postgres/session.js";
 
 export type { SqlSession };
 

@@ -7,7 +7,7 @@
  */
 import type { StoreVersion } from "../../../machines/store/requests.js";
 import type { WorkflowName } from "../../../machines/workflows/definition.js";
-import type { Store } from "../../services/store/store-api.js";
+import type { Store } from "../../coordination/store/store-api.js";
 import { announcedVersion, type DefinedWorkflow, type Peer } from "./state-manager.js";
 import { compress, expand, familyOf, FORMATS, padded, PREFIX } from "./store-layout.js";
 

@@ -19,7 +19,7 @@ import { WORKFLOWS_PREFIX } from "../../../machines/store/ledger.js";
 import type { StoreCompare, StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
 import { UNDO_PREFIX } from "../../../machines/workflows/given-up.js";
 import type { RunChange, RunSummary } from "../../../machines/workflows/records.js";
-import { StateManagerError } from "../../errors.js";
+import { StateManagerError } from "../../base/errors.js";
 import type { Commit } from "./state-manager.js";
 
 export const PREFIX: string = WORKFLOWS_PREFIX;

@@ -2,15 +2,15 @@
 import type { StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
 import { UNDO_PREFIX, undoMarkOf } from "../../../machines/workflows/given-up.js";
 import { type RunChange, type RunSummary, snapshotOf } from "../../../machines/workflows/records.js";
-import { InvalidOptionError, StateManagerError } from "../../errors.js";
-import { codeOf, propertyOf } from "../../mishaps.js";
-import type { Endpoint } from "../../node/node.js";
-import { GroupCommit } from "../../async/group-commit.js";
-import { storeOperation } from "../../services/client/request-checks.js";
-import type { Store } from "../../services/store/store-api.js";
-import { stores } from "../../services/store/store.js";
-import type { Clock } from "../../time/clock.js";
-import { pollAt } from "../../time/manual-clock.js";
+import { InvalidOptionError, StateManagerError } from "../../base/errors.js";
+import { codeOf, propertyOf } from "../../base/mishaps.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { GroupCommit } from "../../base/async/group-commit.js";
+import { storeOperation } from "../../coordination/client/request-checks.js";
+import type { Store } from "../../coordination/store/store-api.js";
+import { stores } from "../../coordination/store/store.js";
+import type { Clock } from "../../base/time/clock.js";
+import { pollAt } from "../../base/time/manual-clock.js";
 import {
   childPrefix,
   type Commit,

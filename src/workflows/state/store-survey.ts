@@ -4,9 +4,9 @@
  */
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { StoreVersion } from "../../../machines/store/requests.js";
-import type { Store } from "../../services/store/store-api.js";
-import type { Clock } from "../../time/clock.js";
-import { pollAt } from "../../time/manual-clock.js";
+import type { Store } from "../../coordination/store/store-api.js";
+import type { Clock } from "../../base/time/clock.js";
+import { pollAt } from "../../base/time/manual-clock.js";
 import { type EndedChild, FREE_MAX, type FreeRun, type Peer, type Survey } from "./state-manager.js";
 import {
   duePrefix,

@@ -5,7 +5,7 @@ import { shardOf } from "../../../machines/actors/placement.js";
 import { type ActorKind, type ActorKindOptions, actorKind, actors, type ActorsOf } from "../../../src/actors.js";
 import { memoryActors } from "../../../src/actors/state/memory.js";
 import type { ActorState } from "../../../src/actors/state/state.js";
-import { Observer } from "../../../src/observe/observer.js";
+import { Observer } from "../../../src/operations/observe/observer.js";
 import { Cluster, type ClusterOptions, range, SHARDS } from "./kit.js";
 
 const NONE = { count: 0, skipped: 0, failed: 0, failures: [] };

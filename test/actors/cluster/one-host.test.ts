@@ -1,9 +1,9 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { assign, createMachine, fromPromise, setup } from "xstate";
 import { actorKind, actors, logActors, sendToActor } from "../../../src/actors.js";
-import { sleep } from "../../../src/async/sleep.js";
+import { sleep } from "../../../src/base/async/sleep.js";
 import { createNode, memoryLog, memoryTransport, nodeOperations, type PassingCall } from "../../../src/index.js";
-import { NODE_DEFAULTS } from "../../../src/node/options/defaults.js";
+import { NODE_DEFAULTS } from "../../../src/tree/node/options/defaults.js";
 import { SimulatedClock } from "../../../src/testing/index.js";
 import { Cluster, listKind, listMachine, range } from "./kit.js";
 

@@ -3,7 +3,7 @@ import { createMachine } from "xstate";
 import { shardOf } from "../../../machines/actors/placement.js";
 import { actorKind, actors, type ActorsOf, logActors, sendToActor } from "../../../src/actors.js";
 import { memoryActors } from "../../../src/actors/state/memory.js";
-import { sleep } from "../../../src/async/sleep.js";
+import { sleep } from "../../../src/base/async/sleep.js";
 import { memoryLog } from "../../../src/index.js";
 import { Cluster, type ClusterOptions, listKind, listMachine, range, SHARDS } from "./kit.js";
 

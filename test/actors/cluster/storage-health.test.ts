@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { actors, type ActorState } from "../../../src/actors.js";
 import type { KindStore, ShardStore } from "../../../src/actors/state/state.js";
 import { createNode, type Node } from "../../../src/index.js";
-import { logbook } from "../../node/kit.js";
+import { logbook } from "../../tree/node/kit.js";
 import { Cluster, listKind, SHARDS } from "./kit.js";
 
 type Fault = "readOnly" | "silent";

@@ -2,7 +2,7 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type AnyEventObject, createMachine, emit, fromCallback, fromPromise, setup } from "xstate";
 import { type ActorHostOptions, actorKind, actors, type StreamChunk, type StreamOptions } from "../../../src/actors.js";
-import { SessionStreams } from "../../../src/actors/cluster/session-streams.js";
+import { SessionStreams } from "../../../src/actors/cluster/streams/session-streams.js";
 import { internalsOf } from "../../../src/actors/cluster/subscription.js";
 import { attemptOf } from "../../../src/actors/kind/attempt.js";
 import { testActor } from "../../../src/testing/index.js";

@@ -2,11 +2,11 @@
 import { afterEach, expect, it, vi } from "vitest";
 import { assign, setup } from "xstate";
 import { actorKind, actors, fromTask } from "../../../src/actors.js";
-import { Outbox } from "../../../src/actors/shard/outbox.js";
+import { Outbox } from "../../../src/actors/shard/messages/outbox.js";
 import { operation } from "../../../src/index.js";
 import { task, tasks } from "../../../src/services.js";
-import { RemoteBoard } from "../../../src/services/tasks/task-board.js";
-import { heldTasksOf } from "../../../src/services/tasks/tasks.js";
+import { RemoteBoard } from "../../../src/tasks/task-board.js";
+import { heldTasksOf } from "../../../src/tasks/tasks.js";
 import { Cluster, range } from "../cluster/kit.js";
 
 const render = task("render", operation<string, string>());

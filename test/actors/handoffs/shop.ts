@@ -12,7 +12,7 @@ import {
 } from "../../../src/actors.js";
 import { memoryActors } from "../../../src/actors/state/memory.js";
 import type { ActorState, Commit, ShardStore } from "../../../src/actors/state/state.js";
-import { sleep } from "../../../src/async/sleep.js";
+import { sleep } from "../../../src/base/async/sleep.js";
 import { createNode, memoryLog, operation } from "../../../src/index.js";
 import { hosting, task, tasks } from "../../../src/services.js";
 import { stepType, workflow, workflows } from "../../../src/workflows.js";

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind } from "../../../src/actors.js";
 import { WorkflowChannel } from "../../../src/actors/handoffs/workflow-channel.js";
-import type { HandoffHolder, HandoffStart } from "../../../src/actors/shard/handoff-port.js";
+import type { HandoffHolder, HandoffStart } from "../../../src/actors/shard/handoffs/handoff-port.js";
 import { createNode, memoryLog, memoryTransport } from "../../../src/index.js";
 import { hosting } from "../../../src/services.js";
 import { workflows } from "../../../src/workflows.js";

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import * as current from "xstate";
 import * as oldest from "xstate-oldest";
 import { type ActorKind, actorKind } from "../../../src/actors.js";
-import { encodeImport } from "../../../src/actors/shard/import.js";
+import { encodeImport } from "../../../src/actors/shard/steps/import.js";
 import { Rig } from "./rig.js";
 
 /** A visit with a history state, an invoked machine with a timer, a spawned machine, and a promise. */

@@ -4,11 +4,11 @@ import { type AnyStateMachine, assign, createMachine, fromCallback, fromPromise 
 import { z } from "zod";
 import { shardOf } from "../../../machines/actors/placement.js";
 import type { Shard } from "../../../src/actors/shard/shard.js";
-import { sleep } from "../../../src/async/sleep.js";
-import { PayloadTooLargeError } from "../../../src/errors.js";
+import { sleep } from "../../../src/base/async/sleep.js";
+import { PayloadTooLargeError } from "../../../src/base/errors.js";
 import { type ActorKind, actorKind, type ActorKindOptions } from "../../../src/actors/kind/actor-kind.js";
 import { sendToActor } from "../../../src/actors/kind/send-to-actor.js";
-import { fromRow } from "../../../src/actors/shard/record.js";
+import { fromRow } from "../../../src/actors/shard/steps/record.js";
 import { Rig } from "./rig.js";
 
 const range = (length: number): number[] => Array.from({ length }, (_, at) => at);

@@ -3,7 +3,7 @@ import { onTestFinished } from "vitest";
 import { shardOf } from "../../../machines/actors/placement.js";
 import type { ActorKind } from "../../../src/actors/kind/actor-kind.js";
 import type { ActorDeadLetter } from "../../../src/actors/kind/views.js";
-import { toDeadLetter } from "../../../src/actors/shard/messages.js";
+import { toDeadLetter } from "../../../src/actors/shard/messages/messages.js";
 import type { MessageBatch, ShardLimits, StepReport } from "../../../src/actors/shard/ports.js";
 import { Shard } from "../../../src/actors/shard/shard.js";
 import { memoryActors } from "../../../src/actors/state/memory.js";

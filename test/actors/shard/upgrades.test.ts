@@ -7,7 +7,7 @@ import { type AnyStateMachine, assign, createMachine, fromCallback, sendTo, stop
 import { compareVersions } from "../../../machines/actors/versions.js";
 import { actorKind, type ActorKind, type ActorKindOptions } from "../../../src/actors/kind/actor-kind.js";
 import { dryRun } from "../../../src/actors/shard/dry-run.js";
-import { fromRow } from "../../../src/actors/shard/record.js";
+import { fromRow } from "../../../src/actors/shard/steps/record.js";
 import type { StoredActor } from "../../../src/actors/state/state.js";
 import { Rig } from "./rig.js";
 

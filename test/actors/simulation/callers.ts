@@ -1,7 +1,7 @@
 /** Makes calls to the actors, and checks each answer against the history. */
 import { isDeepStrictEqual } from "node:util";
 import { type ActorAnswer, ActorError, type ActorsOf, type ActorView } from "../../../src/actors.js";
-import { codeOf, textOf } from "../../../src/mishaps.js";
+import { codeOf, textOf } from "../../../src/base/mishaps.js";
 import { nameOf, type RecorderContext, type RecorderEvent } from "./events.js";
 import type { History, Mark } from "./history.js";
 import type { Journal, Problem } from "./journal.js";

@@ -1,10 +1,10 @@
 /** The processes of a run: a root, hosts and clients. A process that is killed or whose node ends is started again. */
 import { type ActorHost, type ActorKind, actors } from "../../../src/actors.js";
 import { createClient, createNode, type Logger, type Node } from "../../../src/index.js";
-import { codeOf, textOf } from "../../../src/mishaps.js";
+import { codeOf, textOf } from "../../../src/base/mishaps.js";
 import type { hosting } from "../../../src/services.js";
 import { type Here, type SimulatedClock, type SimulatedHost, SimulatedNetwork } from "../../../src/testing/index.js";
-import type { Random } from "../../../src/time/clock.js";
+import type { Random } from "../../../src/base/time/clock.js";
 import { pick } from "../../workflows/simulation/dags.js";
 import type { Caller } from "./callers.js";
 import type { Journal } from "./journal.js";

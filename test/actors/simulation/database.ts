@@ -6,7 +6,7 @@ import { shardOf } from "../../../machines/actors/placement.js";
 import { memoryActors } from "../../../src/actors/state/memory.js";
 import type { Commit, KindStore, ShardStore } from "../../../src/actors/state/state.js";
 import type { SimulatedClock, SimulatedHost } from "../../../src/testing/index.js";
-import type { Random } from "../../../src/time/clock.js";
+import type { Random } from "../../../src/base/time/clock.js";
 import type { MemoryInbox } from "../memory-inbox.js";
 import type { History, Writer } from "./history.js";
 import type { Journal } from "./journal.js";

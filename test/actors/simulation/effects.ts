@@ -1,7 +1,7 @@
 /** The world outside the machine. It checks each effect against the history, and fails the steps that it was told to. */
 import { attemptOf } from "../../../src/actors.js";
 import type { Node } from "../../../src/index.js";
-import { propertyOf } from "../../../src/mishaps.js";
+import { propertyOf } from "../../../src/base/mishaps.js";
 import { tasks } from "../../../src/services.js";
 import type { Claim, Database } from "./database.js";
 import { type Applied, nameOf, type RecorderContext, type RecorderEvent } from "./events.js";

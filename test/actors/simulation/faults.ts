@@ -1,6 +1,6 @@
 /** Chooses the faults of a run, and ends them. */
 import type { SimulatedClock, SimulatedNetwork } from "../../../src/testing/index.js";
-import type { Random } from "../../../src/time/clock.js";
+import type { Random } from "../../../src/base/time/clock.js";
 import { pick } from "../../workflows/simulation/dags.js";
 import { type Cluster, LEASE_MS, type Member, ROOT } from "./cluster.js";
 import type { Journal } from "./journal.js";

@@ -5,8 +5,8 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { ActorView } from "../../../src/actors.js";
-import { decodeMessage, toDeadLetter } from "../../../src/actors/shard/messages.js";
-import { type ActorRecord, fromRow } from "../../../src/actors/shard/record.js";
+import { decodeMessage, toDeadLetter } from "../../../src/actors/shard/messages/messages.js";
+import { type ActorRecord, fromRow } from "../../../src/actors/shard/steps/record.js";
 import { viewOf } from "../../../src/actors/shard/views.js";
 import type { Commit, DeadLetter, StoredActor } from "../../../src/actors/state/state.js";
 import { type Applied, type Entry, messagesOf, nameOf, type RecorderContext, type RecorderEvent } from "./events.js";

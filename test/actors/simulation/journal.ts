@@ -1,5 +1,5 @@
 /** What happened in a run, and which invariants it broke. */
-import type { Clock } from "../../../src/time/clock.js";
+import type { Clock } from "../../../src/base/time/clock.js";
 import type { BrokenRule } from "../../simulation/seed-worker.js";
 
 /** All but the last are explained in docs/internals/simulation.md. */

@@ -1,6 +1,6 @@
 /** Checks each purge of a shard: an idempotency key is kept for `keysMs`, and then removed. */
 import type { ActorKey, ShardStore } from "../../../src/actors/state/state.js";
-import type { Clock } from "../../../src/time/clock.js";
+import type { Clock } from "../../../src/base/time/clock.js";
 import type { Journal } from "./journal.js";
 
 /** A host dates a key when it builds the commit, which stalls and retries may then delay. */

@@ -4,11 +4,11 @@ import { HANDOFF_BUGS } from "./handoffs/mutations.js";
 import { type Bug, SCENARIO_BUGS } from "./scenario-mutations.js";
 
 const SHARD = "src/actors/shard";
-const COMMITTER = `${SHARD}/committer.ts`;
-const CALLS = "src/actors/cluster/actor-calls.ts";
-const LOGIC = "src/statechart/durable-logic.ts";
-const RESTORER = "src/statechart/machine-restorer.ts";
-const PERSIST = "src/statechart/durable-persist.ts";
+const COMMITTER = `${SHARD}/steps/committer.ts`;
+const CALLS = "src/actors/cluster/calls/actor-calls.ts";
+const LOGIC = "src/tree/statechart/durable-logic.ts";
+const RESTORER = "src/tree/statechart/machine-restorer.ts";
+const PERSIST = "src/tree/statechart/durable-persist.ts";
 const PROGRESS = "machines/actors/progress.ts";
 const WRITES = "src/actors/state/tables/writes.ts";
 
@@ -38,14 +38,14 @@ const BUGS: readonly Bug[] = [
   [
     "keys-not-stored",
     "idempotency keys are not committed",
-    `${SHARD}/step-commit.ts`,
+    `${SHARD}/steps/step-commit.ts`,
     "if (key !== undefined) this.keys.push",
     "if (false) this.keys.push",
   ],
   [
     "no-rollback",
     "the step of a repeated key is kept",
-    `${SHARD}/resident.ts`,
+    `${SHARD}/residents/resident.ts`,
     "this.keys.clear();\n    this.stepper.reset(this.#committed);",
     "this.keys.clear();",
   ],
@@ -66,14 +66,14 @@ const BUGS: readonly Bug[] = [
   [
     "early-timer",
     "a timer that is nearly due fires with another one",
-    `${SHARD}/timeline.ts`,
+    `${SHARD}/steps/timeline.ts`,
     "timerAtMs(head) <= nowMs",
     "timerAtMs(head) <= nowMs + 100",
   ],
   [
     "cancel-ignored",
     "a cancelled timer fires",
-    "src/statechart/durable-timers.ts",
+    "src/tree/statechart/durable-timers.ts",
     "timer.source !== source || timer.id !== id",
     "true",
   ],
@@ -82,14 +82,14 @@ const BUGS: readonly Bug[] = [
   [
     "sequence-not-stored",
     "a new owner forgets which messages have arrived",
-    `${SHARD}/step-commit.ts`,
+    `${SHARD}/steps/step-commit.ts`,
     'if (input?.type === "message") this.counters.set',
     "if (false) this.counters.set",
   ],
   [
     "parked-overtaken",
     "a message overtakes one that waits for its retry",
-    `${SHARD}/stepper.ts`,
+    `${SHARD}/steps/stepper.ts`,
     "parked: [...head.parked, input.data]",
     "parked: [input.data, ...head.parked]",
   ],
@@ -103,21 +103,21 @@ const BUGS: readonly Bug[] = [
   [
     "invocation-key-changes",
     "an invocation gets another key on each owner",
-    `${SHARD}/invocations.ts`,
+    `${SHARD}/invocations/invocations.ts`,
     "invocationKey(kind.name, record, spec.serial)",
     "invocationKey(kind.name, record, spec.serial) + store.token",
   ],
   [
     "failed-machine-kept",
     "the machine is not restored after a failed step",
-    `${SHARD}/stepper.ts`,
+    `${SHARD}/steps/stepper.ts`,
     "this.#actor = null; // SP1",
     "",
   ],
   [
     "older-overwrites",
     "an older host runs an actor that a newer version wrote",
-    `${SHARD}/activation.ts`,
+    `${SHARD}/residents/activation.ts`,
     "compareVersions(version, kind.version) <= 0",
     "true",
   ],
@@ -131,21 +131,21 @@ const BUGS: readonly Bug[] = [
   [
     "stale-claim-kept",
     "an idle owner never asks whether its claim still holds",
-    "src/actors/cluster/shard-keeper.ts",
+    "src/actors/cluster/hosting/shard-keeper.ts",
     "slot.open?.shard.confirm();",
     ";",
   ],
   [
     "never-sleeps",
     "idle actors stay in memory",
-    `${SHARD}/residents.ts`,
+    `${SHARD}/residents/residents.ts`,
     "this.#sweepLater(this.#context.kind.settings.idleMs);",
     "",
   ],
   [
     "through-the-root",
     "every event passes the root",
-    "src/actors/cluster/kind-host.ts",
+    "src/actors/cluster/hosting/kind-host.ts",
     "offerDirectly(node, handlers.keys())",
     "() => {}",
   ],
@@ -159,14 +159,14 @@ const BUGS: readonly Bug[] = [
   [
     "deletion-drops-parked",
     "the parked messages of a deleted actor are no dead letters",
-    `${SHARD}/stepper.ts`,
+    `${SHARD}/steps/stepper.ts`,
     "this.#head?.parked ?? []",
     "[]",
   ],
   [
     "incarnation-reused",
     "an actor inherits the invocation keys of a deleted one",
-    `${SHARD}/stepper.ts`,
+    `${SHARD}/steps/stepper.ts`,
     "randomId(this.#context.random, 20)",
     "this.#id",
   ],
@@ -194,7 +194,7 @@ const BUGS: readonly Bug[] = [
   [
     "stale-wake-time",
     "a step stores the wake time of the step before it",
-    `${SHARD}/revision.ts`,
+    `${SHARD}/steps/revision.ts`,
     "isSame ? base.#storedWakeAtMs",
     "#storedWakeAtMs in base ? base.#storedWakeAtMs",
   ],

@@ -1,7 +1,7 @@
 /** The options of a run's hosts, kind and transport. Small limits stand in for large loads. */
 import type { ActorKindOptions, ActorRetention } from "../../../src/actors.js";
 import type { ShardLimits } from "../../../src/actors/shard/ports.js";
-import type { Random } from "../../../src/time/clock.js";
+import type { Random } from "../../../src/base/time/clock.js";
 import { pick } from "../../workflows/simulation/dags.js";
 
 export interface Settings {

@@ -2,7 +2,7 @@
 import { memoryLog } from "../../../src/index.js";
 import { hosting } from "../../../src/services.js";
 import { seededRandom, SimulatedClock, SimulatedNetwork } from "../../../src/testing/index.js";
-import type { Random } from "../../../src/time/clock.js";
+import type { Random } from "../../../src/base/time/clock.js";
 import { pick } from "../../workflows/simulation/dags.js";
 import { Callers, type Result } from "./callers.js";
 import { Cluster, LEASE_MS, type Member, type Program, ROOT } from "./cluster.js";

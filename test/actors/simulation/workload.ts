@@ -1,5 +1,5 @@
 /** Chooses the calls of a run. */
-import type { Random } from "../../../src/time/clock.js";
+import type { Random } from "../../../src/base/time/clock.js";
 import { pick } from "../../workflows/simulation/dags.js";
 import type { Callers, Result, Send } from "./callers.js";
 import type { Cluster, Member } from "./cluster.js";

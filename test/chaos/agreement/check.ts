@@ -1,6 +1,6 @@
 /** What the journals of a run must show. */
-import { firstImpossible, type Timed } from "../../linearizability/check.js";
-import { type KeyOperation, keyModel, type LockOperation, lockModel } from "../../linearizability/models.js";
+import { firstImpossible, type Timed } from "../../simulation/linearizability/check.js";
+import { type KeyOperation, keyModel, type LockOperation, lockModel } from "../../simulation/linearizability/models.js";
 import { type AgreementRecord, type Counter, COUNTERS } from "./records.js";
 
 /** What is there at the end. */

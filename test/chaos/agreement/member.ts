@@ -18,7 +18,7 @@ import {
   writeGuarded,
 } from "fractal-tree/services";
 import { Client } from "pg";
-import type { KeyOperation } from "../../linearizability/models.js";
+import type { KeyOperation } from "../../simulation/linearizability/models.js";
 import { ProcessJournal } from "../process-journal.js";
 import { sharedNowMs } from "../records.js";
 import type { AgreementEvent, Counter } from "./records.js";

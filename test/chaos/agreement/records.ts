@@ -1,5 +1,5 @@
 /** What the processes of a run write down, so that it survives them. */
-import type { KeyOperation } from "../../linearizability/models.js";
+import type { KeyOperation } from "../../simulation/linearizability/models.js";
 import type { Journaled } from "../process-journal.js";
 
 /** What is counted, each under a lock of its name; `claim` under the claim of a task. */

@@ -1,7 +1,7 @@
 /** The log's simulator finds a few of its known bugs, each in a copy of the sources. */
 import { expect, it } from "vitest";
 import { LOG_MUTATIONS } from "./mutations.js";
-import { runAgreementMutation } from "../../services/simulation/mutations/run-mutation.js";
+import { runAgreementMutation } from "../../coordination/simulation/mutations/run-mutation.js";
 
 it.each(["lead-without-after", "no-chain", "answered-from-memory"])("notices %s", async (name) => {
   const mutation = LOG_MUTATIONS.find((each) => each.name === name);

@@ -1,6 +1,6 @@
 /** Candidates under all faults in virtual time. More seeds, and all known bugs: `npm run simulate -- --agreement --seeds 1000 --mutations`. */
 import { expect, it } from "vitest";
-import { extentOf } from "../../services/simulation/extent.js";
+import { extentOf } from "../../coordination/simulation/extent.js";
 import { LogRun } from "./log-run.js";
 
 const SEEDS = 60;

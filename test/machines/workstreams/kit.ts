@@ -9,11 +9,7 @@ import type {
   WorkstreamRequest,
 } from "../../../machines/workstreams/requests.js";
 import { createWorkstreams } from "../../../machines/workstreams/workstreams.js";
-import {
-  type GroupOptions,
-  resolveGroupOptions,
-  toStreamWishes,
-} from "../../../src/services/workstreams/group-options.js";
+import { type GroupOptions, resolveGroupOptions, toStreamWishes } from "../../../src/workstreams/group-options.js";
 import { LogHost } from "../log-host.js";
 
 export class GroupHost extends LogHost<WorkstreamRequest, WorkstreamAnswer, WorkstreamNotice> {

@@ -8,7 +8,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 40,
     edits: [
       {
-        file: "src/node/handlers/executor.ts",
+        file: "src/tree/node/handlers/executor.ts",
         find: "const outcome = this.#known.outcomeOf(id);",
         replace: "const outcome = undefined as Outcome | undefined;",
       },
@@ -20,7 +20,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 10,
     edits: [
       {
-        file: "src/node/handlers/executor.ts",
+        file: "src/tree/node/handlers/executor.ts",
         find: "      const result = entry.invoke(this.#port);",
         replace: `      const input = decodeInput(entry.call.input);
       const { value } = input as { value: unknown };
@@ -35,7 +35,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 300,
     edits: [
       {
-        file: "src/session/channel.ts",
+        file: "src/tree/session/channel.ts",
         find: "if (ahead === 1) this.#advance(message);\n    else if (ahead > 1) this.#keep(message, ahead);",
         replace: "if (ahead >= 1) this.#advance(message);",
       },
@@ -45,7 +45,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     name: "no-retransmission",
     bug: "what was lost is not sent again",
     withinSeeds: 20,
-    edits: [{ file: "src/session/channel.ts", find: "this.#sender?.written(lastSeq, nowMs);", replace: "" }],
+    edits: [{ file: "src/tree/session/channel.ts", find: "this.#sender?.written(lastSeq, nowMs);", replace: "" }],
   },
   {
     name: "begun-called-not-started",
@@ -53,7 +53,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 40,
     edits: [
       {
-        file: "src/calls/call-table.ts",
+        file: "src/tree/calls/call-table.ts",
         find: 'this.#settle(entry, uncompleted("unknown", "EXECUTOR_LOST", `${why} after the call may have begun`));',
         replace: 'this.#settle(entry, refused("UNAVAILABLE", why));',
       },
@@ -65,12 +65,12 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 60,
     edits: [
       {
-        file: "src/calls/call-table.ts",
+        file: "src/tree/calls/call-table.ts",
         find: "if (wasSent && !sameExecutor && !entry.call.content.idempotent)\n      return",
         replace: "if (entry.state !== entry.state) return",
       },
       {
-        file: "src/calls/call-table.ts",
+        file: "src/tree/calls/call-table.ts",
         find: 'if (call.content.idempotent && state !== "cancelling") {',
         replace: 'if (state !== "cancelling") {',
       },
@@ -81,7 +81,11 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     bug: "a command that is not idempotent goes to all, also while a process that was replaced may hear it",
     withinSeeds: 2_000,
     edits: [
-      { file: "src/node/caller/caller.ts", find: "alone: !idempotent", replace: "alone: idempotent && !idempotent" },
+      {
+        file: "src/tree/node/caller/caller.ts",
+        find: "alone: !idempotent",
+        replace: "alone: idempotent && !idempotent",
+      },
     ],
   },
   {
@@ -90,7 +94,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 20,
     edits: [
       {
-        file: "src/calls/call-table.ts",
+        file: "src/tree/calls/call-table.ts",
         find: "(content.sendUntilMs ?? content.deadlineAtMs) : content.deadlineAtMs;",
         replace: "content.deadlineAtMs + 1_000 : content.deadlineAtMs + 1_000;",
       },
@@ -102,7 +106,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 10,
     edits: [
       {
-        file: "src/node/children/admission.ts",
+        file: "src/tree/node/children/admission.ts",
         find: "return grantEpoch(this.#core.epoch, ++this.#grants);",
         replace: "return grantEpoch(this.#core.epoch, 1);",
       },
@@ -114,7 +118,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 60,
     edits: [
       {
-        file: "src/node/children/admission.ts",
+        file: "src/tree/node/children/admission.ts",
         find: 'return compareEpochs(epoch, link.epoch) >= (link.boot === "" ? 0 : 1) ? epoch : null;',
         replace: "return epoch;",
       },
@@ -124,7 +128,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     name: "fencing-ignored",
     bug: "a process goes on when it is told that it was superseded",
     withinSeeds: 60,
-    edits: [{ file: "src/node/parent/uplink.ts", find: "    this.#port.superseded(epoch);\n", replace: "" }],
+    edits: [{ file: "src/tree/node/parent/uplink.ts", find: "    this.#port.superseded(epoch);\n", replace: "" }],
   },
   {
     name: "replaced-ends-at-once",
@@ -132,7 +136,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 10,
     edits: [
       {
-        file: "src/node/children/children.ts",
+        file: "src/tree/node/children/children.ts",
         find: "const isHandedOver = displaced && this.#handing.canFinish(holder);",
         replace: "const isHandedOver = displaced && this.#handing.canFinish(holder) && holder.calls.size === 0;",
       },
@@ -144,7 +148,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 10,
     edits: [
       {
-        file: "src/node/children/handovers.ts",
+        file: "src/tree/node/children/handovers.ts",
         find: "link.calls.followedBy(() => this.#follower(link)); // HO1",
         replace: "link.calls.followedBy(() => this.#follower(link));\n    link.calls.left(REASON);",
       },
@@ -157,7 +161,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     nodes: 8,
     edits: [
       {
-        file: "src/node/heartbeat/lease.ts",
+        file: "src/tree/node/heartbeat/lease.ts",
         find: "return this.#confirmingSeq === 0 && !this.#isPaused();",
         replace: "return !this.#isPaused();",
       },
@@ -169,12 +173,12 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 200,
     edits: [
       {
-        file: "src/node/heartbeat/pulse.ts",
+        file: "src/tree/node/heartbeat/pulse.ts",
         find: "    if (isLate) this.#judgeAfterDraining();\n    else ",
         replace: "    ",
       },
       {
-        file: "src/node/heartbeat/pulse.ts",
+        file: "src/tree/node/heartbeat/pulse.ts",
         find: "    this.#stalled(latenessMs);\n    if (isLate)",
         replace: "    if (isLate)",
       },
@@ -186,7 +190,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 2_000,
     edits: [
       {
-        file: "src/node/heartbeat/silence-judge.ts",
+        file: "src/tree/node/heartbeat/silence-judge.ts",
         find: 'if (verdict === "dead") link.close(',
         replace: 'if (verdict !== "alive") link.close(',
       },
@@ -198,7 +202,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 10,
     edits: [
       {
-        file: "src/node/heartbeat/pulse.ts",
+        file: "src/tree/node/heartbeat/pulse.ts",
         find: "return isCalm ? this.#longestMs(true) : growInterval(intervalMs, this.#core.options.heartbeat);",
         replace:
           "return Math.min(growInterval(intervalMs + 1e9, this.#core.options.heartbeat), this.#core.options.heartbeat.minMs);",
@@ -211,7 +215,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 60,
     edits: [
       {
-        file: "src/node/routing/command-router.ts",
+        file: "src/tree/node/routing/command-router.ts",
         find: "if (message.minSyncVersion <= receivedVersion) return",
         replace: "if (message.minSyncVersion <= receivedVersion + 1e9) return",
       },
@@ -223,16 +227,20 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 200,
     edits: [
       {
-        file: "src/node/ending/departure.ts",
+        file: "src/tree/node/ending/departure.ts",
         find: "    await untilTrue(core, () => isWorkDone?.() ?? true, patience);\n",
         replace: "    void isWorkDone;\n",
       },
       {
-        file: "src/node/ending/departure.ts",
+        file: "src/tree/node/ending/departure.ts",
         find: "    await untilTrue(core, this.#port.refuseRequests(), this.#workPatience());\n",
         replace: "    this.#port.refuseRequests();\n",
       },
-      { file: "src/node/ending/departure.ts", find: '    this.#port.endCalls("the node is stopping");\n', replace: "" },
+      {
+        file: "src/tree/node/ending/departure.ts",
+        find: '    this.#port.endCalls("the node is stopping");\n',
+        replace: "",
+      },
     ],
   },
   {
@@ -240,9 +248,13 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     bug: "a node that ends waits for others beyond its deadline",
     withinSeeds: 500,
     edits: [
-      { file: "src/node/ending/departure.ts", find: "    this.#armDeadline(reason);\n    await", replace: "    await" },
       {
-        file: "src/node/ending/departure.ts",
+        file: "src/tree/node/ending/departure.ts",
+        find: "    this.#armDeadline(reason);\n    await",
+        replace: "    await",
+      },
+      {
+        file: "src/tree/node/ending/departure.ts",
         find: "Math.max(startedAtMs + LINGER_MIN_MS, untilMs())",
         replace: "untilMs() + 60_000",
       },
@@ -254,7 +266,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 40,
     edits: [
       {
-        file: "src/node/routing/synchronizer.ts",
+        file: "src/tree/node/routing/synchronizer.ts",
         find: "if (version < this.#version) this.#send(link);",
         replace: "if (version > this.#version) this.#send(link);",
       },

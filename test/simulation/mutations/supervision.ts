@@ -61,7 +61,7 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 40,
     edits: [
       {
-        file: "src/supervision/supervision.ts",
+        file: "src/tree/supervision/supervision.ts",
         find: "else if (incarnation?.hasStarted === true) this.#do(this.#machine.ending(id, exit, this.#nowMs, { kill }));",
         replace: `else if (incarnation?.hasStarted === true) {
       this.#do(this.#machine.ending(id, exit, this.#nowMs, { kill }));
@@ -76,12 +76,12 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 40,
     edits: [
       {
-        file: "src/node/ending/departure.ts",
+        file: "src/tree/node/ending/departure.ts",
         find: "if (this.#tree === null) await this.#shutdownOwned(why);",
         replace: "",
       },
       {
-        file: "src/node/ending/ending.ts",
+        file: "src/tree/node/ending/ending.ts",
         find: "if (!owned.hasActive) return this.#childrenGone(reason);",
         replace: "if (!owned.hasActive || this.#port.core.isOver) return this.#childrenGone(reason);",
       },

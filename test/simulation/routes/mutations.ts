@@ -2,7 +2,7 @@
 import type { Edit, Mutation } from "../mutations/mutation.js";
 
 function edit(file: string, find: string, replace: string): Edit {
-  return { file: `src/node/${file}`, find, replace };
+  return { file: `src/tree/node/${file}`, find, replace };
 }
 
 function known(name: string, bug: string, ...edits: readonly Edit[]): Mutation {

@@ -1,5 +1,5 @@
 /** What a seed decides before its run: the scenario, the shape of the tree, and the rules and releases of its nodes. */
-import type { Random } from "../../../src/time/clock.js";
+import type { Random } from "../../../src/base/time/clock.js";
 
 const SCENARIOS = [
   "faults",

@@ -1,6 +1,6 @@
 /** Observes the frames of a run, and adds two faults that the simulated network lacks: sporadic loss and late duplicates. */
 import type { Transport } from "../../../src/index.js";
-import { decodeFrame } from "../../../src/protocol/codec.js";
+import { decodeFrame } from "../../../src/tree/protocol/codec.js";
 import type { History } from "./history.js";
 
 /** The header with a call's number in the history. */

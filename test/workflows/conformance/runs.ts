@@ -10,7 +10,7 @@ import {
   sequential,
   variable,
 } from "../../../src/workflows.js";
-import { forever, gate } from "../../node/kit.js";
+import { forever, gate } from "../../tree/node/kit.js";
 import { fail, type OpenBackend, openStage, statuses, untilSteps } from "./stage.js";
 
 const executors: Executors = { echo: ({ input }) => input, bad: () => fail("broken"), forever };

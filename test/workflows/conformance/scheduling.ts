@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { SkippingClock } from "../../../src/testing/index.js";
 import { parallel, sequential, type Workflows, workSteps } from "../../../src/workflows.js";
-import { forever, gate, logbook } from "../../node/kit.js";
+import { forever, gate, logbook } from "../../tree/node/kit.js";
 import { StallFreeClock } from "../../support/stall-free-clock.js";
 import { fail, type OpenBackend, openStage, untilSteps } from "./stage.js";
 

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import type { WaitOptions } from "../../../src/async/deadline.js";
+import type { WaitOptions } from "../../../src/base/async/deadline.js";
 import { type StateManager, storeState, type Workflows, workflows } from "../../../src/workflows.js";
-import { forever } from "../../node/kit.js";
-import { hostedTree } from "../../services/kit.js";
+import { forever } from "../../tree/node/kit.js";
+import { hostedTree } from "../../coordination/kit.js";
 
 const steps = [{ id: "a" }];
 const CALLS: Readonly<Record<string, (flows: Workflows, wait: WaitOptions) => Promise<unknown>>> = {

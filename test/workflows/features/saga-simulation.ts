@@ -33,7 +33,7 @@ import type { Step } from "../../../machines/workflows/step.js";
 import { retryUndo, unsettledChildren } from "../../../machines/workflows/undo.js";
 import { explain, stateOf } from "../../../machines/workflows/views.js";
 import { seededRandom } from "../../../src/testing/world/prng.js";
-import type { Random } from "../../../src/time/clock.js";
+import type { Random } from "../../../src/base/time/clock.js";
 import { checkWorkflow } from "../../../src/workflows/definition/definition-checks.js";
 import { TRIGGER_RULES } from "../../../src/workflows.js";
 import { pick } from "../simulation/dags.js";

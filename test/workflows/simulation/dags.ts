@@ -1,5 +1,5 @@
 /** Random workflows, and how each of their steps has to end: worked out without the code that is tested. */
-import type { Random } from "../../../src/time/clock.js";
+import type { Random } from "../../../src/base/time/clock.js";
 import { resultOf, type StepDefinition, TRIGGER_RULES, type TriggerRule } from "../../../src/workflows.js";
 
 /** The input of a step says what its executor does. */

@@ -7,7 +7,7 @@ import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import { memoryLog, type Node } from "../../../src/index.js";
 import { hosting } from "../../../src/services.js";
 import { type RunSummary, sequential, type StepDefinition, workflows, type Workflows } from "../../../src/workflows.js";
-import { World } from "../../node/kit.js";
+import { World } from "../../tree/node/kit.js";
 import { pick } from "./dags.js";
 
 const ROOT = "family";

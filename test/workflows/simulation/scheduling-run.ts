@@ -18,7 +18,7 @@ import {
   type WorkflowsOptions,
   workSteps,
 } from "../../../src/workflows.js";
-import { forever, logbook, World } from "../../node/kit.js";
+import { forever, logbook, World } from "../../tree/node/kit.js";
 import { pick } from "./dags.js";
 
 const POLL_MS = 200;

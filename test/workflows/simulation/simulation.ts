@@ -11,7 +11,12 @@ async function tell(seed: number) {
 }
 
 const simulator = {
-  copied: ["test/workflows/simulation", "test/workflows/features", "test/node/kit.ts", "test/node/process.ts"],
+  copied: [
+    "test/workflows/simulation",
+    "test/workflows/features",
+    "test/tree/node/kit.ts",
+    "test/tree/node/process.ts",
+  ],
   program: "test/workflows/simulation/seed-worker.ts",
   isGood: async (seed: number) => (await tell(seed)).isGood,
 };

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import { memoryLog, type Node } from "../../../src/index.js";
-import { codeOf, textOf } from "../../../src/mishaps.js";
+import { codeOf, textOf } from "../../../src/base/mishaps.js";
 import { hosting, stores } from "../../../src/services.js";
 import {
   serveSteps,
@@ -17,7 +17,7 @@ import {
   type Workflows,
   workSteps,
 } from "../../../src/workflows.js";
-import { World } from "../../node/kit.js";
+import { World } from "../../tree/node/kit.js";
 import { runSaga } from "../features/saga-simulation.js";
 import { runCore } from "./core-run.js";
 import { expectedEnds, pick, randomSteps, type Script } from "./dags.js";

@@ -2,7 +2,7 @@
 import type { Mutation } from "../../simulation/mutations/mutation.js";
 
 const machine = (name: string): string => `machines/workstreams/${name}.ts`;
-const client = (name: string): string => `src/services/workstreams/${name}.ts`;
+const client = (name: string): string => `src/workstreams/${name}.ts`;
 
 const BUGS = [
   {

@@ -11,7 +11,12 @@ async function tell(seed: number) {
 }
 
 const simulator = {
-  copied: ["test/log/simulation", "test/linearizability", "test/services/simulation", "test/workstreams/simulation"],
+  copied: [
+    "test/log/simulation",
+    "test/simulation/linearizability",
+    "test/coordination/simulation",
+    "test/workstreams/simulation",
+  ],
   program: "test/workstreams/simulation/seed-worker.ts",
   isGood: async (seed: number) => (await tell(seed)).isGood,
 };

@@ -1,11 +1,11 @@
 /** A random group, handlers that use all that a stream can do and misbehave as planned, and what they must never see. */
 import { CONVERGENCE_TYPES } from "../../../machines/workstreams/requests.js";
-import { codeOf } from "../../../src/mishaps.js";
+import { codeOf } from "../../../src/base/mishaps.js";
 import type { GroupOptions, RunningWorkstream, WorkstreamHandler } from "../../../src/services.js";
-import { clientOf } from "../../../src/services/client/client.js";
-import { unlessAborted } from "../../../src/async/abort.js";
+import { clientOf } from "../../../src/coordination/client/client.js";
+import { unlessAborted } from "../../../src/base/async/abort.js";
 import { blockConvergence, silenceStream } from "../../../src/testing/index.js";
-import { type Leaf, pick, type Stage } from "../../services/simulation/stage.js";
+import { type Leaf, pick, type Stage } from "../../coordination/simulation/stage.js";
 
 const SEATS = 3;
 const STEPS = 2;

@@ -3,15 +3,15 @@
  * log lose, double and delay what they say. All of it is the real code, but for files: those need a real disk, and have tests of their own.
  */
 import { ConvergenceFailedError, createNode, type Node, type Random } from "../../../src/index.js";
-import { codeOf, toError } from "../../../src/mishaps.js";
+import { codeOf, toError } from "../../../src/base/mishaps.js";
 import { tasks, workstreams } from "../../../src/services.js";
 import { seededRandom, SimulatedClock, type SimulatedHost, SimulatedNetwork } from "../../../src/testing/index.js";
 import { simulatedLog } from "../../log/simulation/simulated-log.js";
 import { SimulatedServer } from "../../log/simulation/simulated-server.js";
 import { Truth } from "../../log/simulation/truth.js";
-import { Candidates } from "../../services/simulation/candidates.js";
-import { Harm, type Place } from "../../services/simulation/harm.js";
-import { pick, type Stage } from "../../services/simulation/stage.js";
+import { Candidates } from "../../coordination/simulation/candidates.js";
+import { Harm, type Place } from "../../coordination/simulation/harm.js";
+import { pick, type Stage } from "../../coordination/simulation/stage.js";
 import { faultsIn } from "./verdict.js";
 import { Workload } from "./workload.js";
 

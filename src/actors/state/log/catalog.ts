@@ -1,7 +1,7 @@
 /** The log that records each kind's number of shards and identity. A process leads it only to add a kind. */
 import type { Tables } from "../../../../machines/state/log-machine.js";
-import type { Deadline } from "../../../async/deadline.js";
-import { TermOverError } from "../../../errors.js";
+import type { Deadline } from "../../../base/async/deadline.js";
+import { TermOverError } from "../../../base/errors.js";
 import { replayLog } from "../../../log/backup/image.js";
 import type { Decided } from "../../../log/decisions.js";
 import { elect, type ElectOptions } from "../../../log/elect.js";

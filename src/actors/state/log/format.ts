@@ -1,7 +1,7 @@
 /** The header that each log of actors carries, and the checks that a process makes before it uses such a log. */
 import { RESTORING } from "../../../../machines/log/restored-state.js";
 import type { Change, Tables } from "../../../../machines/state/log-machine.js";
-import { LogTooNewError, LogUnavailableError, RequestRefusedError } from "../../../errors.js";
+import { LogTooNewError, LogUnavailableError, RequestRefusedError } from "../../../base/errors.js";
 
 /** The version of the catalog's and the shards' tables (`tables/layout.ts`). */
 const FORMAT = 1;

@@ -1,12 +1,12 @@
 /** Durable actors on any log: in memory, in a folder, in a Raft group or in JetStream. */
-import { deadlineOf } from "../../../async/deadline.js";
-import { WrongStateError } from "../../../errors.js";
+import { deadlineOf } from "../../../base/async/deadline.js";
+import { WrongStateError } from "../../../base/errors.js";
 import type { Log } from "../../../log/log.js";
 import { processOfLog } from "../../../log/memory-log.js";
-import { delay, known, record, withMethods } from "../../../option-checks.js";
-import { assertToken } from "../../../protocol/path.js";
-import { randomId } from "../../../time/clock.js";
-import { realClock } from "../../../time/real-clock.js";
+import { delay, known, record, withMethods } from "../../../base/option-checks.js";
+import { assertToken } from "../../../tree/protocol/path.js";
+import { randomId } from "../../../base/time/clock.js";
+import { realClock } from "../../../base/time/real-clock.js";
 import { shardCount } from "../names.js";
 import type { ActorState, KindStore, OpenKindOptions } from "../state.js";
 import { tableKind } from "../tables/table-kind.js";

@@ -1,6 +1,6 @@
 /** The claim of a shard on a log: one term of the shard's election. The term is the fence (AST2). */
 import type { Tables } from "../../../../machines/state/log-machine.js";
-import { TermOverError } from "../../../errors.js";
+import { TermOverError } from "../../../base/errors.js";
 import type { Decided } from "../../../log/decisions.js";
 import type { Election } from "../../../log/elect.js";
 import type { Term } from "../../../log/term.js";

@@ -1,10 +1,10 @@
 /** Claims and reads the shards of one kind on a log. A shard's log is open only while this process owns or reads it. */
 import type { Tables } from "../../../../machines/state/log-machine.js";
-import { deadlineOf, type WaitOptions } from "../../../async/deadline.js";
+import { deadlineOf, type WaitOptions } from "../../../base/async/deadline.js";
 import { replayLog } from "../../../log/backup/image.js";
 import { elect, type Election } from "../../../log/elect.js";
 import type { Log } from "../../../log/log.js";
-import type { Clock, Random } from "../../../time/clock.js";
+import type { Clock, Random } from "../../../base/time/clock.js";
 import type { ShardSource } from "../tables/table-kind.js";
 import type { TableClaim } from "../tables/table-shard.js";
 import { assertUsable } from "./format.js";

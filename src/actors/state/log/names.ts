@@ -1,6 +1,6 @@
 /** The names of the logs that hold actors: one catalog of kinds, and one log for each shard of each kind. */
-import { known, list, record } from "../../../option-checks.js";
-import { assertToken } from "../../../protocol/path.js";
+import { known, list, record } from "../../../base/option-checks.js";
+import { assertToken } from "../../../tree/protocol/path.js";
 import { shardCount } from "../names.js";
 
 export const DEFAULT_PREFIX = "actors";

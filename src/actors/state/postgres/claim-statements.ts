@@ -1,8 +1,8 @@
 /** The statements of the claims that one generation of the server has granted. No other generation runs them (AST5). */
-import { StateManagerError } from "../../../errors.js";
-import type { Database } from "../../../postgres/database.js";
-import { isOtherGeneration, requireGeneration } from "../../../postgres/generation.js";
-import type { WorkPoll } from "../../../postgres/work-poll.js";
+import { StateManagerError } from "../../../base/errors.js";
+import type { Database } from "../../../base/postgres/database.js";
+import { isOtherGeneration, requireGeneration } from "../../../base/postgres/generation.js";
+import type { WorkPoll } from "../../../base/postgres/work-poll.js";
 import { Statements } from "./statements.js";
 
 export class ClaimStatements extends Statements {

@@ -1,5 +1,5 @@
 /** The functions of `schema.ts` that store commits. They are part of its migrations, so their text never changes. */
-import { PLANNING } from "../../../postgres/cached-statements.js";
+import { PLANNING } from "../../../base/postgres/cached-statements.js";
 
 /**
  * Stores the commits of several shards, except those that are fenced or repeat a key (AST1, AST3). `group-rows.ts`

@@ -5,7 +5,7 @@
  * The rarer parts travel as JSON with one-letter names, where `s` is the shard. Their bytes share one argument, and a
  * row has the offset `o` (from 1) and the length `l` of its part.
  */
-import { BinaryArray } from "../../../postgres/binary-array.js";
+import { BinaryArray } from "../../../base/postgres/binary-array.js";
 import type { Commit, StoredActor } from "../state.js";
 import { toJson, toJsonList, toText, toTime } from "./encoding.js";
 

@@ -4,8 +4,8 @@
  * They have a ledger of their own, so a database gets them only for a kind with `history` or from an explicit migration,
  * and older releases never see them. Users query the table: `docs/guides/actor-history.md` describes its columns.
  */
-import { PLANNING } from "../../../postgres/cached-statements.js";
-import type { Ledger } from "../../../postgres/migrations.js";
+import { PLANNING } from "../../../base/postgres/cached-statements.js";
+import type { Ledger } from "../../../base/postgres/migrations.js";
 
 export const HISTORY_LEDGER: Ledger = {
   table: "actor_history_migrations",

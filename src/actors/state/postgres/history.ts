@@ -1,7 +1,7 @@
 /** Writes, reads and expires the entries in the table `actor_history`. */
-import { StateManagerError } from "../../../errors.js";
-import { BinaryArray } from "../../../postgres/binary-array.js";
-import type { Database } from "../../../postgres/database.js";
+import { StateManagerError } from "../../../base/errors.js";
+import { BinaryArray } from "../../../base/postgres/binary-array.js";
+import type { Database } from "../../../base/postgres/database.js";
 import type { EntryQuery, StoredEntry } from "../history.js";
 import type { ExpireOutcome, ShardHistory } from "../state.js";
 import { fromBase64, fromJsonText, fromText, toJsonList, toJsonText, toText, toTime } from "./encoding.js";

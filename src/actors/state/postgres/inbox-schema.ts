@@ -4,8 +4,8 @@
  * They have a ledger of their own, so a database gets them only with its first post or from an explicit migration.
  * Older releases never see them: posts wait while such a host owns their shard.
  */
-import { PLANNING } from "../../../postgres/cached-statements.js";
-import type { Ledger } from "../../../postgres/migrations.js";
+import { PLANNING } from "../../../base/postgres/cached-statements.js";
+import type { Ledger } from "../../../base/postgres/migrations.js";
 import { CREATION_MARK } from "../posts.js";
 
 /** A host that knows creations turns this setting on for the statement that takes posts (APO4). */

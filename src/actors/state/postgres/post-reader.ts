@@ -1,9 +1,9 @@
 /** Finds and takes the posts of all claims within one generation of the server. One poll serves all kinds and shards. */
-import { isOutage } from "../../../postgres/errors.js";
-import { GroupCommit } from "../../../async/group-commit.js";
-import { type InboxAnswer, InboxPoll } from "../../../postgres/inbox-poll.js";
-import { POLL_MS } from "../../../postgres/work-poll.js";
-import { realClock } from "../../../time/real-clock.js";
+import { isOutage } from "../../../base/postgres/errors.js";
+import { GroupCommit } from "../../../base/async/group-commit.js";
+import { type InboxAnswer, InboxPoll } from "../../../base/postgres/inbox-poll.js";
+import { POLL_MS } from "../../../base/postgres/work-poll.js";
+import { realClock } from "../../../base/time/real-clock.js";
 import type { PostListener, PostPage, PostQuery, ShardPosts } from "../posts.js";
 import type { ClaimStatements } from "./claim-statements.js";
 import { fromBase64, fromText, toJsonList, toTime } from "./encoding.js";

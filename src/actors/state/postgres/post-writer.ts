@@ -1,8 +1,8 @@
 /** Writes posts to the table `actor_inbox`, in transactions of the application. */
-import { ActorError } from "../../../errors.js";
-import type { Database } from "../../../postgres/database.js";
-import { joinTransaction, type TransactionNeeds } from "../../../postgres/joined-transaction.js";
-import { queryJson, type SqlSession } from "../../../postgres/session.js";
+import { ActorError } from "../../../base/errors.js";
+import type { Database } from "../../../base/postgres/database.js";
+import { joinTransaction, type TransactionNeeds } from "../../../base/postgres/joined-transaction.js";
+import { queryJson, type SqlSession } from "../../../base/postgres/session.js";
 import { CREATION_MARK, type Post } from "../posts.js";
 import { toText } from "./encoding.js";
 import { INBOX_LEDGER, IS_CREATION } from "./inbox-schema.js";

@@ -1,11 +1,11 @@
 /** Durable actors in PostgreSQL. */
-import { withDeadline } from "../../../async/deadline.js";
-import { delay, knownOptions, positiveInteger } from "../../../option-checks.js";
-import { Database, type DatabaseOptions } from "../../../postgres/database.js";
-import { GroupCommit } from "../../../async/group-commit.js";
-import { assertToken } from "../../../protocol/path.js";
-import { randomId } from "../../../time/clock.js";
-import { realClock } from "../../../time/real-clock.js";
+import { withDeadline } from "../../../base/async/deadline.js";
+import { delay, knownOptions, positiveInteger } from "../../../base/option-checks.js";
+import { Database, type DatabaseOptions } from "../../../base/postgres/database.js";
+import { GroupCommit } from "../../../base/async/group-commit.js";
+import { assertToken } from "../../../tree/protocol/path.js";
+import { randomId } from "../../../base/time/clock.js";
+import { realClock } from "../../../base/time/real-clock.js";
 import { shardCount } from "../names.js";
 import type { ActorState, KindStore, OpenKindOptions, PresenceRecord, ShardStore } from "../state.js";
 import { ClaimStatements } from "./claim-statements.js";

@@ -1,9 +1,9 @@
 /** One kind in PostgreSQL. The commits of its shards share statements, and so do their reads. */
-import { whenAborted } from "../../../async/abort.js";
-import { deadlineOf, type WaitOptions } from "../../../async/deadline.js";
-import { StateManagerError } from "../../../errors.js";
-import { GroupCommit } from "../../../async/group-commit.js";
-import type { Clock } from "../../../time/clock.js";
+import { whenAborted } from "../../../base/async/abort.js";
+import { deadlineOf, type WaitOptions } from "../../../base/async/deadline.js";
+import { StateManagerError } from "../../../base/errors.js";
+import { GroupCommit } from "../../../base/async/group-commit.js";
+import type { Clock } from "../../../base/time/clock.js";
 import { assertShard } from "../names.js";
 import type { CommitOutcome, KindStore, PresenceRecord, ShardStore } from "../state.js";
 import { writeGroup } from "./commit-group.js";

@@ -1,5 +1,5 @@
 /** One claim of a shard in PostgreSQL. It keeps nothing of the shard's actors in memory. */
-import type { GroupCommit } from "../../../async/group-commit.js";
+import type { GroupCommit } from "../../../base/async/group-commit.js";
 import type { ShardPosts } from "../posts.js";
 import type {
   ActorKey,

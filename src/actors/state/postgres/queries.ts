@@ -1,5 +1,5 @@
 /** The queries over a whole kind. Every value of a filter is a parameter. */
-import type { WaitOptions } from "../../../async/deadline.js";
+import type { WaitOptions } from "../../../base/async/deadline.js";
 import { Tally } from "../tally.js";
 import type {
   ActorCounts,

@@ -7,8 +7,8 @@
  * A commit locks its shards' rows `for share`, and a claim updates the row. So a claim waits for a commit that is in
  * flight, and a later commit sees the new token (AST2). A weaker lock would let the new owner miss that commit.
  */
-import { PLANNING } from "../../../postgres/cached-statements.js";
-import type { Ledger } from "../../../postgres/migrations.js";
+import { PLANNING } from "../../../base/postgres/cached-statements.js";
+import type { Ledger } from "../../../base/postgres/migrations.js";
 import { commitFunction, writeFunction } from "./commit-functions.js";
 
 export const LEDGER: Ledger = {

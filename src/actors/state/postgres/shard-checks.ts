@@ -2,7 +2,7 @@
  * The questions that idle and newly claimed shards ask, within one generation of the server. They ask at the same time,
  * so those of all kinds share a statement, and a host needs no more connections for more kinds or shards.
  */
-import { GroupCommit } from "../../../async/group-commit.js";
+import { GroupCommit } from "../../../base/async/group-commit.js";
 import type { ClaimStatements } from "./claim-statements.js";
 import { toJsonList, toLimit } from "./encoding.js";
 import { type PostClaim, PostReader } from "./post-reader.js";

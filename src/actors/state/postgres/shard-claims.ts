@@ -2,8 +2,8 @@
  * Claims the shards of one kind. Claims that arrive together share a statement, which skips every shard whose row is
  * locked or missing. Such a shard gets a statement of its own, so its wait holds up no other shard and cannot deadlock.
  */
-import { GENERATION } from "../../../postgres/generation.js";
-import { GroupCommit } from "../../../async/group-commit.js";
+import { GENERATION } from "../../../base/postgres/generation.js";
+import { GroupCommit } from "../../../base/async/group-commit.js";
 import type { ClaimRow } from "./postgres-shard.js";
 import { LEDGER } from "./schema.js";
 import type { Statements } from "./statements.js";

@@ -1,10 +1,10 @@
 /** Runs statements within a time limit, and decides whether a write that failed may have been stored all the same. */
-import { Deadline, type WaitOptions } from "../../../async/deadline.js";
-import { StateManagerError } from "../../../errors.js";
-import { codeOf, propertyOf } from "../../../mishaps.js";
-import { functionCall } from "../../../postgres/cached-statements.js";
-import type { Database } from "../../../postgres/database.js";
-import { realClock } from "../../../time/real-clock.js";
+import { Deadline, type WaitOptions } from "../../../base/async/deadline.js";
+import { StateManagerError } from "../../../base/errors.js";
+import { codeOf, propertyOf } from "../../../base/mishaps.js";
+import { functionCall } from "../../../base/postgres/cached-statements.js";
+import type { Database } from "../../../base/postgres/database.js";
+import { realClock } from "../../../base/time/real-clock.js";
 import type { WriteFailure } from "../state.js";
 
 export type StatementFailure = Exclude<WriteFailure, { readonly status: "fenced" }>;

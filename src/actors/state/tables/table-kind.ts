@@ -1,6 +1,6 @@
 /** A kind whose shards are tables in memory. Its queries scan them. */
 import type { Tables } from "../../../../machines/state/log-machine.js";
-import type { WaitOptions } from "../../../async/deadline.js";
+import type { WaitOptions } from "../../../base/async/deadline.js";
 import { matches } from "../filter.js";
 import { assertShard, compareIds } from "../names.js";
 import type {

@@ -1,8 +1,8 @@
 /** A claimed shard whose state is a set of tables in memory. The memory engine and the log engine both use it. */
 import type { Tables } from "../../../../machines/state/log-machine.js";
-import { TermOverError } from "../../../errors.js";
+import { TermOverError } from "../../../base/errors.js";
 import type { Decided } from "../../../log/decisions.js";
-import { textOf } from "../../../mishaps.js";
+import { textOf } from "../../../base/mishaps.js";
 import { compareWakeTimes } from "../names.js";
 import type {
   ActorKey,

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { actors, type ActorsOf } from "../../../actors.js";
-import type { WaitOptions } from "../../../async/deadline.js";
+import type { WaitOptions } from "../../../base/async/deadline.js";
 import { createClient, createNode, type Endpoint, memoryLog, WaitTimeoutError } from "../../../index.js";
 import { hosting } from "../../../services.js";
 import { formatCount } from "../../format.js";

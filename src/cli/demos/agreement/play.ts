@@ -1,7 +1,7 @@
 /** The play from start to end: writers share a counter under a lock, and lose first the root, then the lock's holder. */
-import { unlessAborted } from "../../../async/abort.js";
-import { Deadline } from "../../../async/deadline.js";
-import { realClock } from "../../../time/real-clock.js";
+import { unlessAborted } from "../../../base/async/abort.js";
+import { Deadline } from "../../../base/async/deadline.js";
+import { realClock } from "../../../base/time/real-clock.js";
 import type { NatsServer } from "../nats-server.js";
 import type { Report } from "./actors.js";
 import { openCounter, writeCount } from "./counter.js";

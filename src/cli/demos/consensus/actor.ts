@@ -1,6 +1,6 @@
 /** One of the three in the demo: a member of Raft, a candidate for the root, and a node below it that does what it is told. */
 import { createNode, elect, type Node, type Term, type Transport } from "../../../index.js";
-import { codeOf } from "../../../mishaps.js";
+import { codeOf } from "../../../base/mishaps.js";
 import { type RaftLog, raftLog, type RaftStatus } from "../../../raft.js";
 import { barriers, hosting, locks, stores } from "../../../services.js";
 

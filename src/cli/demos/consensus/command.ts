@@ -1,12 +1,12 @@
 /** `fractal-tree consensus`, also called `raft`: the demo, or with a verb an operator's tool. */
 import { once } from "node:events";
 import { Story } from "../agreement/story.js";
-import { FOLDER_HELP, FOLDER_USAGE, init, recover } from "../../backup/raft-folder.js";
+import { FOLDER_HELP, FOLDER_USAGE, init, recover } from "../../raft/raft-folder.js";
 import { interruptible } from "../../interruption.js";
 import { DEMO_TREE, startNatsServer, temporaryFolder } from "../nats-server.js";
 import { parseOptions, showHelp } from "../../usage.js";
 import { inProcesses, inThisProcess } from "./cast.js";
-import { operate, OPERATOR_HELP, OPERATOR_USAGE } from "./operate.js";
+import { operate, OPERATOR_HELP, OPERATOR_USAGE } from "../../raft/operate.js";
 import { Play, type PlayResult } from "./play.js";
 
 const USAGE = "usage: fractal-tree consensus [--processes] [--json] [--help]";

@@ -1,9 +1,9 @@
 /** One mid-level node is killed and a moment later started anew; everything else is the tree's own doing. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { unlessAborted } from "../../../async/abort.js";
-import { Deadline } from "../../../async/deadline.js";
+import { unlessAborted } from "../../../base/async/abort.js";
+import { Deadline } from "../../../base/async/deadline.js";
 import type { Node } from "../../../index.js";
-import { realClock } from "../../../time/real-clock.js";
+import { realClock } from "../../../base/time/real-clock.js";
 import { type DemoTree, type Identity, LEAF_IDS } from "./demo-tree.js";
 import type { Progress } from "./progress.js";
 import type { Timeline } from "./timeline.js";

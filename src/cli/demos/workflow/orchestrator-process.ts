@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createNode, runChild } from "../../../index.js";
-import { textOf } from "../../../mishaps.js";
+import { textOf } from "../../../base/mishaps.js";
 import { type Executors, type StepContext, workflows } from "../../../workflows.js";
 import { type ListedFile, listFiles } from "../demo/files.js";
 import { digestAll } from "./digest.js";

@@ -1,11 +1,11 @@
 /** The hand-offs that the storage has really committed. Each commit is checked as it takes effect. */
 import { isDeepStrictEqual } from "node:util";
-import { handoffQueueOf } from "../../../../src/actors/shard/handoff-commands.js";
-import { decodeMessage, type Message } from "../../../../src/actors/shard/messages.js";
-import { fromRow } from "../../../../src/actors/shard/record.js";
+import { handoffQueueOf } from "../../../../src/actors/shard/handoffs/handoff-commands.js";
+import { decodeMessage, type Message } from "../../../../src/actors/shard/messages/messages.js";
+import { fromRow } from "../../../../src/actors/shard/steps/record.js";
 import { viewOf } from "../../../../src/actors/shard/views.js";
 import type { Commit, StoredActor } from "../../../../src/actors/state/state.js";
-import { unpackValue } from "../../../../src/services/tasks/task-values.js";
+import { unpackValue } from "../../../../src/tasks/task-values.js";
 import type { Writer } from "../history.js";
 import type { Journal } from "../journal.js";
 import type { Job, JobsContext, Outcome } from "./machine.js";

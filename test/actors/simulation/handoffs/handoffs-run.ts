@@ -5,12 +5,12 @@
  * wait for nothing.
  */
 import { actorKind } from "../../../../src/actors.js";
-import { sleep } from "../../../../src/async/sleep.js";
+import { sleep } from "../../../../src/base/async/sleep.js";
 import { createNode, type Node } from "../../../../src/index.js";
-import { codeOf } from "../../../../src/mishaps.js";
+import { codeOf } from "../../../../src/base/mishaps.js";
 import { hosting, tasks } from "../../../../src/services.js";
 import { seededRandom, SimulatedClock, type SimulatedHost, SimulatedNetwork } from "../../../../src/testing/index.js";
-import type { Random } from "../../../../src/time/clock.js";
+import type { Random } from "../../../../src/base/time/clock.js";
 import { workflows, type WorkflowsOptions } from "../../../../src/workflows.js";
 import { simulatedLog } from "../../../log/simulation/simulated-log.js";
 import { SimulatedServer } from "../../../log/simulation/simulated-server.js";

@@ -1,7 +1,7 @@
 /** Known bugs of the tasks and workflow runs that actors invoke. */
 import type { Bug } from "../scenario-mutations.js";
 
-const STEPS = "src/actors/shard/handoff-steps.ts";
+const STEPS = "src/actors/shard/handoffs/handoff-steps.ts";
 const ROOT = "machines/tasks/handoffs.ts";
 
 export const HANDOFF_BUGS: readonly Bug[] = [
@@ -29,7 +29,7 @@ export const HANDOFF_BUGS: readonly Bug[] = [
   [
     "handoff-outlives-actor",
     "a deletion cancels nothing",
-    "src/actors/shard/stepper.ts",
+    "src/actors/shard/steps/stepper.ts",
     "cancelsOf(this.#context, this.#head)",
     "undefined",
   ],
@@ -78,7 +78,7 @@ export const HANDOFF_BUGS: readonly Bug[] = [
   [
     "handoff-not-repeated",
     "a resumed actor does not get the result that it could not take",
-    "src/actors/shard/handoffs.ts",
+    "src/actors/shard/handoffs/handoffs.ts",
     "this.serviceOf(type).channel.repeat(id);",
     "",
   ],
@@ -100,28 +100,28 @@ export const HANDOFF_BUGS: readonly Bug[] = [
   [
     "late-timer-first",
     "a late timer fires without a look at the results",
-    "src/actors/shard/timeline.ts",
+    "src/actors/shard/steps/timeline.ts",
     "(rivals > 0 || !hasPosts)",
     "!hasPosts",
   ],
   [
     "late-posts-unread",
     "a late timer fires without a look at the posts",
-    "src/actors/cluster/post-delivery.ts",
+    "src/actors/cluster/posts/post-delivery.ts",
     "isFound || (await posts.exist())",
     "isFound",
   ],
   [
     "late-result-first",
     "a result wins although it came after the deadline",
-    "src/actors/shard/timeline.ts",
+    "src/actors/shard/steps/timeline.ts",
     "timerMs <= resultMs",
     "resultMs === Infinity",
   ],
   [
     "handoff-lost",
     "a new owner does not look for lost tasks and runs",
-    "src/actors/shard/handoffs.ts",
+    "src/actors/shard/handoffs/handoffs.ts",
     "void this.#recovery.checkAll(scanWaiting);",
     "return;",
   ],
@@ -135,11 +135,11 @@ export const HANDOFF_BUGS: readonly Bug[] = [
   [
     "handoff-given-up",
     "the previous release gives up the commands that it cannot deliver",
-    "src/actors/shard/handoff-commands.ts",
+    "src/actors/shard/handoffs/handoff-commands.ts",
     "const NEVER_MS = 8_640_000_000_000_000;",
     "const NEVER_MS = 0;",
     {
-      file: "src/actors/shard/outbox-queue.ts",
+      file: "src/actors/shard/messages/outbox-queue.ts",
       find: "clock.wallNow() < sentAtMs + deliveryTimeoutMs",
       replace: "sentAtMs === 0 || clock.wallNow() < sentAtMs + deliveryTimeoutMs",
     },

@@ -1,5 +1,5 @@
 /** Judges which of a job's result, its time limit and a post has taken the actor out of the job's state. */
-import type { Clock } from "../../../../src/time/clock.js";
+import type { Clock } from "../../../../src/base/time/clock.js";
 import { SKEW_MS } from "../cluster.js";
 import type { Journal } from "../journal.js";
 

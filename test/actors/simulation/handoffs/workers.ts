@@ -1,7 +1,7 @@
 /** The tasks' handler and the workflow's steps. They check each execution against what was committed. */
 import type { Node } from "../../../../src/index.js";
 import { tasks } from "../../../../src/services.js";
-import { onAbort } from "../../../../src/shared-listeners.js";
+import { onAbort } from "../../../../src/base/shared-listeners.js";
 import type { Executors } from "../../../../src/workflows.js";
 import type { Journal, Problem } from "../journal.js";
 import type { Commits } from "./commits.js";

@@ -1,0 +1,288 @@
+/**
+ * Finds the owners of one kind's shards for one caller, and makes single attempts to call them.
+ *
+ * AR1. A route is used until it fails. The root is asked only then, and a retry never waits for its answer.
+ * AR2. Each shard backs off by itself, so a moving shard delays no other.
+ * AR3. An attempt counts as not started only if the tree or the host says so.
+ * AR4. After a timeout, an attempt ends as soon as its shard has another owner, however long it may take otherwise.
+ */
+import { type HostEntry, ownersOf } from "../../../../machines/actors/hosts.js";
+import { placeShards } from "../../../../machines/actors/placement.js";
+import { compareVersions } from "../../../../machines/actors/versions.js";
+import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
+import { unlessAborted } from "../../../base/async/abort.js";
+import { sleep } from "../../../base/async/sleep.js";
+import { propertyOf, textOf, toError } from "../../../base/mishaps.js";
+import { actorOperation, type KindListing } from "../../../tree/node/directory/protocol.js";
+import type { NodeRuntime } from "../../../tree/node/runtime.js";
+import type { Clock } from "../../../base/time/clock.js";
+import type { Shard } from "../../shard/shard.js";
+import { askDirectory, inBackground, isTransient } from "../directory-client.js";
+import type { HostOperation, ItemResult, Reply } from "../messages.js";
+import { callHost } from "./older-hosts.js";
+
+/**
+ * The host of this kind on the caller's own node. It is called without the tree, also while the node stops.
+ * Its answers are not copied, so they must share nothing with its actors or its state.
+ */
+export interface LocalHost {
+  answer(operation: HostOperation, input: unknown, call: HostCall): Promise<Reply<unknown>>;
+  /** The shard, if this host has it open. */
+  openShard(shard: number): Shard | undefined;
+  /** What `answer` gives for a call that the shard has rejected. @throws an error that is no `ActorError` */
+  failure(shard: number, error: unknown): ItemResult;
+}
+
+/** What a host knows of the call that it answers. */
+export interface HostCall {
+  readonly signal: AbortSignal;
+  /** Infinity for a caller on the host's own node. */
+  remainingMs(): number;
+}
+
+export type Attempt<Value> = { readonly value: Value } | { readonly mayHaveBegun: boolean };
+
+export interface AttemptOptions {
+  /** How long the host may hold the call on purpose, in milliseconds. */
+  readonly holdMs?: number;
+  readonly signal?: AbortSignal;
+}
+
+interface Route {
+  path: string | null;
+  /** Failed attempts since the last answer, counted once for each pause. */
+  failures: number;
+  timeouts: number;
+  pause: Promise<void> | null;
+  why: string;
+}
+
+/** How long an attempt may take, and the pauses between attempts, in milliseconds. Both double. */
+const ATTEMPT_MIN_MS = 2_000;
+const ATTEMPT_MAX_MS = 16_000;
+const PAUSE_MIN_MS = 10;
+const PAUSE_MAX_MS = 500;
+/** The least time between two requests to the root, in milliseconds. */
+const LOOKUP_GAP_MS = 100;
+/** How often an attempt that follows a timeout checks whether its shard has moved, in milliseconds. */
+const MOVE_CHECK_MS = 250;
+
+const NO_OPTIONS: AttemptOptions = {};
+
+export class Router {
+  readonly kind: string;
+  readonly runtime: NodeRuntime;
+  /** Aborts when the node has ended. */
+  readonly ended: AbortSignal;
+  local: LocalHost | null = null;
+  /** True while the root says that the kind has never had a host. */
+  isUnknown = false;
+  #hosts: readonly HostEntry[] = [];
+  #routes: readonly Route[] = [];
+  #why = "the root has not answered yet";
+  #discovery: Promise<void> | null = null;
+  #discoveries = 0;
+  #isLookingUp = false;
+  #lookedUpAtMs = -Infinity;
+  #hasLookupFailed = false;
+
+  constructor(kind: string, runtime: NodeRuntime, ended: AbortSignal) {
+    this.kind = kind;
+    this.runtime = runtime;
+    this.ended = ended;
+  }
+
+  get clock(): Clock {
+    return this.runtime.core.options.clock;
+  }
+
+  /** 0 until a host is known. */
+  get shards(): number {
+    return this.#routes.length;
+  }
+
+  get isCentral(): boolean {
+    return this.#hosts[0]?.isCentral === true;
+  }
+
+  ownerOf(shard: number): string | null {
+    return this.#routes[shard]?.path ?? null;
+  }
+
+  /** The host on the caller's own node, if the shard's route leads there and is not backing off. */
+  localOwnerOf(shard: number): LocalHost | null {
+    const route = this.#routes[shard];
+    return route?.path === this.runtime.core.path && route.pause === null && route.timeouts === 0 ? this.local : null;
+  }
+
+  /** Why calls to a shard, or to any shard, do not succeed; for people. */
+  why(shard?: number): string {
+    const route = shard === undefined ? this.#routes.find(({ why }) => why !== "") : this.#routes[shard];
+    return this.runtime.core.outage || this.#why || route?.why || "its host has not answered";
+  }
+
+  /** Takes over what the directory lists. A listing of a new root may lack hosts, so routes that work are kept (AR1). */
+  learn(hosts: readonly HostEntry[]): void {
+    const shards = hosts[0]?.shards;
+    this.#why = shards === undefined ? "no node hosts this kind" : "";
+    if (shards === undefined) return;
+    this.isUnknown = false;
+    this.#hosts = hosts;
+    if (shards !== this.shards) this.#routes = Array.from({ length: shards }, newRoute);
+    const owners = ownersOf(hosts, shards);
+    let placement: readonly string[] | undefined;
+    for (const [shard, route] of this.#routes.entries()) {
+      const owner = owners[shard]?.host.path;
+      if (owner === undefined && route.path !== null && route.failures === 0) continue;
+      route.path = owner ?? (placement ??= placeShards(hosts, shards, compareVersions))[shard] ?? route.path;
+    }
+  }
+
+  /** Asks the root for the hosts once, and pauses if there are none. Call it while `shards` is 0. @throws a final error */
+  discover(): Promise<void> {
+    return (this.#discovery ??= this.#discover().finally(() => (this.#discovery = null)));
+  }
+
+  /** Calls the presumed owner of a shard once. @throws an error that a repetition would not fix */
+  attempt<Value>(
+    shard: number,
+    operation: HostOperation,
+    input: unknown,
+    options: AttemptOptions = NO_OPTIONS,
+  ): Promise<Attempt<Value>> {
+    const route = this.#routes[shard];
+    const path = route?.path ?? null;
+    if (route === undefined || path === null) return Promise.resolve({ mayHaveBegun: false });
+    // Not an async function, which would keep the input alive until the answer.
+    const call = this.#call<Value>(route, path, operation, input, options);
+    return (route.timeouts === 0 ? call : this.#unlessMoved(route, path, call)).then(
+      (reply) => (reply === null ? { mayHaveBegun: true } : this.#answered(route, path, reply)),
+      (error: unknown) =>
+        options.signal?.aborted === true ? { mayHaveBegun: true } : this.#failed(route, path, error),
+    );
+  }
+
+  /** Ends the shard's backoff. */
+  succeeded(shard: number): void {
+    const route = this.#routes[shard];
+    if (route === undefined) return;
+    route.failures = 0;
+    route.why = "";
+  }
+
+  /** The pause that the shard's calls are in, if any. */
+  pauseOf(shard: number): Promise<void> | null {
+    return this.#routes[shard]?.pause ?? null;
+  }
+
+  /** Waits before the next attempt, together with all other calls to the shard (AR2). */
+  backOff(shard: number, why?: string): Promise<void> {
+    const route = this.#routes[shard] ?? newRoute();
+    if (why !== undefined) route.why = why;
+    if (route.pause !== null) return route.pause;
+    const pauseMs = pauseAfter(route.failures++);
+    this.#refresh();
+    return (route.pause = sleep(this.clock, pauseMs, this.ended).then(() => void (route.pause = null)));
+  }
+
+  #call<Value>(
+    route: Route,
+    path: string,
+    operation: HostOperation,
+    input: unknown,
+    { holdMs = 0, signal }: AttemptOptions,
+  ): Promise<Reply<Value>> {
+    const { core, caller } = this.runtime;
+    try {
+      if (path === core.path && this.local !== null) {
+        const answer = this.local.answer(operation, input, { signal: signal ?? this.ended, remainingMs: forever });
+        return (signal === undefined ? answer : unlessAborted(answer, signal)) as Promise<Reply<Value>>;
+      }
+      const timeoutMs = holdMs + exponentialDelayMs(ATTEMPT_MIN_MS, ATTEMPT_MAX_MS, route.timeouts);
+      const options = signal === undefined ? { timeoutMs } : { timeoutMs, signal };
+      const call = (name: HostOperation, sent: unknown): Promise<Reply<Value>> =>
+        inBackground(core, () => caller.call(path, actorOperation(this.kind, name), sent, options));
+      return callHost({ path, call }, operation, input);
+    } catch (error) {
+      return Promise.reject(toError(error));
+    }
+  }
+
+  /** Resolves with null if the route leads to another host before the call is answered (AR4). */
+  #unlessMoved<Value>(route: Route, path: string, call: Promise<Value>): Promise<Value | null> {
+    return new Promise((resolve, reject) => {
+      const check = (): void => {
+        if (route.path !== path) return resolve(null);
+        // A poll of a watch is held on purpose, and any answer of the host ends the suspicion.
+        if (route.timeouts === 0) return;
+        this.#refresh();
+        timer = this.clock.setTimeout(check, MOVE_CHECK_MS);
+      };
+      let timer = this.clock.setTimeout(check, MOVE_CHECK_MS);
+      void call.then(resolve, reject).finally(() => this.clock.clearTimeout(timer));
+    });
+  }
+
+  #answered<Value>(route: Route, path: string, reply: Reply<Value>): Attempt<Value> {
+    route.timeouts = 0;
+    if ("value" in reply) return reply;
+    route.why = `${path} ${reply.why}`;
+    if (route.path === path && reply.owner !== null) route.path = reply.owner;
+    return { mayHaveBegun: false };
+  }
+
+  #failed(route: Route, path: string, error: unknown): Attempt<never> {
+    if (!isTransient(error)) throw error;
+    const status = propertyOf(error, "status");
+    route.why = textOf(error);
+    if (status === "timedOut" && route.path === path && route.pause === null) route.timeouts++;
+    // Without the root, another host can still tell who owns the shard now.
+    const isRootSilent =
+      this.#hasLookupFailed || (this.#isLookingUp && this.clock.now() > this.#lookedUpAtMs + ATTEMPT_MIN_MS);
+    if (isRootSilent && route.path === path && route.failures >= 2) route.path = this.#hostAfter(path);
+    return { mayHaveBegun: status !== "notStarted" }; // AR3
+  }
+
+  #hostAfter(path: string): string {
+    const place = this.#hosts.findIndex((host) => host.path === path);
+    return this.#hosts[(place + 1) % this.#hosts.length]?.path ?? path;
+  }
+
+  async #discover(): Promise<void> {
+    try {
+      await this.#lookUp();
+    } catch (error) {
+      if (!isTransient(error)) throw error;
+      this.#why = `the root does not list its hosts: ${textOf(error)}`;
+    }
+    if (this.shards === 0) await sleep(this.clock, pauseAfter(this.#discoveries++), this.ended);
+  }
+
+  #refresh(): void {
+    if (this.#isLookingUp || this.clock.now() < this.#lookedUpAtMs + LOOKUP_GAP_MS) return;
+    this.#isLookingUp = true;
+    this.#lookedUpAtMs = this.clock.now();
+    void this.#lookUp()
+      .catch(() => (this.#hasLookupFailed = true))
+      .finally(() => (this.#isLookingUp = false));
+  }
+
+  async #lookUp(): Promise<void> {
+    const { hosts, isKnown } = await askDirectory<KindListing>(this.runtime, actorOperation(this.kind, "hosts"));
+    this.#hasLookupFailed = false;
+    this.isUnknown = !isKnown && this.shards === 0;
+    this.learn(hosts);
+  }
+}
+
+function newRoute(): Route {
+  return { path: null, failures: 0, timeouts: 0, pause: null, why: "" };
+}
+
+function pauseAfter(failures: number): number {
+  return exponentialDelayMs(PAUSE_MIN_MS, PAUSE_MAX_MS, failures);
+}
+
+function forever(): number {
+  return Infinity;
+}

@@ -1,0 +1,56 @@
+/** Checks a call that is stored as a post, and encodes it. */
+import type { AnyEventObject } from "xstate";
+import { shardOf } from "../../../../machines/actors/placement.js";
+import { ActorError, UnsupportedPayloadError } from "../../../base/errors.js";
+import { known, record } from "../../../base/option-checks.js";
+import type { Meta } from "../../../tree/protocol/messages.js";
+import { checkEvent, checkId, checkKey } from "../../shard/checks.js";
+import { encodeMessage, type Message } from "../../shard/messages/messages.js";
+import { CREATION_MARK, type Post } from "../../state/posts.js";
+
+export type PostCall =
+  | { readonly operation: "post"; readonly id: string; readonly event: unknown }
+  | { readonly operation: "create"; readonly id: string; readonly input: unknown };
+
+interface PostDetails {
+  readonly key: string | undefined;
+  readonly nowMs: number;
+  readonly meta?: Meta | undefined;
+}
+
+/** No receiver in PostgreSQL can take more. */
+const POST_BYTES_MAX = 5_000_000;
+const NO_ACTOR = { kind: "", id: "" } as const;
+
+/** @throws InvalidOptionError, ActorError */
+export function checkPost(kind: string, call: PostCall, options: { readonly idempotencyKey?: string }): void {
+  checkId(call.id);
+  known("options", record("options", options), ["transaction", "idempotencyKey"]);
+  checkKey(options.idempotencyKey);
+  if (call.operation === "post") checkEvent(kind, call.id, call.event);
+}
+
+/** Takes a checked call. @throws ActorError */
+export function encodePost(kind: string, call: PostCall, { key, nowMs, meta }: PostDetails): Post {
+  const { id, operation } = call;
+  const event = call.operation === "post" ? (call.event as AnyEventObject) : { type: "create", input: call.input };
+  const message = { format: 1, from: NO_ACTOR, to: { kind, id }, event, sentAtMs: Math.floor(nowMs), meta } as const;
+  const encoded = encode(message, operation);
+  const data = operation === "post" ? encoded : Buffer.concat([Uint8Array.of(CREATION_MARK), encoded]);
+  return { kind, id, key, data, shardOf: (shards) => shardOf(id, shards) };
+}
+
+function encode(message: Message, operation: PostCall["operation"]): Uint8Array {
+  let data: Uint8Array;
+  try {
+    data = encodeMessage(message);
+  } catch (error) {
+    if (!(error instanceof UnsupportedPayloadError)) throw error;
+    const code = operation === "post" ? "ACTOR_INVALID_EVENT" : "ACTOR_NOT_STORABLE";
+    throw new ActorError({ code, ...message.to, reason: error.message });
+  }
+  if (data.length <= POST_BYTES_MAX) return data;
+  const what = operation === "post" ? "the post" : "the input";
+  const reason = `${what} has ${data.length} bytes, and the limit is ${POST_BYTES_MAX}; store large data elsewhere, and post a reference`;
+  throw new ActorError({ code: "ACTOR_TOO_LARGE", ...message.to, reason });
+}

@@ -1,0 +1,117 @@
+/** One reader's progress through the stream of an actor, with which it continues in a new session or on a new host. */
+import type { AnyEventObject } from "xstate";
+import { InvalidOptionError, WrongStateError } from "../../../base/errors.js";
+import { propertyOf } from "../../../base/mishaps.js";
+import { isUint } from "../../../tree/protocol/fields.js";
+import type { StreamChunk, StreamOptions, StreamPosition } from "../../kind/chunks.js";
+import { type Coverage, REPLAY_MS, type StepKey, type StepMark } from "../../shard/steps/step-mark.js";
+import type { StreamItem } from "../../shard/streams/streams.js";
+import type { StreamRequest } from "../messages.js";
+import type { Router } from "../calls/router.js";
+
+export interface ChunkListener {
+  /** No chunk comes twice, and the offsets of a run rise. `bytes` is the size of the encoded chunk. */
+  chunk(chunk: StreamChunk, bytes: number): void;
+  /** A run emits no more. `count` is its number of chunks, or null if the actor's owner does not know the run. */
+  runEnded?(run: string, count: number | null, step?: StepMark): void;
+  /** The actor's owner runs a release without streams. Views still come, and chunks once a newer host has the actor. */
+  unsupported?(error: Error): void;
+}
+
+/** Gets what an actor's owner has kept, at the start of each session. An owner of an older release calls none of this. */
+export interface ReplayListener {
+  /** Returns the step after which the replay begins; null for all that is kept. */
+  replayAfter(): StepKey | null;
+  emitted(events: readonly AnyEventObject[], step: StepMark): void;
+  /** The replay has ended. `step` is that of the current view, or null if the actor is missing. */
+  replayed(coverage: Coverage, step: StepKey | null): void;
+}
+
+/** The positions travel in one message. */
+const RUNS_MAX = 1_000;
+const RUN_LENGTH_MAX = 64;
+
+export class StreamFollower {
+  /** The actor's revision when the reader started, until a host has answered. */
+  startRevision: number | undefined;
+  readonly #router: Router;
+  readonly #listener: ChunkListener;
+  readonly #needsViews: boolean;
+  #replay: ReplayListener | undefined;
+  /** The next offset of each run that has not ended. */
+  readonly #next: Map<string, number>;
+  /** Monotonic time of the start, or of the last item. */
+  #receivedAtMs: number;
+  /** The last session of which it is known whether its host has streams. */
+  #session = "";
+
+  /** @throws InvalidOptionError */
+  constructor(router: Router, listener: ChunkListener, after: StreamOptions["after"], needsViews: boolean) {
+    this.#router = router;
+    this.#listener = listener;
+    this.#needsViews = needsViews;
+    this.#next = new Map(positionsOf(after).map(({ run, offset }) => [run, offset + 1]));
+    this.#receivedAtMs = router.clock.now();
+  }
+
+  /** Call it before the first request. */
+  askForReplay(listener: ReplayListener): void {
+    this.#replay = listener;
+    // An owner of an older release then sends the ended runs that it has.
+    this.#receivedAtMs -= REPLAY_MS;
+  }
+
+  request(): StreamRequest {
+    const missedMs = Math.max(0, this.#router.clock.now() - this.#receivedAtMs);
+    const request = { next: [...this.#next], missedMs, revision: this.startRevision, needsViews: this.#needsViews };
+    return this.#replay === undefined ? request : { ...request, replayAfter: this.#replay.replayAfter() };
+  }
+
+  receive(session: string, item: StreamItem, bytes: number): void {
+    this.#session = session;
+    this.startRevision = undefined;
+    this.#receivedAtMs = this.#router.clock.now();
+    if ("ended" in item) return this.#end(item.ended, item.count, item.step);
+    if ("emitted" in item) return this.#replay?.emitted(item.emitted, item.step);
+    if ("replayed" in item) return this.#replay?.replayed(item.replayed, item.step);
+    if ("known" in item) {
+      for (const run of this.#next.keys()) if (!item.known.includes(run)) this.#end(run, null);
+      return;
+    }
+    if (item.offset < (this.#next.get(item.run) ?? 0)) return;
+    this.#next.set(item.run, item.offset + 1);
+    if (this.#next.size > RUNS_MAX) this.#next.delete(this.#next.keys().next().value as string);
+    this.#listener.chunk(item, bytes);
+  }
+
+  /** Call it before each view. A host that has streams begins a session with an item, and an older one ignores the request. */
+  checkHost(session: string, host: string | null): void {
+    if (session === this.#session) return;
+    this.receive(session, { known: [] }, 0);
+    const text = `${host ?? "a node"} hosts the actor kind ${this.#router.kind} with a release of fractal-tree without streams`;
+    this.#listener.unsupported?.(new WrongStateError(`${text}; update the kind's hosts first`));
+  }
+
+  #end(run: string, count: number | null, step?: StepMark): void {
+    this.#next.delete(run);
+    this.#listener.runEnded?.(run, count, step);
+  }
+}
+
+function positionsOf(after: StreamOptions["after"]): readonly StreamPosition[] {
+  const positions = after === undefined ? [] : [after].flat();
+  if (positions.length <= RUNS_MAX && positions.every(isPosition)) return positions;
+  throw new InvalidOptionError("after", after, `the { run, offset } of a chunk, or a list of at most ${RUNS_MAX}`);
+}
+
+function isPosition(position: unknown): boolean {
+  const [run, offset] = [propertyOf(position, "run"), propertyOf(position, "offset")];
+  return typeof run === "string" && run.length <= RUN_LENGTH_MAX && run.isWellFormed() && isUint(offset);
+}
+
+export function isStreamRequest(request: unknown): boolean {
+  const next = propertyOf(request, "next");
+  if (!Array.isArray(next) || !Number.isFinite(propertyOf(request, "missedMs"))) return false;
+  if (!isUint(propertyOf(request, "revision") ?? 0)) return false;
+  return next.every((each) => Array.isArray(each) && typeof each[0] === "string" && Number.isFinite(each[1]));
+}

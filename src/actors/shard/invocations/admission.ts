@@ -1,0 +1,114 @@
+/**
+ * Decides when one run of an invocation starts: after it has a slot, after the suspects before it, and after its crash
+ * mark is committed. An ordinary run waits for none of these. Call `request` once, and `release` when the run is over.
+ */
+import {
+  interruptionsOf,
+  isMarkedBy,
+  marked,
+  type Suspicion,
+  suspicionOf,
+} from "../../../../machines/actors/interruptions.js";
+import { HEALTHY_MS, type Interruptions, isInvoked, retryOf } from "../../../../machines/actors/progress.js";
+import type { Timer } from "../../../base/time/clock.js";
+import type { ShardContext } from "../context.js";
+import { withMarks } from "./crash-marks.js";
+import type { Isolated } from "./isolation.js";
+import type { SlotHolder } from "./promise-slots.js";
+import type { ActorRecord } from "../steps/record.js";
+import type { Amendment } from "../steps/steps.js";
+
+export interface AdmissionPort {
+  readonly serial: number;
+  readonly isPromise: boolean;
+  post(amendment: Amendment): void;
+  start(): void;
+}
+
+export class Admission implements Isolated, SlotHolder {
+  readonly suspicion: Suspicion | null;
+  readonly #context: ShardContext;
+  readonly #port: AdmissionPort;
+  readonly #incarnation: string;
+  /** Whether the invocation has run before, on a host that did not see it end. */
+  readonly #isRestart: boolean;
+  #isMarked: boolean;
+  #state: "waiting" | "started" | "released" = "waiting";
+  #healthy: Timer | undefined;
+
+  constructor(context: ShardContext, record: ActorRecord, port: AdmissionPort) {
+    const { host } = context;
+    this.#context = context;
+    this.#port = port;
+    this.#incarnation = record.incarnation;
+    this.#isRestart = host.interruptionsMax !== Infinity && retryOf(record, port.serial)?.interruptions !== undefined;
+    this.#isMarked = isMarkedBy(record, port.serial, host);
+    this.suspicion = this.#isRestart ? suspicionOf(interruptionsOf(record, port.serial, host), host) : null;
+  }
+
+  request(): void {
+    const { slots } = this.#context.host;
+    if (this.#isTooLate) this.release();
+    else if (!this.#port.isPromise || slots === null || slots.take(this)) this.granted();
+    else this.#unmark();
+  }
+
+  granted(): void {
+    if (this.#context.host.isolation.enter(this)) this.admit(null);
+    else this.#unmark();
+  }
+
+  admit(turn: Interruptions["turn"]): void {
+    if (!this.#isRestart || this.#isMarked || this.#isTooLate) return this.#start();
+    this.#amend(
+      (before) => marked(before, this.#context.host, turn),
+      () => this.#start(),
+    );
+  }
+
+  survived(): void {
+    this.#amend((before) => marked({ ...before, strikes: 0 }, this.#context.host, null));
+  }
+
+  release(): void {
+    const { host, windDown, clock } = this.#context;
+    if (this.#state === "started" && this.#port.isPromise) windDown.promiseEnded();
+    this.#state = "released";
+    if (this.#healthy !== undefined) clock.clearTimeout(this.#healthy);
+    host.slots?.release(this);
+    host.isolation.leave(this);
+  }
+
+  /** The shard's next owner will start the invocation. */
+  get #isTooLate(): boolean {
+    const { windDown } = this.#context;
+    return this.#port.isPromise ? windDown.hasBegun : windDown.isOver;
+  }
+
+  #start(): void {
+    if (this.#state !== "waiting") return;
+    if (this.#isTooLate) return this.release();
+    const { windDown, clock } = this.#context;
+    this.#state = "started";
+    if (this.#port.isPromise) windDown.promiseStarted();
+    if (this.#isRestart) this.#healthy = clock.setTimeout(() => this.#amend(() => null), HEALTHY_MS);
+    this.#port.start();
+  }
+
+  /** A crash must not count against an invocation that only waits. */
+  #unmark(): void {
+    if (this.#isMarked) this.#amend((before) => before);
+    this.#isMarked = false;
+  }
+
+  /** `change` gets the interruptions without this host's mark. */
+  #amend(change: (before: Interruptions) => Interruptions | null, done?: () => void): void {
+    const context = this.#context;
+    const { serial } = this.#port;
+    const amend = (head: ActorRecord): ActorRecord => {
+      if (head.incarnation !== this.#incarnation || !isInvoked(head, serial) || context.windDown.isOver) return head;
+      return withMarks(context, head, serial, change(interruptionsOf(head, serial, context.host)));
+    };
+    this.#port.post({ type: "amend", amend, done });
+  }
+}

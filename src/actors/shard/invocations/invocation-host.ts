@@ -1,0 +1,33 @@
+/** What the invocations of one kind share on a host, across its shards. */
+import type { Marker } from "../../../../machines/actors/interruptions.js";
+import type { Clock } from "../../../base/time/clock.js";
+import type { ActorKind } from "../../kind/actor-kind.js";
+import { Isolation } from "./isolation.js";
+import { PromiseSlots } from "./promise-slots.js";
+
+/** The node of a host. */
+export interface HostLife {
+  /** Differs between processes. */
+  readonly boot: string;
+  /** True once an orderly stop has begun. Calls through the node may then fail. */
+  readonly isLeaving: boolean;
+  readonly isOver: boolean;
+}
+
+export interface InvocationHost extends Marker {
+  readonly life: HostLife;
+  /** Shared by all kinds of the node. */
+  readonly isolation: Isolation;
+  /** Null without `promisesMax`. */
+  readonly slots: PromiseSlots | null;
+}
+
+const isolations = new WeakMap<HostLife, Isolation>();
+
+export function invocationHost({ settings }: ActorKind, clock: Clock, life: HostLife): InvocationHost {
+  const { interruptionsMax, promisesMax } = settings;
+  const isolation = isolations.get(life) ?? new Isolation(clock);
+  isolations.set(life, isolation);
+  const slots = promisesMax === Infinity ? null : new PromiseSlots(clock, promisesMax);
+  return { host: life.boot, interruptionsMax, life, isolation, slots };
+}

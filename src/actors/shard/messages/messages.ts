@@ -1,0 +1,127 @@
+/** The encoding of a message between actors. The outbox, parked messages and dead letters all hold these bytes. */
+import type { AnyEventObject } from "xstate";
+import { codeOf, textOf } from "../../../base/mishaps.js";
+import type { Meta } from "../../../tree/protocol/messages.js";
+import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
+import { StepFailure } from "../../../tree/statechart/step-failure.js";
+import { eventProblem } from "../../../tree/statechart/view.js";
+import type { Clock } from "../../../base/time/clock.js";
+import type { ActorKind } from "../../kind/actor-kind.js";
+import type { OutgoingMessage } from "../../kind/send-to-actor.js";
+import type { ActorAddress, ActorDeadLetter } from "../../kind/views.js";
+import { CREATION_MARK } from "../../state/posts.js";
+import type { DeadLetter } from "../../state/state.js";
+import { checkId, validateEvent } from "../checks.js";
+
+export interface Message {
+  /** The version of this layout. */
+  readonly format: 1;
+  readonly from: ActorAddress;
+  readonly to: ActorAddress;
+  readonly event: AnyEventObject;
+  readonly sentAtMs: number;
+  /** The headers of the trace in which it was sent. */
+  readonly meta?: Meta | undefined;
+  /** It was stored for an actor that was too new for its host. The host that applies it checks it against the schema. */
+  readonly isUnchecked?: true;
+}
+
+/** A message with the output of its receiver's schema. */
+export interface CheckedMessage {
+  readonly data: Uint8Array;
+  /** Why it is a dead letter, whatever the state of its receiver. */
+  readonly problem: string | null;
+}
+
+export interface EncodedMessage extends ActorAddress {
+  readonly sentAtMs: number;
+  readonly data: Uint8Array;
+  /** Of a command for a hand-off: by how much it changes the number of the open ones. */
+  readonly opens?: number;
+}
+
+/** A dead letter before its commit. */
+export interface Undeliverable extends Pick<DeadLetter, "id" | "data" | "reason"> {
+  /** Given if the same message may be given up again after a crash. */
+  readonly key?: string;
+}
+
+/** @throws StepFailure */
+export function encodeOutgoing(
+  from: ActorAddress,
+  { kind, id, event }: OutgoingMessage,
+  sentAtMs: number,
+  meta: Meta | undefined,
+): EncodedMessage {
+  try {
+    checkId(id);
+    const problem = eventProblem(event);
+    if (problem !== null) throw new Error(problem);
+    const data = encodeMessage({ format: 1, from, to: { kind, id }, event: event as AnyEventObject, sentAtMs, meta });
+    return { kind, id, sentAtMs, data };
+  } catch (thrown) {
+    throw new StepFailure("notStorable", `a message to ${kind} is invalid: ${textOf(thrown)}`);
+  }
+}
+
+/** @throws UnsupportedPayloadError */
+export function encodeMessage(message: Message): Uint8Array {
+  return new Uint8Array(encodePayload(message, "message"));
+}
+
+/** Returns null for bytes that are no message of this layout. */
+export function decodeMessage(data: Uint8Array): Message | null {
+  try {
+    const message = decodePayload(data, "message") as Message;
+    return message.format === 1 && eventProblem(message.event) === null ? message : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Returns the message within a post that creates its actor, or null for other data. Its event has the `input`. */
+export function creationIn(data: Uint8Array): Uint8Array | null {
+  return data[0] === CREATION_MARK ? data.slice(1) : null;
+}
+
+/** When `post` was called. Undefined for a message from an actor. */
+export function postedAtMs(data: Uint8Array): number | undefined {
+  const message = decodeMessage(creationIn(data) ?? data);
+  return message?.from?.kind === "" ? message.sentAtMs : undefined;
+}
+
+export async function checkMessage(
+  { kind, clock }: { readonly kind: ActorKind; readonly clock: Clock },
+  data: Uint8Array,
+): Promise<CheckedMessage> {
+  const message = decodeMessage(data);
+  if (message === null) return { data, problem: "it cannot be read" };
+  if (kind.settings.events === undefined) return { data, problem: null };
+  const event = await validateEvent(kind, message.event, clock);
+  if (typeof event === "string") return { data, problem: event };
+  try {
+    return { data: encodeMessage({ ...message, event }), problem: null };
+  } catch (thrown) {
+    return { data, problem: `the output of the schema cannot be stored: ${textOf(thrown)}` };
+  }
+}
+
+export function markUnchecked(data: Uint8Array): Uint8Array {
+  const message = decodeMessage(data);
+  return message === null ? data : encodeMessage({ ...message, isUnchecked: true });
+}
+
+/** Why a receiver with this limit cannot take the message, or null if it can. */
+export function sizeProblem({ length }: Uint8Array, bytesMax: number): string | null {
+  return length > bytesMax ? `it has ${length} bytes, and the receiver's limit is ${bytesMax}` : null;
+}
+
+/** Whether a delivery failed because a transport on its way does not carry that many bytes. */
+export function isTooLarge(thrown: unknown): boolean {
+  return ["PAYLOAD_TOO_LARGE", "TOO_LARGE_FOR_HOP"].includes(codeOf(thrown));
+}
+
+export function toDeadLetter({ id, data, reason, atMs }: DeadLetter): ActorDeadLetter {
+  const { from = { kind: "", id: "" }, to = { kind: "", id }, event = { type: "" } } = decodeMessage(data) ?? {};
+  return { from, to, event, reason, atMs };
+}

@@ -1,0 +1,61 @@
+/** The latest events of an actor. They stay encoded, because each commit writes all of them and only `explain` reads them. */
+import type { StateValue } from "xstate";
+import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
+import { survey } from "../../../tree/protocol/well-formed.js";
+import { Writer } from "../../../tree/protocol/writer.js";
+import { KEPT_SLAB_BYTES } from "../../../tree/statechart/snapshot-codec.js";
+import type { StepSource } from "../../kind/views.js";
+
+export type Recent = readonly [type: string, source: StepSource, atMs: number, value: StateValue];
+
+export class RecentEvents {
+  readonly count: number;
+  /** The encoded events, the oldest first, without the header of a list. */
+  readonly bytes: Uint8Array;
+
+  constructor(count: number, bytes: Uint8Array) {
+    this.count = count;
+    this.bytes = bytes;
+  }
+}
+
+export const NO_RECENT_EVENTS = new RecentEvents(0, new Uint8Array(0));
+
+const ANY_PAYLOAD = { allowTimestamps: true };
+const writer = new Writer(KEPT_SLAB_BYTES);
+
+export function toRecentEvents(events: readonly Recent[]): RecentEvents {
+  for (const encoded of events.map((event) => encodePayload(event, "the event"))) writer.raw(encoded);
+  return new RecentEvents(events.length, writer.take());
+}
+
+/** Appends an event, whose type must be well-formed, and drops the oldest ones beyond `countMax`. */
+export function withEvent(
+  { count, bytes }: RecentEvents,
+  [type, source, atMs, value]: Recent,
+  countMax: number,
+): RecentEvents {
+  if (countMax === 0) return NO_RECENT_EVENTS;
+  const state = typeof value === "string" && value.isWellFormed() ? value : encodePayload(value, "the state");
+  let start = 0;
+  for (let left = count; left >= countMax; left--) start = survey(bytes, start, ANY_PAYLOAD).end;
+  writer.raw(bytes.subarray(start));
+  writer.list(4);
+  writer.text(type);
+  writer.text(source);
+  writer.number(atMs);
+  if (typeof state === "string") writer.text(state);
+  else writer.raw(state);
+  return new RecentEvents(Math.min(count + 1, countMax), writer.take());
+}
+
+/** Writes the events as one list. */
+export function writeRecentEvents(to: Writer, { count, bytes }: RecentEvents): void {
+  to.list(count);
+  to.raw(bytes);
+}
+
+export function decodeRecentEvents(events: RecentEvents): readonly Recent[] {
+  writeRecentEvents(writer, events);
+  return decodePayload(writer.take(), "the recent events") as Recent[];
+}

@@ -1,0 +1,118 @@
+/** Turns a group of steps into one commit, and decides how many steps fit into it. */
+import { shortened } from "../../../base/mishaps.js";
+import type { HistoryChanges } from "../../state/history.js";
+import type { Commit, DeadLetter, QueueTrim, StoredActor, StoredKey, StoredMessage } from "../../state/state.js";
+import { type ShardContext, wholeNowMs } from "../context.js";
+import { deletionKey } from "./deletion-key.js";
+import { historyChangesOf } from "../history/history-recorder.js";
+import type { EncodedMessage, Undeliverable } from "../messages/messages.js";
+import type { Numbered } from "../messages/outbox-queue.js";
+import type { Outbox } from "../messages/outbox.js";
+import { storePosition } from "../messages/overflow.js";
+import { type ActorRecord, toRow } from "./record.js";
+import { Revision } from "./revision.js";
+import type { OverflowChange, Step, StepOwner } from "./steps.js";
+
+/** The counter that numbers a shard's dead letters. */
+export const DEAD_LETTERS = "deadLetters";
+
+/** What a row, key or message takes besides its content, roughly. */
+const ENTRY_BYTES = 256;
+
+export interface CommitPort {
+  readonly outbox: Outbox;
+  /** Returns the number of the next dead letter. */
+  nextDeadLetter(): number;
+}
+
+export class StepCommit implements Commit {
+  readonly actors: StoredActor[] = [];
+  readonly deletions: string[] = [];
+  readonly keys: StoredKey[] = [];
+  readonly counters = new Map<string, number>();
+  readonly deadLetters: DeadLetter[] = [];
+  readonly messages: StoredMessage[] = [];
+  readonly trims: QueueTrim[] = [];
+  readonly history: HistoryChanges | undefined;
+  /** The messages as the outbox takes them after the commit. */
+  readonly numbered: readonly Numbered[];
+
+  constructor(context: ShardContext, port: CommitPort, steps: readonly Step[]) {
+    const { doneMs, keysMs, deadLettersMs } = context.kind.settings;
+    const nowMs = wholeNowMs(context);
+    const records = new Map<string, ActorRecord | null>();
+    const outgoing: EncodedMessage[] = [];
+    for (const { owner, record, key, input, overflow, messages = [], deadLetters = [] } of steps) {
+      for (const letter of deadLetters) this.#addDeadLetter(port, letter, nowMs, Math.ceil(nowMs + deadLettersMs));
+      if (owner === undefined) continue;
+      if (record !== undefined) records.set(owner.id, record);
+      if (key !== undefined) this.keys.push({ id: owner.id, key, expiresAtMs: Math.ceil(nowMs + keysMs) });
+      if (key !== undefined && input?.type === "delete")
+        this.keys.push({ id: owner.id, key: deletionKey(key), expiresAtMs: Math.ceil(nowMs + keysMs) });
+      if (input?.type === "message") this.counters.set(input.counter, input.sequence);
+      if (overflow !== undefined) this.#addOverflow(owner.id, overflow);
+      for (const message of messages) outgoing.push(message);
+    }
+    records.forEach((record, id) => {
+      if (record === null) this.deletions.push(id);
+      else this.actors.push(toRow(record, Revision.storedWakeOf(record, doneMs)));
+    });
+    this.numbered = port.outbox.number(outgoing, this.counters);
+    for (const { kind, sequence, data } of this.numbered)
+      this.messages.push({ box: "outbox", queue: kind, sequence, data });
+    this.trims.push(...port.outbox.trims());
+    this.history = context.recorder && historyChangesOf(steps);
+  }
+
+  #addOverflow(id: string, { position, appended, isTrimmed }: OverflowChange): void {
+    storePosition(this.counters, id, position);
+    if (appended !== undefined)
+      this.messages.push({ box: "parked", queue: id, sequence: position.last, data: appended });
+    if (isTrimmed !== true) return;
+    const earlier = this.trims.findIndex(({ queue }) => queue === id);
+    this.trims[earlier === -1 ? this.trims.length : earlier] = { box: "parked", queue: id, through: position.taken };
+  }
+
+  #addDeadLetter(port: CommitPort, letter: Undeliverable, atMs: number, expiresAtMs: number): void {
+    const { id, data, reason } = letter;
+    let { key } = letter;
+    if (key === undefined) {
+      const number = port.nextDeadLetter();
+      this.counters.set(DEAD_LETTERS, number);
+      key = `in-${number}`;
+    }
+    this.deadLetters.push({ key, id, data, reason: shortened(reason), atMs, expiresAtMs });
+  }
+}
+
+/** How many of the first steps fit into one commit; at least one. An actor's row counts once, with its latest size. */
+export function countFitting(steps: readonly Step[], stepsMax: number, bytesMax: number): number {
+  if (steps.length === 1) return 1;
+  const sizes = new Map<StepOwner | undefined, number>();
+  let bytes = 0;
+  let count = 0;
+  for (const { owner, record, key, entry, overflow, messages = [], deadLetters = [] } of steps) {
+    if (record !== undefined && record !== null) {
+      const size = bytesOf(record);
+      bytes += size - (sizes.get(owner) ?? 0);
+      sizes.set(owner, size);
+    }
+    const idBytes = 3 * (owner?.id.length ?? 0) + ENTRY_BYTES / 4;
+    if (key !== undefined) bytes += 3 * key.length + idBytes;
+    if (entry !== undefined) bytes += (entry?.bytes ?? 0) + 2 * idBytes;
+    if (overflow !== undefined) bytes += (overflow.appended?.length ?? 0) + 4 * idBytes;
+    for (const { data } of messages) bytes += data.length + ENTRY_BYTES;
+    for (const { data, reason } of deadLetters) bytes += data.length + reason.length + idBytes + ENTRY_BYTES;
+    if (count >= stepsMax || (count > 0 && bytes > bytesMax)) break;
+    count++;
+  }
+  return count;
+}
+
+function bytesOf({ id, snapshot, parked, recent, retries, index, handoffs }: ActorRecord): number {
+  let bytes = 3 * id.length + snapshot.length + recent.bytes.length + ENTRY_BYTES * (1 + 2 * retries.length);
+  for (const { name } of handoffs) bytes += 3 * name.length + ENTRY_BYTES / 2;
+  for (const data of parked) bytes += data.length;
+  for (const name in index) bytes += name.length + String(index[name]).length;
+  return bytes;
+}

@@ -1,0 +1,97 @@
+/** What follows a failed timer, message or invocation: a retry with backoff, and after the last attempt a pause. */
+import { handoffOf, retryOf } from "../../../../machines/actors/progress.js";
+import type { StoredError } from "../../../../machines/state/stored-error.js";
+import { retryDelayMs } from "../../../../machines/workflows/retry.js";
+import { shortened, toError } from "../../../base/mishaps.js";
+import { retryHintsOf, toStoredError } from "../../../tree/protocol/stored-error.js";
+import type { StepFailure } from "../../../tree/statechart/step-failure.js";
+import { type ShardContext, wholeNowMs } from "../context.js";
+import type { ActorRecord } from "./record.js";
+import type { Cause } from "./steps.js";
+
+export interface Failing {
+  readonly cause: "timer" | "message" | "invocation";
+  readonly serial: number;
+  /** The event's type, or the invocation's name. */
+  readonly name: string;
+  /** What the machine was given. For an invocation that has failed by itself, that is its error event. */
+  readonly step: Cause;
+}
+
+/** Each retry is stored with the actor, so it keeps only the beginning of the error. */
+const RETRY_MESSAGE_LENGTH_MAX = 200;
+
+/** Returns the record with the failure counted, and paused if no attempt is left. */
+export function afterFailure(
+  context: ShardContext,
+  record: ActorRecord,
+  failing: Failing,
+  failure: StepFailure,
+): ActorRecord {
+  const { cause, serial } = failing;
+  const error = errorOf(failure);
+  const failures = (retryOf(record, serial)?.failures ?? 0) + 1;
+  const policy = context.kind.settings.retry;
+  const hinted = { name: "", message: "", ...retryHintsOf(failure.thrown) };
+  const delayMs = retryDelayMs(policy, { error: hinted, failures, random: context.random() });
+  const atMs = wholeNowMs(context);
+  const brief = {
+    ...(error.name !== undefined && { name: error.name }),
+    message: shortened(error.message, RETRY_MESSAGE_LENGTH_MAX),
+  };
+  const retry = { serial, failures, retryAtMs: atMs + Math.max(1, delayMs ?? 0), error: brief, isStarted: false };
+  const retries = [...record.retries.filter((each) => each.serial !== serial), retry];
+  if (delayMs !== null) return { ...record, retries };
+  const reason = shortened(
+    `${describe(failing)} failed ${failures === 1 ? "once" : `${failures} times`}: ${error.message}`,
+  );
+  return { ...record, retries, pause: { cause, serial, reason, atMs, error } };
+}
+
+/** Leaves out the error's details, since a row that cannot be encoded would fail the commits of other actors. */
+function errorOf(failure: StepFailure): StoredError {
+  if (failure.problem !== "threw") return { message: shortened(failure.message) };
+  const { name, message, code, stack } = toStoredError(failure.thrown);
+  const fields = Object.entries({ name, code, stack }).flatMap(([key, text]) =>
+    text === undefined ? [] : [[key, shortened(text)] as const],
+  );
+  return { ...Object.fromEntries(fields), message: shortened(message) };
+}
+
+function describe(failing: Failing): string {
+  const { cause, name, step } = failing;
+  const what = `the ${cause} ${shortened(name, 100)}`;
+  if (cause !== "invocation" || isInvocationError(failing)) return what;
+  return `the step for ${step.event.type.startsWith("xstate.done.") ? "the result" : "an event"} of ${what}`;
+}
+
+function isInvocationError({ step }: Failing): boolean {
+  return step.event.type.startsWith("xstate.error.");
+}
+
+/** An invocation that has failed by itself has a failed span already. */
+export function traceFailure({ tracing }: ShardContext, id: string, failing: Failing, failure: StepFailure): void {
+  if (!isInvocationError(failing)) tracing?.failedStep(id, failing.step, failure.thrown ?? failure);
+}
+
+export function reportFailure(context: ShardContext, id: string, failing: Failing, failure: StepFailure): void {
+  const err = failure.problem === "threw" ? toError(failure.thrown) : failure;
+  const text = `${describe(failing)} failed, and will be retried`;
+  context.logger.warn({ event: "actor.retrying", kind: context.kind.name, id, err }, text);
+  context.observer.count?.("retry");
+}
+
+/** Returns why an actor is paused, and the remedy. */
+export function describePause(record: ActorRecord): string {
+  const handoff = handoffOf(record, record.pause?.serial ?? 0);
+  const retry = handoff === undefined ? "" : `retry the ${handoff.type} ${handoff.id} if it has failed, `;
+  return `${record.pause?.reason}; fix the cause, ${retry}then call resume`;
+}
+
+export function reportPause({ kind, logger, observer }: ShardContext, record: ActorRecord): void {
+  const { id, pause } = record;
+  const text = `actor ${kind.name} ${JSON.stringify(shortened(id, 80))} is paused: ${describePause(record)}`;
+  logger.error({ event: "actor.paused", kind: kind.name, id, cause: pause?.cause }, text);
+  observer.count?.("pause");
+  observer.incident?.(text);
+}

@@ -1,0 +1,267 @@
+/**
+ * One lease of this process: renewed by itself while anything depends on it.
+ *
+ * UL1. Its signal aborts before anybody else can have what is held by it, and at once when the host says that it is gone.
+ * UL2. Proposals are numbered, and repeated under the same number until they are answered. None outlives the lease,
+ *      except those of `proposeLate`.
+ */
+import { HeldLease, type LeaseState } from "../../../machines/leases/held-lease.js";
+import type { Seen, Told } from "../../../machines/leases/lease-tables.js";
+import { LeaseLostError } from "../../base/errors.js";
+import { guardedController } from "../../base/guarded-signal.js";
+import { callUser, surface } from "../../base/mishaps.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { onAbort } from "../../base/shared-listeners.js";
+import { Alarm } from "../../base/time/alarm.js";
+import type { Asked, Gone, Opened, Outcome, Proposal } from "../host/host-contract.js";
+import type { FlowWindow } from "./flow-window.js";
+import type { HostCalls } from "./host-calls.js";
+import { Proposals, type ProposeOptions, type Sent } from "./proposals.js";
+
+export interface UsedLeasePort {
+  readonly node: Endpoint;
+  readonly calls: HostCalls;
+  readonly window: FlowWindow;
+  /** Aborts when the node ends. */
+  readonly signal: AbortSignal;
+  /** Something that this process waits for has happened. */
+  notified(notice: Told): void;
+}
+
+export class UsedLease {
+  readonly name: string;
+  readonly #port: UsedLeasePort;
+  readonly #held: HeldLease;
+  /** What its users see. */
+  readonly #abort = guardedController("a lease");
+  /** Ends what is under way. */
+  readonly #over = new AbortController();
+  readonly #alarm: Alarm;
+  readonly #listeners = new Set<(state: LeaseState) => void>();
+  readonly #proposals: Proposals;
+  /** Sends the proposals of `proposeLate`; created when the first one comes. */
+  #late: Proposals | null = null;
+  #lateAnswered: Promise<unknown> = Promise.resolve();
+  /** True once the host is known to have ended the lease, or it was given back. */
+  #isEnded = false;
+  /** The number of the latest notice. */
+  #told = 0;
+  #outcomes = 0;
+  #notices = 0;
+  #uses = 0;
+  /** Called when nothing depends on it any more. */
+  #unused = (): void => {};
+  #isRenewing = false;
+  #state: LeaseState = "held";
+
+  constructor(port: UsedLeasePort, { lease, leaseMs }: Opened, sentMs: number) {
+    this.name = lease;
+    this.#port = port;
+    this.#proposals = this.#newProposals(this.#over.signal, 0);
+    this.#held = new HeldLease(leaseMs, sentMs);
+    this.#alarm = new Alarm({ clock: port.node.clock, wake: (nowMs) => this.#wake(nowMs) });
+    this.#alarm.coverUntil(this.#held.renewAtMs);
+    // With one listener that stays, none is added to these signals and removed again for each request.
+    for (const { signal } of [this.#abort, this.#over]) onAbort(signal, () => {});
+  }
+
+  /** Aborts when others may have what is held by it, or are to get it soon. */
+  get signal(): AbortSignal {
+    this.#look(this.#port.node.clock.now());
+    return this.#abort.signal;
+  }
+
+  /** As it is at this moment, also before any timer could tell. */
+  get state(): LeaseState {
+    this.#look(this.#port.node.clock.now());
+    return this.#state;
+  }
+
+  /** How long its host keeps it without a word, milliseconds. */
+  get leaseMs(): number {
+    return this.#held.leaseMs;
+  }
+
+  /** The size at which a batch of requests should end: it suits the link's speed, and fits into a message. */
+  get batchBytes(): number {
+    const { node, window } = this.#port;
+    return Math.min(window.sizeBytes, (coreOf(node)?.maxBodyBytes() ?? Infinity) / 2);
+  }
+
+  onState(listener: (state: LeaseState) => void): () => void {
+    const call = (state: LeaseState): void => listener(state);
+    this.#listeners.add(call);
+    return () => this.#listeners.delete(call);
+  }
+
+  get isUsed(): boolean {
+    return this.#uses > 0;
+  }
+
+  /** Something depends on it until the returned function is called; at the node's end that is waited for. */
+  use(): () => void {
+    let isUsing = true;
+    this.#uses++;
+    return () => {
+      if (isUsing && --this.#uses === 0) this.#unused();
+      isUsing = false;
+    };
+  }
+
+  /** As `use`, for what needs no work to be given back: it ends with the signal at the latest. */
+  keep(): () => void {
+    const unuse = this.use();
+    const forget = onAbort(this.signal, unuse);
+    return () => {
+      forget();
+      unuse();
+    };
+  }
+
+  /** @throws LeaseLostError; and what keeps the host from deciding it */
+  propose(asked: Asked, options?: ProposeOptions): Promise<Outcome> {
+    if (this.#late !== null) return Promise.reject(this.#over.signal.reason as Error);
+    return this.#proposals.add(asked, options); // UL2
+  }
+
+  /**
+   * Like `propose`, but also after the lease has expired by this process's clock, for example after a blocked event loop.
+   * The host decides it unless the lease has ended in the log. Use it only for results that the machine fences by a token.
+   * A proposal in flight when the lease expires is sent again under a new number, so it must be safe to repeat.
+   *
+   * @throws LeaseLostError if the host has ended the lease
+   */
+  proposeLate(asked: Asked): Promise<Outcome> {
+    const outcome = this.state === "lost" ? this.#addLate(asked) : this.#proposeOrLate(asked);
+    this.#lateAnswered = Promise.allSettled([this.#lateAnswered, outcome]).then(() => null);
+    return outcome;
+  }
+
+  /** Resolves once the proposals of `proposeLate` are answered. Opening the next lease ends this one in the log. */
+  lateAnswered(): Promise<unknown> {
+    return this.#lateAnswered;
+  }
+
+  #proposeOrLate(asked: Asked): Promise<Outcome> {
+    return this.propose(asked).catch((error: unknown) => {
+      if (this.state !== "lost") throw error;
+      return this.#addLate(asked);
+    });
+  }
+
+  #addLate(asked: Asked): Promise<Outcome> {
+    if (this.#isEnded) return Promise.reject(this.#over.signal.reason as Error);
+    this.#late ??= this.#newProposals(this.#port.signal, this.#proposals.latest);
+    return this.#late.add(asked);
+  }
+
+  #newProposals(signal: AbortSignal, latest: number): Proposals {
+    const send = (proposals: readonly Proposal[], knownBelow: number) => this.#send(proposals, knownBelow, signal);
+    return new Proposals({ clock: this.#port.node.clock, window: this.#port.window, signal, send }, latest);
+  }
+
+  /** The host tells something, maybe again. */
+  tell(notices: readonly Told[]): void {
+    for (const notice of notices) {
+      if (notice.number <= this.#told || this.state === "lost") continue;
+      this.#told = notice.number;
+      this.#notices++;
+      this.#port.notified(notice);
+    }
+  }
+
+  /** Renews the lease now. The answer has the notices that the host cannot deliver to a node that takes no commands. */
+  async fetchNotices(): Promise<void> {
+    if (this.state !== "lost") await this.#renew();
+  }
+
+  /** Its users are to end what they do. Resolves when they have given all back, or the signal aborts. */
+  async retire(reason: Error, signal: AbortSignal): Promise<void> {
+    this.#abort.abort(reason);
+    if (!this.isUsed || signal.aborted) return;
+    await new Promise<void>((resolve) => {
+      this.#unused = resolve;
+      onAbort(signal, resolve);
+    });
+  }
+
+  /** It is not to be used any more. */
+  end(why: string): void {
+    this.#isEnded = true;
+    this.#held.end();
+    this.#look(this.#port.node.clock.now(), why);
+  }
+
+  async #send(proposals: readonly Proposal[], knownBelow: number, signal: AbortSignal): Promise<Sent> {
+    const { calls } = this.#port;
+    const proposed = () => ({ lease: this.name, proposals, knownBelow, told: this.#told, seen: this.#seen });
+    const { answer, sentMs, isRepeated } = await calls.untilAnswered(calls.contract.propose, proposed, { signal });
+    this.#answered(answer, sentMs);
+    if (answer.status === "gone") throw this.#over.signal.reason;
+    signal.throwIfAborted();
+    const { outcomes } = answer;
+    for (const outcome of outcomes) if ("isKept" in outcome) this.#outcomes++;
+    return { outcomes, isRepeated };
+  }
+
+  get #seen(): Seen {
+    return [this.#outcomes, this.#notices];
+  }
+
+  #answered(answer: Gone | { readonly status: "decided" | "renewed" }, sentMs: number): void {
+    const nowMs = this.#port.node.clock.now();
+    if (answer.status === "gone") return this.end(answer.why ?? "its host has ended its lease");
+    this.#held.answered(sentMs, nowMs);
+    this.#look(nowMs);
+  }
+
+  /** Returns when to look again. */
+  #wake(nowMs: number): number {
+    this.#look(nowMs);
+    if (this.#state === "lost") return Infinity;
+    if (nowMs >= this.#held.renewAtMs && !this.#isRenewing) {
+      // Nobody needs it: the next one who does gets another.
+      if (!this.isUsed && this.#proposals.isEmpty) {
+        this.end("nothing was held by it");
+        return Infinity;
+      }
+      void this.#renew();
+    }
+    return this.#isRenewing ? this.#held.changesAtMs(nowMs) : this.#held.renewAtMs;
+  }
+
+  async #renew(): Promise<void> {
+    this.#isRenewing = true;
+    try {
+      const { calls } = this.#port;
+      const renewal = () => ({ lease: this.name, told: this.#told, seen: this.#seen, wantedMs: calls.leaseMs });
+      const options = { signal: this.#over.signal, urgent: true };
+      const { answer, sentMs } = await calls.untilAnswered(calls.contract.renew, renewal, options);
+      this.#answered(answer, sentMs);
+      if (answer.status === "renewed") {
+        this.#held.lengthened(answer.leaseMs);
+        this.tell(answer.notices);
+      }
+    } catch (error) {
+      if (!this.#over.signal.aborted) this.end(`it could not be renewed: ${String(error)}`);
+    }
+    this.#isRenewing = false;
+    if (this.#state !== "lost") this.#alarm.coverUntil(this.#held.renewAtMs);
+  }
+
+  #look(nowMs: number, why = "its host has not answered for a whole lease"): void {
+    const state = this.#held.stateAt(nowMs);
+    if (state === this.#state) return;
+    this.#state = state;
+    if (state === "lost") {
+      this.#alarm.stop();
+      const error = new LeaseLostError(this.#port.node.path, why);
+      this.#abort.abort(error); // UL1
+      this.#over.abort(error);
+    }
+    for (const listener of this.#listeners) {
+      callUser(listener, state, (thrown) => surface(thrown, "a listener of a lease failed"));
+    }
+  }
+}

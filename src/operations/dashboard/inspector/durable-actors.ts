@@ -1,0 +1,186 @@
+/** Reads a sample of durable actors for the inspector. An actor is asked for its events only when its revision has changed. */
+import { actors } from "../../../actors/cluster/actors.js";
+import type { ActorsOf } from "../../../actors/cluster/api.js";
+import { assertKindName } from "../../../actors/kind/actor-kind.js";
+import type { ActorView } from "../../../actors/kind/views.js";
+import { InvalidOptionError } from "../../../base/errors.js";
+import { codeOf, textOf } from "../../../base/mishaps.js";
+import { LIST_KINDS } from "../../../tree/node/directory/protocol.js";
+import { disclose, type PayloadPolicy } from "../../observe/payloads.js";
+import type { Source } from "../../observe/source.js";
+import { list } from "../../../base/option-checks.js";
+import { pathBelow } from "../../../tree/protocol/path.js";
+import { allowedValue } from "./node-machines.js";
+import type { UserMachineNews, UserSnapshot } from "./user-machines.js";
+
+export interface DurablePlan {
+  readonly path: string;
+  readonly actorsMax: number;
+  /** Kinds and `kind/id`s; absent for all kinds. */
+  readonly durableActors?: readonly string[];
+  readonly payloads: PayloadPolicy;
+}
+
+/** A kind, with an id if one actor of it is meant. */
+type Selection = readonly [kind: string, id?: string];
+
+interface Found extends Pick<ActorView, "id" | "revision" | "version" | "createdAtMs"> {
+  readonly kind: string;
+}
+
+const SAMPLE = 10;
+const READ_EVERY_MS = 1_000;
+const KINDS_EVERY_MS = 5_000;
+
+/** @throws InvalidOptionError, InvalidPathError */
+export function checkSelection(names: readonly string[]): readonly string[] {
+  for (const name of list("durableActors", names)) {
+    if (typeof name !== "string" || name.endsWith("/")) {
+      throw new InvalidOptionError("durableActors", name, 'a list such as ["order", "door/front"]');
+    }
+    assertKindName("durableActors", selectionOf(name)[0]);
+  }
+  return [...names];
+}
+
+/** Whether a recorded call is one of those with which tools read actors. They would crowd out all other messages. */
+export function isOwnRead(name = ""): boolean {
+  return name === LIST_KINDS || /^ft\.actor\..*\.(?:list|get|explain|describe)$/.test(name);
+}
+
+export class DurableActors {
+  readonly #source: Pick<Source, "endpoint" | "within">;
+  readonly #plan: DurablePlan;
+  /** By their ids in the inspector. */
+  #shown = new Map<string, Found>();
+  #kinds: readonly string[] = [];
+  #kindsAtMs = -Infinity;
+  #readAtMs = -Infinity;
+  #problem = "";
+
+  constructor(source: Pick<Source, "endpoint" | "within">, plan: DurablePlan) {
+    this.#source = source;
+    this.#plan = plan;
+  }
+
+  get ids(): readonly string[] {
+    return [...this.#shown.keys()];
+  }
+
+  /** For the inspector's status line. */
+  get notes(): readonly string[] {
+    const notes = [this.#shown.size > 0 ? `Durable actors shown: ${this.#shown.size}` : "", this.#problem];
+    return notes.filter((note) => note !== "");
+  }
+
+  /** Never rejects. The actors of a kind that cannot be read stay as they were. */
+  async read(): Promise<UserMachineNews[]> {
+    const nowMs = this.#source.endpoint.clock.now();
+    if (nowMs - this.#readAtMs < READ_EVERY_MS) return [];
+    this.#readAtMs = nowMs;
+    this.#problem = "";
+    const selections = this.#plan.durableActors?.map(selectionOf) ?? (await this.#hostedKinds(nowMs));
+    const found = (await Promise.all(selections.map((each) => this.#find(each)))).flat();
+    const chosen = [...new Map(found.map((actor) => [idOf(actor), actor])).values()].slice(0, this.#plan.actorsMax);
+    const before = this.#shown;
+    this.#shown = new Map();
+    const news = await Promise.all(chosen.map((actor) => this.#follow(actor, before.get(idOf(actor)))));
+    return news.filter((each) => each !== null);
+  }
+
+  async #hostedKinds(nowMs: number): Promise<Selection[]> {
+    if (nowMs - this.#kindsAtMs >= KINDS_EVERY_MS) {
+      this.#kindsAtMs = nowMs;
+      try {
+        const kinds = await actors(this.#source.endpoint).kinds(this.#source.within);
+        const inSubtree = kinds.filter(({ hosts }) =>
+          hosts.some(({ path }) => pathBelow(this.#plan.path, path) !== null),
+        );
+        this.#kinds = inSubtree.map(({ kind }) => kind);
+      } catch (error) {
+        // A root of an older release has no actors.
+        if (codeOf(error) !== "WRONG_STATE") this.#failed(error);
+      }
+    }
+    return this.#kinds.map((kind) => [kind]);
+  }
+
+  /** An actor that has left the sample is read once more, so that its last events are shown. */
+  async #find([kind, id]: Selection): Promise<Found[]> {
+    const { within } = this.#source;
+    const known = [...this.#shown.values()].filter((each) => each.kind === kind && (id ?? each.id) === each.id);
+    try {
+      const handle = this.#handleOf(kind);
+      const listed = id === undefined ? await handle.list({ ...within, status: "active", limit: SAMPLE }) : [];
+      const others =
+        id === undefined ? known.filter((each) => !listed.some((actor) => actor.id === each.id)) : [{ id }];
+      const views = await Promise.all(others.map((each) => handle.get(each.id, within)));
+      if (id !== undefined && views[0] === null) this.#problem = `there is no ${kind} ${id}`;
+      const isWanted = (view: ActorView): boolean =>
+        id !== undefined || (view.status !== "active" && !known.some((each) => isSame(each, { ...view, kind })));
+      const wanted = views.filter((view) => view !== null).filter(isWanted);
+      return [...listed, ...wanted].map((actor) => foundOf(kind, actor));
+    } catch (error) {
+      this.#failed(error);
+      return known;
+    }
+  }
+
+  async #follow(actor: Found, before: Found | undefined): Promise<UserMachineNews | null> {
+    const id = idOf(actor);
+    if (before !== undefined) this.#shown.set(id, before);
+    if (before !== undefined && isSame(before, actor)) return null;
+    try {
+      const { within } = this.#source;
+      const handle = this.#handleOf(actor.kind);
+      const now = await handle.explain(actor.id, within);
+      const chart = before?.version === now.version ? null : await handle.describe(within);
+      const unseen = now.revision - (before?.createdAtMs === now.createdAtMs ? before.revision : 0);
+      const snapshot = this.#snapshot(now, now.pause?.reason);
+      const steps = (unseen > 0 ? now.recentEvents.slice(-unseen) : []).map(
+        ({ type, source, atMs, value }, place, all) => ({
+          atMs,
+          event: { type, source },
+          // Only the latest context is stored.
+          snapshot: place === all.length - 1 ? snapshot : { status: "active", value, context: {} },
+        }),
+      );
+      this.#shown.set(id, foundOf(actor.kind, now));
+      return disclose({ id, parent: this.#plan.path, chart, snapshot, steps }, this.#plan.payloads);
+    } catch (error) {
+      this.#failed(error);
+      return null;
+    }
+  }
+
+  /** XState has no status for a paused actor, so it is shown as one with an error. */
+  #snapshot({ status, value, context }: ActorView, pauseReason = ""): UserSnapshot {
+    const shown = { status, value, context: allowedValue(context, this.#plan.payloads) ?? {} };
+    return status === "paused" ? { ...shown, status: "error", error: `paused: ${pauseReason}` } : shown;
+  }
+
+  #handleOf(kind: string): ActorsOf {
+    return actors(this.#source.endpoint).of(kind);
+  }
+
+  #failed(error: unknown): void {
+    this.#problem = `durable actors cannot be read: ${disclose(textOf(error), false)}`;
+  }
+}
+
+function selectionOf(name: string): Selection {
+  const slash = name.indexOf("/");
+  return slash < 0 ? [name] : [name.slice(0, slash), name.slice(slash + 1)];
+}
+
+function foundOf(kind: string, { id, revision, version, createdAtMs }: Omit<Found, "kind">): Found {
+  return { kind, id, revision, version, createdAtMs };
+}
+
+function idOf({ kind, id }: Found): string {
+  return `actor:${kind}/${id}`;
+}
+
+function isSame(one: Found, other: Found): boolean {
+  return one.id === other.id && one.revision === other.revision && one.createdAtMs === other.createdAtMs;
+}

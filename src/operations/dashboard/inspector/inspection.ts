@@ -1,0 +1,157 @@
+/** Follows a subtree for all browsers at once. In each round it asks every shown node what it has recorded since the last. */
+import { textOf } from "../../../base/mishaps.js";
+import type { Endpoint } from "../../../tree/node/node.js";
+import type { TreeRow, TreeView } from "../../../tree/node/view/tree-view.js";
+import { disclose } from "../../observe/payloads.js";
+import { readSequence, type Sequence } from "../../observe/sequence.js";
+import { runsMachine } from "../../observe/words.js";
+import { Actors, type InspectionEvent } from "./actors.js";
+import { DurableActors, type DurablePlan, isOwnRead } from "./durable-actors.js";
+import { interleave, type Witnessed } from "./interleave.js";
+import { machineIdOf, NodeMachines } from "./node-machines.js";
+import { UserMachines } from "./user-machines.js";
+
+export interface InspectionPlan extends DurablePlan {
+  readonly heartbeats: boolean;
+}
+
+/** What a browser is sent. */
+export interface InspectionNews {
+  readonly events: readonly InspectionEvent[];
+  /** What is shown, and what is not, for people. */
+  readonly status: string;
+}
+
+/** A node that is silent holds up a round for so long. */
+const ANSWER_MS = 2_000;
+const HISTORY_MAX = 2_000;
+/** So many messages of unknown nodes are kept: a child speaks before the view of the tree has it. */
+const EARLY_EVENTS_MAX = 200;
+
+export class Inspection {
+  readonly #endpoint: Endpoint;
+  readonly #plan: InspectionPlan;
+  readonly #actors: Actors;
+  readonly #machines: UserMachines;
+  readonly #nodeMachines: NodeMachines;
+  readonly #durable: DurableActors;
+  readonly #closed = new AbortController();
+  readonly #cursors = new Map<string, { readonly recording: string; readonly after: number }>();
+  #view: TreeView | null = null;
+  #history: readonly InspectionEvent[] = [];
+  #early: readonly Witnessed[] = [];
+  #status = "Reading the tree…";
+
+  constructor(endpoint: Endpoint, plan: InspectionPlan) {
+    this.#endpoint = endpoint;
+    this.#plan = plan;
+    this.#actors = new Actors(plan.path, () => endpoint.clock.wallNow());
+    this.#machines = new UserMachines((...fields) => this.#actors.head(...fields));
+    const source = { endpoint, within: { timeoutMs: ANSWER_MS, signal: this.#closed.signal } };
+    this.#nodeMachines = new NodeMachines(source, plan.payloads);
+    this.#durable = new DurableActors(source, plan);
+  }
+
+  /** All that a browser needs which has had no round. */
+  replay(): InspectionNews {
+    return {
+      events: [...this.#actors.replay(this.#history), ...this.#machines.replay(this.#history)],
+      status: this.#status,
+    };
+  }
+
+  /** Never rejects: the status tells what went wrong. */
+  async round(): Promise<InspectionNews> {
+    try {
+      this.#view ??= await this.#endpoint.followTree(this.#plan.path, { signal: this.#closed.signal });
+      const { rows } = this.#view;
+      const chosen = this.#choose(rows);
+      const [answers, machines] = await Promise.all([
+        Promise.all(chosen.map((row) => this.#ask(row))),
+        this.#readMachines(chosen),
+      ]);
+      const events = [...this.#take(answers), ...machines];
+      this.#history = [...this.#history, ...events].slice(-HISTORY_MAX);
+      return { events, status: (this.#status = [statusOf(answers, rows.size), ...this.#durable.notes].join(" · ")) };
+    } catch (error) {
+      return { events: [], status: (this.#status = `${this.#plan.path} cannot be read: ${textOf(error)}`) };
+    }
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  /** Nodes that are shown stay; free places go to those nearest to the top. */
+  #choose(rows: TreeView["rows"]): readonly TreeRow[] {
+    const shown = this.#actors.paths.flatMap((path) => rows.get(path) ?? []);
+    if (shown.length >= Math.min(rows.size, this.#plan.actorsMax)) return shown;
+    const byDepth = [...rows.values()].toSorted((one, other) => depthOf(one) - depthOf(other));
+    return [...new Set([...shown, ...byDepth])].slice(0, this.#plan.actorsMax);
+  }
+
+  async #ask(row: TreeRow): Promise<Answer> {
+    const { path, link } = row;
+    const { heartbeats, payloads } = this.#plan;
+    if (link !== "alive" && link !== "opening") return { row };
+    try {
+      const cursor = this.#cursors.get(path) ?? { recording: "", after: 0 };
+      const source = { endpoint: this.#endpoint, within: { timeoutMs: ANSWER_MS, signal: this.#closed.signal } };
+      const sequence = disclose(await readSequence(source, { path, heartbeats, ...cursor }), payloads);
+      const last = sequence.events.at(-1);
+      if (last !== undefined) this.#cursors.set(path, { recording: sequence.recording, after: last.number });
+      return { row, sequence };
+    } catch (error) {
+      return { row, problem: `${path} does not answer: ${textOf(error)}` };
+    }
+  }
+
+  /** A machine stays while its node is shown, also while the node restarts and serves nothing. */
+  async #readMachines(rows: readonly TreeRow[]): Promise<readonly InspectionEvent[]> {
+    const machines = this.#machines;
+    const paths = rows.filter((row) => runsMachine(row) || machines.has(machineIdOf(row.path))).map(({ path }) => path);
+    const news = await Promise.all([this.#nodeMachines.read(paths), this.#durable.read()]);
+    const shown = new Set([...paths.map(machineIdOf), ...this.#durable.ids]);
+    return [...news.flat().flatMap((each) => machines.show(each)), ...machines.keepOnly(shown)];
+  }
+
+  /** An actor is introduced before its first event, and removed after its last. */
+  #take(answers: readonly Answer[]): readonly InspectionEvent[] {
+    const actors = this.#actors;
+    const gone = new Set(actors.paths);
+    const show = ({ row, sequence }: Answer) => actors.show(row, sequence?.snapshot);
+    const introduced = answers.filter(({ row }) => !gone.delete(row.path)).flatMap(show);
+    const sequences = answers.map(
+      ({ row: { path }, sequence }) =>
+        sequence?.events.filter(({ name }) => !isOwnRead(name)).map((event) => ({ path, event })) ?? [],
+    );
+    const told = this.#tell([...this.#early, ...interleave(sequences)]);
+    for (const path of gone) this.#cursors.delete(path);
+    return [...introduced, ...told, ...answers.flatMap(show), ...[...gone].map((path) => actors.remove(path))];
+  }
+
+  #tell(events: readonly Witnessed[]): readonly InspectionEvent[] {
+    const told = events.map((each) => this.#actors.tell(each));
+    this.#early = events.filter((_, place) => told[place] === null).slice(-EARLY_EVENTS_MAX);
+    return told.flatMap((each) => each ?? []);
+  }
+}
+
+interface Answer {
+  readonly row: TreeRow;
+  readonly sequence?: Sequence;
+  readonly problem?: string;
+}
+
+function depthOf({ path }: TreeRow): number {
+  return path.split(".").length;
+}
+
+function statusOf(answers: readonly Answer[], nodes: number): string {
+  const skipped = answers.reduce((sum, { sequence }) => sum + (sequence?.skipped ?? 0), 0);
+  return [
+    `Nodes: ${answers.length}${nodes > answers.length ? ` of ${nodes}; inspect a subtree to see the others` : ""}`,
+    ...(skipped > 0 ? [`${skipped} events came too fast and were left out`] : []),
+    ...answers.flatMap(({ problem }) => problem ?? []).slice(0, 1),
+  ].join(" · ");
+}

@@ -1,0 +1,27 @@
+/** Bundles the page into the module dist/dashboard/files.js, with the licences of the libraries that go into it. */
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename } from "node:path";
+import { build } from "esbuild";
+
+const { metafile, outputFiles } = await build({
+  entryPoints: [
+    "src/operations/dashboard/ui/app.tsx",
+    "src/operations/dashboard/ui/inspector.ts",
+    "src/operations/dashboard/ui/graph-layout.ts",
+    "src/operations/dashboard/ui/icon.svg",
+  ],
+  outdir: "dist/dashboard",
+  bundle: true,
+  minify: true,
+  format: "esm",
+  target: "es2023",
+  loader: { ".svg": "copy" },
+  metafile: true,
+  write: false,
+});
+const files = Object.fromEntries(outputFiles.map(({ path, text }) => [basename(path), text]));
+mkdirSync("dist/dashboard", { recursive: true });
+writeFileSync("dist/dashboard/files.js", `export const files = ${JSON.stringify(files)};\n`);
+const folders = Object.keys(metafile.inputs).flatMap((file) => /.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? []);
+const licences = [...new Set(folders)].map((folder) => `${folder}\n\n${readFileSync(`${folder}/LICENSE`, "utf8")}`);
+writeFileSync("dist/dashboard/LICENSES.txt", licences.join("\n"));

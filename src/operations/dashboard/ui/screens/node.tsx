@@ -1,0 +1,139 @@
+/** One node: what its parent knows of it, what it says itself, and what can be done to it. */
+import "./node.css";
+import type { NodeAction, NodeDetail } from "../../../../tree/node/operating/node-operations.js";
+import type { TreeRow } from "../../../../tree/node/view/tree-view.js";
+import { epochText, isOfApplication, runsMachine } from "../../../observe/words.js";
+import { useReading } from "../api.js";
+import { duration } from "../format.js";
+import { ActionButton } from "../parts/action.js";
+import { Badge, Card, Facts, Heading, Notice, Stats } from "../parts/layout.js";
+import { Ancestors, StateBadge, titled } from "../parts/node-state.js";
+import { Explanation, Loaded } from "../parts/reading.js";
+import { href, type Route } from "../router.js";
+import { tree } from "../tree.js";
+import { Locks } from "./agreement.js";
+import { CommandButton } from "./command-form.js";
+import { Calls, Children, Events } from "./node-lists.js";
+import { NodeSequence } from "./node-sequence.js";
+import { Statechart } from "./statechart.js";
+
+const MEANINGS: Readonly<Record<NodeAction, string>> = {
+  hold: "New commands wait until the node is released, or until their deadlines. Running commands continue.",
+  release: "Waiting commands start.",
+  recover: "The node tries to reconnect to its missing children.",
+  drain: "The node finishes what it has accepted, and rejects new calls until it is restarted.",
+  restart:
+    "Its supervisor stops the node gracefully and starts it again. All nodes below it stop too, including those that it did not start.",
+};
+
+export function NodeScreen({ id: path }: Route) {
+  const live = useReading("node", { path });
+  const row = tree.value.entries.get(path)?.row;
+  const detail = live.value?.detail ?? null;
+  return (
+    <>
+      <Heading
+        title={path || "Node"}
+        note={
+          <>
+            {row && <StateBadge row={row} />}
+            {row?.held && <Badge tone="warning">Held</Badge>}
+            {row?.draining && <Badge tone="warning">Draining</Badge>}
+            <Ancestors path={path} screen="node" />
+          </>
+        }
+      >
+        {row && <Actions path={path} detail={detail} />}
+      </Heading>
+      {row && <Load row={row} />}
+      <div class="columns">
+        {row && <Statechart row={row} />}
+        <Card title="Explanation" tools={<a href={href("incidents", "", { path })}>Its incidents</a>}>
+          <div class="explanation padded scrolls" tabIndex={0}>
+            <Explanation kind="node" id={path} />
+          </div>
+          {row && <About row={row} detail={detail} />}
+        </Card>
+      </div>
+      <Loaded live={live}>
+        {({ unseen }) =>
+          detail ? (
+            <Inside detail={detail} />
+          ) : (
+            <Notice tone="warning">The node itself cannot be asked: {unseen}</Notice>
+          )
+        }
+      </Loaded>
+      {path !== "" && <Locks node={path} />}
+      {row && <NodeSequence key={path} path={path} />}
+    </>
+  );
+}
+
+function Actions({ path, detail }: { path: string; detail: NodeDetail | null }) {
+  const actions: readonly NodeAction[] = detail
+    ? [detail.hold ? "release" : "hold", "recover", "drain", "restart"]
+    : ["restart"];
+  return (
+    <>
+      {detail && <CommandButton path={path} operations={detail.operations} />}
+      {actions.map((action) => (
+        <ActionButton
+          key={action}
+          name={`node.${action}`}
+          label={titled(action)}
+          target={path}
+          whyNot={detail?.whyNot[action]}
+          params={{ path }}
+        >
+          <p>{MEANINGS[action]}</p>
+        </ActionButton>
+      ))}
+    </>
+  );
+}
+
+/** What only the node itself can tell. */
+function Inside({ detail }: { detail: NodeDetail }) {
+  return (
+    <>
+      <div class="columns">
+        {detail.totals.children > 0 && <Children detail={detail} />}
+        <Calls detail={detail} />
+      </div>
+      <Events detail={detail} />
+    </>
+  );
+}
+
+function Load({ row }: { row: TreeRow }) {
+  return (
+    <Stats
+      of={[
+        ["Nodes available", `${row.available} of ${row.nodes}`],
+        ["Restarts", row.restarts],
+        ["Running", row.running],
+        ["Queued", row.queued, "warning"],
+        ["Handled", row.handled],
+        row.lagMs === 0 ? ["Lag", duration(0)] : ["Lag", duration(row.lagMs), "warning"],
+      ]}
+    />
+  );
+}
+
+function About({ row, detail }: { row: TreeRow; detail: NodeDetail | null }) {
+  return (
+    <Facts
+      of={{
+        "In this state for": detail && duration(detail.atMs - detail.enteredAtMs),
+        Epoch: epochText(row.epoch),
+        Version: row.version,
+        Serves: row.serves.filter(isOfApplication).join(", "),
+        Machine: runsMachine(row) && <a href={href("machine", row.path)}>Its statechart, events and timers</a>,
+        Concurrency: detail?.concurrency,
+        Strategy: detail?.children.some(({ supervision }) => supervision) && detail.strategy,
+        "Last failure": detail?.failure,
+      }}
+    />
+  );
+}

@@ -1,0 +1,74 @@
+/** The tree as the stream has told it. */
+import { signal } from "@preact/signals";
+import type { TreeRow } from "../../../tree/node/view/tree-view.js";
+import type { RowsEvent } from "../wire.js";
+
+export interface Entry {
+  row: TreeRow;
+  readonly id: string;
+  readonly parentPath: string;
+  /** By id, numbers by their value. */
+  children: Entry[];
+}
+
+const ORDER = new Intl.Collator("en", { numeric: true });
+const entries = new Map<string, Entry>();
+
+/** Entries change in place; the signal gets a new value after each event. */
+export const tree = signal<{ readonly top?: Entry | undefined; readonly entries: ReadonlyMap<string, Entry> }>({
+  entries,
+});
+
+/** The pool in which `startApp` puts its replicas. A tree that has it is an application. */
+export function replicaPool(): Entry | undefined {
+  return tree.value.top?.children.find(({ id }) => id === "replicas");
+}
+
+export function takeRows({ isFirst, changed, removed }: RowsEvent): void {
+  if (isFirst) entries.clear();
+  const added = applyPatches(changed);
+  const parents = new Set([...added.map(({ parentPath }) => parentPath), ...removed.map(parentOf)]);
+  for (const path of removed) entries.delete(path);
+  for (const entry of added) entries.get(entry.parentPath)?.children.push(entry);
+  for (const path of parents) tidy(entries.get(path));
+  tree.value = { entries, top: added.find(({ parentPath }) => parentPath === "") ?? tree.peek().top };
+}
+
+/** Returns the new entries. */
+function applyPatches(patches: RowsEvent["changed"]): readonly Entry[] {
+  const added: Entry[] = [];
+  let row: TreeRow | undefined;
+  for (const patch of patches) {
+    const entry = entries.get(patch.path);
+    row = { ...(entry?.row ?? row), ...patch } as TreeRow;
+    if (entry !== undefined) entry.row = row;
+    else
+      added.push({
+        row,
+        id: row.path.slice(row.path.lastIndexOf(".") + 1),
+        parentPath: parentOf(row.path),
+        children: [],
+      });
+  }
+  for (const entry of added) entries.set(entry.row.path, entry);
+  return added;
+}
+
+function tidy(parent: Entry | undefined): void {
+  if (parent === undefined) return;
+  const present = parent.children.filter(({ row }) => entries.has(row.path));
+  parent.children = present.toSorted((left, right) => ORDER.compare(left.id, right.id));
+}
+
+/** Empty for the root. */
+function parentOf(path: string): string {
+  return path.slice(0, Math.max(0, path.lastIndexOf(".")));
+}
+
+/** Each node before its children, but nothing below the closed ones. */
+export function flatten(entry: Entry, closed?: ReadonlySet<string>, list: Entry[] = []): readonly Entry[] {
+  list.push(entry);
+  if (entry.children.length > 0 && !closed?.has(entry.row.path))
+    for (const child of entry.children) flatten(child, closed, list);
+  return list;
+}

@@ -1,0 +1,37 @@
+/** What the handler and its page say to each other. Both come from one build, so this is no public protocol. */
+import type { Statechart } from "../../../machines/state/statechart.js";
+import type { TreeRow } from "../../tree/node/view/tree-view.js";
+
+/** Not `Authorization`, which a proxy may need; not a cookie, which every other port of the host would get, too. */
+export const TOKEN_HEADER = "x-dashboard-token";
+
+/** A stream says something at least this often, so that silence means a broken connection. */
+export const PULSE_MS = 3_000;
+
+export interface Session {
+  readonly root: string;
+  readonly who: string;
+  /** Those that this person may use. */
+  readonly actions: readonly string[];
+  /** The statechart that every node runs. */
+  readonly chart: Statechart;
+}
+
+/** What differs from the node's last row; for a new node, from the row before it in the same event. */
+export type RowPatch = Partial<TreeRow> & Pick<TreeRow, "path">;
+
+export interface RowsEvent {
+  readonly kind: "rows";
+  /** It replaces all rows that the browser has. */
+  readonly isFirst: boolean;
+  readonly changed: readonly RowPatch[];
+  readonly removed: readonly string[];
+}
+
+/** A `problem` is the last event of its stream. */
+export type StreamEvent =
+  | { readonly kind: "session"; readonly session: Session }
+  | RowsEvent
+  /** Why the endpoint hears nothing of the tree; empty when it does. */
+  | { readonly kind: "outage"; readonly why: string }
+  | { readonly kind: "problem"; readonly message: string };

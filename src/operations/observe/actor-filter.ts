@@ -1,0 +1,59 @@
+/** The filter of actors as operators type it, for the list and for the bulk actions. */
+import type { ActorCountOptions } from "../../actors/cluster/api.js";
+import type { IndexValue } from "../../actors/state/state.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { list } from "../../base/option-checks.js";
+import { type Checked, param, present } from "./params.js";
+
+const INDEX_RULE = 'pairs of a name and a value, such as region=north, tier=2 or zip="10115"';
+/** A quoted value may contain commas. */
+const PAIR = /(?:"(?:[^"\\]|\\.)*"|[^,])+/g;
+const JSON_SCALAR = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?|".*")$/s;
+const TIME = /^(\d{4}-\d\d-\d\d)(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/;
+
+export const ACTOR_FILTER = {
+  state: param.optional(param.text),
+  status: param.optional(param.oneOf(["active", "paused", "done"] as const)),
+  index: param.optional(indexParam),
+  updatedSince: param.optional(timeParam),
+  updatedBefore: param.optional(timeParam),
+};
+
+export type CheckedFilter = Checked<typeof ACTOR_FILTER>;
+
+/** Without the fields that were not given. */
+export function countOptionsOf(filter: CheckedFilter): ActorCountOptions {
+  const { state, status, index, updatedSince, updatedBefore } = filter;
+  return present({ state, status, index, updatedSinceMs: updatedSince, updatedBeforeMs: updatedBefore });
+}
+
+/** Takes `name=value` pairs as a list, or as one string with commas between them. */
+function indexParam(name: string, given: string | readonly string[]): Readonly<Record<string, IndexValue>> {
+  const pairs = typeof given === "string" ? (param.text(name, given).match(PAIR) ?? []) : list(name, given);
+  const fields = new Map(pairs.map((pair) => fieldOf(name, param.text(name, pair))));
+  if (fields.size === 0) throw new InvalidOptionError(name, given, INDEX_RULE);
+  if (fields.size < pairs.length) throw new InvalidOptionError(name, given, "pairs with different names");
+  return Object.fromEntries(fields);
+}
+
+/** A value that is a JSON number, boolean, null or string has that type. Any other value is a string. */
+function fieldOf(name: string, pair: string): readonly [string, IndexValue] {
+  const place = pair.indexOf("=");
+  const [field, value] = [pair.slice(0, place).trim(), pair.slice(place + 1).trim()];
+  if (place === -1 || field === "" || field === "__proto__" || value === "")
+    throw new InvalidOptionError(name, pair, INDEX_RULE);
+  try {
+    return [field, JSON_SCALAR.test(value) ? (JSON.parse(value) as IndexValue) : value];
+  } catch {
+    throw new InvalidOptionError(name, pair, INDEX_RULE);
+  }
+}
+
+/** Returns milliseconds since 1970. A date without a time means midnight in UTC. */
+function timeParam(name: string, given: string): number {
+  const [, day = ""] = TIME.exec(param.text(name, given)) ?? [];
+  // `Date.parse` would take February 31 for a day in March.
+  const isDay = !Number.isNaN(Date.parse(day)) && new Date(day).toISOString().startsWith(day);
+  if (isDay && Date.parse(given) >= 0) return Date.parse(given);
+  throw new InvalidOptionError(name, given, "a date, or a time with its zone, such as 2026-03-01 or 2026-03-01T08:00Z");
+}

@@ -1,0 +1,138 @@
+/** What needs an operator, across all services. A part that cannot be read is a concern too, never an empty list. */
+import { WrongStateError } from "../../base/errors.js";
+import { textOf } from "../../base/mishaps.js";
+import { schedulesHealth } from "../../coordination/client/job-health.js";
+import type { RunQuery } from "../../workflows/state/state-manager.js";
+import { ACTOR_READINGS } from "./actors.js";
+import { AGREEMENT_READINGS } from "./agreement.js";
+import { inTime } from "./in-time.js";
+import { LIMIT_MAX } from "./params.js";
+import { reading, type Source } from "./source.js";
+import { TASK_READINGS } from "./tasks.js";
+import { counted } from "./words.js";
+
+export interface Concern {
+  /** `unknown`: the part could not be checked. */
+  readonly state: "failed" | "blocked" | "paused" | "unknown";
+  readonly text: string;
+  /** The dashboard's screen on which the operator acts. */
+  readonly link: readonly [screen: string, id?: string, query?: Readonly<Record<string, string>>];
+}
+
+type RunFilter = { readonly status: "paused" } | { readonly waitsFor: string };
+
+const WINDOW = { offset: 0, limit: LIMIT_MAX };
+/** Dead letters cannot be dismissed, so only recent ones count. */
+const DEAD_LETTER_MS = 86_400_000;
+/** Nor can failed runs, which PostgreSQL keeps for ever. They count for as long as dead tasks are kept by default. */
+const FAILED_RUN_MS = 7 * 86_400_000;
+const FAILED_RUNS_MAX = 1_000;
+/** An answer is kept for so many times as long as it took, because the overview stays open for long. */
+const KEPT_FACTOR = 20;
+
+const CHECKS = [
+  { part: "storage", screen: "agreement", check: checkStorage },
+  { part: "actors", screen: "actors", check: checkActors },
+  { part: "tasks", screen: "tasks", check: checkTasks },
+  { part: "workflow runs", screen: "workflows", check: checkRuns },
+  { part: "schedules", screen: "schedules", check: checkSchedules },
+];
+
+export const ATTENTION_READINGS = {
+  attention: reading({}, async (source) => (await Promise.all(CHECKS.map((each) => concernsOf(source, each)))).flat()),
+};
+
+/** A silent part leaves time for the others to be reported. */
+function concernsOf(source: Source, { part, screen, check }: (typeof CHECKS)[number]): Promise<Concern[]> {
+  const { clock } = source.endpoint;
+  const startMs = clock.now();
+  const keptMs = (): number => KEPT_FACTOR * (clock.now() - startMs);
+  const answer = source.memo.get(["attention", part], () => check(source), keptMs);
+  const within = { ...source.within, timeoutMs: Math.ceil(source.within.timeoutMs / 2) };
+  return inTime({ ...source, within }, "an answer", answer).catch((error: unknown) => [
+    { state: "unknown", text: `The ${part} could not be checked: ${textOf(error)}`, link: [screen] },
+  ]);
+}
+
+async function checkStorage(source: Source): Promise<Concern[]> {
+  const { isSure } = await AGREEMENT_READINGS.host.read(source, {});
+  return isSure ? [] : [{ state: "blocked", text: "The storage confirms no writes", link: ["agreement"] }];
+}
+
+async function checkActors(source: Source): Promise<Concern[]> {
+  const kinds = await ACTOR_READINGS.actorKinds.read(source, {});
+  const byKind = kinds.map(async ({ kind, counts, problem }): Promise<Concern[]> => {
+    if (counts === null) return [{ state: "unknown", text: `${kind} actors: ${problem}`, link: ["actors"] }];
+    return [
+      ...ifAny(counts.byStatus.paused, `paused ${kind} actor`, "blocked", ["actors", kind, { status: "paused" }]),
+      ...(await checkDeadLetters(source, kind)),
+    ];
+  });
+  return (await Promise.all(byKind)).flat();
+}
+
+async function checkDeadLetters(source: Source, kind: string): Promise<Concern[]> {
+  const [latest] = await ACTOR_READINGS.actorDeadLetters.read(source, { kind, limit: 1 });
+  if (latest === undefined || latest.atMs < source.endpoint.clock.wallNow() - DEAD_LETTER_MS) return [];
+  const text = `Dead letters of ${kind} actors, the latest at ${new Date(latest.atMs).toISOString()}: ${latest.reason}`;
+  return [{ state: "failed", text, link: ["actors", kind, { show: "letters" }] }];
+}
+
+async function checkTasks(source: Source): Promise<Concern[]> {
+  const { tasks, unrunnable } = await TASK_READINGS.board.read(source, {});
+  const { total } = await TASK_READINGS.pausedTypes.read(source, WINDOW);
+  return [
+    ...ifAny(tasks.dead, "dead task", "failed", ["tasks", "", { state: "dead" }]),
+    ...ifAny(unrunnable, "unrunnable task", "blocked", ["tasks"]),
+    ...ifAny(total ?? 0, "paused task type", "paused", ["tasks"]),
+  ];
+}
+
+/** Asks by status, because an old run needs an operator as much as a new one. */
+async function checkRuns(source: Source): Promise<Concern[]> {
+  const flows = await source.runs();
+  const list = (query: RunQuery) => flows.list({ ...query, limit: LIMIT_MAX });
+  const find = async (noun: string, state: Concern["state"], query: RunFilter) => {
+    const { length } = await list(query);
+    const found = ifAny(length, noun, state, ["workflows", "", query]);
+    return length < LIMIT_MAX ? found : found.map(atLeast);
+  };
+  const stuck = await list({ status: ["running", "cancelling"], step: { status: "unrunnable" } });
+  const executors = new Set(stuck.flatMap(({ waitsFor }) => waitsFor.filter((wait) => wait.startsWith("executor:"))));
+  return [
+    ...(await checkFailedRuns(source)),
+    ...(await find("failed undo", "failed", { waitsFor: "retryUndo" })),
+    ...[...executors].map((waitsFor): Concern => {
+      const text = `Workflow runs wait for the ${waitsFor.replace(":", " ")}, which no replica has`;
+      return { state: "blocked", text, link: ["workflows", "", { waitsFor }] };
+    }),
+    ...(await find("held workflow run", "paused", { status: "paused" })),
+  ];
+}
+
+/** A run that was undone is settled, a failed undo has an entry of its own, and a child is its parent's concern. */
+async function checkFailedRuns({ runs, endpoint }: Source): Promise<Concern[]> {
+  const flows = await runs();
+  const latest = await flows.list({ status: "failed", parent: null, orderBy: "endedMs", limit: FAILED_RUNS_MAX });
+  const recent = latest.filter(({ endedMs }) => (endedMs ?? Infinity) >= endpoint.clock.wallNow() - FAILED_RUN_MS);
+  const { length } = recent.filter(({ undo }) => undo === undefined);
+  const found = ifAny(length, "failed workflow run", "failed", ["workflows", "", { status: "failed" }]);
+  return recent.length < FAILED_RUNS_MAX ? found : found.map(atLeast);
+}
+
+async function checkSchedules({ endpoint }: Source): Promise<Concern[]> {
+  const health = await schedulesHealth(endpoint);
+  if (health === null) throw new WrongStateError("the root runs an older release");
+  return [
+    ...ifAny(health.blocked.count, "blocked schedule", "blocked", ["schedules"]),
+    ...ifAny(health.paused, "paused schedule", "paused", ["schedules"]),
+  ];
+}
+
+function atLeast(concern: Concern): Concern {
+  return { ...concern, text: `At least ${concern.text}` };
+}
+
+function ifAny(count: number, noun: string, state: Concern["state"], link: Concern["link"]): Concern[] {
+  return count === 0 ? [] : [{ state, text: counted(count, noun), link }];
+}

@@ -1,0 +1,41 @@
+/** Services wait for their host without end; people do not. */
+import { WaitTimeoutError } from "../../base/errors.js";
+import type { Client } from "../../tree/node/client.js";
+import { Deadline } from "../../base/async/deadline.js";
+import { codeOf } from "../../base/mishaps.js";
+import type { Source } from "./source.js";
+
+/** Ends the wait, not the work. @throws WaitTimeoutError, the signal's reason */
+export function inTime<Value>(source: Source, what: string, answer: Promise<Value>): Promise<Value> {
+  const { endpoint, within } = source;
+  const timedOut = (): Error => new WaitTimeoutError(what, within.timeoutMs, whyLate(source));
+  const deadline = new Deadline({ clock: endpoint.clock, ...within, timedOut });
+  return deadline.race(answer).finally(() => deadline.close());
+}
+
+interface ProgressWatch {
+  /** The source to give to the action. */
+  readonly source: Source;
+  /** As `inTime`, but a timeout during which the action reported progress is followed by another one. */
+  inTime<Value>(what: string, answer: Promise<Value>): Promise<Value>;
+}
+
+export function watchProgress(source: Source): ProgressWatch {
+  let hasProgressed = false;
+  const onProgress: Source["onProgress"] = (progress) => {
+    hasProgressed = true;
+    source.onProgress?.(progress);
+  };
+  const wait = <Value>(what: string, answer: Promise<Value>): Promise<Value> =>
+    inTime(source, what, answer).catch((error: unknown) => {
+      if (!hasProgressed || codeOf(error) !== "WAIT_TIMED_OUT") throw error;
+      hasProgressed = false;
+      return wait(what, answer);
+    });
+  return { source: source.onProgress === undefined ? source : { ...source, onProgress }, inTime: wait };
+}
+
+export function whyLate({ endpoint, root }: Source): string {
+  const isCutOff = (endpoint as Partial<Client>).connected === false;
+  return isCutOff ? `the root ${root} cannot be reached` : `is the root ${root} running, and can it reach its log?`;
+}

@@ -1,0 +1,146 @@
+/** Readings and actions for users' machines that run as nodes. */
+import { InvalidOptionError, MachineError } from "../../base/errors.js";
+import { codeOf, textOf } from "../../base/mishaps.js";
+import { machineAt } from "../../tree/node/machine/machine-at.js";
+import { type DetailQuestion, MACHINE_DETAIL, type MachineDetail } from "../../tree/node/machine/operations.js";
+import type { MachineChart } from "../../tree/statechart/describe.js";
+import { activeStates, type MachineView } from "../../tree/statechart/view.js";
+import { eventText, handledEvents, sentText, stateText } from "./charts.js";
+import { windowOf } from "./lists.js";
+import { param, WINDOW } from "./params.js";
+import { payload } from "./payloads.js";
+import { action, reading, type Source } from "./source.js";
+import { runsMachine } from "./words.js";
+
+/** One node in the list of machines. */
+export interface MachineRow {
+  readonly path: string;
+  /** The machine's own `id`; empty if the node does not answer. */
+  readonly machine: string;
+  readonly state: string;
+  readonly status: MachineView["status"] | "starting" | "unreachable";
+  /** When it processed its last event; null before its start. */
+  readonly steppedAtMs: number | null;
+  /** The unhandled error, or why the node does not answer. */
+  readonly problem: string;
+}
+
+/** The list asks each node, so it covers only the first ones that match. */
+const NODES_ASKED_MAX = 200;
+const BEGINNING = { boot: "", after: 0 };
+
+/** The parameters of an event: its type, and an object with its other fields. */
+export const EVENT = { type: param.text, data: param.json };
+
+export const MACHINE_READINGS = {
+  /** Sorted by path. `counts` has the number of nodes in each state, for each machine id. */
+  machines: reading({ prefix: param.optional(param.text, ""), ...WINDOW }, async (source, { prefix, ...range }) => {
+    const paths = (await machinePaths(source)).filter((path) => path.startsWith(prefix));
+    const rows = await Promise.all(paths.slice(0, NODES_ASKED_MAX).map((path) => rowOf(source, path)));
+    return { ...windowOf(rows, range), matching: paths.length, counts: countsOf(rows) };
+  }),
+
+  /** Events are listed newest first. Contexts and event data need `revealPayloads` at the node. */
+  machine: reading({ path: param.path }, async (source, { path }) => {
+    const detail = await readMachine(source, path, BEGINNING);
+    const { current, steps, timers, revealsPayloads } = detail;
+    const chart = detail.chart as MachineChart;
+    const value = current?.value ?? {};
+    return {
+      ...summaryOf(path, detail),
+      chart,
+      active: activeStates(value),
+      handled: current?.status === "active" ? handledEvents(chart, value) : [],
+      revealsPayloads,
+      context: payload(current?.context),
+      timers: timers.map(({ event, dueAtMs }) => ({ event: eventText(chart, event), dueAtMs })),
+      events: steps.toReversed().map((step) => ({
+        atMs: step.atMs,
+        event: eventText(chart, step.type),
+        state: stateText(step.value),
+        error: step.error ?? "",
+        data: payload(step.data),
+      })),
+    };
+  }),
+};
+
+export const MACHINE_ACTIONS = {
+  "machine.send": action({ path: param.path, ...EVENT }, async ({ endpoint, within }, { path, type, data }) => {
+    const event = eventOf(type, data);
+    // Read first, because the event may end the node.
+    const detail = await readMachine({ endpoint, within }, path, BEGINNING).catch(() => null);
+    try {
+      const { value } = await machineAt(endpoint, path).send(event, within);
+      return { effect: sentText(path, type, value, detail?.chart ?? null) };
+    } catch (error) {
+      if (codeOf(error) !== "MACHINE_VIEW_NOT_SENDABLE") throw error;
+      return { effect: `${path} has processed ${type}` };
+    }
+  }),
+};
+
+/** @throws InvalidOptionError */
+export function eventOf(type: string, data: unknown = {}): { readonly type: string } {
+  const isObject = typeof data === "object" && data !== null && !Array.isArray(data);
+  if (isObject && !("type" in data)) return { ...data, type };
+  // The value may be a payload, which no message quotes.
+  const problem = isObject ? "but it has the field type" : "but it is not an object";
+  throw new InvalidOptionError("data", undefined, "an object with the event's fields other than type", problem);
+}
+
+/** @throws MachineError, CommandError */
+export async function readMachine(
+  { endpoint, within }: Pick<Source, "endpoint" | "within">,
+  path: string,
+  question: DetailQuestion,
+): Promise<MachineDetail> {
+  const detail = await endpoint.call(path, MACHINE_DETAIL, question, within);
+  if (detail === null) throw new MachineError("MACHINE_NOT_FOUND", path, "the node was created without a machine");
+  return detail;
+}
+
+/** A large tree is read less often: its list is kept for a millisecond per node. */
+async function machinePaths({ endpoint, root, within, memo }: Source): Promise<string[]> {
+  const rows = await memo.get(
+    ["machine nodes"],
+    () => endpoint.tree(root, { ...within, timeoutMs: Math.ceil(within.timeoutMs / 3) }),
+    ({ length }) => length,
+  );
+  return rows
+    .filter(runsMachine)
+    .map(({ path }) => path)
+    .toSorted();
+}
+
+/** A silent node leaves time for the others to be listed. */
+async function rowOf({ endpoint, within }: Source, path: string): Promise<MachineRow> {
+  const source = { endpoint, within: { ...within, timeoutMs: Math.ceil(within.timeoutMs / 3) } };
+  try {
+    return summaryOf(path, await readMachine(source, path, { ...BEGINNING, isBrief: true }));
+  } catch (error) {
+    within.signal.throwIfAborted();
+    return { path, machine: "", state: "", status: "unreachable", steppedAtMs: null, problem: textOf(error) };
+  }
+}
+
+function summaryOf(path: string, { id, current }: MachineDetail): MachineRow {
+  return {
+    path,
+    machine: id,
+    state: stateText(current?.value ?? {}),
+    status: current?.status ?? "starting",
+    steppedAtMs: current?.atMs ?? null,
+    problem: current?.error ?? "",
+  };
+}
+
+function countsOf(rows: readonly MachineRow[]): { machine: string; states: [state: string, count: number][] }[] {
+  const byMachine = new Map<string, Map<string, number>>();
+  for (const { machine, state, steppedAtMs } of rows) {
+    if (steppedAtMs === null) continue;
+    const states = byMachine.get(machine) ?? new Map<string, number>();
+    byMachine.set(machine, states.set(state, (states.get(state) ?? 0) + 1));
+  }
+  return Array.from(byMachine, ([machine, states]) => ({ machine, states: [...states] }));
+}

@@ -1,0 +1,112 @@
+/** Runs readings and actions: checks their parameters, bounds their time, and discloses payloads. It does nothing while nobody asks. */
+import { WrongStateError } from "../../base/errors.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { LABEL_LENGTH_MAX } from "../../tree/node/operating/record.js";
+import { delay, oneOf } from "../../base/option-checks.js";
+import { rootOf } from "../../tree/protocol/path.js";
+import type { Workflows } from "../../workflows/api.js";
+import { inTime, whyLate } from "./in-time.js";
+import { Memo } from "./memo.js";
+import {
+  type ActionName,
+  type ActionParams,
+  ACTIONS,
+  type Done,
+  type Read,
+  type ReadingName,
+  type ReadingParams,
+  READINGS,
+} from "./model.js";
+import { checkParams } from "./params.js";
+import { disclose, type PayloadPolicy } from "./payloads.js";
+import { runRecorded } from "./record.js";
+import type { Action, Reading, Source } from "./source.js";
+
+export interface ObserverOptions {
+  /** How long a reading or an action may take, milliseconds. @default 10_000 */
+  readonly timeoutMs?: number;
+  /** Ends all waits. */
+  readonly signal?: AbortSignal;
+  /** @default the endpoint's own workflows, or else the runs in the store of the tree */
+  readonly runs?: () => Promise<Workflows>;
+}
+
+export interface ReadOptions {
+  /** @default false */
+  readonly payloads?: PayloadPolicy;
+}
+
+export interface ActOptions extends ReadOptions {
+  /** The person, for the record. */
+  readonly who: string;
+  /** Receives the progress of a bulk action, which then times out only when it makes none. */
+  readonly onProgress?: Source["onProgress"];
+}
+
+/** Different readings under way, at most. */
+const OPEN_MAX = 256;
+
+export class Observer {
+  readonly source: Source;
+  /** Who asks the same shares the answer, also one that is overdue: readings must not pile up in an outage. */
+  readonly #open = new Map<string, Promise<unknown>>();
+  /** Counts actions: a reading that began before one is not shared after it. */
+  #acted = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(endpoint: Endpoint, options: ObserverOptions = {}) {
+    const { timeoutMs = 10_000, signal = new AbortController().signal, runs = () => runsOf(endpoint) } = options;
+    const within = { timeoutMs: delay("timeoutMs", timeoutMs), signal };
+    this.source = { endpoint, root: rootOf(endpoint.path), within, runs, memo: new Memo(endpoint) };
+  }
+
+  /** @throws InvalidOptionError or InvalidPathError for the name or a parameter; WaitTimeoutError, NotHostedError, what the service throws */
+  async read<Name extends ReadingName>(
+    name: Name,
+    given: ReadingParams<Name>,
+    { payloads = false }: ReadOptions = {},
+  ): Promise<Read<Name>> {
+    const reading = entryOf("reading", READINGS, name) as Reading;
+    const params = checkParams(reading.params, given);
+    const answer = this.#shared(JSON.stringify([this.#acted, name, params]), () => reading.read(this.source, params));
+    return disclose(await inTime(this.source, "an answer", answer), payloads) as Read<Name>;
+  }
+
+  /** Resolves to the effect, or rejects with the reason why there is none, or why none is known. Throws as `read` does. */
+  async act<Name extends ActionName>(
+    name: Name,
+    given: ActionParams<Name>,
+    { who, payloads = false, onProgress }: ActOptions,
+  ): Promise<Done<Name>> {
+    const action = entryOf("action", ACTIONS, name) as Action;
+    const params = checkParams(action.params, given);
+    this.source.within.signal.throwIfAborted();
+    // The record would refuse any other name, and only after the action.
+    const by = who.slice(0, LABEL_LENGTH_MAX).toWellFormed();
+    const source = onProgress === undefined ? this.source : { ...this.source, onProgress };
+    try {
+      return disclose(await runRecorded(source, action, { name, params, who: by }), payloads) as Done<Name>;
+    } finally {
+      this.#acted += 1;
+      this.source.memo.clear();
+    }
+  }
+
+  #shared(key: string, read: () => Promise<unknown>): Promise<unknown> {
+    const open = this.#open.get(key);
+    if (open !== undefined) return open;
+    if (this.#open.size >= OPEN_MAX)
+      throw new WrongStateError(`${OPEN_MAX} reads are already waiting: ${whyLate(this.source)}`);
+    const answer = read().finally(() => this.#open.delete(key));
+    this.#open.set(key, answer);
+    return answer;
+  }
+}
+
+function entryOf(kind: string, table: Readonly<Record<string, unknown>>, name: string): unknown {
+  return table[oneOf(kind, name, Object.keys(table))];
+}
+
+async function runsOf(endpoint: Endpoint): Promise<Workflows> {
+  return (await import("../../workflows/workflows.js")).workflowsToObserve(endpoint);
+}

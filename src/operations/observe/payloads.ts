@@ -1,0 +1,97 @@
+/** Users' own data in what is read: inputs, results, progress, variables. Only this file decides how much of it is seen. */
+import type { StoredError } from "../../../machines/state/stored-error.js";
+import { propertyOf } from "../../base/mishaps.js";
+import { redactSecrets } from "../../base/text-input.js";
+import { declaredId } from "./step-id.js";
+
+export type Payload =
+  | { readonly kind: "shown"; readonly value: unknown }
+  /** Too long: the beginning of its JSON, and the length of the whole. */
+  | { readonly kind: "cut"; readonly text: string; readonly length: number }
+  | { readonly kind: "withheld" };
+
+/** `false` withholds all payloads. `hide` names fields whose values are replaced, at any depth and in any case of letters. */
+export type PayloadPolicy = boolean | { readonly hide: readonly string[] };
+
+/** Characters of JSON. */
+const SHOWN_MAX = 16_384;
+const HIDDEN = "[hidden]";
+
+class Marked {
+  readonly kind = "shown";
+  readonly value: unknown;
+  readonly field: string;
+
+  constructor(value: unknown, field: string) {
+    this.field = field;
+    this.value = value;
+  }
+}
+
+/** Marks a value as a user's own; null if there is none. `field` is the name that its user gave it, by which it can be hidden. */
+export function payload(value: unknown, field = ""): Payload | null {
+  return value === undefined ? null : new Marked(value, field);
+}
+
+/** A copy in plain JSON, with each payload as the policy allows. */
+export function disclose<Value>(value: Value, policy: PayloadPolicy): Value {
+  const json = jsonOf(value, (key, each) =>
+    each instanceof Marked ? allowed(each, policy) : withoutSecrets(key, each),
+  );
+  return JSON.parse(json) as Value;
+}
+
+/** For `JSON.stringify`: removes credentials from strings, such as the password of a database URL in an error message. */
+export function withoutSecrets(_key: string, value: unknown): unknown {
+  return typeof value === "string" ? redactSecrets(value) : value;
+}
+
+export interface ShownError extends Omit<StoredError, "details" | "cause" | "errors"> {
+  readonly details: Payload | null;
+  readonly cause?: ShownError;
+  readonly errors?: readonly ShownError[];
+}
+
+/** Marks the `details` of an error and of its causes as payloads. */
+export function shownError(error: StoredError): ShownError {
+  const { details, cause, errors, ...rest } = error;
+  return {
+    ...rest,
+    details: payload(details),
+    ...(cause && { cause: shownError(cause) }),
+    ...(errors && { errors: errors.map((each) => shownError(each)) }),
+  };
+}
+
+function allowed({ value, field }: Marked, policy: PayloadPolicy): Payload {
+  if (policy === false) return { kind: "withheld" };
+  const hidden = new Set(policy === true ? [] : policy.hide.filter(Boolean).map((name) => name.toLowerCase()));
+  const hides = (name: string): boolean => hidden.has(name.toLowerCase());
+  const text = jsonOf(value, (key, each) => {
+    if (hides(key || field)) return HIDDEN;
+    return hides(stepOf(each)) && "result" in (each as object)
+      ? { ...(each as object), result: HIDDEN }
+      : withoutSecrets(key, each);
+  });
+  if (text.length <= SHOWN_MAX) return { kind: "shown", value: JSON.parse(text) };
+  return { kind: "cut", text: text.slice(0, SHOWN_MAX), length: text.length };
+}
+
+/** The step of a workflow that a part of a handoff is about: its `metadata`, or one of its `previousResults`. Empty for anything else. */
+export function stepOf(part: unknown): string {
+  const id = propertyOf(part, "stepId");
+  return typeof id === "string" ? declaredId(id) : "";
+}
+
+function jsonOf(value: unknown, replace: (key: string, value: unknown) => unknown): string {
+  return JSON.stringify(value ?? null, function (this: Readonly<Record<string, unknown>>, key, each: unknown) {
+    return replace(key, plain.call(this, key, each));
+  });
+}
+
+/** For `JSON.stringify`: bigints become decimal texts, and bytes base64. */
+export function plain(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
+  const original = this[key];
+  if (original instanceof Uint8Array) return Buffer.from(original).toString("base64");
+  return typeof value === "bigint" ? String(value) : value;
+}

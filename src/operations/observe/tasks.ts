@@ -1,0 +1,196 @@
+/** The board of tasks. */
+import type { TasksStats, TaskSummary } from "../../../machines/tasks/descriptions.js";
+import { describeNeed, type Needs } from "../../../machines/tasks/fitting.js";
+import { TASK_STATES } from "../../../machines/tasks/task.js";
+import { WrongStateError } from "../../base/errors.js";
+import { propertyOf } from "../../base/mishaps.js";
+import type { TaskListOptions } from "../../tasks/task-lists.js";
+import { tasks } from "../../tasks/tasks.js";
+import { mapped, type Range, readWindow, windowOf } from "./lists.js";
+import { param, present, WINDOW } from "./params.js";
+import { payload, shownError, stepOf } from "./payloads.js";
+import { reading, serviceAction, type Source } from "./source.js";
+import { counted, signedBy } from "./words.js";
+
+const FILTER = {
+  state: param.optional(param.oneOf(TASK_STATES)),
+  type: param.optional(param.text),
+  capability: param.optional(param.text),
+};
+
+/** To count or to filter, the root may look at every task: it is asked to look at no more than so many a millisecond. */
+const TASKS_PER_MS = 20;
+
+export const TASK_READINGS = {
+  board: reading({}, statsOf),
+
+  tasks: reading({ ...FILTER, ...WINDOW }, async (source, wanted) => {
+    const stats = await statsOf(source);
+    const inState = wanted.state === undefined ? sizeOf(stats) : stats.tasks[wanted.state];
+    const list = (range: Range) => listNewestFirst(source, { ...wanted, ...range });
+    const window = await source.memo.get(
+      ["tasks", wanted],
+      () => readWindow(wanted, list),
+      () => keptMs(stats),
+    );
+    return { ...mapped(window, withActions), total: (wanted.type ?? wanted.capability) === undefined ? inState : null };
+  }),
+
+  queues: reading(WINDOW, async (source, wanted) => {
+    const { limited } = (await statsOf(source)).tasks;
+    const list = (range: Range) => tasks(source.endpoint).queues({ ...range, includeLimited: true });
+    const window = await source.memo.get(
+      ["queues", wanted],
+      () => readWindow(wanted, list),
+      () => limited / TASKS_PER_MS,
+    );
+    return mapped(window, (queue) => ({ ...queue, needs: labelsOf(queue.needs) }));
+  }),
+
+  pausedTypes: reading(WINDOW, async ({ endpoint }, range) =>
+    windowOf(
+      await tasks(endpoint)
+        .paused()
+        .catch(ifRootTooOld(() => [])),
+      range,
+    ),
+  ),
+
+  blockers: reading(WINDOW, ({ endpoint }, wanted) => readWindow(wanted, (range) => tasks(endpoint).blockers(range))),
+
+  workers: reading(WINDOW, async ({ endpoint }, wanted) => {
+    const window = await readWindow(wanted, (range) => tasks(endpoint).workers(range));
+    return mapped(window, (each) => ({
+      ...each,
+      capabilities: labelsOf(each.capabilities),
+      metadata: payload(each.metadata),
+    }));
+  }),
+
+  task: reading({ id: param.text }, async (source, { id }) => {
+    const [task, { input, result }] = await Promise.all([describeTask(source, id), tasks(source.endpoint).values(id)]);
+    const payloads = { input: payload(input), result: payload(result, stepOf(propertyOf(input, "metadata"))) };
+    return { ...withActions(task), needs: labelsOf(task.needs), ...payloads };
+  }),
+};
+
+const TARGET = { id: param.text, reason: param.optional(param.text) };
+const RETRY = { ...TARGET, force: param.optional(param.flag) };
+const BULK = { ...FILTER, reason: TARGET.reason };
+const TYPE = { type: param.text, reason: TARGET.reason };
+
+/** Why a bulk retry skips a task, by the code with which a single retry rejects it. */
+const SKIPS: Readonly<Record<string, string>> = {
+  GIVEN_UP: "the actor or workflow step no longer waits",
+  REPLACED: "replaced by a newer task",
+  TOO_LARGE: "the input is too large",
+  UNREADABLE_TASK: "the stored input cannot be read",
+};
+
+export const TASK_ACTIONS = {
+  "task.retry": serviceAction(RETRY, {
+    check: ({ endpoint }, { id }) => tasks(endpoint).explain(id),
+    async run({ endpoint }, { id, force = false }) {
+      await tasks(endpoint).redrive(id, { force });
+      return { effect: `task ${id} is queued again, with its attempts reset` };
+    },
+  }),
+
+  "task.cancel": serviceAction(TARGET, {
+    async check({ endpoint }, { id }) {
+      const { state } = await tasks(endpoint).explain(id);
+      if (state === "cancelled") throw cannotCancel(id, state);
+    },
+    async run({ endpoint }, { id, reason }, who) {
+      const state = await tasks(endpoint).cancel(id, signedBy(who, reason));
+      if (state !== "cancelled") throw cannotCancel(id, state);
+      return { effect: `task ${id} is cancelled` };
+    },
+  }),
+
+  /** Without `state`, the dead ones. */
+  "task.retryMany": serviceAction(BULK, {
+    check: statsOf,
+    async run({ endpoint, onProgress }, { reason: _reason, ...filter }) {
+      const result = await tasks(endpoint).redriveMany({ ...present(filter), onProgress });
+      const skips = Object.entries(result.reasons ?? {}).map(
+        ([code, count]) => `; ${count} skipped: ${SKIPS[code] ?? code}`,
+      );
+      return { effect: `${counted(result.count, "task")} queued again${skips.join("")}`, ...result };
+    },
+  }),
+
+  "task.cancelMany": serviceAction(BULK, {
+    check: statsOf,
+    async run({ endpoint, onProgress }, { reason, ...filter }, who) {
+      const { count } = await tasks(endpoint).cancelMany(present(filter), { ...signedBy(who, reason), onProgress });
+      return { effect: `${counted(count, "task")} cancelled`, count };
+    },
+  }),
+
+  "task.pauseType": serviceAction(TYPE, {
+    check: ({ endpoint }) => tasks(endpoint).paused(),
+    async run({ endpoint }, { type, reason }, who) {
+      if (await tasks(endpoint).pause(type, signedBy(who, reason))) return { effect: `task type ${type} is paused` };
+      throw new WrongStateError(`task type ${type} is already paused`);
+    },
+  }),
+
+  "task.resumeType": serviceAction(TYPE, {
+    check: ({ endpoint }) => tasks(endpoint).paused(),
+    async run({ endpoint }, { type }, by) {
+      if (await tasks(endpoint).resume(type, { by })) return { effect: `task type ${type} is resumed` };
+      throw new WrongStateError(`task type ${type} is not paused`);
+    },
+  }),
+};
+
+/** A root of an earlier release lists the oldest first. */
+function listNewestFirst({ endpoint }: Source, options: TaskListOptions): Promise<readonly TaskSummary[]> {
+  const list = (more: TaskListOptions) => tasks(endpoint).list({ ...options, ...more });
+  return list({ order: "newest" }).catch(ifRootTooOld(() => list({})));
+}
+
+function ifRootTooOld<Value>(fallback: () => Value): (error: unknown) => Value {
+  return (error) => {
+    if (propertyOf(error, "reason") !== "ROOT_TOO_OLD") throw error;
+    return fallback();
+  };
+}
+
+function cannotCancel(id: string, state: string): Error {
+  return new WrongStateError(`cannot cancel task ${id}: it is ${state} already`);
+}
+
+export async function describeTask({ endpoint }: Source, id: string) {
+  const task = await tasks(endpoint).explain(id);
+  return {
+    ...task,
+    progress: payload(task.progress),
+    failures: task.failures.map((each) => ({ ...shownError(each), atMs: each.atMs, worker: each.worker })),
+  };
+}
+
+function statsOf({ endpoint, memo }: Source): Promise<TasksStats> {
+  return memo.get(["board"], () => tasks(endpoint).stats(), keptMs);
+}
+
+function sizeOf(stats: TasksStats): number {
+  return Object.values(stats.tasks).reduce((sum, count) => sum + count, 0);
+}
+
+function keptMs(stats: TasksStats): number {
+  return sizeOf(stats) / TASKS_PER_MS;
+}
+
+/** Adds what its state allows. */
+function withActions<Task extends TaskSummary>(
+  task: Task,
+): Task & { readonly actions: readonly ("task.retry" | "task.cancel")[] } {
+  if (task.state === "completed") return { ...task, actions: [] };
+  return { ...task, actions: [["dead", "cancelled", "expired"].includes(task.state) ? "task.retry" : "task.cancel"] };
+}
+
+function labelsOf(needs: Needs): readonly { readonly label: string; readonly text: string }[] {
+  return Object.entries(needs).map(([label, need]) => ({ label, text: describeNeed(label, need) }));
+}

@@ -1,0 +1,91 @@
+/** What is read from nodes when metrics are collected. Between two collections it costs nothing. */
+import type { Node } from "../../tree/node/node.js";
+import { schedulesHealth, tasksHealth } from "../../coordination/client/job-health.js";
+import { hasOwnHost } from "../../coordination/host/own-host.js";
+import { stores } from "../../coordination/store/store.js";
+import { tasks } from "../../tasks/tasks.js";
+import type { MetricName } from "./catalogue.js";
+
+export type Reading = readonly [metric: MetricName, value: number, state?: string];
+
+/** Well below the 10 s after which Prometheus gives up a scrape, milliseconds. */
+const HOST_TIMEOUT_MS = 3_000;
+const HOST_DOWN: readonly Reading[] = [["host.up", 0]];
+
+/** Hosts that owe an answer. They are not asked again: questions would pile up during an outage. */
+const asked = new WeakMap<Node, Promise<readonly Reading[]>>();
+
+export async function readGauges(node: Node): Promise<readonly Reading[]> {
+  return [...ofNode(node), ...(hasOwnHost(node) ? await (asked.get(node) ?? askHost(node)) : [])];
+}
+
+function* ofNode({ status }: Node): Iterable<Reading> {
+  yield ["nodes", 1, status.state];
+  yield ["nodes.disconnected", Number(!status.connected)];
+  yield ["handlers.running", status.running];
+  yield ["handlers.queued", status.queued];
+  // A candidate for the root has no epoch until it leads.
+  if (status.path.includes(".") || status.epoch === "") return;
+  yield ["root.nodes", status.nodes];
+  yield ["root.available_nodes", status.available];
+  yield ["root.epoch", Number(status.epoch)];
+}
+
+function askHost(node: Node): Promise<readonly Reading[]> {
+  const answer = new Promise<readonly Reading[]>((resolve) => {
+    const timer = node.clock.setTimeout(() => resolve(HOST_DOWN), HOST_TIMEOUT_MS);
+    const settle = (readings: readonly Reading[]): void => {
+      node.clock.clearTimeout(timer);
+      asked.delete(node);
+      resolve(readings);
+    };
+    ofServices(node).then(settle, () => settle(HOST_DOWN));
+  });
+  asked.set(node, answer);
+  return answer;
+}
+
+async function ofServices(node: Node): Promise<readonly Reading[]> {
+  const here = { at: node.path };
+  const [board, store, ...more] = await Promise.all([
+    tasks(node, here).stats(),
+    stores(node, here).health(),
+    ofTaskLimits(node),
+    ofSchedules(node),
+  ]);
+  return [
+    ["host.up", 1],
+    ...Object.entries(board.tasks).map(([state, count]): Reading => ["tasks", count, state]),
+    ["tasks.unrunnable", board.unrunnable],
+    ["tasks.longest_wait", board.longestWaitMs / 1_000],
+    ["workers", board.workers],
+    ["workers.slots", board.slots],
+    ["workers.used_slots", board.used],
+    ["store.keys", store.keys],
+    ["store.size", store.bytes],
+    ...more.flat(),
+  ];
+}
+
+async function ofTaskLimits(node: Node): Promise<readonly Reading[]> {
+  const health = await tasksHealth(node, node.path);
+  if (health === null) return [];
+  return [
+    ["tasks.unfinished", health.unfinished],
+    ["tasks.unfinished_max", health.tasksMax],
+    ["tasks.backlog", health.backlog ?? 0],
+    ["tasks.behind_old_rate", health.behindOldRate],
+  ];
+}
+
+async function ofSchedules(node: Node): Promise<readonly Reading[]> {
+  const health = await schedulesHealth(node, node.path);
+  if (health === null) return [];
+  const { total, paused, blocked, longestDelayMs } = health;
+  return [
+    ["schedules", total - paused - blocked.count, "active"],
+    ["schedules", blocked.count, "blocked"],
+    ["schedules", paused, "paused"],
+    ["schedules.longest_delay", longestDelayMs / 1_000],
+  ];
+}

@@ -1,0 +1,194 @@
+/**
+ * Activities as spans of OpenTelemetry.
+ *
+ * OT1. Work that is awaited is a child of its caller. Work that was queued begins a trace of its own, with a link to its creation.
+ * OT2. Work that arrives takes its context from its headers alone. Messages travel in batches, so the context that happens to be
+ *      active is that of some other work.
+ */
+import {
+  type Attributes,
+  type Context,
+  context,
+  propagation,
+  ROOT_CONTEXT,
+  type Span,
+  SpanKind,
+  SpanStatusCode,
+  type TextMapPropagator,
+  defaultTextMapGetter,
+  defaultTextMapSetter,
+  trace,
+  type Tracer,
+  type TracerProvider,
+} from "@opentelemetry/api";
+import { InvalidOptionError } from "../../base/errors.js";
+import type { Telemetry } from "../../tree/node/node.js";
+import type { Activity, ActivityEnd, ActivityKind, Measurement } from "../../tree/node/options/activity.js";
+import { known, record, withMethods } from "../../base/option-checks.js";
+
+export interface OpenTelemetryTracesOptions {
+  /** The OpenTelemetry provider that receives the spans. @default the global one */
+  readonly tracerProvider?: TracerProvider;
+  /** Writes and reads the headers. @default the global one: W3C trace context and baggage, once the SDK is registered */
+  readonly propagator?: TextMapPropagator;
+  /**
+   * The share, 0 to 1, of calls, tasks and runs outside any trace that begin one. The others never reach the SDK, whose sampler costs
+   * more than a command. Below 1, handlers and workers only continue traces. @default 1: the SDK's sampler decides alone
+   */
+  readonly sampleRatio?: number;
+}
+
+/**
+ * Traces calls, handlers, tasks, steps, machines, actors and waits for locks, across all processes whose nodes have it as `telemetry`.
+ *
+ * @throws InvalidOptionError
+ * @example
+ * ```ts
+ * createNode({ path: "shop", transport: memoryTransport(), telemetry: openTelemetryTraces({ sampleRatio: 0.01 }) });
+ * ```
+ */
+export function openTelemetryTraces(options: OpenTelemetryTracesOptions = {}): Telemetry {
+  known("options", record("options", options), ["tracerProvider", "propagator", "sampleRatio"]);
+  const { tracerProvider = trace, propagator = propagation, sampleRatio = 1 } = options;
+  if (!(typeof sampleRatio === "number" && sampleRatio >= 0 && sampleRatio <= 1))
+    throw new InvalidOptionError("sampleRatio", sampleRatio, "a number from 0 to 1");
+  const tracer = withMethods("tracerProvider", tracerProvider, ["getTracer"]).getTracer("fractal-tree");
+  return new Traces(tracer, withMethods("propagator", propagator, ["inject", "extract"]), sampleRatio);
+}
+
+interface Shape {
+  readonly kind: SpanKind;
+  /** What the name of the span begins with. */
+  readonly verb: string;
+  /** The attribute that holds what the activity is about. */
+  readonly about: string;
+}
+
+const SHAPES: Readonly<Record<ActivityKind, Shape>> = {
+  call: { kind: SpanKind.CLIENT, verb: "call", about: "fractal_tree.target" },
+  fanOut: { kind: SpanKind.CLIENT, verb: "fan out", about: "fractal_tree.target" },
+  handler: { kind: SpanKind.SERVER, verb: "handle", about: "fractal_tree.caller" },
+  taskCreation: { kind: SpanKind.PRODUCER, verb: "send", about: "messaging.message.id" },
+  task: { kind: SpanKind.CONSUMER, verb: "process", about: "messaging.message.id" },
+  runCreation: { kind: SpanKind.PRODUCER, verb: "start", about: "fractal_tree.run" },
+  step: { kind: SpanKind.CONSUMER, verb: "step", about: "fractal_tree.step" },
+  machineEvent: { kind: SpanKind.INTERNAL, verb: "event", about: "fractal_tree.machine.event" },
+  actorStep: { kind: SpanKind.INTERNAL, verb: "event", about: "fractal_tree.actor" },
+  actorMessage: { kind: SpanKind.CONSUMER, verb: "receive", about: "fractal_tree.actor" },
+  invocation: { kind: SpanKind.INTERNAL, verb: "invoke", about: "fractal_tree.actor" },
+  lock: { kind: SpanKind.INTERNAL, verb: "lock", about: "fractal_tree.locks" },
+};
+
+/** The package's own calls: each carries requests of many traces, or of none. */
+const OWN_CALL = /^ft[-.]/;
+/** An event for a node's machine: one user's call, with its own headers. */
+const MACHINE_CALL = "ft-machine@";
+/** What begins in the code of its caller. All other work arrives (OT2). */
+const ASKED: ReadonlySet<ActivityKind> = new Set(["call", "fanOut", "taskCreation", "runCreation", "lock"]);
+const HARMLESS: ReadonlySet<string> = new Set(["completed", "skipped", "released", "cancelled"]);
+
+class Traces implements Telemetry {
+  readonly #tracer: Tracer;
+  readonly #propagator: TextMapPropagator;
+  readonly #sampleRatio: number;
+
+  constructor(tracer: Tracer, propagator: TextMapPropagator, sampleRatio: number) {
+    this.#tracer = tracer;
+    this.#propagator = propagator;
+    this.#sampleRatio = sampleRatio;
+  }
+
+  begin(activity: Activity): Measurement | undefined {
+    return ASKED.has(activity.kind) ? this.#asked(activity) : this.#arrived(activity);
+  }
+
+  #arrived(activity: Activity): Measurement | undefined {
+    const told = this.#extract(ROOT_CONTEXT, activity); // OT2
+    if ((this.#sampleRatio === 1 || hasSpan(told)) && !isOwn(activity)) return this.#start(activity, told);
+    return context.active() === told ? undefined : { run: (work) => context.with(told, work) };
+  }
+
+  #asked(activity: Activity): Measurement | undefined {
+    const active = context.active();
+    const told = this.#extract(active, activity);
+    // Within one trace the active span is the nearer one: a handler may have begun spans of its own.
+    const parent = told !== active && hasSpan(active) && traceIdOf(told) === traceIdOf(active) ? active : told;
+    return (hasSpan(parent) || this.#isDrawn(activity)) && !isOwn(activity) ? this.#start(activity, parent) : undefined;
+  }
+
+  #isDrawn({ hops = 0 }: Activity): boolean {
+    return this.#sampleRatio === 1 || (hops === 0 && Math.random() < this.#sampleRatio);
+  }
+
+  #extract(base: Context, { meta }: Activity): Context {
+    return meta === null ? base : this.#propagator.extract(base, meta, defaultTextMapGetter);
+  }
+
+  #start(activity: Activity, parent: Context): Measurement {
+    const { kind, verb } = SHAPES[activity.kind];
+    const creation = kind === SpanKind.CONSUMER ? trace.getSpanContext(parent) : undefined; // OT1
+    const links = creation === undefined ? [] : [{ context: creation }];
+    const options = { kind, attributes: attributesOf(activity), links, root: creation !== undefined };
+    const span = this.#tracer.startSpan(`${verb} ${activity.name}`, options, parent);
+    const inner = trace.setSpan(parent, span);
+    const meta = {};
+    this.#propagator.inject(inner, meta, defaultTextMapSetter);
+    return { meta, run: (work) => context.with(inner, work), end: (end) => finish(span, activity.kind, end) };
+  }
+}
+
+function traceIdOf(of: Context): string | undefined {
+  return trace.getSpanContext(of)?.traceId;
+}
+
+function hasSpan(of: Context): boolean {
+  return of !== ROOT_CONTEXT && traceIdOf(of) !== undefined;
+}
+
+function isCall(kind: ActivityKind): boolean {
+  return kind === "call" || kind === "handler" || kind === "fanOut";
+}
+
+function isOwn({ kind, name }: Activity): boolean {
+  return isCall(kind) && OWN_CALL.test(name) && !name.startsWith(MACHINE_CALL);
+}
+
+function attributesOf(activity: Activity): Attributes {
+  const { kind, path, about, queuedMs, attempt, event } = activity;
+  const attributes = conventionsOf(activity);
+  attributes["fractal_tree.path"] = path;
+  if (about !== "") attributes[SHAPES[kind].about] = about;
+  if (queuedMs !== undefined) attributes["fractal_tree.queued_ms"] = queuedMs;
+  if (attempt !== undefined) attributes["fractal_tree.attempt"] = attempt;
+  if (event !== undefined) attributes["fractal_tree.machine.event"] = event;
+  return attributes;
+}
+
+/** OpenTelemetry's semantic conventions for RPC and for messaging. */
+function conventionsOf({ kind, name, path, about }: Activity): Attributes {
+  if (isCall(kind)) {
+    const attributes: Attributes = { "rpc.system.name": "fractal-tree", "rpc.method": name };
+    const server = kind === "handler" ? path : about;
+    if (server !== "") attributes["server.address"] = server;
+    return attributes;
+  }
+  if (kind !== "task" && kind !== "taskCreation") return {};
+  const { verb } = SHAPES[kind];
+  return {
+    "messaging.system": "fractal-tree",
+    "messaging.operation.name": verb,
+    "messaging.operation.type": verb,
+    "messaging.destination.name": name,
+  };
+}
+
+function finish(span: Span, kind: ActivityKind, { status, code = "", message = "", states }: ActivityEnd): void {
+  if (states !== undefined) span.setAttribute("fractal_tree.machine.state", states.join(", "));
+  span.setAttribute("fractal_tree.status", status);
+  if (isCall(kind)) span.setAttribute("rpc.response.status_code", code === "" ? status : code);
+  if (!HARMLESS.has(status)) {
+    span.setAttribute("error.type", code === "" ? status : code);
+    span.setStatus({ code: SpanStatusCode.ERROR, message });
+  }
+  span.end();
+}

@@ -1,0 +1,413 @@
+/**
+ * The host of services during one term: decides on the log, hears its clients and tells them, and ends the leases of those who
+ * are silent.
+ *
+ * HS1. It answers only what a record has confirmed that was written after the question came. Whoever is not sure answers nothing but its `status`.
+ * HS2. It decides that a lease has ended only while it is sure, and never for a silence in which it could hear nobody.
+ * HS4. Among replicas, a worker that may have died gets no new task until it answers: after half a lease of silence, and
+ *      after a root was replaced without having resigned. It keeps its tasks until its lease ends.
+ */
+import { hostname } from "node:os";
+import { LeaseBook } from "../../machines/log/lease-book.js";
+import { RETENTION_ALARMS } from "../../machines/settings/lenient-limits.js";
+import { type AppliedSettings, type Joined, SETTINGS } from "../../machines/settings/requests.js";
+import type { StoreOptions } from "../../machines/store/requests.js";
+import type { TaskRequest } from "../../machines/tasks/requests.js";
+import type { Decide, Decided } from "../log/decisions.js";
+import { BUSY_MS, MachineAlarms } from "../log/machine-alarms.js";
+import { followsSilence, type Term } from "../log/term.js";
+import { codeOf, surface } from "../base/mishaps.js";
+import type { exits } from "../tree/node/caller/exits.js";
+import type { Node } from "../tree/node/node.js";
+import type { ServiceHandlers } from "../tree/node/options/contract.js";
+import { decodePayload } from "../tree/protocol/payload.js";
+import { Alarm } from "../base/time/alarm.js";
+import { Feeder } from "../tasks/backlog/feeder.js";
+import { assertEmptyBacklog } from "../tasks/backlog/missing-backlog.js";
+import { backlogReports } from "../tasks/backlog/reports.js";
+import type { BacklogTable } from "../tasks/backlog/table.js";
+import { clockReports } from "./clock-reports.js";
+import {
+  type Gone,
+  type hostContract,
+  type HostStatus,
+  type Opened,
+  type Opening,
+  type Outcome,
+  PARTS,
+  type Proposal,
+  type Proposed,
+  type Read,
+  type ReadAnswer,
+  type Renewal,
+  type Unsure,
+} from "../coordination/host/host-contract.js";
+import {
+  type Consequences,
+  type Estate,
+  GONE,
+  HostDecisions,
+  type Machine,
+  type ServiceAlarm,
+  type With,
+} from "../coordination/host/host-decisions.js";
+import { Messenger } from "../coordination/host/messenger.js";
+import { QueueMonitor } from "./queue-monitor.js";
+import { ReadAnswers } from "./read-answers.js";
+import type { RootSettings } from "./root-settings.js";
+import { ScheduleReports } from "./schedule-reports.js";
+import { StorePushes } from "../coordination/host/store-pushes.js";
+
+export interface HostPort {
+  readonly node: Node;
+  readonly term: Term;
+  readonly machines: readonly Machine[];
+  readonly leaseMs: number;
+  readonly store: StoreOptions;
+  /** Whether the clients are the replicas of an application, which promises a bound on the time of a failover. */
+  readonly isAmongReplicas: boolean;
+  readonly backlog?: BacklogTable | undefined;
+  readonly ignoreBacklog?: boolean;
+  /** For the root of an application. Its values replace `leaseMs`, `store` and the limits of the machines. */
+  readonly settings?: RootSettings | undefined;
+}
+
+/** How many times as long as `leaseMs` a lease may become for a client that gets its answers late. */
+const LENGTHENING_MAX = 4;
+/** The same among replicas: an election and such a lease together take less than twice `leaseMs`. */
+const REPLICA_LENGTHENING_MAX = 1.2;
+
+/** How often a host that can hear nobody looks whether it can again, milliseconds. */
+const DEAF_MS = 100;
+
+const UNSURE: Unsure = Object.freeze({ status: "unsure" });
+const REPEATABLE: ReadonlySet<string> = new Set(["TERM_OVER", "LOG_BUSY", "BACKLOG_UNAVAILABLE"]);
+
+export class Host {
+  readonly #port: HostPort;
+  readonly #decisions: HostDecisions;
+  readonly #messenger: Messenger;
+  readonly #pushes: StorePushes;
+  readonly #schedules: ScheduleReports;
+  readonly #queue: QueueMonitor;
+  readonly #feeder: Feeder | null;
+  readonly #answers: ReadAnswers;
+  readonly #leases: LeaseBook;
+  readonly #look: Alarm;
+  readonly #alarms: MachineAlarms<ServiceAlarm>;
+  readonly #forget: (() => void)[] = [];
+  /** Leases that sent a request before the first decision counted; null from then on. */
+  #heardEarly: Set<string> | null = new Set();
+  /** The leases that were overdue at the last look. */
+  #overdue: ReadonlySet<string> = new Set();
+  #isOpen = true;
+
+  constructor(port: HostPort) {
+    const { node } = port;
+    this.#port = port;
+    this.#leases = new LeaseBook(node.clock.now());
+    this.#answers = new ReadAnswers(port.term.number);
+    this.#decisions = new HostDecisions(port.machines);
+    this.#messenger = new Messenger(node, () => this.#isOpen);
+    this.#pushes = new StorePushes(this.#messenger, port.store);
+    this.#schedules = new ScheduleReports(node);
+    const health = this.#decisions.ask({ service: "tasks", request: { type: "task.health" } }, node.path);
+    this.#queue = new QueueMonitor(node, () => port.term.decide(health));
+    this.#alarms = new MachineAlarms({
+      clock: node.clock,
+      term: port.term,
+      nameOf: ({ service, key }) => `${service} ${key}`,
+      ring: (alarm) => this.#decide(this.#decisions.ring(alarm)),
+      review: (change) => this.#decisions.review(change),
+      reports: clockReports(node),
+      isCallTimeout: ({ service }) => service === "locks" || service === "barriers",
+    });
+    this.#look = new Alarm({ clock: node.clock, wake: (nowMs) => this.#endSilent(nowMs) });
+    this.#feeder = port.backlog === undefined ? null : this.#feederOf(port.backlog);
+  }
+
+  /** Goes on where the host before it has ended. @throws LogTooNewError, LogUnavailableError, TermOverError */
+  async begin(): Promise<void> {
+    const { node, term } = this.#port;
+    const estate = await this.#alarms.begin(this.#firstDecision, alarmsOf);
+    const lengths = new Map(estate.leases.map(([name, { leaseMs }]) => [name, leaseMs]));
+    this.#leases.inherit(lengths, estate.silence, node.clock.now());
+    for (const lease of this.#heardEarly ?? []) this.#leases.hear(lease, node.clock.now());
+    this.#heardEarly = null;
+    for (const [name, { path }] of estate.leases) this.#messenger.add(name, path);
+    if (this.#isOpen) this.#look.coverUntil(this.#leases.wakeAtMs);
+    this.#follow(estate.consequences);
+    this.#pushes.begin(estate.watches);
+    const excuse = (isBack: boolean): void => (isBack ? this.#leases.excuse(node.clock.now()) : undefined); // HS2
+    const surety = term.onSurety(excuse);
+    this.#forget.push(
+      () => surety.unsubscribe(),
+      node.on("transport.changed", ({ connected }) => excuse(connected)),
+      node.on("child.exited", ({ boots }) => void this.#endBoots(boots, node.path).catch(unlessOver)),
+      node.on("child.changed", ({ state, boot }) => {
+        if (state === "dead") this.#doubt(boot, node.path).catch(unlessOver);
+      }),
+    );
+    const opening = this.#isOpen ? this.#feeder?.open() : undefined;
+    const isSuspicious = this.#port.isAmongReplicas && followsSilence(term);
+    const suspects = isSuspicious ? estate.leases : [];
+    await Promise.all([opening, ...suspects.map(([lease]) => this.#suspectWorkers(lease))]); // HS4
+  }
+
+  /** If it throws, the host answers no request while its node stops. */
+  readonly #firstDecision: Decide<Estate> = (tables, facts) => {
+    const { term, backlog, ignoreBacklog, settings } = this.#port;
+    try {
+      const begun = this.#decisions.begin(term.log, term)(tables, facts);
+      if (backlog === undefined && ignoreBacklog !== true) assertEmptyBacklog(term.log, tables);
+      return settings === undefined ? begun : this.#withSettings(begun, settings)(tables, facts);
+    } catch (error) {
+      this.#isOpen = false;
+      throw error;
+    }
+  };
+
+  /** Adds the settings to the first decision, and applies them before the second one is made. */
+  #withSettings({ changes = [], result: estate }: Decided<Estate>, settings: RootSettings): Decide<Estate> {
+    return (tables, facts) => {
+      const own = this.#decisions.own({ service: SETTINGS, request: settings.beginRequest(tables) })(tables, facts);
+      const { consequences: added, result: outcome } = own.result;
+      settings.apply((outcome as { readonly answer: Joined }).answer.applied);
+      const { notices, alarms } = estate.consequences;
+      const consequences = { ...added, notices: [...notices, ...added.notices], alarms: [...alarms, ...added.alarms] };
+      return {
+        changes: [...changes, ...(own.changes ?? [])],
+        maySpanRecords: true,
+        result: { ...estate, consequences },
+      };
+    };
+  }
+
+  /** The alarms of retention were set by the earlier values, and may be too late for the new ones. */
+  #settingsChanged({ applied }: { readonly applied: AppliedSettings }): void {
+    const { settings } = this.#port;
+    settings?.apply(applied);
+    this.#pushes.setLimits(settings?.services.store ?? {});
+    for (const key of RETENTION_ALARMS) this.#alarms.ringNow({ service: "tasks", key, afterMs: 0 });
+  }
+
+  get #leaseMs(): number {
+    return this.#port.settings?.services.leaseMs ?? this.#port.leaseMs;
+  }
+
+  /** What its own node held is given back: that is decided before the term is. */
+  close(): void {
+    this.#end(this.#decisions.leaveOwn(this.#port.node)).catch(unlessOver);
+    this.#isOpen = false;
+    this.#look.stop();
+    this.#alarms.close();
+    this.#queue.close();
+    this.#feeder?.close();
+    for (const forget of this.#forget) forget();
+  }
+
+  readonly handlers: ServiceHandlers<typeof hostContract> = {
+    open: (opening, { caller }) => this.#ifSure(() => this.#open(opening, caller)),
+    renew: (renewal, { caller }) =>
+      this.#ifSure(async () => {
+        this.#heard(renewal);
+        const wantedMs = this.#lengthFor(renewal.wantedMs);
+        const renewed = await this.#port.term.decide(this.#decisions.renew({ ...renewal, wantedMs }, caller));
+        if (renewed.status === "renewed") this.#leases.lengthen(renewal.lease, renewed.leaseMs);
+        return renewed;
+      }),
+    propose: (proposed, { caller }) =>
+      this.#ifSure(async () => {
+        this.#heard(proposed);
+        const decided = proposed.proposals.map((each) => this.#propose(proposed, each, caller));
+        const outcomes = await Promise.all(decided);
+        const gone = outcomes.find((each) => each.status === "gone");
+        return gone ?? { status: "decided", outcomes: outcomes as Outcome[] };
+      }),
+    ask: (read, { caller }) => this.#ifSure(() => this.#read(read, caller)),
+    status: () => this.#status(),
+    leave: ({ lease }, { caller }) => this.#ifSure(() => this.#end(this.#decisions.leave(lease, caller))),
+  };
+
+  /** What supervisors and parents below tell. */
+  readonly exits: ServiceHandlers<typeof exits> = {
+    ended: ({ boots }, { caller }) => this.#endBoots(boots, caller),
+    dead: ({ boot }, { caller }) => this.#doubt(boot, caller),
+  };
+
+  #status(): HostStatus {
+    const { node, settings } = this.#port;
+    const leaseMs = this.#leaseMs;
+    const { log, holder, number: term, index, isSure } = this.#port.term;
+    const own = { path: node.path, hostname: hostname(), pid: process.pid };
+    const status = { ...own, log, holder, term, index, isSure, leaseMs };
+    return settings === undefined ? status : { ...status, recordsSettings: true };
+  }
+
+  async #read(read: Read, caller: string | null): Promise<ReadAnswer> {
+    if (read.service === PARTS) return this.#answers.next(read, caller);
+    const { term } = this.#port;
+    const ask = this.#decisions.ask(read, caller);
+    const feeder = read.service === "tasks" ? this.#feeder : null;
+    const asking = feeder?.withRows(read.request as TaskRequest, "", (withRows) => term.decide(withRows(ask)));
+    return this.#answers.fit(await (asking ?? term.decide(ask)), read, caller);
+  }
+
+  #propose(proposed: Proposed, proposal: Proposal, caller: string | null): Promise<Outcome | Gone> {
+    const [, service, bytes] = proposal;
+    if (this.#feeder === null || service !== "tasks")
+      return this.#decide(this.#decisions.propose(proposed, proposal, caller));
+    const request = decodePayload(bytes, "request") as TaskRequest;
+    const propose = this.#decisions.propose(proposed, proposal, caller, request);
+    return this.#feeder.withRows(request, proposed.lease, (withRows) => this.#decide(withRows(propose)));
+  }
+
+  #feederOf(table: BacklogTable): Feeder {
+    const { node, term } = this.#port;
+    return new Feeder({
+      clock: node.clock,
+      log: term.log,
+      term: term.number,
+      table,
+      decisions: this.#decisions,
+      decide: (decide) => this.#decide(decide),
+      ...backlogReports(node),
+    });
+  }
+
+  async #open({ boot, attempt, wantedMs }: Opening, path: string | null): Promise<Opened | Gone> {
+    const leaseMs = this.#lengthFor(wantedMs);
+    const open = this.#decisions.open({ boot, attempt, path, leaseMs });
+    const result = await this.#decide((tables, facts) => {
+      const decided = open(tables, facts);
+      // A repeated opening is a request of its lease. It must count before the next look logs that lease as silent.
+      if (decided.result.result !== null) this.#heard({ lease: decided.result.result.lease, told: 0 });
+      return decided;
+    });
+    if (result === null) return GONE;
+    this.#add(result.lease, path, result.leaseMs);
+    return { status: "opened", ...result };
+  }
+
+  /** The processes in which these nodes lived have certainly ended: nothing of them is waited for. */
+  async #endBoots(boots: readonly string[], witness: string | null): Promise<void> {
+    if (witness === null || boots.length === 0) return;
+    const leases = await this.#port.term.decide(this.#decisions.leasesOf(boots, witness));
+    for (const lease of leases) this.#expire(lease);
+  }
+
+  /** A parent has given up this node for its silence. */
+  async #doubt(boot: string, witness: string | null): Promise<void> {
+    if (witness === null) return;
+    const leases = await this.#port.term.decide(this.#decisions.leasesOf([boot], witness));
+    for (const lease of leases) await this.#decide(this.#decisions.doubt(lease));
+  }
+
+  async #ifSure<Answer>(answer: () => Promise<Answer>): Promise<Answer | Unsure> {
+    if (!this.#isOpen || !this.#port.term.isSure) return UNSURE; // HS1
+    try {
+      return await answer();
+    } catch (error) {
+      if (REPEATABLE.has(codeOf(error))) return UNSURE;
+      throw error;
+    }
+  }
+
+  /** Never shorter than the host's own. */
+  #lengthFor(wantedMs: number): number {
+    const { isAmongReplicas } = this.#port;
+    const leaseMs = this.#leaseMs;
+    const maxMs = isAmongReplicas ? Math.ceil(REPLICA_LENGTHENING_MAX * leaseMs) : LENGTHENING_MAX * leaseMs;
+    return Math.min(Math.max(leaseMs, Math.ceil(wantedMs)), maxMs);
+  }
+
+  async #end(decide: Decide<With<null>>): Promise<Gone> {
+    await this.#decide(decide);
+    return GONE;
+  }
+
+  /** Decides, and does what follows once that counts. */
+  #decide<Result>(decide: Decide<With<Result>>): Promise<Result> {
+    return this.#alarms.decideThen<With<Result>, Result>(decide, alarmsOf, this.#counted);
+  }
+
+  readonly #counted = <Result>({ consequences, result }: With<Result>): Result => {
+    this.#follow(consequences);
+    return result;
+  };
+
+  #add(lease: string, path: string | null, leaseMs: number): void {
+    this.#leases.open(lease, leaseMs, this.#port.node.clock.now());
+    this.#messenger.add(lease, path);
+    if (this.#isOpen) this.#look.coverUntil(this.#leases.wakeAtMs);
+  }
+
+  #heard({ lease, told }: Pick<Renewal, "lease" | "told">): void {
+    this.#heardEarly?.add(lease);
+    this.#leases.hear(lease, this.#port.node.clock.now());
+    this.#messenger.confirmed(lease, told);
+  }
+
+  #follow({ notices, own, ended }: Consequences): void {
+    for (const lease of ended) {
+      this.#leases.forget(lease);
+      this.#messenger.delete(lease);
+    }
+    for (const { lease, content } of notices) this.#messenger.tell(lease, content);
+    for (const notice of own) {
+      this.#pushes.take(notice);
+      this.#schedules.take(notice);
+      if (notice.service === SETTINGS) this.#settingsChanged(notice.content as { readonly applied: AppliedSettings });
+    }
+    this.#queue.changed();
+    this.#feeder?.changed();
+  }
+
+  /** Returns when to look again. */
+  #endSilent(nowMs: number): number {
+    if (!this.#port.term.isSure || !this.#port.node.status.connected) return nowMs + DEAF_MS;
+    for (const lease of this.#leases.look(nowMs)) this.#expire(lease);
+    this.#logSilence();
+    if (this.#port.isAmongReplicas) this.#suspectOverdue(); // HS4
+    return this.#leases.wakeAtMs;
+  }
+
+  #suspectOverdue(): void {
+    const before = this.#overdue;
+    this.#overdue = new Set(this.#leases.overdue);
+    for (const lease of this.#overdue) if (!before.has(lease)) void this.#suspectWorkers(lease);
+  }
+
+  /** If the log is busy, the workers get tasks until their lease ends. */
+  async #suspectWorkers(lease: string): Promise<void> {
+    await this.#decide(this.#decisions.suspectWorkers(lease)).catch(unlessBusyOrOver);
+  }
+
+  /** If the log is busy, the next look writes the count. */
+  #logSilence(): void {
+    const { term } = this.#port;
+    const { silence } = this.#leases;
+    if (silence.sinceMs.size === 0) return;
+    term.decide(this.#decisions.silent(silence, term.number)).catch(unlessBusyOrOver);
+  }
+
+  #expire(lease: string): void {
+    this.#end(this.#decisions.expire(lease)).catch((error: unknown) => {
+      if (codeOf(error) !== "LOG_BUSY") return unlessOver(error);
+      this.#port.node.clock.setTimeout(() => this.#expire(lease), BUSY_MS);
+    });
+  }
+}
+
+/** The next host goes on with it. */
+function unlessOver(error: unknown): void {
+  if (codeOf(error) !== "TERM_OVER") surface(error, "the root's coordination services failed");
+}
+
+function unlessBusyOrOver(error: unknown): void {
+  if (codeOf(error) !== "LOG_BUSY") unlessOver(error);
+}
+
+function alarmsOf({ consequences }: { readonly consequences: Consequences }): readonly ServiceAlarm[] {
+  return consequences.alarms;
+}

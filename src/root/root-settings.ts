@@ -1,0 +1,73 @@
+/**
+ * Makes the root of an application use the application's settings instead of its own replica's.
+ *
+ * The host puts `beginRequest` into the first decision of its term, and passes the answer to `apply`, so no decision is
+ * made by other settings. Later changes arrive as notices of the settings machine.
+ */
+import { allLeases } from "../../machines/leases/lease-tables.js";
+import { lenientLimits, withEarlyRetentionAlarms } from "../../machines/settings/lenient-limits.js";
+import type { AppliedSettings, BeginRequest, ReplicaClaim, SettingValues } from "../../machines/settings/requests.js";
+import type { Tables } from "../../machines/state/log-machine.js";
+import type { BacklogLimits } from "../../machines/tasks/backlog/contract.js";
+import type { Machine } from "../coordination/host/host-decisions.js";
+import type { HostingOptions } from "./hosting-options.js";
+
+/** The options of a root that the settings of an application decide. */
+export interface RootLimits {
+  readonly services: HostingOptions;
+  readonly backlog: Partial<BacklogLimits>;
+}
+
+/** The replica of an application that a root runs in, as far as settings are concerned. */
+export interface SettingsSource {
+  readonly path: string;
+  /** The path below which all replicas are. */
+  readonly pool: string;
+  /** False on a storage that only one process can use. */
+  readonly isShared: boolean;
+  claim(): ReplicaClaim;
+  limitsOf(values: SettingValues): RootLimits;
+}
+
+export class RootSettings {
+  readonly #source: SettingsSource;
+  readonly #machines: readonly Machine[];
+  readonly #build: (limits: RootLimits) => readonly Machine[];
+  #lenient: SettingValues = {};
+  #revision = 0;
+  #services: HostingOptions = {};
+
+  /** `machines` are the root's built-in machines, and `build` creates the same ones with other limits. */
+  constructor(source: SettingsSource, machines: readonly Machine[], build: (limits: RootLimits) => readonly Machine[]) {
+    this.#source = source;
+    this.#machines = machines;
+    this.#build = build;
+  }
+
+  get services(): HostingOptions {
+    return this.#services;
+  }
+
+  /** `tables` are those of the whole log, before the term's first decision. */
+  beginRequest(tables: Tables): BeginRequest {
+    const { path: replica, pool, isShared } = this.#source;
+    this.#lenient = lenientLimits(tables);
+    const leases = Array.from(isShared ? allLeases(tables) : []).flatMap(([lease, { path }]) =>
+      path?.startsWith(`${pool}.`) === true ? [[lease, path] as const] : [],
+    );
+    const isInherited = isShared && tables.size("$versions") > 0;
+    return { type: "settings.begin", replica, claim: this.#source.claim(), leases, isInherited };
+  }
+
+  /** A machine has no state of its own, so replacing its functions changes its limits and nothing else. */
+  apply({ revision, values, isIncomplete }: AppliedSettings): void {
+    if (revision <= this.#revision) return;
+    this.#revision = revision;
+    const limits = this.#source.limitsOf(isIncomplete ? { ...this.#lenient, ...values } : values);
+    this.#services = limits.services;
+    for (const [place, built] of this.#build(limits).entries()) {
+      const machine = isIncomplete && built.name === "tasks" ? withEarlyRetentionAlarms(built) : built;
+      Object.assign(this.#machines[place] as Machine, machine);
+    }
+  }
+}

@@ -1,0 +1,24 @@
+/** Logs an attempt that has failed or was interrupted, at the worker that ran it. */
+import type { StoredError } from "../../machines/state/stored-error.js";
+import type { Assignment } from "../../machines/tasks/requests.js";
+import { toError } from "../base/mishaps.js";
+import { coreOf } from "../tree/node/core/endpoint-core.js";
+import type { Endpoint } from "../tree/node/node.js";
+
+export function logFailure(node: Endpoint, assignment: Assignment, thrown: unknown, { message }: StoredError): void {
+  const { id, type, attempt, worker } = assignment;
+  const err = toError(thrown) === thrown ? thrown : new Error(message);
+  const logger = coreOf(node)?.log;
+  logger?.error(
+    { event: "task.failed", path: node.path, task: id, type, attempt, worker, err },
+    `attempt ${attempt} of task ${id} (${type}) failed: ${message}`,
+  );
+}
+
+/** Such an attempt counts nowhere, so a handler that blocks its process every time would repeat unnoticed. */
+export function logInterruption(node: Endpoint, { id, type, attempt, worker }: Assignment, thrown: unknown): void {
+  coreOf(node)?.log.warn(
+    { event: "task.interrupted", path: node.path, task: id, type, attempt, worker, err: toError(thrown) },
+    `task ${id} (${type}) threw after its lease had ended, which uses no attempt: unless the storage or the network was down, keep the handler from blocking the event loop`,
+  );
+}

@@ -1,0 +1,325 @@
+/**
+ * Connects the task machine to the backlog's table during one term. It admits rows while the root has room, reads the
+ * inbox, and reads the rows that a client's request names before that request is decided.
+ *
+ * BKF1. A row is read and decided on without a flush in between, so it is still in the table or has a receipt. One
+ *       serial queue orders the reads and the flushes.
+ * BKF2. The inbox is always read from its start, because transactions commit out of the order of their rows.
+ * BKF3. Clients' requests enter that queue one group at a time, and a group shares its reads. So a crowd of requests
+ *       holds up neither due tasks nor the next request.
+ */
+import {
+  type BacklogFacts,
+  INBOX,
+  type LoadedRows,
+  type Lookup,
+  type Plan,
+  type StoredRow,
+  type Taken,
+} from "../../../machines/tasks/backlog/contract.js";
+import type { TaskRequest } from "../../../machines/tasks/requests.js";
+import { GroupCommit } from "../../base/async/group-commit.js";
+import { SerialQueue } from "../../base/async/serial-queue.js";
+import { sleep } from "../../base/async/sleep.js";
+import type { Decide } from "../../log/decisions.js";
+import { codeOf } from "../../base/mishaps.js";
+import { type Need, mergedLookup, shareOf } from "./needs.js";
+import { MachineCalls, type MachinePort } from "./machine-calls.js";
+import { TableWriter, type TableWriterPort } from "./table-writer.js";
+
+export interface FeederPort extends MachinePort, Pick<TableWriterPort, "log" | "term" | "table" | "rebuilt"> {
+  /** The table cannot be used. The feeder tries again. */
+  failed(error: unknown): void;
+  conflicted?(id: string, type: string, existing: string): void;
+}
+
+/** A client's request cannot be decided now, and the client is to send it again. */
+class BacklogUnavailableError extends Error {
+  readonly code = "BACKLOG_UNAVAILABLE";
+}
+
+type RowsCall = "backlog.admit" | "backlog.wake" | "backlog.ingest";
+
+const RETRY_MS = 500;
+/** Longer than any pause between two polls. */
+const IDLE_MAX_MS = 5_000;
+/** Between two rounds, so that each has a batch to work on. A plan looks at every lane, so many lanes lengthen it. */
+const PAUSE_MS = 5;
+const PAUSE_PER_LANE_MS = 0.02;
+const ROWS_MAX = 500;
+/** How many batches of the inbox a request has read in their order first. */
+const INBOX_BATCHES_MAX = 20;
+
+const NO_ROWS: LoadedRows = { byId: new Map(), byKey: new Map(), pages: new Map(), heads: [], list: [] };
+
+export class Feeder {
+  readonly #port: FeederPort;
+  readonly #machine: MachineCalls;
+  readonly #writer: TableWriter;
+  readonly #serial = new SerialQueue();
+  readonly #requests = new SerialQueue();
+  readonly #needs = new GroupCommit<Need, void>({
+    lanes: 1,
+    shareOf,
+    write: (needs) => this.#inTurn(() => this.#serve(needs)),
+  });
+  readonly #closed = new AbortController();
+  /** Ends the wait for the next poll. */
+  #idle: AbortController | null = null;
+  #isOpen = false;
+  #hasChanged = false;
+  #hasInbox = false;
+  #isPollDue = true;
+  #wakeMs = Infinity;
+  #lanes = 0;
+
+  constructor(port: FeederPort) {
+    this.#port = port;
+    this.#machine = new MachineCalls(port);
+    this.#writer = new TableWriter({
+      ...port,
+      machine: this.#machine,
+      willWake: (wakeMs) => void (this.#wakeMs = Math.min(this.#wakeMs, wakeMs)),
+    });
+  }
+
+  /** Call it after the term's first decision. It does not wait for the table. @throws TermOverError */
+  async open(): Promise<void> {
+    const opening = this.#machine.decide({ type: "backlog.open" });
+    this.#isOpen = true;
+    await opening;
+    void this.#run();
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#idle?.abort();
+  }
+
+  /** Call it after each decision. */
+  changed(): void {
+    this.#hasChanged = true;
+    this.#idle?.abort();
+  }
+
+  /**
+   * Calls `decide` with a function that gives a decision the rows which the request needs.
+   *
+   * @throws BacklogUnavailableError
+   */
+  withRows<Result>(
+    request: TaskRequest,
+    lease: string,
+    decide: (withRows: <Value>(decision: Decide<Value>) => Decide<Value>) => Promise<Result>,
+  ): Promise<Result> {
+    if (!this.#isOpen) return Promise.reject(new BacklogUnavailableError());
+    const lookUp = (): Lookup | null => this.#machine.peek({ type: "backlog.lookup", request, lease });
+    const first = lookUp();
+    if (first === null) return decide((decision) => decision);
+    const decideWith = async (loaded: LoadedRows): Promise<Result> =>
+      await decide((decision) => (tables, facts) => decision(tables, { ...facts, loaded } as BacklogFacts));
+    const unavailable = (error: unknown): never => this.#unavailable(error);
+    if (request.type === "task.list" || request.type === "task.latest")
+      return this.#loadList(first, lookUp).then(decideWith, unavailable);
+    return new Promise((resolve, reject) => {
+      const use = (loaded: LoadedRows): void => resolve(decideWith(loaded));
+      this.#meet({ first, lookUp, use }).catch(unavailable).catch(reject);
+    });
+  }
+
+  async #meet(need: Need): Promise<void> {
+    if (need.first.followsInbox) await this.#followInbox();
+    await this.#needs.add(need);
+  }
+
+  /** The queue is held until the decisions are made, but not until they count (BKF1). */
+  async #serve(needs: readonly Need[]): Promise<readonly void[]> {
+    const loaded = await this.#load(needs);
+    return needs.map((need) => need.use(loaded));
+  }
+
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    return this.#requests.run(() => this.#serial.run(work)); // BKF3
+  }
+
+  /** Reads the inbox as far as it has tasks of sequences now. Each batch takes its own turn, and holds up no request. */
+  async #followInbox(): Promise<void> {
+    const last = await this.#port.table.lastInInbox("serial");
+    if (last === null) return;
+    for (let isRead = false; !isRead;) {
+      this.#closed.signal.throwIfAborted();
+      isRead = reaches(await this.#inTurn(() => this.#ingest()), last);
+    }
+  }
+
+  /** A page with a large offset takes long, and holds up no admission. */
+  async #loadList(first: Lookup, lookUp: () => Lookup | null): Promise<LoadedRows> {
+    await this.#needs.add({ first, lookUp, use: () => {} });
+    const read = lookUp()?.list ?? null;
+    return { ...NO_ROWS, list: read === null ? [] : await this.#port.table.readPage(read) };
+  }
+
+  #unavailable(error: unknown): never {
+    this.#report(error);
+    throw new BacklogUnavailableError();
+  }
+
+  async #load(needs: readonly Need[]): Promise<LoadedRows> {
+    const { table } = this.#port;
+    this.#closed.signal.throwIfAborted();
+    let batches = INBOX_BATCHES_MAX;
+    const needsInbox = needs.some(({ first }) => first.needsInbox);
+    const last = needsInbox ? await table.lastInInbox("any") : null;
+    if (last !== null) while (batches > 0 && !reaches(await this.#ingest(), last)) batches -= 1;
+    for (;;) {
+      await this.#writer.flush();
+      const lookup = mergedLookup(needs);
+      const found = await this.#find(lookup.ids, lookup.keys);
+      const committed = found.filter(({ lane }) => lane === INBOX);
+      if (committed.length > 0) {
+        // A named row overtakes earlier ones only if they are very many.
+        await (batches-- > 0 ? this.#ingest() : this.#create(committed));
+        continue;
+      }
+      const pages = new Map<string, readonly StoredRow[]>();
+      for (const [name, read] of lookup.pages) pages.set(name, await table.readPage(read));
+      const heads = lookup.heads.length === 0 ? [] : await table.readLanes(lookup.heads);
+      return { ...indexed(found), pages, heads, list: [] };
+    }
+  }
+
+  async #find(ids: readonly string[], keys: readonly string[]): Promise<readonly StoredRow[]> {
+    return ids.length + keys.length === 0 ? [] : await this.#port.table.find(ids, keys);
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#port;
+    const { signal } = this.#closed;
+    while (!signal.aborted) {
+      this.#hasChanged = false;
+      try {
+        await this.#serial.run(() => this.#round());
+      } catch (error) {
+        if (codeOf(error) === "TERM_OVER") return;
+        this.#report(error);
+        await sleep(clock, RETRY_MS, signal);
+      }
+      const idleMs = this.#isPollDue ? 0 : Math.min(this.#wakeMs - clock.wallNow(), IDLE_MAX_MS);
+      if (!this.#hasChanged && !this.#hasInbox && !signal.aborted && idleMs > 0)
+        await sleep(clock, idleMs, (this.#idle = new AbortController()).signal);
+      this.#idle = null;
+      // A poll that paused would miss the statement that it shares with the other parts.
+      if (this.#hasChanged || !this.#isPollDue) await sleep(clock, PAUSE_MS + this.#lanes * PAUSE_PER_LANE_MS, signal);
+    }
+  }
+
+  async #poll(): Promise<void> {
+    this.#isPollDue = false;
+    try {
+      const { hasInbox, wakeMs } = await this.#port.table.status();
+      this.#hasInbox = hasInbox;
+      this.#wakeMs = wakeMs ?? Infinity;
+    } finally {
+      void this.#awaitNextPoll();
+    }
+  }
+
+  async #awaitNextPoll(): Promise<void> {
+    await this.#port.table.nextPoll(this.#closed.signal);
+    this.#isPollDue = true;
+    this.#idle?.abort();
+  }
+
+  async #round(): Promise<void> {
+    const { clock } = this.#port;
+    await this.#writer.flush();
+    if (this.#isPollDue) await this.#poll();
+    const plan = this.#machine.peek({ type: "backlog.plan" });
+    await this.#admit(plan);
+    if (this.#hasInbox) this.#hasInbox = (await this.#ingest()).length > 0;
+    if (this.#wakeMs <= clock.wallNow()) await this.#wake();
+    if (plan.wakeMs !== null && plan.wakeMs <= clock.wallNow()) await this.#reportWoken();
+  }
+
+  async #admit({ reads, lanes }: Plan): Promise<void> {
+    this.#lanes = lanes;
+    if (reads.length === 0) return;
+    const rows = await this.#port.table.readLanes(reads);
+    if (rows.length > 0) return this.#take("backlog.admit", rows);
+    // The lanes' rows are still in the outbox, or were deleted by hand.
+    await this.#machine.decide({ type: "backlog.recount", lanes: reads.map(({ lane }) => lane) });
+  }
+
+  async #wake(): Promise<void> {
+    await this.#writer.flush();
+    const rows = await this.#port.table.readWoken(Math.floor(this.#port.clock.wallNow()), ROWS_MAX);
+    if (rows.length === 0) this.#wakeMs = Infinity;
+    await this.#take("backlog.wake", rows);
+  }
+
+  async #reportWoken(): Promise<void> {
+    await this.#writer.flush();
+    const [next = null] = await this.#port.table.readWoken(Number.MAX_SAFE_INTEGER, 1);
+    await this.#machine.decide({ type: "backlog.woken", next });
+  }
+
+  /** Returns the rows that it has read. */
+  async #ingest(): Promise<readonly StoredRow[]> {
+    await this.#writer.flush();
+    const rows = await this.#port.table.readInbox(ROWS_MAX); // BKF2
+    if (rows.length > 0) await this.#create(rows);
+    return rows;
+  }
+
+  async #create(rows: readonly StoredRow[]): Promise<void> {
+    const ids = rows.map(({ id }) => id);
+    const keys = rows.flatMap(({ task }) => task?.[1]?.idempotencyKey ?? []);
+    const found =
+      this.#machine.peek({ type: "backlog.count" }) === 0 ? [] : await this.#port.table.find(ids, keys, "backlog");
+    await this.#take("backlog.ingest", rows, { ...NO_ROWS, ...indexed(found) });
+  }
+
+  /** Has the machine deal with all rows, in as many decisions as that takes. */
+  async #take(type: RowsCall, all: readonly StoredRow[], loaded = NO_ROWS): Promise<void> {
+    for (let rows = all; rows.length > 0;) {
+      const { count, full, conflicts = [] } = await this.#takeFirst(type, rows, loaded);
+      for (const conflict of conflicts) this.#port.conflicted?.(...conflict);
+      const fullLanes = new Set(full);
+      rows = rows.slice(count).filter(({ lane }) => !fullLanes.has(lane));
+    }
+  }
+
+  /** A row with terms that make the machine throw counts as unreadable, so that it blocks no other. */
+  async #takeFirst(type: RowsCall, rows: readonly StoredRow[], loaded: LoadedRows): Promise<Taken> {
+    try {
+      return await this.#machine.decide({ type, rows }, { loaded });
+    } catch (error) {
+      const first = rows[0] as StoredRow;
+      if (isPassing(error) || (rows.length === 1 && first.task === null)) throw error;
+      const fewer = rows.length > 1 ? rows.slice(0, rows.length >> 1) : [{ ...first, task: null }];
+      return await this.#takeFirst(type, fewer, loaded);
+    }
+  }
+
+  #report(error: unknown): void {
+    if (!isPassing(error) && !this.#closed.signal.aborted) this.#port.failed(error);
+  }
+}
+
+/** A short batch is not the inbox's end, because a read of large rows returns few. */
+function reaches(batch: readonly StoredRow[], number: number): boolean {
+  return (batch.at(-1)?.number ?? number) >= number;
+}
+
+function isPassing(error: unknown): boolean {
+  return codeOf(error) === "TERM_OVER" || codeOf(error) === "LOG_BUSY";
+}
+
+function indexed(rows: readonly StoredRow[]): Pick<LoadedRows, "byId" | "byKey"> {
+  const byKey = new Map<string, StoredRow>();
+  for (const row of rows) {
+    const key = row.task?.[1]?.idempotencyKey ?? null;
+    if (key !== null) byKey.set(key, row);
+  }
+  return { byId: new Map(rows.map((row) => [row.id, row])), byKey };
+}

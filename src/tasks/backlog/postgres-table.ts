@@ -1,0 +1,268 @@
+/** The root's statements on the backlog in PostgreSQL. */
+import {
+  INBOX,
+  type LaneRead,
+  type NewRow,
+  type PageRead,
+  type Pending,
+  type StoredRow,
+} from "../../../machines/tasks/backlog/contract.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { BinaryArray } from "../../base/postgres/binary-array.js";
+import type { CachedStatement } from "../../base/postgres/cached-statements.js";
+import type { Database } from "../../base/postgres/database.js";
+import { GENERATION } from "../../base/postgres/generation.js";
+import { type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
+import { decodeRow, encodeRow } from "./row-codec.js";
+import type { BacklogTable, FindScope, Position, TableStatus } from "./table.js";
+
+type Selected = readonly [lane: number, number: number, id: string, task: string];
+
+/** A read ends with the row that exceeds this. */
+const READ_BYTES_MAX = 2_097_152;
+const MOVED_ROWS_MAX = 2_000;
+/** The latest format of the inbox that this release reads. */
+const IS_READABLE = "format <= 1";
+const ROW = "json_build_array(lane, number, encode(id, 'base64'), encode(task, 'base64'))::text as json";
+const COLUMNS = "lane, number, id, task";
+const INBOX_COLUMNS = `${INBOX}::bigint as lane, number, id, task`;
+/** `max: 1` in MessagePack. Every row with a limit of 1 has these bytes. */
+const SERIAL_BYTES = "decode('a36d617801', 'hex')";
+/** The types of what `columnsOf` returns. */
+const ROW_ARRAYS = ["bigint[]", "bigint[]", "bigint[]", "bigint[]", "bytea[]", "bytea[]", "bytea[]"];
+const IS_AT = `flushed = $1 and ${GENERATION} = $2`;
+
+/** Each receipt is looked up by its key: with outdated statistics, a join would scan the table. */
+const WRITE: CachedStatement = {
+  name: "backlog_write",
+  parameters: ["bigint", "text", "bigint", ...ROW_ARRAYS, "bigint[]", "bigint[]", "bigint[]"],
+  sql: (s) => `
+    with moved as (update ${s}.task_backlog_position set flushed = $3 where ${IS_AT} returning 1),
+    inserted as (
+      insert into ${s}.task_backlog select lane, number, created_ms, wake_ms, id, nullif(key, ''), task
+      from unnest($4::bigint[], $5::bigint[], $6::bigint[], $7::bigint[], $8::bytea[], $9::bytea[], $10::bytea[])
+        as added (lane, number, created_ms, wake_ms, id, key, task)
+      where exists (select from moved)),
+    deleted as (
+      delete from ${s}.task_backlog where exists (select from moved) and ctid = any (array(
+        select (select ctid from ${s}.task_backlog b where b.lane = r.lane and b.number = r.number)
+        from unnest($11::bigint[], $12::bigint[]) as r (lane, number)))),
+    read as (delete from ${s}.task_inbox where exists (select from moved) and number = any ($13::bigint[]))
+    select 'true' as json from moved`,
+};
+
+const FIND: Readonly<Record<FindScope, CachedStatement>> = { all: findIn("all"), backlog: findIn("backlog") };
+
+const READ_LANES: CachedStatement = {
+  name: "backlog_read_lanes",
+  parameters: ["bigint[]", "bigint[]", "bigint[]"],
+  sql: (s) =>
+    firstRows(
+      `select found.*, place from unnest($1::bigint[], $2::bigint[], $3::bigint[]) with ordinality r (lane, after, most, place),
+         lateral (select ${COLUMNS} from ${s}.task_backlog
+           where lane = r.lane and number > r.after order by number limit r.most) found`,
+      "place, number",
+    ),
+};
+
+const READ_INBOX: CachedStatement = {
+  name: "backlog_read_inbox",
+  parameters: ["bigint"],
+  sql: (s) =>
+    firstRows(`select ${INBOX_COLUMNS} from ${s}.task_inbox where ${IS_READABLE} order by number limit $1`, "number"),
+};
+
+export const BACKLOG_STATEMENTS = [WRITE, FIND.all, FIND.backlog, READ_LANES, READ_INBOX];
+
+export class PostgresTable implements BacklogTable {
+  readonly #database: Database;
+  readonly #s: string;
+  readonly #inbox: InboxPoll;
+  /** Only roots write the backlog, so `status` keeps its first wake time until a call that may come with a change. */
+  #firstWake: { ms?: number | null } = {};
+
+  constructor(database: Database) {
+    this.#database = database;
+    this.#s = database.schema;
+    this.#inbox = new InboxPoll(`${database.schema}.task_inbox`, "number", () => database.poll.stayActive());
+  }
+
+  async position(log: string): Promise<Position> {
+    this.#mayHaveChanged();
+    const [[owner, flushed, generation]] = (await this.#database.rows(
+      `insert into ${this.#s}.task_backlog_position as p values (true, $1, 0)
+       on conflict (is_only) do update set log = p.log
+       returning json_build_array(log, flushed, ${GENERATION})::text as json`,
+      [log],
+    )) as [[string, number, string]];
+    if (owner === log) return { flushed, generation };
+    throw new InvalidOptionError(
+      "schema",
+      this.#s,
+      `another schema, because the backlog in this one belongs to the log ${owner}`,
+    );
+  }
+
+  async write(from: Position, { flushed, rows, receipts }: Pending): Promise<boolean> {
+    this.#mayHaveChanged();
+    const own = receipts.filter(([lane]) => lane !== INBOX);
+    const moved = await this.#database.rows(WRITE, [
+      from.flushed,
+      from.generation,
+      flushed,
+      ...columnsOf(rows),
+      bigints(own.map(([lane]) => lane)),
+      bigints(own.map(([, number]) => number)),
+      bigints(receipts.flatMap(([lane, number]) => (lane === INBOX ? number : []))),
+    ]);
+    return moved.length > 0;
+  }
+
+  async moveToInbox({ flushed, generation }: Position): Promise<number> {
+    const s = this.#s;
+    const [count = 0] = await this.#database.rows<number>(
+      `with held as (select from ${s}.task_backlog_position where ${IS_AT} for update),
+       deleted as (
+         delete from ${s}.task_backlog where exists (select from held) and ctid = any (array(
+           select ctid from ${s}.task_backlog order by lane, number limit ${MOVED_ROWS_MAX})) returning *),
+       inserted as (insert into ${s}.task_inbox (id, key, task) select id, key, task from deleted order by number)
+       select count(*)::text as json from deleted`,
+      [flushed, generation],
+    );
+    return count;
+  }
+
+  async status(): Promise<TableStatus> {
+    const question = this.#inbox.ask<number>(`(select min(number) from ${this.#s}.task_inbox where ${IS_READABLE})`);
+    const firstWake = this.#firstWake;
+    const wake = firstWake.ms === undefined ? `(select min(wake_ms) from ${this.#s}.task_backlog)` : firstWake.ms;
+    const database = this.#database;
+    const [inbox, wakeMs] = await database.poll.ask<[InboxAnswer<number>, number | null]>({
+      database,
+      expression: `json_build_array(${question.expression}, ${wake})`,
+      values: [],
+      alone: (statement) => database.rows(statement),
+    });
+    firstWake.ms = wakeMs;
+    return { hasInbox: question.read(inbox) !== null, wakeMs };
+  }
+
+  nextPoll(signal: AbortSignal): Promise<void> {
+    return this.#database.poll.next(signal);
+  }
+
+  find(ids: readonly string[], keys: readonly string[], scope: FindScope = "all"): Promise<readonly StoredRow[]> {
+    return this.#read(FIND[scope], [byteas(ids.map(utf8)), byteas(keys.map(utf8))]);
+  }
+
+  readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]> {
+    const columns = (["lane", "after", "limit"] as const).map((name) => bigints(reads.map((read) => read[name])));
+    return this.#read(READ_LANES, columns);
+  }
+
+  /** Only the lanes whose first rows come first can have rows of the page. The inputs are read last. */
+  readPage({ lanes, offset, limit, order, untilMs }: PageRead): Promise<readonly StoredRow[]> {
+    const by = order === "newest" ? "number desc" : "number";
+    const sorted = order === "any" ? "" : `order by ${by}`;
+    const end = "$2::bigint + $3::bigint";
+    const select = `select found.* from (
+         select keys.lane, keys.number from (
+           select lane from unnest($1::bigint[]) wanted,
+             lateral (select lane, number from ${this.#s}.task_backlog where lane = wanted order by ${by} limit 1) head
+           ${order === "any" ? "" : `${sorted} limit ${end}`}
+         ) heads, lateral (
+           select lane, number from ${this.#s}.task_backlog where lane = heads.lane and created_ms <= $4
+           order by ${by} limit ${end}) keys
+         ${sorted} offset $2 limit $3) page,
+       lateral (select ${COLUMNS} from ${this.#s}.task_backlog where lane = page.lane and number = page.number limit 1) found`;
+    return this.#read(firstRows(select, by), [bigints(lanes), offset, limit, untilMs]);
+  }
+
+  readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]> {
+    this.#mayHaveChanged();
+    const select = `select ${COLUMNS}, wake_ms from ${this.#s}.task_backlog where wake_ms <= $1 order by wake_ms, number limit $2`;
+    return this.#read(firstRows(select, "wake_ms, number"), [nowMs, limit]);
+  }
+
+  readInbox(limit: number): Promise<readonly StoredRow[]> {
+    return this.#read(READ_INBOX, [limit]);
+  }
+
+  /** The scan may skip rows, so the poll must not learn from its answer. */
+  async lastInInbox(rows: "any" | "serial"): Promise<number | null> {
+    const filter = rows === "any" ? IS_READABLE : `${IS_READABLE} and position(${SERIAL_BYTES} in task) > 0`;
+    const { expression } = this.#inbox.ask(`(select max(number) from ${this.#s}.task_inbox where ${filter})`);
+    const [answer] = await this.#database.rows<InboxAnswer<number>>(`select ${expression}::text as json`);
+    return answer?.[1] ?? null;
+  }
+
+  #mayHaveChanged(): void {
+    this.#firstWake = {};
+    this.#database.poll.stayActive();
+  }
+
+  async #read(statement: string | CachedStatement, values: unknown[]): Promise<readonly StoredRow[]> {
+    return (await this.#database.rows<Selected>(statement, values)).map(([lane, number, id, task]) => ({
+      lane,
+      number,
+      id: Buffer.from(id, "base64").toString(),
+      task: decodeRow(Buffer.from(task, "base64")),
+    }));
+  }
+}
+
+/** Selects as many of the rows as fit into `READ_BYTES_MAX`. */
+function firstRows(select: string, order: string): string {
+  return `select ${ROW} from (
+      select *, sum(octet_length(task)) over (order by ${order} rows unbounded preceding) - octet_length(task) as before
+      from (${select}) selected) counted
+    where before < ${READ_BYTES_MAX} order by ${order}`;
+}
+
+/** Of the inbox's rows with one id or key, it finds the first. `+ 0` keeps the planner from scanning the primary key. */
+function findIn(scope: FindScope): CachedStatement {
+  const sql = (s: string): string => {
+    const backlog = firstOfEach(`select ${COLUMNS} from ${s}.task_backlog where`);
+    const inbox = firstOfEach(
+      `select ${INBOX_COLUMNS} from ${s}.task_inbox where ${IS_READABLE} and`,
+      "order by number + 0",
+    );
+    return `select ${ROW} from (${scope === "all" ? `${backlog} union ${inbox}` : backlog}) found order by number`;
+  };
+  return { name: `backlog_find_${scope}`, parameters: ["bytea[]", "bytea[]"], sql };
+}
+
+/**
+ * Selects one row for each id in `$1` and each key in `$2`. The subquery hides their number from the planner, whose
+ * estimates for a table that an import has just filled would make it compile the statement (JIT).
+ */
+function firstOfEach(select: string, order = ""): string {
+  const by = (column: string, values: string): string =>
+    `select found.* from unnest((select ${values}::bytea[])) wanted,
+       lateral (${select} ${column} = wanted ${order} limit 1) found`;
+  return `${by("id", "$1")} union ${by("key", "$2")}`;
+}
+
+function columnsOf(rows: readonly NewRow[]): readonly (Buffer | null)[] {
+  return [
+    bigints(rows.map(({ lane }) => lane)),
+    bigints(rows.map(({ number }) => number)),
+    bigints(rows.map(({ task }) => Math.floor(task[4]))),
+    bigints(rows.map(({ wakeMs }) => (wakeMs === null ? null : Math.ceil(wakeMs)))),
+    byteas(rows.map(({ id }) => utf8(id))),
+    byteas(rows.map(({ task }) => utf8(task[1]?.idempotencyKey ?? ""))),
+    byteas(rows.map(({ task }) => encodeRow(task))),
+  ];
+}
+
+function bigints(values: readonly (number | null)[]): Buffer | null {
+  return values.reduce((array, value) => array.bigint(value), new BinaryArray("bigint")).take();
+}
+
+function byteas(values: readonly Uint8Array[]): Buffer | null {
+  return values.reduce((array, value) => array.bytea(value), new BinaryArray("bytea")).take();
+}
+
+function utf8(text: string): Uint8Array {
+  return Buffer.from(text);
+}

@@ -1,0 +1,190 @@
+/**
+ * What one process says to the board under one lease.
+ *
+ * TB1. Requests are decided in the order in which they were made: one batch is under way, and the next has all that came meanwhile.
+ * TB2. A request fails for its own fault only, or with the lease.
+ * TB3. A request whose caller has given up is dropped unless it was sent already.
+ * TB4. Opening the next lease ends this one in the log. Handlers that blocked the process get a moment to report first.
+ */
+import type { Refusal } from "../../machines/state/log-machine.js";
+import { DECISION_BYTES, weigh } from "../../machines/tasks/board.js";
+import { ROOT_TOO_OLD } from "../../machines/tasks/refusals.js";
+import type { Assignment, Short, TaskAnswer, TaskOutcome, TaskRequest } from "../../machines/tasks/requests.js";
+import { fullAssignment, fullOutcome, shortRequest } from "../../machines/tasks/short-forms.js";
+import { withDeadline } from "../base/async/deadline.js";
+import { sleep } from "../base/async/sleep.js";
+import { RequestRefusedError } from "../base/errors.js";
+import { codeOf, propertyOf } from "../base/mishaps.js";
+import type { Clock } from "../base/time/clock.js";
+import { answerOf } from "../coordination/client/answers.js";
+import type { UsedLease } from "../coordination/client/used-lease.js";
+
+export const TASKS = "tasks";
+
+export type AnswerTo<Type extends TaskAnswer["type"]> = Extract<TaskAnswer, { readonly type: Type }>;
+
+export interface BoardLinePort {
+  readonly clock: Clock;
+  assigned(line: BoardLine, assignment: Assignment): void;
+}
+
+export interface Pending {
+  readonly request: TaskRequest;
+  readonly until?: AbortSignal | undefined;
+  resolve(answer: TaskAnswer): void;
+  reject(error: unknown): void;
+}
+
+const BATCH_REQUESTS_MAX = 200;
+/** About what the root writes for a request, beside its value. It returns what exceeds one decision undecided. */
+const WRITTEN_BYTES = 640;
+const LATE_RESULTS_MS = 2_000;
+
+export class BoardLine {
+  readonly lease: UsedLease;
+  readonly #port: BoardLinePort;
+  readonly #pending: Pending[] = [];
+  readonly #idPrefix: string;
+  #ids = 0;
+  #claims = 0;
+  #lateResults: Promise<void> | null = null;
+  #drained: AbortController | null = null;
+
+  constructor(port: BoardLinePort, lease: UsedLease) {
+    this.#port = port;
+    this.lease = lease;
+    this.#idPrefix = `${Number(lease.name).toString(36)}.`;
+  }
+
+  /** No other lease makes the same. It is short, because the log has it a dozen times for each task. */
+  newId(): string {
+    return this.#idPrefix + (++this.#ids).toString(36);
+  }
+
+  hasMade(id: string): boolean {
+    return id.startsWith(this.#idPrefix);
+  }
+
+  claimOpened(): void {
+    this.#claims += 1;
+  }
+
+  claimClosed(): void {
+    if ((this.#claims -= 1) === 0) this.#drained?.abort();
+  }
+
+  /** What to wait for before the next lease is opened; null while this one holds, or if it had no claims (TB4). */
+  lateResults(): Promise<void> | null {
+    if (this.#lateResults !== null || this.#claims === 0 || this.lease.state !== "lost") return this.#lateResults;
+    this.#drained ??= new AbortController();
+    return (this.#lateResults ??= sleep(this.#port.clock, LATE_RESULTS_MS, this.#drained.signal));
+  }
+
+  /** @throws RequestRefusedError, LeaseLostError, … */
+  propose<Type extends TaskAnswer["type"]>(request: TaskRequest, until?: AbortSignal): Promise<AnswerTo<Type>> {
+    return new Promise((resolve: (answer: AnswerTo<Type>) => void, reject) => {
+      if (this.#pending.push({ request, until, resolve, reject }) === 1) this.#sendSoon(BATCH_REQUESTS_MAX); // TB1
+    });
+  }
+
+  /**
+   * Proposes the end of an attempt, also if the lease has expired by this process's clock: it counts unless the root has
+   * ended the lease. A late one is waited for as long as a lease lasts. @throws RequestRefusedError, LeaseLostError
+   */
+  proposeEnd(request: TaskRequest, worker: string): Promise<TaskAnswer> {
+    if (this.lease.state === "lost") return this.#proposeLate(request, worker);
+    return this.propose(request).catch((error: unknown) => {
+      if (codeOf(error) !== "LEASE_LOST") throw error;
+      return this.#proposeLate(request, worker);
+    });
+  }
+
+  /** The worker unregisters first, or it would get its next task under a lease that is about to end. */
+  async #proposeLate(request: TaskRequest, worker: string): Promise<TaskAnswer> {
+    const requests = [{ type: "worker.unregister", worker }, request];
+    const late = (each: object) => this.lease.proposeLate({ service: TASKS, request: each });
+    const wait = { clock: this.#port.clock, what: "a late result" };
+    const outcome = await withDeadline({ timeoutMs: this.lease.leaseMs }, wait, () =>
+      Promise.all(requests.map(late)),
+    ).then(
+      ([, last]) => last,
+      () => undefined,
+    );
+    if (outcome?.status === "answered") return outcome.answer as TaskAnswer;
+    // The token is also stale if the lost answer to an earlier try was a success, so the outcome is unknown.
+    throw this.lease.signal.reason;
+  }
+
+  #sendSoon(countMax: number): void {
+    this.#port.clock.defer(() => void this.#send(this.#nextBatch(countMax)));
+  }
+
+  #nextBatch(countMax: number): readonly TaskRequest[] {
+    const requests: TaskRequest[] = [];
+    const { batchBytes } = this.lease;
+    let bytes = 0;
+    while (requests.length < this.#pending.length) {
+      const pending = this.#pending[requests.length] as Pending;
+      const { request, until } = pending;
+      if (until?.aborted === true) {
+        this.#pending.splice(requests.length, 1); // TB3
+        pending.reject(until.reason);
+        continue;
+      }
+      bytes += bytesOf(request);
+      const count = requests.push(request);
+      if (count === countMax || bytes > Math.min(batchBytes, DECISION_BYTES - count * WRITTEN_BYTES)) break;
+    }
+    return requests;
+  }
+
+  async #send(requests: readonly TaskRequest[]): Promise<void> {
+    if (requests.length === 0) return;
+    let answer: AnswerTo<"batch">;
+    try {
+      answer = answerOf(
+        await this.lease.propose({ service: TASKS, request: { type: "batch", requests: requests.map(shortRequest) } }),
+      ) as typeof answer;
+    } catch (error) {
+      return this.#failed(requests.length, error);
+    }
+    const { outcomes, assignments } = answer;
+    this.#take(outcomes.length).forEach((pending, place) =>
+      settle(pending, fullOutcome(outcomes[place] as Short["outcome"])),
+    );
+    for (const assignment of assignments) this.#port.assigned(this, fullAssignment(assignment));
+  }
+
+  /** While the lease lasts, a batch that fails was not decided: it was too large for a message or a record (TB2). */
+  #failed(count: number, error: unknown): void {
+    const isLost = this.lease.state === "lost";
+    if (!isLost && count > 1) return this.#sendSoon(Math.floor(count / 2));
+    // The size of a batch is no fault of its requests, which their callers repeat under the next lease.
+    const reason: unknown = isLost && codeOf(error) !== "LEASE_LOST" ? this.lease.signal.reason : error;
+    for (const pending of this.#take(isLost ? this.#pending.length : 1)) pending.reject(reason);
+  }
+
+  #take(count: number): readonly Pending[] {
+    if (this.#pending.length > count) this.#sendSoon(BATCH_REQUESTS_MAX);
+    return this.#pending.splice(0, count);
+  }
+}
+
+/** A root of version 2 takes a request that it does not know for one about a task without an id. */
+export function refusedError(refusal: Refusal): RequestRefusedError {
+  const isUnknownRequest = refusal.code === "UNKNOWN_TASK" && propertyOf(refusal.details, "id") === undefined;
+  return new RequestRefusedError(isUnknownRequest ? ROOT_TOO_OLD : refusal);
+}
+
+export function settle(pending: Pending, outcome: TaskOutcome): void {
+  if ("refusal" in outcome) pending.reject(refusedError(outcome.refusal));
+  else pending.resolve(outcome);
+}
+
+/** Of the frequent ones only what users put in. */
+function bytesOf(request: TaskRequest): number {
+  if (request.type === "task.create" || request.type === "task.add" || request.type === "task.submit")
+    return weigh(request.task.input);
+  if (request.type === "task.claim" || request.type === "worker.ask") return 0;
+  return weigh(request.type === "task.complete" ? request.result : request);
+}

@@ -1,0 +1,445 @@
+/** One attempt at a task, at the worker that has it. */
+import type { Assignment, RequestOf } from "../../machines/tasks/requests.js";
+import { waitOptionsOf } from "../base/async/deadline.js";
+import type { Registry } from "../tree/calls/registry.js";
+import { TaskRevokedError } from "../base/errors.js";
+import type { ActivityEnd } from "../tree/node/options/activity.js";
+import type { Measured } from "../tree/node/options/instruments.js";
+import { guardedController } from "../base/guarded-signal.js";
+import { codeOf, surface } from "../base/mishaps.js";
+import { duration, flag } from "../base/option-checks.js";
+import type { Meta } from "../tree/protocol/messages.js";
+import { retryHintsOf, toStoredError } from "../tree/protocol/stored-error.js";
+import type { Timer } from "../base/time/clock.js";
+import { isManual, runAsWork, setLimit } from "../base/time/manual-clock.js";
+import type { HostWaitOptions } from "../coordination/client/client.js";
+import { logFailure } from "./attempt-log.js";
+import type { BoardLine } from "./board-line.js";
+import type { FollowedTasks } from "./followed-tasks.js";
+import type { Isolated, Isolation } from "./isolation.js";
+import type { LocalAttempts } from "./local-attempts.js";
+import { ProgressReporter } from "./progress-reporter.js";
+import { askForHelp, type BlockerOptions, HELP } from "./task-blockers.js";
+import { isOver, type RemoteBoard, unlessOver } from "./task-board.js";
+import { packResult, unpackValue } from "./task-values.js";
+import { waitIn } from "./task-waits.js";
+
+/** What a handler gets. */
+export interface RunningTask<Input = unknown> {
+  readonly id: string;
+  readonly type: string;
+  readonly input: Input;
+  /** The headers with which the task was created, and those that telemetry has added; null for none. */
+  readonly meta: Meta | null;
+  /** 1 for the first; attempts that ended with their worker are not counted. */
+  readonly attempt: number;
+  /** How many attempts the task has in all. If `attempt` equals it, a failure makes the task dead. */
+  readonly attemptsMax: number;
+  /** When the task was created, in milliseconds since 1970. It is the same in every attempt. */
+  readonly createdAtMs: number;
+  /** The fencing token of this attempt: larger than that of all before, also of other tasks. */
+  readonly token: number;
+  /** Aborts when the task was cancelled or takes too long, when its worker's node ends, and when another worker may have it. */
+  readonly signal: AbortSignal;
+  /** Says how far it is: plain data, seen by `explain`. Of several at once only the latest is told; it need not be awaited. */
+  readonly progress: (value: unknown, wait?: HostWaitOptions) => Promise<void>;
+  /**
+   * Says what stops it: a worker with a handler `help` and the needed capabilities is asked at once, and whoever follows the trail hears it.
+   * Resolves with what the helper returned; `resolve` does it by hand. It need not be awaited.
+   *
+   * @throws TaskFailedError if nobody could help, or this task has ended; InvalidOptionError at once
+   */
+  readonly blocked: (options: BlockerOptions, wait?: HostWaitOptions) => Promise<unknown>;
+}
+
+/** A task that was claimed by hand. `await using` gives it back unless it was completed or failed. */
+export interface ClaimedTask<Input = unknown> extends RunningTask<Input>, AsyncDisposable {
+  /** @throws TaskRevokedError, RequestRefusedError (`TOO_LARGE`, `STALE_TOKEN`), LeaseLostError */
+  complete(result?: unknown, wait?: HostWaitOptions): Promise<void>;
+  /** Fails the attempt. Another one follows, unless the failure is final or this was the last. */
+  fail(error: unknown, options?: FailTaskOptions, wait?: HostWaitOptions): Promise<void>;
+  /** Gives it back: that does not count as an attempt. */
+  release(wait?: HostWaitOptions): Promise<void>;
+}
+
+/** Both override what the error says. */
+export interface FailTaskOptions {
+  /** No further attempt follows. */
+  readonly isFinal?: boolean;
+  /** The delay before the next attempt, in milliseconds, in place of the retry policy's. */
+  readonly retryAfterMs?: number;
+}
+
+/** How long a timeout is put off while the attempt's end is on its way, which the root may yet reject. */
+const CLOSING_MS = 1_000;
+
+type Closing = RequestOf<"task.complete" | "task.fail" | "task.release">;
+
+export interface ClaimOwner {
+  /** The worker has it no more. */
+  closed(): void;
+}
+
+export interface ClaimPort {
+  readonly crew: {
+    readonly board: RemoteBoard;
+    readonly followed: FollowedTasks;
+    readonly isolation: Isolation;
+    readonly claims: Registry<Claim, number>;
+    readonly attempts: LocalAttempts<Claim>;
+    resumed(): Promise<void>;
+    readInput(id: string): Promise<unknown>;
+  };
+  readonly owner: ClaimOwner;
+  readonly line: BoardLine;
+  readonly assignment: Assignment;
+}
+
+export class Claim implements ClaimedTask {
+  readonly id: string;
+  readonly type: string;
+  attempt: number;
+  attemptsMax: number;
+  createdAtMs: number;
+  token: number;
+  input: unknown;
+  /** It reports a failure that was logged under an earlier lease. */
+  isFailureLogged = false;
+  #port: ClaimPort;
+  #unuse: () => void;
+  /** Made when somebody asks for it: on Node 20 it costs more than all else of a claim. */
+  #abort: AbortController | null = null;
+  #measured: Measured | undefined;
+  #blockers = 0;
+  #isolated: Isolated | null = null;
+  #hasEntered = false;
+  #hasStarted = false;
+  /** A handler has it. A claim that was taken by hand ends with its lease, because its user may have dropped it. */
+  #isHandled = false;
+  #isRevoked = false;
+  #isOverdue = false;
+  #closing: Closing["type"] | null = null;
+  #timeout: Timer | null = null;
+  #progress: ProgressReporter | null = null;
+
+  constructor(port: ClaimPort) {
+    const { id, type, attempt, token, input, attemptsMax = 0, createdMs = 0 } = port.assignment;
+    this.id = id;
+    this.type = type;
+    this.attempt = attempt;
+    this.attemptsMax = attemptsMax;
+    this.createdAtMs = createdMs;
+    this.token = token;
+    this.input = unpackValue(input);
+    this.#port = port;
+    // The end of its node waits until it is given back.
+    this.#unuse = port.line.lease.use();
+    port.line.claimOpened();
+  }
+
+  /** Asking the lease has it look at the clock: the process may have stood still. */
+  get signal(): AbortSignal {
+    const { signal } = this.#port.line.lease;
+    if (signal.aborted) this.abort(signal.reason);
+    return (this.#abort ??= guardedController(`task ${this.id}`)).signal;
+  }
+
+  get meta(): Meta | null {
+    return this.#measured?.meta ?? this.#port.assignment.meta ?? null;
+  }
+
+  get isAborted(): boolean {
+    return this.#abort?.signal.aborted === true;
+  }
+
+  get isOpen(): boolean {
+    return this.#port.crew.claims.get(this.token) !== undefined;
+  }
+
+  /** Whether it has lost its lease, while its handler runs or its outcome is still to be reported. */
+  get isResumable(): boolean {
+    return this.#isHandled && this.#closing !== "task.release" && this.#port.line.lease.state === "lost";
+  }
+
+  /** Whether the task was cancelled or has timed out, as far as this process knows. */
+  get isRevoked(): boolean {
+    return this.#isRevoked;
+  }
+
+  /** Whether it can stand for this new assignment of its task. A failure may have been counted already. */
+  canContinueAs({ attempt }: Assignment): boolean {
+    return this.isResumable && !this.#isRevoked && (this.#closing === null || attempt === this.attempt);
+  }
+
+  /** Continues under another lease, with the same assignment or a new one. Its signal stays aborted. */
+  moveTo(change: Pick<ClaimPort, "line"> & Partial<ClaimPort>): void {
+    const before = this.#port;
+    this.#port = { ...before, ...change };
+    const { crew, line, assignment } = this.#port;
+    crew.claims.delete(this.token);
+    this.token = assignment.token;
+    this.attempt = assignment.attempt;
+    crew.claims.add(this.token, this);
+    this.#unuse();
+    this.#unuse = line.lease.use();
+    before.line.claimClosed();
+    line.claimOpened();
+    if (change.owner !== undefined) before.owner.closed();
+    this.#progress = null;
+    if (assignment.isOffer === true) this.#tell("task.begin");
+    if (assignment.isRated === true) this.#tell("task.started");
+    if (assignment.aloneMs !== undefined) this.#tell("task.share");
+    if (this.#isOverdue) this.#tell("task.overdue");
+  }
+
+  abort(reason: unknown): void {
+    (this.#abort ??= guardedController(`task ${this.id}`)).abort(reason);
+    if (reason instanceof TaskRevokedError) this.#isRevoked = true;
+    // A handler that goes on without its lease may get the task back, and must still time out.
+    if (!this.#isHandled || codeOf(reason) !== "LEASE_LOST") this.#stopTimeout();
+    if (this.#isolated !== null) this.#port.crew.isolation.giveUp(this.#isolated);
+    // No timer may keep the process alive.
+    if (codeOf(reason) === "NODE_ENDED") this.#leave();
+  }
+
+  /** The root's timer has fired. It counts from the claim, so it decides only for a root that sends no `runMs`. */
+  overdue(): void {
+    if (this.#port.assignment.runMs === undefined) this.#timeOut("it took longer than its timeoutMs");
+  }
+
+  /** Gives the task back if its handler has not started. */
+  recall(): void {
+    if (this.#hasStarted) return;
+    this.abort(new TaskRevokedError(this.id, "its type was paused"));
+    void this.giveBack();
+  }
+
+  /** Returns whether `start` is to follow; if not, the task is given back. One that the user has chosen waits for no other. */
+  async prepare(options?: { readonly isChosen: true }): Promise<boolean> {
+    const { assignment, line, crew } = this.#port;
+    const entering = !this.isAborted && this.#enter(options !== undefined);
+    this.#hasEntered = typeof entering === "boolean" ? entering : await entering;
+    try {
+      if (!this.#hasEntered) return await this.giveBack().then(() => false);
+      if (assignment.isLarge === true) this.input = await crew.readInput(this.id);
+      if (assignment.createdMs === undefined) await this.#readDetails();
+      if (assignment.isOffer === true) await line.propose({ type: "task.begin", token: this.token });
+      return true;
+    } catch (error) {
+      unlessOver(error);
+    }
+    await this.giveBack();
+    this.#leave();
+    return false;
+  }
+
+  /** An older root leaves them out of the assignment. */
+  async #readDetails(): Promise<void> {
+    const { task } = await this.#port.crew.board.ask<"task.described">({ type: "task.describe", id: this.id });
+    this.attemptsMax = task.attemptsMax;
+    this.createdAtMs = task.createdMs;
+  }
+
+  /** A helper must not wait for the task that it is to unblock. */
+  #enter(isChosen: boolean): true | Promise<boolean> {
+    const { aloneMs } = this.#port.assignment;
+    this.#isolated = { aloneMs, shared: () => this.#tell("task.share") };
+    return this.#port.crew.isolation.enter(this.#isolated, isChosen || (this.type === HELP && aloneMs === undefined));
+  }
+
+  #leave(): void {
+    if (this.#hasEntered) this.#port.crew.isolation.leave(this.#isolated as Isolated);
+    this.#hasEntered = false;
+  }
+
+  #tell(type: "task.begin" | "task.started" | "task.share" | "task.overdue"): void {
+    this.#port.crew.board.answer(this.#port.line, { type, token: this.token });
+  }
+
+  #limitTime(runMs: number, afterMs: number): void {
+    const expire = (): void =>
+      this.#closing !== null ? this.#limitTime(runMs, CLOSING_MS) : this.#timeOut(`it took longer than ${runMs} ms`);
+    this.#timeout = setLimit(this.#port.crew.board.clock, expire, afterMs);
+  }
+
+  #stopTimeout(): void {
+    if (this.#timeout !== null) this.#port.crew.board.clock.clearTimeout(this.#timeout);
+    this.#timeout = null;
+  }
+
+  /** The root hears of it before anything that the aborted handler reports. */
+  #timeOut(message: string): void {
+    const error = new TaskRevokedError(this.id, message);
+    if (!this.#isRevoked && this.#closing === null)
+      logFailure(this.#port.crew.board.node, this.#port.assignment, error, { message });
+    this.#isOverdue = true;
+    this.#tell("task.overdue");
+    this.abort(error);
+  }
+
+  /**
+   * Starts the attempt's clocks, or gives the task back and returns false. Call the handler in the same tick: another
+   * handler may block the process in between.
+   */
+  start(): boolean {
+    const { runMs, isRated } = this.#port.assignment;
+    if (this.#port.line.lease.state === "lost" || this.isAborted) {
+      void this.giveBack();
+      this.#leave();
+      return false;
+    }
+    this.#hasStarted = true;
+    if (runMs !== undefined) this.#limitTime(runMs, runMs);
+    if (isRated === true) this.#tell("task.started");
+    const { instruments, path } = this.#port.crew.board;
+    const { type: name, id: about, attempt, meta = null, queuedMs = 0 } = this.#port.assignment;
+    this.#measured = instruments?.begin({ kind: "task", name, path, about, meta, queuedMs, attempt });
+    return true;
+  }
+
+  run(handler: (task: RunningTask) => unknown): unknown {
+    this.#isHandled = true;
+    this.#port.crew.attempts.add(this);
+    const task = runningTaskOf(this);
+    const { clock } = this.#port.crew.board;
+    if (!isManual(clock)) return this.#call(handler, task);
+    return runAsWork(clock, `the handler of task ${this.id} (${this.type})`, () => this.#call(handler, task));
+  }
+
+  #call(handler: (task: RunningTask) => unknown, task: RunningTask): unknown {
+    return this.#measured === undefined ? handler(task) : this.#measured.run(() => handler(task));
+  }
+
+  /** Handlers may take it from their argument alone, as they do with `input`. */
+  readonly progress = (value: unknown, wait?: HostWaitOptions): Promise<void> => {
+    // It is often passed as a callback, which may get other arguments.
+
+    const told = this.#port.crew.board.within(waitOptionsOf(wait ?? {}), () => this.#report(value));
+    told.catch((error: unknown) => surface(error, `the progress of task ${this.id} was not recorded`));
+    return told;
+  };
+
+  readonly blocked = (options: BlockerOptions, wait?: HostWaitOptions): Promise<unknown> => {
+    const { crew, line, assignment } = this.#port;
+    const name = `${this.token}-${++this.#blockers}`;
+    return askForHelp(crew.followed, { line, name, worker: assignment.worker, claim: assignment }, options, wait);
+  };
+
+  complete(result?: unknown, wait?: HostWaitOptions): Promise<void> {
+    return wait === undefined
+      ? this.#complete(result)
+      : this.#port.crew.board.within(wait, () => this.#complete(result));
+  }
+
+  async #complete(value: unknown): Promise<void> {
+    let result: unknown;
+    try {
+      result = packResult("result", value);
+    } catch (error) {
+      throw await this.#port.crew.board.namingLimit(error);
+    }
+    if (await this.#close({ type: "task.complete", token: this.token, result })) return;
+    const reason: unknown = this.signal.reason;
+    throw reason instanceof TaskRevokedError
+      ? reason
+      : new TaskRevokedError(this.id, "it was cancelled, or took too long, so this result was not stored");
+  }
+
+  async fail(thrown: unknown, options: FailTaskOptions = {}, wait?: HostWaitOptions): Promise<void> {
+    const within = waitIn(options, ["isFinal", "retryAfterMs"], wait);
+    const hints = retryHintsOf(thrown);
+    const { isFinal = hints.isFinal ?? false, retryAfterMs = hints.retryAfterMs } = options;
+    const delay = retryAfterMs !== undefined && { retryAfterMs: duration("retryAfterMs", retryAfterMs, 0) };
+    const error = { ...toStoredError(thrown), ...delay };
+    const closing = { type: "task.fail", token: this.token, error, isFinal: flag("isFinal", isFinal) } as const;
+    const { crew, assignment } = this.#port;
+    if (this.isOpen && !this.isAborted && !this.isFailureLogged) logFailure(crew.board.node, assignment, thrown, error);
+    await crew.board.within(within, () => this.#close(closing));
+  }
+
+  release(wait?: HostWaitOptions): Promise<void> {
+    const released = this.#release({ isDeclined: true });
+    return this.#port.crew.board.within(wait, () => released);
+  }
+
+  /** As `release`, where this worker would take it again. */
+  giveBack(): Promise<void> {
+    return this.#release({ isDeclined: false });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  async #release(how: { readonly isDeclined: boolean }): Promise<void> {
+    if (this.isOpen) await this.#close({ type: "task.release", token: this.token, ...how }).catch(unlessOver);
+  }
+
+  /** Ends it once the board has decided so; what is refused can be said otherwise. False if it was void. */
+  async #close(closing: Closing): Promise<boolean> {
+    this.#progress?.flush();
+    const { line, assignment } = this.#port;
+    this.#closing = closing.type;
+    try {
+      const { type } = await (closing.type === "task.release"
+        ? line.propose(closing)
+        : line.proposeEnd(closing, assignment.worker));
+      if (type !== "claim.void") this.#measured?.end(endOf(closing));
+      this.#end();
+      return type !== "claim.void";
+    } catch (error) {
+      if (codeOf(error) === "LEASE_LOST" && this.isResumable) await this.#port.crew.resumed();
+      if (this.#port.line !== line) return await this.#close({ ...closing, token: this.token });
+      this.#closing = null;
+      if (isOver(error)) this.#end();
+      throw error;
+    }
+  }
+
+  #end(): void {
+    this.#measured?.end({ status: "revoked" });
+    if (!this.#port.crew.claims.delete(this.token)) return;
+    this.#port.crew.attempts.delete(this);
+    this.#stopTimeout();
+    this.#leave();
+    this.#unuse();
+    this.#port.line.claimClosed();
+    this.#port.owner.closed();
+  }
+
+  async #report(value: unknown): Promise<void> {
+    const { crew, line } = this.#port;
+    let packed: unknown;
+    try {
+      packed = packResult("progress", value);
+    } catch (error) {
+      throw await crew.board.namingLimit(error);
+    }
+    await (this.#progress ??= new ProgressReporter(line, this.token)).report(packed);
+  }
+}
+
+/** Returns a handler's argument as a plain object, so that `{ ...task }` copies every field. */
+function runningTaskOf(claim: Claim): RunningTask {
+  const { id, type, input, meta, attempt, attemptsMax, createdAtMs, token, progress, blocked } = claim;
+  return {
+    id,
+    type,
+    input,
+    meta,
+    attempt,
+    attemptsMax,
+    createdAtMs,
+    token,
+    progress,
+    blocked,
+    get signal(): AbortSignal {
+      return claim.signal;
+    },
+  };
+}
+
+function endOf(closing: Closing): ActivityEnd {
+  if (closing.type !== "task.fail") return { status: closing.type === "task.complete" ? "completed" : "released" };
+  return { status: "failed", code: closing.error.code ?? "", message: closing.error.message };
+}

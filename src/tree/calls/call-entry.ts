@@ -1,0 +1,93 @@
+/** One call under way over one link, and who waits for it. */
+import type { CommandState } from "../../../machines/node/command.js";
+import type { Origin } from "../protocol/messages.js";
+import { type Call, type CallSink, type Outcome, refused, uncompleted } from "./call.js";
+
+/** What a call says to whomever it goes. */
+export interface CallContent extends Pick<Call, "name" | "input" | "meta"> {
+  /** The id that this node's user gave it; null if this node made one, and absent if the call is only passed on. */
+  readonly key?: string | null;
+  /** Monotonic time at which it expires, milliseconds. */
+  readonly deadlineAtMs: number;
+  /** Monotonic time after which it is not sent: a relay must tell its caller so in time. @default its deadline */
+  readonly sendUntilMs?: number;
+  readonly idempotent: boolean;
+  readonly minSyncVersion: number;
+  /** With the caller's path from the root. Null: this node made the call, and none led to it. */
+  readonly origin: Origin | null;
+  /** It goes before others, and is taken when there is no room for them. */
+  readonly urgent: boolean;
+}
+
+/** A call as its caller hands it to a link. */
+export interface OutgoingCall {
+  readonly id: string;
+  /**
+   * Path below the peer, or empty for the peer itself; set when it is handed to a link. Upward it is empty for whoever serves
+   * the name, or the path of a node from the root.
+   */
+  target: string;
+  readonly content: CallContent;
+  readonly sink: CallSink;
+  /** Other members of a pool can run it: it never waits for the next process of this link's path. */
+  readonly isPooled?: boolean;
+  /** Set once its caller has given up: who waits for the same call instead; null for nobody. */
+  heir?: OutgoingCall | null | undefined;
+}
+
+/** What a call tells whenever it is written: how long somebody still waits. With no time left it does not begin any more. */
+export function timeLeftMs({ content, heir }: Omit<OutgoingCall, "sink">, nowMs: number): number {
+  if (heir === null) return 0;
+  if (heir !== undefined) return timeLeftMs(heir, nowMs);
+  return Math.max(0, Math.ceil(content.deadlineAtMs - nowMs));
+}
+
+export const EXPIRED = uncompleted("timedOut", "DEADLINE_EXCEEDED", "the deadline passed");
+export const CANCELLED = uncompleted("cancelled", "CANCELLED", "cancelled by the caller");
+export const CANCELLED_UNSENT = refused("CANCELLED", "cancelled before it was sent");
+
+export class CallEntry {
+  call: OutgoingCall;
+  state: CommandState = "queued";
+  /** It was sent to an executor that was lost since: no later refusal proves that it did not begin. */
+  mayHaveBegun = false;
+  /** It was sent in an earlier session to the executor that we have: an answer may be lost. */
+  wasSentBefore = false;
+  /** Who waits for it, when the same key was given several times at the same time; null for whoever gave it first. */
+  #callers: OutgoingCall[] | null = null;
+
+  constructor(call: OutgoingCall) {
+    this.call = call;
+  }
+
+  get callers(): readonly OutgoingCall[] {
+    return this.#callers ?? [this.call];
+  }
+
+  get isShared(): boolean {
+    return this.#callers !== null && this.#callers.length > 1;
+  }
+
+  join(call: OutgoingCall): void {
+    this.#callers = [...this.callers, call];
+  }
+
+  /** One of several callers gets its outcome; the call goes on for the others. */
+  part(call: OutgoingCall, outcome: Outcome): void {
+    this.#callers = this.callers.filter((caller) => caller !== call);
+    // What is sent says how much time is left to those who still wait.
+    this.call = this.#callers[0] ?? this.call;
+    if (call !== this.call) call.heir = this.call;
+    call.sink.settle(outcome, call.id);
+  }
+
+  sent(): void {
+    if (this.#callers === null) this.call.sink.sent?.();
+    else for (const { sink } of this.#callers) sink.sent?.();
+  }
+
+  settle(outcome: Outcome): void {
+    if (this.#callers === null) this.call.sink.settle(outcome, this.call.id);
+    else for (const { sink, id } of this.#callers) sink.settle(outcome, id);
+  }
+}

@@ -1,0 +1,462 @@
+/**
+ * The caller's side of one link's calls: commands down to a child, or requests up to the parent.
+ *
+ * K1. Every submitted call's sink is settled exactly once.
+ * K2. No call is sent beyond the peer's credit and `firstCredit`, but for a few urgent ones; what waits for credit is bounded.
+ * K3. After the peer lost its state, only calls declared idempotent are sent again; the others end as unknown.
+ */
+import { type CommandEventType, type CommandState, commandTable } from "../../../machines/node/command.js";
+import type { Clock } from "../../base/time/clock.js";
+import { Alarm, type AlarmPort } from "../../base/time/alarm.js";
+import { type CallSink, type Outcome, refused, uncompleted, URGENT_CALLS_MAX, withoutCertainty } from "./call.js";
+import { CallEntry, CANCELLED, CANCELLED_UNSENT, EXPIRED, type OutgoingCall } from "./call-entry.js";
+import { Registry } from "./registry.js";
+
+export interface CallTablePort {
+  /** Another process may hear what is sent to many at once. */
+  readonly hasHadOthers: boolean;
+  readonly clock: Clock;
+  /** Most calls waiting for credit or for a peer; as many idempotent ones may wait behind them. */
+  readonly queueMax: number;
+  /** Why the peer is not there, for people; empty while it is. */
+  readonly absence: string;
+  /** The peer takes urgent calls beyond its credit. */
+  readonly takesUrgent: boolean;
+  /** Calls that a session may send before the peer has granted any. */
+  readonly firstCredit: number;
+  /** What has not begun is kept for another executor, which is on its way. Only children have such. */
+  keepsCalls?(): boolean;
+  transmit(call: OutgoingCall): void;
+  transmitCancel(id: string): void;
+}
+
+/** What nearly all transitions lead to. V8 finds what stands in the table under one name and another more slowly. */
+const SENT = commandTable.queued["command.sent"] as CommandState;
+const COMPLETED = commandTable.sent["command.completed"] as CommandState;
+
+export class CallTable implements AlarmPort {
+  readonly #port: CallTablePort;
+  /** Calls sent in this session, compared with the peer's credit. */
+  #sent = 0;
+  #credit = 0;
+  #open = false;
+  readonly #entries = new Registry<CallEntry>();
+  /** Ids waiting to be sent, oldest first; null while there are none. */
+  #queue: Set<string> | null = null;
+  /** Another executor's calls, which get what ours has not begun; null unless ours is leaving. */
+  #follower: (() => CallTable | undefined) | null = null;
+  /** Our executor takes nothing new, and another one is on its way: nothing is sent. */
+  #isHeld = false;
+  /** For the deadlines of those who wait. */
+  readonly #alarm: Alarm;
+  #beside = 0;
+  /** Sent past this table in a session that is not open for its own calls yet. */
+  #early = 0;
+
+  constructor(port: CallTablePort) {
+    this.#port = port;
+    this.#alarm = new Alarm(this);
+  }
+
+  get clock(): Clock {
+    return this.#port.clock;
+  }
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  get underWay(): Iterable<CallEntry> {
+    return this.#entries.values();
+  }
+
+  /** Calls that can be sent without waiting. */
+  get slack(): number {
+    return this.#open && !this.#isHeld && this.#queue === null ? this.#credit - this.#sent : 0;
+  }
+
+  /** A call was sent past this table: the peer counts it in its credit all the same. */
+  sentBeside(): void {
+    this.#sent++;
+    this.#beside++;
+    if (!this.#open) this.#early++;
+  }
+
+  /** Changes with each call that this table sends. */
+  get sentMark(): number {
+    return this.#sent - this.#beside;
+  }
+
+  has(id: string): boolean {
+    return this.#entries.get(id) !== undefined;
+  }
+
+  /** Our executor leaves: it ends what it has begun, and another one gets the rest. */
+  followedBy(follower: () => CallTable | undefined): void {
+    this.#follower = follower;
+    this.recall("a newer process has taken the path");
+    this.#passOn();
+  }
+
+  /** What waits here cannot have begun, or bears being run twice. */
+  #passOn(): void {
+    const follower = this.#follower?.();
+    const waiting = this.#queue;
+    if (follower === undefined || waiting === null) return;
+    for (const id of waiting) {
+      const entry = this.#entries.get(id) as CallEntry;
+      // Our executor has it, and answers it as long as it is there.
+      if (this.#open && entry.state === "waiting") continue;
+      this.#leave(id);
+      this.#entries.delete(id);
+      follower.#adopt(entry);
+    }
+    follower.#pump();
+  }
+
+  #adopt(entry: CallEntry): void {
+    const { call, callers } = entry;
+    const known = this.#entries.get(call.id);
+    for (const caller of callers) {
+      this.#alarm.coverUntil(expiryOf(entry, caller));
+      known?.join(caller);
+    }
+    if (known !== undefined) return;
+    this.#entries.add(call.id, entry);
+    this.#wait(call);
+  }
+
+  /** Takes a call. One that is already known runs once: each of its callers gets its outcome. */
+  submit(call: OutgoingCall): void {
+    const known = this.#entries.get(call.id);
+    if (known !== undefined) {
+      if (known.call.target !== call.target) return call.sink.settle(keyInUse(known.call), call.id);
+      if (known.state === "sent") call.sink.sent?.();
+      return this.#join(known, call);
+    }
+    if (this.slack > 0 || this.#isUrgentNow(call)) return this.#send(this.#newEntry(call));
+    const waiting = this.#queue?.size ?? 0;
+    if (waiting >= (call.content.idempotent ? 2 : 1) * this.#port.queueMax) {
+      // K2
+      const why = `${waiting} calls already wait for this link`;
+      return call.sink.settle(refused("OVERLOADED", why), call.id);
+    }
+    this.#newEntry(call);
+    this.#wait(call);
+  }
+
+  #isUrgentNow({ content }: OutgoingCall): boolean {
+    if (!content.urgent || !this.#open || this.#isHeld || !this.#port.takesUrgent) return false;
+    return this.#sent < this.#credit + URGENT_CALLS_MAX;
+  }
+
+  /**
+   * Takes a new call that a broadcast brings to this peer and to others. A process that held the path before may hear it too:
+   * then what the present one says does not tell that the call has not begun.
+   */
+  submitBroadcast(call: OutgoingCall): void {
+    const entry = this.#newEntry(call);
+    this.#markSent(entry);
+    entry.mayHaveBegun = this.#port.hasHadOthers;
+  }
+
+  /** One caller gives up; the call is cancelled when it was the last. */
+  cancel(id: string, sink: CallSink): void {
+    const entry = this.#entries.get(id);
+    if (entry === undefined || entry.state === "cancelling") return;
+    const caller = callerOf(entry, sink);
+    if (caller === undefined) return;
+    const { state } = entry;
+    const outcome = state === "queued" ? CANCELLED_UNSENT : CANCELLED;
+    if (entry.isShared) return entry.part(caller, outcome);
+    this.#advance(entry, "command.cancel");
+    entry.call.heir = null;
+    if (state !== "queued") this.#sendCancel(entry);
+    if (state === "sent") return;
+    // Not sent in this session, it has no answer to wait for.
+    if (this.#open || state === "queued") this.#settle(entry, outcome);
+    else this.#leave(id);
+  }
+
+  progress(id: string, value: Uint8Array): void {
+    for (const { sink } of this.#entries.get(id)?.callers ?? []) sink.progress(value, id);
+  }
+
+  /** The executor's answer. Answers for unknown calls are late duplicates. */
+  answered(id: string, outcome: Outcome): void {
+    const entry = this.#entries.get(id);
+    if (entry === undefined) return;
+    if (entry.state === "sent" && !entry.mayHaveBegun && this.#isForAnother(outcome)) return this.#return(entry);
+    // An answer can overtake the bookkeeping after a new session: it was sent all the same.
+    if (entry.state === "queued" || entry.state === "waiting") this.#advance(entry, "command.sent");
+    const known = entry.mayHaveBegun ? withoutCertainty(outcome) : outcome;
+    if (entry.state === "sent" && known.status === "completed") entry.state = COMPLETED;
+    else this.#advance(entry, EVENT_BY_STATUS[known.status]);
+    this.#settle(entry, known);
+  }
+
+  /** It was not run because our executor ends, and another one runs it. */
+  #isForAnother(outcome: Outcome): boolean {
+    if (this.#follower?.() !== undefined) return isLeaving(outcome);
+    // A peer that drains does so until its end; one that is not ready may become so before its successor comes.
+    return outcome.code === "DRAINING" && this.#port.keepsCalls?.() === true;
+  }
+
+  #return(entry: CallEntry): void {
+    this.#requeue(entry);
+    this.#isHeld = this.#follower === null;
+    this.#passOn();
+  }
+
+  /** The other executor has not come: nothing is kept for it any more. */
+  forsaken(why: string): void {
+    this.#isHeld = false;
+    if (this.#open) return this.#pump();
+    for (const entry of this.#entries.values()) {
+      if (entry.state === "queued" && !entry.call.content.idempotent) this.#refuse(entry, why);
+    }
+  }
+
+  /** Gives a pool its calls back that were not sent yet. */
+  recall(why: string): void {
+    for (const entry of Array.from(this.#entries.values())) {
+      if (entry.call.isPooled === true && entry.state === "queued") this.#refuse(entry, why);
+    }
+  }
+
+  /** The peer's credit for this session, in all. */
+  grant(credit: number): void {
+    if (credit <= this.#credit) return;
+    this.#credit = credit;
+    this.#pump();
+  }
+
+  /**
+   * A session is open. With the same executor everything is sent again, since it answers a known id from its cache; with
+   * another one only what is idempotent or never left.
+   */
+  opened(options: { readonly sameExecutor: boolean }): void {
+    this.#open = true;
+    this.#isHeld = false;
+    this.#sent = this.#early;
+    this.#credit = this.#port.firstCredit;
+    this.#queue = null;
+    for (const entry of this.#entries.values()) this.#resume(entry, options.sameExecutor);
+    this.#pump();
+  }
+
+  /** The session is over for now, but its executor may come back: everything is kept. */
+  suspend(): void {
+    this.#early = 0;
+    if (this.#follower !== null) return this.lost("the executor was replaced");
+    for (const entry of this.#shut().values()) {
+      entry.wasSentBefore ||= entry.state === "sent" || entry.state === "cancelling";
+    }
+  }
+
+  /** The executor is lost. If it was only cut off, it comes back and is told what was cancelled. */
+  lost(why: string): void {
+    for (const entry of this.#shut().values()) if (entry.state !== "cancelling") this.#lose(entry, why);
+    this.#passOn();
+  }
+
+  /**
+   * The executor has left in order: in this session it has answered whatever it began, so that the rest did not begin.
+   */
+  left(why: string): void {
+    const hasFollower = this.#follower?.() !== undefined || this.#port.keepsCalls?.() === true;
+    for (const entry of this.#shut().values()) {
+      if (entry.mayHaveBegun || entry.wasSentBefore) this.#lose(entry, why);
+      else if (entry.state === "cancelling") this.#refuse(entry, why);
+      else if (entry.call.content.idempotent || hasFollower) this.#requeue(entry);
+      else this.#refuse(entry, why);
+    }
+    this.#passOn();
+  }
+
+  /** Ends everything, whether idempotent or not. What comes later, as from a hook of the node's end, gets the answer that it gets. */
+  close(why: string): void {
+    for (const entry of this.#entries.values()) this.#end(entry, why);
+    this.#alarm.stop();
+  }
+
+  /** Nothing is sent from now on; returns all calls. */
+  #shut(): Registry<CallEntry> {
+    this.#open = false;
+    return this.#entries;
+  }
+
+  #newEntry(call: OutgoingCall): CallEntry {
+    const entry = new CallEntry(call);
+    this.#entries.add(call.id, entry);
+    this.#alarm.coverUntil(call.content.deadlineAtMs);
+    return entry;
+  }
+
+  #join(entry: CallEntry, call: OutgoingCall): void {
+    entry.join(call);
+    this.#alarm.coverUntil(call.content.deadlineAtMs);
+  }
+
+  /** Ends what has expired, for the alarm. */
+  wake(nowMs: number): number {
+    for (const entry of this.#entries.values()) {
+      for (const caller of entry.callers) {
+        if (expiryOf(entry, caller) <= nowMs) this.#expire(entry, caller);
+      }
+    }
+    let nextMs = Infinity;
+    for (const entry of this.#entries.values()) {
+      for (const caller of entry.callers) nextMs = Math.min(nextMs, expiryOf(entry, caller));
+    }
+    return nextMs;
+  }
+
+  #expire(entry: CallEntry, caller: OutgoingCall): void {
+    const { absence } = this.#port;
+    const expired = entry.state === "queued" ? EXPIRED_UNSENT : EXPIRED;
+    const outcome = absence === "" ? expired : { ...expired, message: absence };
+    if (entry.isShared) return entry.part(caller, outcome);
+    const wasSent = entry.state === "sent";
+    const state = this.#advance(entry, "command.expired");
+    // First: handlers of this very node confirm a cancel at once.
+    this.#settle(entry, state === "cancelled" ? CANCELLED : outcome);
+    if (wasSent) this.#sendCancel(entry);
+  }
+
+  /** Without a session it waits for the next one. */
+  #sendCancel({ call }: CallEntry): void {
+    if (this.#open) this.#port.transmitCancel(call.id);
+  }
+
+  #resume(entry: CallEntry, sameExecutor: boolean): void {
+    if (entry.state === "cancelling") {
+      return sameExecutor ? this.#sendCancel(entry) : this.#lose(entry, "the executor was restarted");
+    }
+    // Also in a session before the last: it may have waited for credit since.
+    const wasSent = entry.state === "sent" || entry.wasSentBefore;
+    if (wasSent && !sameExecutor && !entry.call.content.idempotent)
+      return this.#lose(entry, "the executor was restarted");
+    if (wasSent) this.#postpone(entry, sameExecutor);
+    this.#wait(entry.call);
+  }
+
+  #lose(entry: CallEntry, why: string): void {
+    const { state, call } = entry;
+    if (call.content.idempotent && state !== "cancelling") {
+      // K3
+      this.#postpone(entry, false);
+      this.#wait(call);
+    } else if (state === "queued") {
+      this.#refuse(entry, why);
+    } else {
+      this.#advance(entry, "command.lost");
+      this.#settle(entry, uncompleted("unknown", "EXECUTOR_LOST", `${why} after the call may have begun`));
+    }
+  }
+
+  #refuse(entry: CallEntry, why: string, code: "UNAVAILABLE" | "DRAINING" = "UNAVAILABLE"): void {
+    this.#advance(entry, "command.refused");
+    this.#settle(entry, refused(code, why));
+  }
+
+  #requeue(entry: CallEntry): void {
+    if (entry.call.isPooled === true) return this.#refuse(entry, "the member is leaving", "DRAINING");
+    this.#advance(entry, "command.returned");
+    this.#wait(entry.call);
+  }
+
+  #postpone(entry: CallEntry, sameExecutor: boolean): void {
+    entry.wasSentBefore ||= entry.state === "sent";
+    if (!sameExecutor) entry.mayHaveBegun ||= entry.wasSentBefore;
+    this.#advance(entry, "command.postponed");
+  }
+
+  #end(entry: CallEntry, why: string): void {
+    const began = entry.state !== "queued";
+    this.#advance(entry, began ? "command.lost" : "command.refused");
+    this.#settle(entry, began ? uncompleted("unknown", "EXECUTOR_LOST", why) : refused("UNAVAILABLE", why));
+  }
+
+  #pump(): void {
+    if (!this.#open || this.#isHeld || this.#queue === null) return;
+    for (const id of this.#queue) {
+      const entry = this.#entries.get(id) as CallEntry;
+      if (this.#sent >= this.#credit && !this.#isUrgentNow(entry.call)) return; // K2
+      this.#leave(id);
+      this.#send(entry);
+    }
+  }
+
+  #wait({ id, content }: OutgoingCall): void {
+    if (content.urgent && this.#queue !== null) this.#queue = this.#withUrgent(id, this.#queue);
+    else (this.#queue ??= new Set()).add(id);
+    if (content.sendUntilMs !== undefined) this.#alarm.coverUntil(content.sendUntilMs);
+  }
+
+  /** Before all others, but behind what is urgent, too: a lease that is renewed and then given back is not to be given back first. */
+  #withUrgent(id: string, queue: ReadonlySet<string>): Set<string> {
+    const waiting = Array.from(queue);
+    const place = waiting.findIndex((each) => this.#entries.get(each)?.call.content.urgent !== true);
+    return new Set(place === -1 ? [...waiting, id] : [...waiting.slice(0, place), id, ...waiting.slice(place)]);
+  }
+
+  #leave(id: string): void {
+    if (this.#queue?.delete(id) === true && this.#queue.size === 0) this.#queue = null;
+  }
+
+  #send(entry: CallEntry): void {
+    this.#markSent(entry);
+    this.#port.transmit(entry.call);
+  }
+
+  #markSent(entry: CallEntry): void {
+    if (entry.state === "queued") entry.state = SENT;
+    else this.#advance(entry, "command.sent");
+    this.#sent++;
+    entry.sent();
+  }
+
+  #advance(entry: CallEntry, event: CommandEventType): CommandState {
+    entry.state = commandTable[entry.state][event] ?? entry.state;
+    return entry.state;
+  }
+
+  #settle(entry: CallEntry, outcome: Outcome): void {
+    const { call } = entry;
+    if (!this.#entries.delete(call.id)) return; // K1
+    this.#leave(call.id);
+    entry.settle(outcome);
+  }
+}
+
+/** It was not run because its executor ends. */
+function isLeaving({ status, code }: Outcome): boolean {
+  return status === "notStarted" && (code === "DRAINING" || code === "UNAVAILABLE" || code === "NOT_READY");
+}
+
+/** Over one link calls are told apart by their ids alone. */
+function keyInUse({ id, target }: OutgoingCall): Outcome {
+  const where = target === "" ? "the child on its way" : `${target} behind the same child`;
+  return refused("UNAVAILABLE", `a call with the id ${id} is already in flight to ${where}: use another id`);
+}
+
+function callerOf({ callers }: CallEntry, sink: CallSink): OutgoingCall | undefined {
+  return callers.find((caller) => caller.sink === sink);
+}
+
+/** When a caller is to be answered at the latest. */
+function expiryOf({ state }: CallEntry, { content }: OutgoingCall): number {
+  return state === "queued" ? (content.sendUntilMs ?? content.deadlineAtMs) : content.deadlineAtMs;
+}
+
+const EXPIRED_UNSENT = refused("DEADLINE_EXCEEDED", "the deadline passed before it could be sent");
+
+const EVENT_BY_STATUS: Readonly<Record<Outcome["status"], CommandEventType>> = {
+  completed: "command.completed",
+  failed: "command.failed",
+  cancelled: "command.cancelled",
+  timedOut: "command.expired",
+  notStarted: "command.refused",
+  unknown: "command.lost",
+};

@@ -1,0 +1,171 @@
+/** A call of the node's user, checked and encoded. */
+import type { CommandStatus } from "../../../../machines/node/command.js";
+import type { CallContent } from "../../calls/call-entry.js";
+import { InvalidOptionError, PayloadTooLargeError } from "../../../base/errors.js";
+import {
+  abortSignal,
+  atLeast,
+  boundedText,
+  callable,
+  delay,
+  flag,
+  known,
+  nonNegativeInteger,
+  notBoth,
+  oneOf,
+  positiveInteger,
+  record,
+} from "../../../base/option-checks.js";
+import { isMeta } from "../../protocol/fields.js";
+import type { Meta, Origin } from "../../protocol/messages.js";
+import { assertPath } from "../../protocol/path.js";
+import { toPayload } from "../../protocol/payload.js";
+import type { NodeCore } from "../core/core.js";
+import type { CallRetryOptions, CommandOptions, RetryOptions } from "../options/calls.js";
+import { assertCommandName } from "../options/commands.js";
+import { RETRY_DEFAULTS } from "../options/defaults.js";
+import { withKey } from "../options/pool-options.js";
+
+/** A call checked and encoded; the calls of a fan-out share one. */
+export interface PreparedCall extends CallContent {
+  /** The user's own, by which the call is known; null for none. */
+  readonly key: string | null;
+  readonly startedAtMs: number;
+  readonly retry: RetryOptions;
+  /** Rather than being refused. */
+  readonly waitsForRoom: boolean;
+  readonly onProgress: ((value: unknown) => void) | null;
+  /** Telemetry has heard of the fan-out that it is part of. */
+  readonly isMeasured?: true;
+}
+
+export type Uncompleted = Exclude<CommandStatus, "completed">;
+
+/** Every call accepts all of these, so that one object can be shared by commands, requests and fan-outs. */
+const CALL_OPTIONS = [
+  "timeoutMs",
+  "signal",
+  "idempotent",
+  "onOverload",
+  "urgent",
+  "meta",
+  "onProgress",
+  "retry",
+  "key",
+  "commandId",
+  "minSyncVersion",
+  "until",
+];
+
+type OptionNames = readonly (keyof CommandOptions)[];
+
+export const IGNORED_BY_REQUESTS: OptionNames = ["key", "commandId", "minSyncVersion"];
+export const IGNORED_BY_FAN_OUTS: OptionNames = ["commandId"];
+const NONE: OptionNames = [];
+
+/**
+ * Checks a call and encodes its input. The options named in `ignored` have no effect.
+ *
+ * @throws InvalidPathError, InvalidOptionError, UnsupportedPayloadError, PayloadTooLargeError
+ */
+export function prepareCall(
+  core: NodeCore,
+  target: string,
+  name: string,
+  input: unknown,
+  given: CommandOptions,
+  origin: Origin | null,
+  ignored = NONE,
+): PreparedCall {
+  known("options", record("options", given), CALL_OPTIONS);
+  const options = without(given, ignored);
+  if (target !== "") assertPath("target", target);
+  assertCommandName("name", name);
+  const timeoutMs = delay("timeoutMs", options.timeoutMs ?? core.options.commandTimeoutMs);
+  const { idempotent = false, minSyncVersion = 0 } = options;
+  const headers = options.meta ?? null;
+  const meta = copyMeta(options.key === undefined ? headers : withKey(headers, options.key));
+  if (given.commandId !== undefined) boundedText("commandId", given.commandId, 64);
+  if (options.signal !== undefined) abortSignal("signal", options.signal);
+  nonNegativeInteger("minSyncVersion", minSyncVersion);
+  const nowMs = core.now();
+  const call: PreparedCall = {
+    key: options.commandId ?? null,
+    name,
+    input: toPayload(input, "input", core.copyBytesMax()),
+    startedAtMs: nowMs,
+    deadlineAtMs: nowMs + timeoutMs,
+    idempotent: flag("idempotent", idempotent),
+    retry: resolveRetry(options, idempotent),
+    minSyncVersion,
+    meta,
+    origin,
+    urgent: flag("urgent", options.urgent ?? false),
+    waitsForRoom: oneOf("onOverload", options.onOverload ?? "refuse", ["refuse", "wait"]) === "wait",
+    onProgress: options.onProgress === undefined ? null : callable("onProgress", options.onProgress),
+  };
+  assertSize(core, call, target);
+  return call;
+}
+
+function without(options: CommandOptions, names: OptionNames): CommandOptions {
+  let rest = options;
+  for (const name of names) if (options[name] !== undefined) rest = { ...rest, [name]: undefined };
+  return rest;
+}
+
+/** Whether more calls have led to this one, each made by the handler of the one before, than the node bears. */
+export function isLoop({ options }: NodeCore, { origin }: Pick<CallContent, "origin">): boolean {
+  return origin !== null && origin.hops > options.hopsMax;
+}
+
+/** The caller may change its own afterwards. */
+function copyMeta(given: Meta | null): Meta | null {
+  if (given === null) return null;
+  const copy = isMeta(given) ? { ...given } : null;
+  if (copy === null || !isMeta(copy))
+    throw new InvalidOptionError("meta", given, "a map of at most 32 well-formed texts");
+  return copy;
+}
+
+function resolveRetry(options: CommandOptions, idempotent: boolean): RetryOptions {
+  const { retry } = options;
+  if (retry !== undefined && !idempotent) {
+    throw new InvalidOptionError("retry", retry, "given only with idempotent: true");
+  }
+  if (retry === undefined) return RETRY_DEFAULTS;
+  const attempts = retryField(record("retry", retry), "maxAttempts", "attemptsMax");
+  const first = retryField(retry, "initialDelayMs", "baseMs");
+  const longest = retryField(retry, "maxDelayMs", "maxMs");
+  const resolved = { attemptsMax: positiveInteger(...attempts), baseMs: delay(...first), maxMs: delay(...longest) };
+  atLeast(...longest, ...first);
+  return resolved;
+}
+
+/** The name that the user chose for a field of `retry`, and its value. */
+function retryField(
+  retry: CallRetryOptions,
+  name: keyof CallRetryOptions,
+  deprecated: keyof RetryOptions,
+): readonly [option: string, value: number] {
+  notBoth(`retry.${name}`, retry[name], `retry.${deprecated}`, retry[deprecated]);
+  const chosen = retry[deprecated] === undefined ? name : deprecated;
+  return [`retry.${chosen}`, retry[chosen] ?? RETRY_DEFAULTS[deprecated]];
+}
+
+/** What a call takes besides its input and headers, bytes, at most. */
+const CALL_OVERHEAD_BYTES = 1_024;
+
+function assertSize(core: NodeCore, call: PreparedCall, target: string): void {
+  if (fits(core, call, target)) return;
+  throw new PayloadTooLargeError(bytesOf(call, target), core.maxBodyBytes() - CALL_OVERHEAD_BYTES);
+}
+
+export function fits(core: NodeCore, call: PreparedCall, target: string): boolean {
+  return bytesOf(call, target) <= core.maxBodyBytes() - CALL_OVERHEAD_BYTES;
+}
+
+function bytesOf({ input, meta }: PreparedCall, target: string): number {
+  const headers = meta === null ? "" : JSON.stringify(meta);
+  return input.length + 3 * (headers.length + target.length);
+}

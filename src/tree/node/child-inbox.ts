@@ -1,0 +1,197 @@
+/** What comes of what children say within their sessions, and of their coming and going. */
+import { type Epoch, formatEpoch } from "../../../machines/node/epoch.js";
+import type { LinkState } from "../../../machines/node/link.js";
+import { outcomeIn, withRouteOffer } from "../calls/call.js";
+import { LAYOUTS } from "../protocol/layouts.js";
+import {
+  type CompleteCommand,
+  type ErrorCommand,
+  type ErrorNode,
+  type Message,
+  STATES,
+  type StatusReport,
+  type UnknownMessage,
+} from "../protocol/messages.js";
+import { decodePayload } from "../protocol/payload.js";
+import { tellDeath } from "./caller/exits.js";
+import type { ChildLink } from "./children/child-link.js";
+import type { ChildrenPort } from "./children/children.js";
+import { holdAgain } from "./operating/child-actions.js";
+import { witnessFencing, witnessLink } from "./operating/witness.js";
+import type { NodeParts } from "./node-parts.js";
+
+const ACKS = LAYOUTS["heartbeat.acks"];
+
+export class ChildInbox implements ChildrenPort {
+  readonly #port: NodeParts;
+
+  constructor(port: NodeParts) {
+    this.#port = port;
+  }
+
+  deliver(link: ChildLink, message: Message | UnknownMessage): void {
+    const { core } = this.#port;
+    switch (message.kind) {
+      case "status.report":
+        return this.#reported(link, message);
+      case "ready.subtree":
+        return this.#ready(link, message.state);
+      case "complete.command":
+
+      case "error.command":
+        return this.#answered(link, message);
+      case "status.progress":
+        return link.calls.progress(message.commandId, message.value);
+      case "status.request":
+        return this.#port.work.requests.receive(link, message);
+      case "status.call":
+        return this.#port.work.requests.receiveCall(link, message);
+      case "status.cancelRequest":
+        return this.#port.work.requests.receiveCancel(link, message.requestId);
+      case "status.syncRequest":
+        return this.#port.work.childHas(link, message.version);
+      case "status.data":
+        return this.#data(link, message.data);
+      case "status.incidents":
+        return this.#port.needIncidents().receive(link, message.data);
+      case "status.leaving":
+        return this.#port.children.left(link, message.reason);
+      case "complete.shutdown":
+        return this.#port.children.left(link, "shut down");
+      case "error.node":
+        return this.#failed(link, message);
+      case "error.unsupported":
+        if (message.type === ACKS.type && message.unknownKind === ACKS.number) link.channel?.acknowledgeAlone();
+        return core.drop(link.id, "unsupported by the child");
+      case "ack.frame":
+      case "ack.shutdown":
+        return;
+      case "unknown":
+        return this.#unsupported(link, message);
+      default:
+        return core.drop(link.id, `unexpected ${message.kind}`);
+    }
+  }
+
+  linkChanged(link: ChildLink, from: LinkState): void {
+    const { core, ending, owned } = this.#port;
+    const { id, state, boot } = link;
+    const change = { atMs: core.now(), id, from, state, epoch: formatEpoch(link.epoch), boot };
+    core.log.info({ event: "child.changed", path: core.path, ...change }, `child ${link.id}: ${from} → ${link.state}`);
+    core.emitter.emit("child.changed", change);
+    if (!ending.hasGivenUp) witnessLink(this.#port, link);
+    if (state === "dead") tellDeath(this.#port, link);
+    ending.notices.linkChanged(link, { isOwned: owned.has(link.id), isJudging: !ending.hasGivenUp });
+    owned.linkChanged(link);
+    this.#port.work.lane?.linkChanged(link);
+    if (from === "opening" && link.state === "alive") core.onReady?.(link.id);
+    if (link.state === "opening") {
+      this.#port.children.isEstablished = true;
+      holdAgain(this.#port, link);
+      if (!link.isLocal || owned.requiresProgress) this.#port.pulse.keepPromise();
+    }
+    this.#port.scheduleCounts();
+  }
+
+  formerEnded(link: ChildLink): void {
+    this.#port.work.lane?.linkChanged(link);
+    if (link.state !== "left") witnessFencing(this.#port, link);
+    const { notices } = this.#port.ending;
+    if (link.state === "left") notices.linkChanged(link, { isOwned: false, isJudging: true });
+    else notices.childEnded(link, { kind: "failed", reason: "fenced" });
+  }
+
+  linksChanged(): void {
+    this.#port.scheduleCounts();
+  }
+
+  /** Also after FAILED: a parent that finds the node again goes on with it. */
+  isCoordinating(): boolean {
+    return this.#port.core.epoch.length > 0 && this.#port.phase === "running";
+  }
+
+  willCoordinate(): boolean {
+    return this.#port.phase === "running";
+  }
+
+  takesOffers(): boolean {
+    return this.#port.phase !== "ended";
+  }
+
+  requestCredit(link: ChildLink): number {
+    return link.requestsTaken + this.#port.work.requestSlots;
+  }
+
+  initBudgetMs(): number {
+    return this.#port.coordinator.childBudgetMs;
+  }
+
+  nextInMs(isLocal: boolean): number {
+    return this.#port.pulse.promiseFor(isLocal);
+  }
+
+  syncVersion(): number {
+    return this.#port.work.version;
+  }
+
+  ticketKey(): Uint8Array | undefined {
+    return this.#port.ticketKey;
+  }
+
+  newerParentSeen(epoch: Epoch, isCertain: boolean): boolean {
+    return this.#port.rivalry.seen(epoch, isCertain);
+  }
+
+  /** A parent that other children obey is not turned away by one, nor is an elected root, to which the former gives way. */
+  refusedAsDuplicate(): void {
+    const { path, options } = this.#port.core;
+    if (options.epochStore?.isElected === true && !path.includes(".")) return;
+    if (!this.#port.children.isEstablished) this.#port.ending.duplicate();
+  }
+
+  owns(id: string): boolean {
+    return this.#port.owned.owns(id);
+  }
+
+  #ready(link: ChildLink, stateIndex: number): void {
+    const state = STATES[stateIndex];
+    if (state === "SYNCHRONIZED" || state === "DEGRADED") link.ready();
+  }
+
+  /** A report repeats what READY says, so that losing that does no harm. */
+  #reported(link: ChildLink, report: StatusReport): void {
+    const before = link.report;
+    const wasPaused = link.isHeld || link.refuses("");
+    link.noteReport(report);
+    if ((link.isHeld || link.refuses("")) !== wasPaused) this.#port.membersChanged?.();
+    this.#ready(link, report.state);
+    this.#port.work.childHas(link, report.syncVersion);
+    if (before?.nodes !== report.nodes || before.available !== report.available) this.#port.reporter.schedule();
+  }
+
+  #answered(link: ChildLink, message: CompleteCommand | ErrorCommand): void {
+    const { commandId: id, direct } = message;
+    const answer = outcomeIn(message);
+    if (answer === null) return this.#port.core.drop(link.id, "bad status");
+    const outcome = direct === true ? withRouteOffer(answer) : answer;
+    if (this.#port.work.lane?.answered(link, id, outcome) !== true) link.calls.answered(id, outcome);
+  }
+
+  #failed(link: ChildLink, { reason, dependencyDown }: ErrorNode): void {
+    this.#port.owned.noteFailure(link.id, { kind: dependencyDown ? "dependencyDown" : "failed", reason });
+    link.close("child.failed", reason);
+  }
+
+  #data(link: ChildLink, data: Uint8Array): void {
+    try {
+      this.#port.core.emitter.emit("child.reported", { id: link.id, data: decodePayload(data, "data") });
+    } catch {
+      this.#port.core.drop(link.id, "garbled data");
+    }
+  }
+
+  #unsupported(link: ChildLink, { type, unknownKind }: UnknownMessage): void {
+    this.#port.core.drop(link.id, "unknown kind");
+    link.send({ kind: "heartbeat.unsupported", seq: 0, type, unknownKind });
+  }
+}

@@ -1,0 +1,392 @@
+/**
+ * One child as its parent holds it: its state, its session, the calls sent to it and the latest news of it.
+ */
+import type { Epoch } from "../../../../machines/node/epoch.js";
+import { createDetector, type Detector, heard, promise } from "../../../../machines/node/failure-detector.js";
+import { type LinkEventType, type LinkState, linkTable } from "../../../../machines/node/link.js";
+import { LOCAL_HEALTH_MAX } from "../../../../machines/node/local-health.js";
+import type { OutgoingCall } from "../../calls/call-entry.js";
+import { CallTable, type CallTablePort } from "../../calls/call-table.js";
+import {
+  type Frame,
+  type Message,
+  REASON_DRAINING,
+  REASON_HELD,
+  REASON_LEAVING,
+  STATES,
+  type StatusReport,
+  type UnknownMessage,
+  VERSION_WITH_ORIGINS,
+} from "../../protocol/messages.js";
+import { downSubject } from "../../protocol/subjects.js";
+import { Channel, type ChannelPort, silenceOf } from "../../session/channel.js";
+import type { FrameLetter } from "../../session/frame-letter.js";
+import { type Clock, NEVER_MS } from "../../../base/time/clock.js";
+import { type NodeCore, type Outlet, UNJUDGED } from "../core/core.js";
+import { toCommandRun } from "./command-run.js";
+import type { Offer } from "./offer.js";
+import type { Speaker } from "./expected-speakers.js";
+import { Succession } from "./succession.js";
+import type { PoolEntrance } from "./pool-entrance.js";
+
+export interface ChildLinkPort {
+  readonly core: NodeCore;
+  /** Below which the child stands. */
+  readonly path: string;
+  deliver(link: ChildLink, message: Message | UnknownMessage): void;
+  changed(link: ChildLink, from: LinkState): void;
+  readonly broadcaster: {
+    /** What a channel owes is due at this time, unless something else tells it. */
+    awaitAck(channel: Channel, atMs: number): void;
+    /** It has got broadcasts that it was sent again. */
+    refilled(link: ChildLink): void;
+  };
+  /** Upward requests that we take from this child in all. */
+  requestCredit(link: ChildLink): number;
+}
+
+export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink> {
+  readonly #port: ChildLinkPort;
+  channel: Channel | null = null;
+  state: LinkState = "absent";
+  /** The child runs in our thread: it cannot die without us. */
+  isLocal = false;
+  detector: Detector | null = null;
+  #calls: CallTable | null = null;
+  /** Takes the calls for the child itself, if that is a pool. */
+  pool: PoolEntrance | null = null;
+  broadcastAck = 0;
+  /** Broadcasts that it missed and was last sent again at once. */
+  refills = 0;
+  readonly id: string;
+  readonly #outlet: Outlet;
+  /** Another process has had a session with us: it may still take itself for the child, and hear broadcasts. */
+  hasHadOthers = false;
+  heardOn = "";
+  follower: ChildLink | null = null;
+  /** The process that had the latest session, which is over, may still take itself for the child. */
+  #mayLinger = false;
+  /** Other processes of its path. */
+  succession: Succession;
+  /** Calls may flow. */
+  #isReady = false;
+  /** Requests of this session that arrived. */
+  requestsTaken = 0;
+  readonly path: string;
+  readonly critical: boolean;
+  /** Listed in the options: expected even while absent. */
+  readonly listed: boolean;
+  /** It is to be there: a child that has finished is declared, but not missed. */
+  wanted = true;
+  /** It has been ready since it came. */
+  proven = false;
+  boot = "";
+  /** The announcement that the latest session answered. */
+  attempt = 0;
+  epoch: Epoch = [];
+  /** Its latest session, also when that is over. */
+  session = "";
+  /** Why that is over, or why there was none yet, as far as that is known. */
+  endedWhy = "";
+  report: StatusReport | null = null;
+  reportAtMs = 0;
+  /** Called once the session ends: a shutdown waits for it. */
+  onClosed: (() => void) | null = null;
+  /** In this session. */
+  hasReported = false;
+  /** The process that was last given calls. */
+  #callsBoot = "";
+  #sentMarkAtReport = 0;
+  /** Processes that had the path before the latest one. */
+  restarts = 0;
+  /** The process that told last that it is held; empty once that one has told otherwise. */
+  heldBoot = "";
+
+  constructor(port: ChildLinkPort, id: string, options: { readonly critical: boolean; readonly listed: boolean }) {
+    this.#port = port;
+    this.id = id;
+    this.path = `${port.path}.${id}`;
+    this.critical = options.critical;
+    this.listed = options.listed;
+    this.succession = new Succession(port.core);
+    this.#outlet = port.core.outlet(downSubject(port.core.options.transport, this.path));
+  }
+
+  get takesUrgent(): boolean {
+    return (this.channel?.version ?? 0) >= VERSION_WITH_ORIGINS;
+  }
+
+  /** A session is open, whether or not its subtree is ready. */
+  get isOpen(): boolean {
+    return this.channel !== null;
+  }
+
+  /** Its subtree is ready; it may be suspect. */
+  get isAttached(): boolean {
+    return this.state === "alive" || this.state === "suspect";
+  }
+
+  /** Why no calls reach it, for people; empty while they do. */
+  get absence(): string {
+    if (this.isAttached) return this.#port.core.outage || silenceOf(`child ${this.id}`, this.channel);
+    const state = `child ${this.id} is ${this.state}`;
+    if (this.isOpen) return this.report === null ? state : `${state}: it is ${STATES[this.report.state]}`;
+    return `${state}: ${this.endedWhy === "" ? `no process has announced itself as ${this.path}` : this.endedWhy}`;
+  }
+
+  /** The calls sent to it; made for the first, since most children get none. */
+  get calls(): CallTable {
+    if (this.#calls !== null) return this.#calls;
+    this.#calls = new CallTable(this);
+    if (this.#isReady) this.#openCalls(this.#calls, true);
+    return this.#calls;
+  }
+
+  /** Another process than the child may hear what is broadcast to all. */
+  get isOverheard(): boolean {
+    return this.hasHadOthers || (this.#mayLinger && !this.#hasEnded);
+  }
+
+  /** The process that has, or had last, a session runs no more. We know that of our own thread alone: the process that a supervisor saw end may be another. */
+  get #hasEnded(): boolean {
+    return this.isLocal && !this.#port.core.isLocal(this.boot);
+  }
+
+  /** Silent for longer than a stall explains, or seen to have ended. */
+  get isLost(): boolean {
+    return this.state === "suspect" || this.#hasEnded;
+  }
+
+  /** Calls that were not answered. */
+  get pending(): number {
+    return this.#calls?.size ?? 0;
+  }
+
+  get wasCalledSinceReport(): boolean {
+    return (this.#calls?.sentMark ?? 0) !== this.#sentMarkAtReport;
+  }
+
+  get lastSentMs(): number {
+    return this.channel?.lastSentMs ?? NEVER_MS;
+  }
+
+  /** Whether it has, or will have, all broadcasts up to this number without our sending them again. */
+  hasBroadcast(seq: number): boolean {
+    return this.isLocal || this.broadcastAck >= seq;
+  }
+
+  /** Sends within the session; without one the message is dropped. */
+  send(message: Message, sequenced?: boolean): void {
+    this.channel?.send(message, sequenced);
+  }
+
+  /** It has told that an operator holds it. */
+  get isHeld(): boolean {
+    return this.heldBoot !== "" && this.heldBoot === this.boot;
+  }
+
+  /** It has told that it takes no new commands: none at all, or only those for what is below it. */
+  refuses(target: string): boolean {
+    const reasons = this.hasReported ? (this.report?.reasons ?? 0) : 0;
+    return (reasons & (target === "" ? REASON_DRAINING | REASON_LEAVING : REASON_LEAVING)) !== 0;
+  }
+
+  /**
+   * Whether what cannot begin here waits for the next process of the path. That one is ready a moment before we know it as the
+   * child, and whoever deploys may end this one then. It is waited for as long as its offer counts.
+   */
+  keepsCalls(): boolean {
+    if (!this.succession.isOfferedBeside(this.boot) || this.#port.core.isOver) return false;
+    this.succession.awaitSuccessor(() => this.#forsaken());
+    return true;
+  }
+
+  /** The process that was offered the path has not come; another one may be on its way. */
+  #forsaken(): void {
+    if (!this.keepsCalls()) this.#calls?.forsaken(this.absence);
+  }
+
+  /** A link for a newer process of the path. This one stays with the older process, which finishes what it began. */
+  successor(): ChildLink {
+    const next = new ChildLink(this.#port, this.id, this);
+    const { state, wanted, proven, boot, epoch, session, report, reportAtMs } = this;
+    const succession = this.succession.passOn();
+    next.heldBoot = this.heldBoot;
+    const known = { state, wanted, proven, boot, epoch, session, report, reportAtMs, succession };
+    return Object.assign(next, known, { hasHadOthers: true, pool: this.pool, restarts: this.restarts });
+  }
+
+  /** An older process of the path has left in order: it hears nothing that is broadcast, and need not be told that it was superseded. */
+  predecessorLeft({ session, hasHadOthers }: ChildLink): void {
+    if (this.succession.leftInOrder(session)) this.hasHadOthers = hasHadOthers;
+  }
+
+  /** Takes the session that the child accepted by using it. */
+  accept(offer: Offer): void {
+    const { core } = this.#port;
+    const { path, epoch, session, boot } = this;
+    this.succession.displaced = this.isOpen && boot !== offer.boot ? { path, epoch, session } : null;
+    core.closeSession(this.id, this.channel);
+    this.succession.succeeded();
+    // A process that left in order runs nothing that comes later.
+    this.hasHadOthers ||= boot !== offer.boot && (this.isOpen || this.#mayLinger) && !this.#hasEnded;
+    this.#mayLinger = false;
+    this.session = offer.session;
+    if (boot !== "" && boot !== offer.boot) this.restarts++;
+    this.boot = offer.boot;
+    this.attempt = offer.attempt;
+    this.epoch = offer.epoch;
+    this.requestsTaken = 0;
+    this.broadcastAck = offer.broadcastStart;
+    this.isLocal = core.isLocal(offer.boot);
+    this.detector = this.isLocal ? UNJUDGED : createDetector(core.now(), core.options.heartbeat.minMs);
+    const { version, session: opened } = offer;
+    this.channel = new Channel(this, { version, session: opened, broadcastStart: 0 });
+    this.#isReady = false;
+    this.hasReported = false;
+    this.#calls?.suspend();
+    this.apply("session.opened");
+  }
+
+  /** The subtree is ready: calls may flow. */
+  ready(): void {
+    if (this.state !== "opening") return;
+    this.apply("child.ready");
+    if (this.#calls !== null) this.#openCalls(this.#calls, this.#callsBoot === this.boot);
+    this.#callsBoot = this.boot;
+    this.#isReady = true;
+  }
+
+  /** Ends the session; `event` says why. Calls of a child that failed are kept: the same process will come back. */
+  close(event: "child.died" | "child.failed" | "child.left", why: string): void {
+    this.#port.core.closeSession(this.id, this.channel);
+    this.channel = null;
+    this.detector = null;
+    this.endedWhy = why;
+    this.#mayLinger = event !== "child.left";
+    this.#isReady = false;
+    if (event === "child.failed") this.#calls?.suspend();
+    else if (event === "child.left") this.#calls?.left(why);
+    else this.#calls?.lost(why);
+    this.apply(event);
+    this.onClosed?.();
+  }
+
+  apply(event: LinkEventType): void {
+    const from = this.state;
+    const to = linkTable[from][event];
+    if (to === undefined) return;
+    this.state = to;
+    this.#port.changed(this, from);
+    if (to === "alive") this.proven = true;
+    if (to === "left") this.proven = false;
+  }
+
+  noteHeard(): void {
+    if (this.detector === null) return;
+    const { core } = this.#port;
+    if (!this.isLocal) heard(this.detector, core.now(), core.options.failureDetector);
+    if (this.state === "suspect") this.apply("child.heard");
+  }
+
+  noteReport(report: StatusReport): void {
+    // No health beyond what there is.
+    this.report = { ...report, localHealth: Math.min(LOCAL_HEALTH_MAX, report.localHealth) };
+    this.hasReported = true;
+    if ((report.reasons & REASON_HELD) !== 0) this.heldBoot = this.boot;
+    else if (this.isHeld) this.heldBoot = "";
+    this.#sentMarkAtReport = this.#calls?.sentMark ?? 0;
+    this.reportAtMs = this.#port.core.now();
+    if (this.detector !== null) {
+      promise(this.detector, report.nextInMs, this.#port.core.options.failureDetector);
+    }
+  }
+
+  /** Its process is certainly gone. */
+  callsLost(why: string): void {
+    this.#calls?.lost(why);
+  }
+
+  /** Ends the calls that it has not answered. */
+  endCalls(why: string): void {
+    this.#calls?.close(why);
+  }
+
+  #openCalls(calls: CallTable, sameExecutor: boolean): void {
+    calls.opened({ sameExecutor });
+    calls.grant(this.channel?.peerCredit ?? 0);
+  }
+
+  // Of the channel and of the calls
+
+  get ackKind(): "heartbeat.ack" {
+    return "heartbeat.ack";
+  }
+
+  get firstCredit(): number {
+    return 0;
+  }
+
+  get clock(): Clock {
+    return this.#port.core.options.clock;
+  }
+
+  get heardAtMs(): number {
+    return this.isLocal || this.detector === null ? this.#port.core.now() : this.detector.lastHeardMs;
+  }
+
+  get maxPayloadBytes(): number {
+    return this.#port.core.options.transport.maxPayloadBytes;
+  }
+
+  get queueMax(): number {
+    return this.#port.core.options.linkQueueMax;
+  }
+
+  publish(frame: FrameLetter, ttlMs: number): boolean {
+    this.#port.core.tap?.carried(this.#port.core.path, this.path, frame.messages);
+    return this.#port.core.publish(this.#outlet, frame, ttlMs);
+  }
+
+  deliver(message: Message | UnknownMessage): void {
+    this.#port.deliver(this, message);
+  }
+
+  awaitAck(channel: Channel, atMs: number): void {
+    this.#port.broadcaster.awaitAck(channel, atMs);
+  }
+
+  drop(reason: string): void {
+    this.#port.core.drop(this.id, reason);
+  }
+
+  credit(): number {
+    return this.#port.requestCredit(this);
+  }
+
+  isBusy(): boolean {
+    return this.pending > 1;
+  }
+
+  onHeader(frame: Frame): void {
+    if (frame.broadcastAck > this.broadcastAck) this.#broadcastsAcknowledged(frame.broadcastAck);
+    if (this.isAttached) this.#calls?.grant(frame.credit);
+  }
+
+  #broadcastsAcknowledged(seq: number): void {
+    this.broadcastAck = seq;
+    if (this.refills > 0) this.#port.broadcaster.refilled(this);
+  }
+
+  overrun(): void {
+    this.close("child.died", "the child acknowledges nothing");
+  }
+
+  transmit(call: OutgoingCall): void {
+    this.send(toCommandRun(call, this.#port.core), true);
+  }
+
+  transmitCancel(commandId: string): void {
+    this.send({ kind: "command.cancel", seq: 0, commandId });
+  }
+}

@@ -1,0 +1,42 @@
+/** The census of the children, kept up to date with each change instead of counted anew. */
+import type { LinkState } from "../../../../machines/node/link.js";
+import { type ChildCounts, NO_CHILDREN } from "../../../../machines/node/thresholds.js";
+import type { ChildLink } from "./child-link.js";
+
+export class ChildTally {
+  #counts = { ...NO_CHILDREN };
+
+  get counts(): ChildCounts {
+    return { ...this.#counts };
+  }
+
+  add(link: ChildLink): void {
+    this.#count(link, link.state, 1);
+  }
+
+  change(link: ChildLink, from: LinkState): void {
+    this.#count(link, from, -1);
+    this.#count(link, link.state, 1);
+  }
+
+  remove(link: ChildLink): void {
+    this.#count(link, link.state, -1);
+  }
+
+  #count(link: ChildLink, state: LinkState, by: 1 | -1): void {
+    if (!link.wanted) return;
+    const ready = state === "alive";
+    if (!link.listed && !ready) return this.#countJoined(link, state, by);
+    const failed = state === "dead" || state === "failed";
+    this.#counts.expected += by;
+    if (ready) this.#counts.ready += by;
+    if (failed) this.#counts.failed += by;
+    if (link.critical && failed) this.#counts.criticalFailed += by;
+    if (link.critical && !ready) this.#counts.criticalUnavailable += by;
+  }
+
+  /** A child that came by itself and is not ready: missed if it was ready before, and did not leave in order. */
+  #countJoined(link: ChildLink, state: LinkState, by: 1 | -1): void {
+    if (link.proven && state !== "left") this.#counts.joinedMissing += by;
+  }
+}

@@ -1,0 +1,370 @@
+/**
+ * The children of one node: who is there, who may come, and which process holds each path.
+ *
+ * R1. Only a process that uses the session it was offered becomes the child: an announcement alone, perhaps late or
+ *     doubled, displaces nobody.
+ * R2. A path has one process that gets its calls. The process that held it before leaves in order, see handovers.ts, or is told
+ *     that it was superseded, once for each interval, and stops.
+ * R3. Memory is bounded by `childrenMax`, whatever arrives.
+ */
+import type { LinkState } from "../../../../machines/node/link.js";
+import { type ChildCounts, NO_CHILDREN } from "../../../../machines/node/thresholds.js";
+import type { DownMessage, Message, UnknownMessage } from "../../protocol/messages.js";
+import { CLIENTS_ID } from "../../protocol/client-path.js";
+import { childrenSubject, senderId } from "../../protocol/subjects.js";
+import type { Subscription } from "../../transport/transport.js";
+import type { NodeCore } from "../core/core.js";
+import { Absentees, type AbsenteesHost } from "./absentees.js";
+import { Admission, type AdmissionHost, type AdmissionPort, type Refusal } from "./admission.js";
+import { Broadcaster } from "./broadcaster.js";
+import { ChildLink, type ChildLinkPort } from "./child-link.js";
+import { ChildTally } from "./child-tally.js";
+import { type HandoverHost, Handovers, type HandoversPort } from "./handovers.js";
+import type { Offer } from "./offer.js";
+import { Reception, type ReceptionHost } from "./reception.js";
+import { Roster } from "./roster.js";
+import { Strangers, type StrangersHost, type StrangersPort } from "./strangers.js";
+import { Voice } from "./voice.js";
+
+export interface ChildrenPort extends AdmissionPort, HandoversPort, StrangersPort {
+  /** Whether sessions that were offered count when they are used: also while stopping, to take leave of a child that came late. */
+  takesOffers(): boolean;
+  deliver(link: ChildLink, message: Message | UnknownMessage): void;
+  linkChanged(link: ChildLink, from: LinkState): void;
+  /** The census of the children changed otherwise. */
+  linksChanged(): void;
+  requestCredit(link: ChildLink): number;
+}
+
+/** Never written to. */
+const NOBODY = new Map<string, ChildLink>();
+
+export class Children
+  implements AbsenteesHost, AdmissionHost, ChildLinkPort, HandoverHost, ReceptionHost, StrangersHost
+{
+  readonly core: NodeCore;
+  readonly #port: ChildrenPort;
+  /** Made for the first child, as everything here: most nodes have none. */
+  #links = NOBODY;
+  /** A child has used a session of ours: we are known as the parent. */
+  isEstablished = false;
+  #voice: Voice | null = null;
+  #reception: Reception | null = null;
+  #tally: ChildTally | null = null;
+  #broadcaster: Broadcaster | null = null;
+  #roster: Roster | null = null;
+  #admission: Admission | null = null;
+  #absentees: Absentees | null = null;
+  #handovers: Handovers | null = null;
+  #strangers: Strangers | null = null;
+  #subscription: Subscription | null = null;
+
+  constructor(core: NodeCore, port: ChildrenPort, listed = core.options.children) {
+    this.core = core;
+    this.#port = port;
+    for (const { id, critical } of listed) this.#add(id, { critical, listed: true });
+  }
+
+  /** Below which they stand. */
+  get path(): string {
+    return this.core.path;
+  }
+
+  /** The id of the child that speaks on a subject. */
+  idOn(subject: string): string {
+    return senderId(subject);
+  }
+
+  /** Why one that nobody declared cannot join; null when it can. */
+  refusalOf(id: string): Refusal | null {
+    const { path } = this;
+    const { acceptJoining, childrenMax } = this.core.options;
+    if (id === CLIENTS_ID) return { dropped: "reserved id", why: `the id ${id} is reserved for clients` };
+    if (!acceptJoining)
+      return { dropped: "not a listed child", why: `${path} does not list it, and has acceptJoining: false` };
+    if (this.size < childrenMax || this.#absentees?.makeRoom() === true) return null;
+    return {
+      dropped: "childrenMax reached",
+      why: `${path} has ${childrenMax} children, its childrenMax (membersMax of a pool)`,
+    };
+  }
+
+  get counts(): ChildCounts {
+    return this.#tally?.counts ?? NO_CHILDREN;
+  }
+
+  /** What is published once for all. */
+  get broadcaster(): Broadcaster {
+    return (this.#broadcaster ??= new Broadcaster(this));
+  }
+
+  /** Whom a command to all is for. */
+  get roster(): Roster {
+    return (this.#roster ??= new Roster(() => this.#links.values()));
+  }
+
+  /** What is said outside of sessions. */
+  get voice(): Voice {
+    return (this.#voice ??= new Voice(this.core, this.path));
+  }
+
+  /** Who may become a child. */
+  get admission(): Admission {
+    return (this.#admission ??= new Admission(this, this.#port));
+  }
+
+  /** Who speaks outside of a present session. */
+  get strangers(): Strangers {
+    return (this.#strangers ??= new Strangers(this, this.#port));
+  }
+
+  /** Null while nobody has joined. */
+  get absentees(): Absentees | null {
+    return this.#absentees;
+  }
+
+  /** Null while no path was taken over. */
+  get handovers(): Handovers | null {
+    return this.#handovers;
+  }
+
+  get #handing(): Handovers {
+    return (this.#handovers ??= new Handovers(this, this.#port));
+  }
+
+  get hasOpen(): boolean {
+    if (this.#handovers !== null && this.#handovers.size > 0) return true;
+    for (const link of this.#links.values()) if (link.isOpen) return true;
+    return false;
+  }
+
+  /** Whether those of them that have a session run in our thread. */
+  get areLocal(): boolean {
+    if (!this.core.staysInThread) return false;
+    for (const link of this.#links.values()) if (link.isOpen && !link.isLocal) return false;
+    return true;
+  }
+
+  get size(): number {
+    return this.#links.size;
+  }
+
+  get(id: string): ChildLink | undefined {
+    return this.#links.get(id);
+  }
+
+  all(): Iterable<ChildLink> {
+    return this.#links.values();
+  }
+
+  get openCount(): number {
+    return this.roster.openCount;
+  }
+
+  /** All with a session, also older processes of a path that finish what they began. */
+  *open(): Generator<ChildLink> {
+    for (const link of this.#links.values()) if (link.isOpen) yield link;
+    if (this.#handovers !== null) yield* this.#handovers.all();
+  }
+
+  /** All children, and older processes of their paths that finish what they began. */
+  *everyone(): Generator<ChildLink> {
+    yield* this.#links.values();
+    if (this.#handovers !== null) yield* this.#handovers.all();
+  }
+
+  /** The link that has a call of a child: an older process of its path may run it. */
+  withCall(link: ChildLink, commandId: string): ChildLink {
+    return this.#handovers?.withCall(link.id, commandId) ?? link;
+  }
+
+  listen(): void {
+    const subject = childrenSubject(this.core.options.transport, this.path);
+    this.#subscription ??= this.core.listen(subject, (carried, spokenOn) => {
+      (this.#reception ??= new Reception(this)).hear(carried, spokenOn);
+    });
+  }
+
+  /** When every open child was last sent something: the oldest such time; null without open children. */
+  get lastSentMs(): number | null {
+    let oldest = Infinity;
+    for (const link of this.#links.values()) if (link.isOpen) oldest = Math.min(oldest, link.lastSentMs);
+    return oldest === Infinity ? null : Math.max(oldest, this.#broadcaster?.lastSentMs ?? 0, 0);
+  }
+
+  /** One heartbeat for all. */
+  beat(nextInMs: number): void {
+    this.broadcaster.publish({ kind: "heartbeat.beat", seq: 0, nextInMs, localHealth: this.core.localHealth });
+  }
+
+  /** Coordination begins: offers sessions to processes that announced themselves before, and calls the others. */
+  call(): void {
+    this.#admission?.begin();
+    this.voice.probe();
+  }
+
+  /** A child takes leave: acknowledges everything up to that, now and whenever it asks again. */
+  left(link: ChildLink, reason: string): void {
+    const { channel } = link;
+    if (channel === null) return;
+    this.strangers.noteFarewell(channel.session, channel.receivedSeq);
+    channel.acknowledge();
+    channel.flush();
+    link.close("child.left", reason);
+    // Its next process may be on its way, and takes over what waits for it.
+    if (!link.listed && !link.succession.isOfferedBeside(link.boot)) this.forget(link);
+  }
+
+  /** Takes an offer back: a process that has accepted it meanwhile is told why nobody answers. */
+  withdraw(link: ChildLink, message: DownMessage): void {
+    if (link.succession.offer !== null) this.voice.tell(link.id, message, { session: link.succession.offer.session });
+    link.succession.offer = null;
+  }
+
+  /** Ends all sessions, keeping who the children were. */
+  disconnect(why: string): void {
+    for (const link of this.#links.values()) {
+      link.succession.offer = null;
+      if (link.isOpen) link.close("child.died", why);
+    }
+    for (const link of this.#handovers?.all() ?? []) link.close("child.died", why);
+  }
+
+  /** Another attempt to coordinate begins: children that died or failed before are expected like all others. */
+  expectAnew(): void {
+    for (const link of this.#links.values()) link.apply("child.expected");
+  }
+
+  /** Declares a child at run time; one that joined by itself becomes a declared one by leaving first. */
+  declare(id: string, critical: boolean): void {
+    this.#add(id, { critical, listed: true });
+    this.#port.linksChanged();
+  }
+
+  /** Forgets a declared child. */
+  undeclare(link: ChildLink): void {
+    const why = "the child is no longer declared";
+    link.channel?.close();
+    link.pool?.close(why);
+    link.endCalls(why);
+    this.#remove(link);
+    this.admission.forget(link);
+    for (const former of this.#handovers?.all() ?? []) if (former.id === link.id) former.close("child.died", why);
+    this.#port.linksChanged();
+  }
+
+  /** Whether a declared child is missed while it is not there. */
+  want(link: ChildLink, wanted: boolean): void {
+    if (link.wanted === wanted) return;
+    this.#tally?.remove(link);
+    link.wanted = wanted;
+    this.#tally?.add(link);
+    this.#port.linksChanged();
+  }
+
+  /** Its supervisor saw it end: also what was offered to it is void. */
+  gone(link: ChildLink, why: string): void {
+    link.succession.offer = null;
+    if (link.isOpen) link.close("child.died", why);
+    else link.callsLost(why);
+  }
+
+  /** Forgets a joined child that is gone. */
+  forget(link: ChildLink): void {
+    if (link.listed || link.isOpen || !this.#isCurrent(link)) return;
+    link.endCalls("the child left");
+    this.#remove(link);
+    this.admission.forget(link);
+    this.#port.linksChanged();
+  }
+
+  /** Adds a child that nobody declared. */
+  join(id: string): ChildLink {
+    const link = this.#add(id, { critical: false, listed: false });
+    (this.#absentees ??= new Absentees(this)).note(link);
+    return link;
+  }
+
+  #remove(link: ChildLink): void {
+    this.#tally?.remove(link);
+    this.#links.delete(link.id);
+    this.#absentees?.forget(link);
+    this.roster.removed(link);
+    this.#reception?.forget(link);
+  }
+
+  /** Ends the calls that children have not answered. */
+  endCalls(why: string): void {
+    for (const link of this.#links.values()) {
+      link.pool?.close(why);
+      link.endCalls(why);
+    }
+    for (const link of this.#handovers?.all() ?? []) link.endCalls(why);
+  }
+
+  close(): void {
+    this.#subscription?.unsubscribe();
+    this.#subscription = null;
+    this.#admission?.close();
+    for (const link of this.open()) link.channel?.close();
+    this.#broadcaster?.close();
+  }
+
+  #add(id: string, options: { readonly critical: boolean; readonly listed: boolean }): ChildLink {
+    const link = new ChildLink(this, id, options);
+    if (this.#links === NOBODY) this.#links = new Map();
+    this.#links.set(id, link);
+    (this.#tally ??= new ChildTally()).add(link);
+    return link;
+  }
+
+  // Of the links
+
+  deliver(link: ChildLink, message: Message | UnknownMessage): void {
+    this.#port.deliver(link, message);
+  }
+
+  changed(link: ChildLink, from: LinkState): void {
+    if (!this.#isCurrent(link)) return;
+    this.#tally?.change(link, from);
+    if (!link.listed) this.#absentees?.note(link);
+    this.#port.linkChanged(link, from);
+  }
+
+  requestCredit(link: ChildLink): number {
+    return this.#port.requestCredit(link);
+  }
+
+  // What arrives
+
+  accept(holder: ChildLink, offer: Offer): ChildLink | null {
+    if (!this.#port.takesOffers()) return null;
+    const { boot, channel } = holder;
+    const displaced = channel !== null && boot !== offer.boot;
+    // While we stop, an older process that is at work finishes before we take leave of the next process of its path.
+    if (displaced && holder.state === "alive" && !this.#port.isCoordinating()) return null;
+    if (displaced) holder.succession.predecessor = { boot, session: channel.session, contested: false };
+    const isHandedOver = displaced && this.#handing.canFinish(holder);
+    const link = isHandedOver ? this.#replace(holder) : holder;
+    link.accept(offer);
+    // The child takes no broadcast before it knows that the session is its own.
+    link.channel?.acknowledge();
+    this.broadcaster.catchUp(link);
+    link.channel?.flush();
+    if (isHandedOver) this.#handing.begin(holder);
+    else if (displaced) this.voice.fence(link, boot); // R2
+    return link;
+  }
+
+  #replace(link: ChildLink): ChildLink {
+    const next = link.successor();
+    this.#links.set(link.id, next);
+    this.#reception?.forget(link);
+    return next;
+  }
+
+  /** Whether the link is that of its path, and not of an older process. */
+  #isCurrent(link: ChildLink): boolean {
+    return this.#links.get(link.id) === link;
+  }
+}

@@ -1,0 +1,113 @@
+/**
+ * What a node does when it learns that a newer parent was seen at its path.
+ *
+ * Y1. A root that only starts outranks the root that was there before: its clock may be behind.
+ * Y2. A parent that a child refuses, because the child obeys the newer one, is superseded.
+ * Y3. Roots that took their epochs from the clock within one millisecond share them. A child of one then refuses the
+ *     other, which raises its epoch by a random amount; of two that do so, the greater one counts. A root with a store
+ *     asks that instead: it would grant the same number to another one later.
+ * Y4. What an announcement says of a newer parent may be out of date. If that parent lives, some child of it refuses us
+ *     when asked. If none does for as long as silence takes to mean death, it is dead, and its children must not be
+ *     lost: a root outranks it; any other node was superseded at some time, and ends so that it can be started anew.
+ * Y5. Started anew under the same parent it would be older again: the parent hears that a newer one of its own path has
+ *     granted that epoch, and the parent's parent, up to the root, which outranks it.
+ *
+ * Example: root P1 has epoch [1000] and child C. P1 is cut off; P2 starts at the same path with the clock at 1200, so epoch
+ * [1200], and C attaches to it. The network heals. P1 beats; C refuses it with [1200], which is above [1000]: P1 gives way (Y2).
+ * Had P2's clock been behind, at 900, C would have named [1000] in its announcement before any child used a session of P2:
+ * P2 takes at least [1001] and offers again (Y1).
+ */
+import { compareEpochs, type Epoch } from "../../../../machines/node/epoch.js";
+import { toError } from "../../../base/mishaps.js";
+import type { NodeCore } from "../core/core.js";
+import type { EpochStore } from "../options/options.js";
+import type { Children } from "./children.js";
+import { storedEpoch } from "./root-epoch.js";
+
+export interface RivalryPort {
+  readonly core: NodeCore;
+  readonly isRoot: boolean;
+  readonly children: Children;
+  readonly ending: { fenced(epoch: Epoch): void };
+  /** Tells our parent that one with this epoch was seen at its path. */
+  readonly uplink: { tellNewerParent(epoch: Epoch): void } | null;
+}
+
+/** Rivals that outrank the same epoch must not meet again. */
+const RAISE_SPREAD = 1_000;
+
+export class Rivalry {
+  readonly #port: RivalryPort;
+  #newest: Epoch = [];
+  #isWaiting = false;
+  #isAsking = false;
+
+  constructor(port: RivalryPort) {
+    this.#port = port;
+  }
+
+  /** A child names a newer parent; `isCertain` when it obeys it. Returns whether our epoch was raised above that. */
+  seen(epoch: Epoch, isCertain: boolean): boolean {
+    if (this.#port.isRoot && !this.#port.children.isEstablished) return this.outrank(epoch); // Y1
+    if (!isCertain) this.#doubt(epoch);
+    else if (compareEpochs(epoch, this.#port.core.epoch) > 0) this.#giveWay(epoch); // Y2
+    else if (this.#port.isRoot) this.outrank(epoch);
+    return false;
+  }
+
+  #doubt(epoch: Epoch): void {
+    const { core } = this.#port;
+    if (compareEpochs(epoch, this.#newest) > 0) this.#newest = epoch;
+    if (this.#isWaiting) return;
+    this.#isWaiting = true;
+    this.#port.children.voice.probe();
+    this.#port.uplink?.tellNewerParent(this.#newest.slice(0, -1));
+    core.wait(() => this.#decide(), core.options.failureDetector.deadMs); // Y4
+  }
+
+  #decide(): void {
+    const { core, isRoot } = this.#port;
+    this.#isWaiting = false;
+    if (core.isOver || compareEpochs(this.#newest, core.epoch) <= 0) return;
+    if (isRoot) this.outrank(this.#newest);
+    else this.#giveWay(this.#newest);
+  }
+
+  #giveWay(epoch: Epoch): void {
+    this.#port.uplink?.tellNewerParent(epoch.slice(0, -1)); // Y5
+    this.#port.ending.fenced(epoch);
+  }
+
+  /** Returns whether our epoch is above that one now; a store is asked for it. */
+  outrank(epoch: Epoch): boolean {
+    const { epochStore, random } = this.#port.core.options;
+    const above = (epoch[0] ?? 0) + 1;
+    if (epochStore === null) this.#raise(above + Math.floor(random() * RAISE_SPREAD)); // Y3
+    else if (!this.#isAsking) void this.#ask(epochStore, above);
+    return epochStore === null;
+  }
+
+  /** Never rejects: the child that names the newer parent does so again. */
+  async #ask(store: EpochStore, above: number): Promise<void> {
+    const { core } = this.#port;
+    this.#isAsking = true;
+    try {
+      const given = await storedEpoch(store, core.path, above);
+      if (!core.isOver) this.#raise(given);
+    } catch (error) {
+      const fields = { event: "epoch.notRaised", path: core.path, err: toError(error) };
+      core.log.error(
+        fields,
+        "the epoch store gave no epoch above that of a newer root: its children are not taken over",
+      );
+    }
+    this.#isAsking = false;
+  }
+
+  #raise(to: number): void {
+    const { core } = this.#port;
+    if (to <= (core.epoch[0] ?? 0)) return;
+    core.epoch = Object.freeze([to]);
+    this.#port.children.voice.probe();
+  }
+}

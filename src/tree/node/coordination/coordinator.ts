@@ -1,0 +1,173 @@
+/** Runs the node's coordination machine and turns what it emits into calls of the runtime. */
+import { nextBackoffMs } from "../../../../machines/supervision/backoff.js";
+import {
+  type CoordinationContext,
+  type CoordinationEffect,
+  type CoordinationEvent,
+  type CoordinationState,
+  type DegradedReason,
+  degradedReasons,
+} from "../../../../machines/node/coordination.js";
+import type { NodeCore } from "../core/core.js";
+import type { StateChange } from "../core/events.js";
+import { type CoordinationRun, coordinationRun } from "./coordination-run.js";
+
+export interface CoordinatorPort {
+  readonly children: { call(): void };
+  readonly reporter: { announceState(): void };
+  /** `failed` ends what is open; the coordinator schedules the next attempt when that is done: at once, or later. */
+  readonly ending: { failed(failure: string): Promise<void> | null };
+  retry(): void;
+  /** Children that are not there, each with why, for people; empty when there are none. */
+  missing(): string;
+  entered(change: StateChange): void;
+}
+
+/** SYNCHRONIZED for this long, the next failure starts with the shortest delay again. */
+const STABLE_MIN_MS = 10_000;
+
+export class Coordinator {
+  readonly #core: NodeCore;
+  readonly #port: CoordinatorPort;
+  readonly #run: CoordinationRun;
+  state: CoordinationState = "DISCONNECTED";
+  #enteredAtMs = 0;
+  #enteredReasons: readonly DegradedReason[] = [];
+  #retryDelayMs = 0;
+  #isStopping = false;
+  /** What it was told to fail for, or found out itself. */
+  #failure = "";
+
+  constructor(core: NodeCore, hasUplink: boolean, port: CoordinatorPort) {
+    this.#core = core;
+    this.#port = port;
+    this.#run = coordinationRun(core.path, core.options, hasUplink, this);
+  }
+
+  get context(): CoordinationContext {
+    return this.#run.context;
+  }
+
+  /** Why it FAILED last; null once it coordinates anew. */
+  get failure(): string | null {
+    return this.context.failure === null ? null : this.#failure;
+  }
+
+  /** Since it entered its state, or its time in that state began anew, milliseconds. */
+  get inStateMs(): number {
+    return this.#core.now() - this.#enteredAtMs;
+  }
+
+  /** Has sessions with its children, or seeks them. */
+  get isCoordinating(): boolean {
+    return this.isAvailable || this.state === "CONNECTING";
+  }
+
+  /** SYNCHRONIZED or DEGRADED: able to work. */
+  get isAvailable(): boolean {
+    return this.state === "SYNCHRONIZED" || this.state === "DEGRADED";
+  }
+
+  /** Why it is DEGRADED; empty in other states. */
+  get reasons(): readonly DegradedReason[] {
+    // Within a step the machine may be ahead of what it has told.
+    const isSettled = this.#run.state === "DEGRADED" && this.state === "DEGRADED";
+    return isSettled ? degradedReasons(this.context) : this.#enteredReasons;
+  }
+
+  /** Time that a child has for its own initialization, whole milliseconds: ours, or what is left of it. */
+  get childBudgetMs(): number {
+    const { initTimeoutMs } = this.#core.options;
+    if (this.state !== "CONNECTING") return Math.floor(initTimeoutMs);
+    return Math.max(1, Math.floor(this.context.initBudgetMs - (this.#core.now() - this.#enteredAtMs)));
+  }
+
+  start(): void {
+    this.#run.start();
+  }
+
+  send(event: CoordinationEvent): void {
+    if (event.type === "fault.raised") this.#failure = event.reason;
+    this.#run.send(event);
+  }
+
+  /** The transport is, or was, cut off: no attempt fails for that, however long it takes. */
+  excuse(): void {
+    const limits = { CONNECTING: this.context.initBudgetMs, DEGRADED: this.#core.options.recoveryTimeoutMs };
+    const limitMs = this.state === "CONNECTING" || this.state === "DEGRADED" ? limits[this.state] : null;
+    // Asked at each beat: while it is cut off, half of the time is soon enough.
+    const isSoon = !this.#core.options.transport.connected && this.#core.now() - this.#enteredAtMs < (limitMs ?? 0) / 2;
+    if (limitMs !== null && !isSoon) this.send({ type: "time.excused" });
+  }
+
+  /** After FAILED, no further attempt is made. */
+  stopRetrying(): void {
+    this.#isStopping = true;
+  }
+
+  stop(): void {
+    this.#run.stop();
+  }
+
+  /** Carries out what the machine emits. */
+  emitted(effect: CoordinationEffect): void {
+    switch (effect.type) {
+      case "state.entered":
+        return this.#entered(effect);
+      case "effect.callChildren":
+        return this.#port.children.call();
+      case "effect.reportUp":
+        return this.#port.reporter.announceState();
+      case "effect.retry":
+        return this.#port.retry();
+      case "effect.cleanUp":
+        // The event that led to it is to be handled to its end.
+        return this.#core.options.clock.defer(() => this.#cleanUp());
+    }
+  }
+
+  stepped(event: CoordinationEvent): void {
+    this.#core.tap?.stepped(event);
+  }
+
+  #entered({ state, reasons, failure }: Extract<CoordinationEffect, { type: "state.entered" }>): void {
+    const from = this.state;
+    const atMs = this.#core.now();
+    if (from === state) this.#enteredAtMs = atMs;
+    if (from === state) return;
+    if (from === "SYNCHRONIZED" && atMs - this.#enteredAtMs >= this.#stableMs()) this.#retryDelayMs = 0;
+    this.state = state;
+    this.#enteredAtMs = atMs;
+    this.#enteredReasons = reasons;
+    if (failure !== null && failure !== this.#failure) this.#failure = this.#explained(failure);
+    // A copy: what the machine told is told to others, too.
+    const change = { atMs, path: this.#core.path, from, state, reasons: reasons.slice() };
+    this.#port.entered({ ...change, failure: failure === null ? null : this.#failure });
+  }
+
+  /** The machine counts children, and knows none of them. */
+  #explained(failure: string): string {
+    const missing = this.#port.missing();
+    return missing === "" ? failure : `${failure}: ${missing}`;
+  }
+
+  #stableMs(): number {
+    return Math.max(STABLE_MIN_MS, this.#retryDelayMs);
+  }
+
+  #cleanUp(): void {
+    if (this.state !== "FAILED") return;
+    const done = this.#port.ending.failed(this.#failure);
+    if (done === null) return this.#cleanedUp();
+    // A later failure has a clean-up of its own.
+    const enteredAtMs = this.#enteredAtMs;
+    const isStill = (): boolean => this.state === "FAILED" && this.#enteredAtMs === enteredAtMs;
+    void done.then(() => (isStill() ? this.#cleanedUp() : undefined));
+  }
+
+  #cleanedUp(): void {
+    const { backoff, random } = this.#core.options;
+    this.#retryDelayMs = nextBackoffMs(backoff, this.#retryDelayMs, random());
+    this.send({ type: "cleanup.done", retryInMs: this.#isStopping ? null : this.#retryDelayMs });
+  }
+}

@@ -1,0 +1,315 @@
+/** What all parts of one node share. */
+import type { CoordinationEvent } from "../../../../machines/node/coordination.js";
+import type { Epoch } from "../../../../machines/node/epoch.js";
+import { createDetector, type Detector } from "../../../../machines/node/failure-detector.js";
+import { improve, worsen } from "../../../../machines/node/local-health.js";
+import { LostAnswers } from "../../calls/lost-answers.js";
+import { codeOf, surface, textOf, toError } from "../../../base/mishaps.js";
+import { OwnCalls } from "./own-calls.js";
+import { encodeFrame, FRAME_OVERHEAD_BYTES } from "../../protocol/codec.js";
+import { isAmongClients } from "../../protocol/client-path.js";
+import type { RouteRefusal } from "../../protocol/direct.js";
+import type { Frame } from "../../protocol/messages.js";
+import { parentPath, rootOf } from "../../protocol/path.js";
+import { endSubject } from "../../protocol/subjects.js";
+import type { Channel } from "../../session/channel.js";
+import type { Carried, FrameLetter } from "../../session/frame-letter.js";
+import { randomId } from "../../../base/time/clock.js";
+import type { Route, Subscription } from "../../transport/transport.js";
+import type { Logger, ResolvedNodeOptions } from "../options/options.js";
+import { NodeEmitter } from "./events.js";
+import { KeepingLogger, type LoggedEvent } from "./last-events.js";
+
+const NOTHING_DROPPED: ReadonlyMap<string, number> = new Map();
+
+/** Of the largest ones; 16 kB each by default. */
+const COPIES_IN_A_FRAME = 64;
+
+const NO_BYTES = new Uint8Array(0);
+
+/** Sender and reason pairs that were logged; beyond that drops are only counted. */
+const LOGGED_DROPS_MAX = 1_000;
+
+/** What restarts of peers bring about by themselves. */
+const ORDINARY_DROPS: ReadonlySet<string> = new Set([
+  "no session",
+  "stale session",
+  "stale offer",
+  "stale announcement",
+  "addressed to another process",
+]);
+
+/** Where a node is in its life: it accepts commands while it runs, requests from below until it leaves. */
+export type Phase = "created" | "running" | "stopping" | "leaving" | "ended";
+
+/** The node whose parts share a core. */
+export interface CoreOwner {
+  /** Is told once that the transport turned out to be closed, with the error that says so. */
+  readonly ending: { transportClosed(error: Error): void };
+}
+
+/** Hears what a node sends, receives and decides. */
+export interface Tap {
+  carried(from: string, to: string, messages: Frame["messages"]): void;
+  stepped(event: CoordinationEvent): void;
+}
+
+/** The detector of all links within a thread, by which nobody is judged. */
+export const UNJUDGED: Detector = createDetector(0, 0);
+
+/** A subject, or the route that a transport has for it. */
+export type Outlet = Route | string;
+
+export class NodeCore {
+  readonly options: ResolvedNodeOptions;
+  /** Steps of work that were done: calls that ended, and what the user reported. */
+  progress = 0;
+  readonly path: string;
+  /** Null while nobody looks. */
+  tap: Tap | null = null;
+  /** The parent in our thread hears of us rarely, as long as there is nothing to tell. */
+  isCalm = false;
+  /** Who gives the commands that name no caller: the parent; null while it is none, or one that passes on calls without saying so. */
+  commander: string | null = null;
+  /** The node's incarnation; empty before it was granted one. */
+  epoch: Epoch = [];
+  /** This process's claim to the path: new at every start. */
+  readonly boot: string;
+  readonly emitter: NodeEmitter;
+  lastEvents: readonly LoggedEvent[] | null = null;
+  /** Lifeguard's score of our own troubles, 0 to 7. */
+  localHealth = 0;
+  /** The node has ended: nothing waits any more. */
+  isOver = false;
+  /** For calls that wait: a child with this id is ready, or the parent is there, whose id is empty. */
+  onReady: ((id: string) => void) | null = null;
+  /** Returns why the storage takes no new tasks, actors or events, or null. Set only for a storage with a limit. */
+  whyFull: (() => string | null) | null = null;
+  /** Since when the transport is disconnected, as far as this node was told; null while it is not. */
+  disconnectedAtMs: number | null = null;
+  /** The node leaves: a neighbour that is not there is not waited for any more. */
+  isLeaving = false;
+  /** The operations that this node offers over direct routes, by name; null for none. */
+  directOffers: Map<string, { readonly ticketMs: number }> | null = null;
+  /** Whether its own calls take the direct routes that they are offered. */
+  takesDirectRoutes = true;
+  /** The latest direct routes that this node did not let pass; null for none. */
+  routeRefusals: Map<string, RouteRefusal> | null = null;
+  /** Null until a session ends with messages in flight. */
+  lostAnswers: LostAnswers | null = null;
+  #ownCalls: OwnCalls | null = null;
+  #dropped: Map<string, number> | null = null;
+  #logged: Set<string> | null = null;
+  #waits: Set<() => void> | null = null;
+  #owner: CoreOwner | null = null;
+
+  constructor(path: string, options: ResolvedNodeOptions) {
+    this.options = options;
+    this.path = path;
+    this.boot = randomId(options.random, 12);
+    this.emitter = new NodeEmitter(this);
+  }
+
+  /** Made for each use: no node holds one. */
+  get log(): Logger {
+    return new KeepingLogger(this);
+  }
+
+  /** It is no node of the tree: it speaks with the root, and to nobody else. */
+  get isClient(): boolean {
+    return isAmongClients(this.path);
+  }
+
+  /** With whom it has its session; null for a root. */
+  get parentPath(): string | null {
+    return this.isClient ? rootOf(this.path) : parentPath(this.path);
+  }
+
+  /** Something of the user's has failed: a listener, for example. The node goes on; whoever runs it learns why. */
+  complain(what: string, thrown: unknown): void {
+    const { path } = this;
+    if (this.options.logger === null) surface(thrown, `${what} at ${path} failed`);
+    this.log.error({ event: "user.failed", path, what, err: toError(thrown) }, `${what} failed: ${textOf(thrown)}`);
+  }
+
+  /** Those that the node's user makes now. */
+  get ownCalls(): OwnCalls {
+    return (this.#ownCalls ??= new OwnCalls());
+  }
+
+  /** Counts calls that begin from now on apart; returns those that are under way. */
+  turnOwnCalls(): OwnCalls {
+    const begun = this.ownCalls;
+    this.#ownCalls = new OwnCalls(begun);
+    return begun;
+  }
+
+  /** Inbound messages dropped, by reason. */
+  get dropped(): ReadonlyMap<string, number> {
+    return this.#dropped ?? NOTHING_DROPPED;
+  }
+
+  /** Names the node, which is told what its parts cannot deal with. */
+  ownedBy(owner: CoreOwner): void {
+    this.#owner = owner;
+  }
+
+  /** Null once the transport has turned out to be closed. */
+  get owner(): CoreOwner | null {
+    return this.#owner;
+  }
+
+  /** Up to this size, bytes, inputs and results are copied instead of encoded; none where frames leave the thread. */
+  copyBytesMax(): number {
+    const { transport } = this.options;
+    // A copy knows its size only roughly: far below the limit that does not matter.
+    return transport.route === undefined ? 0 : Math.floor(transport.maxPayloadBytes / COPIES_IN_A_FRAME);
+  }
+
+  /** Where to publish frames to a subject that many go to. */
+  outlet(subject: string): Outlet {
+    return this.options.transport.route?.(subject) ?? subject;
+  }
+
+  /**
+   * Publishes a frame; false when the transport carries none of its size by now. A transport that its owner closed under a
+   * running node ends the node; it never throws into a timer.
+   */
+  publish(outlet: Outlet, frame: FrameLetter, ttlMs = 0): boolean {
+    try {
+      if (typeof outlet === "string") this.options.transport.publish(outlet, encodeFrame(frame), { ttlMs });
+      else outlet.post(frame);
+      return true;
+    } catch (error) {
+      return this.#notPublished(error);
+    }
+  }
+
+  /** As `publish`, of what is no frame. */
+  publishBytes(subject: string, bytes: Uint8Array, ttlMs: number): void {
+    try {
+      this.options.transport.publish(subject, bytes, { ttlMs });
+    } catch (error) {
+      this.#notPublished(error);
+    }
+  }
+
+  /** Returns false when it was too large. Whatever else went wrong, it is as if the message had been lost. */
+  #notPublished(thrown: unknown): boolean {
+    const code = codeOf(thrown);
+    if (code === "PAYLOAD_TOO_LARGE") {
+      this.log.warn({ event: "message.tooLarge", path: this.path }, textOf(thrown));
+      return false;
+    }
+    if (code === "TRANSPORT_CLOSED") this.#transportClosed(toError(thrown));
+    else if (this.#isNews(`transport ${textOf(thrown)}`)) this.complain("the transport", thrown);
+    return true;
+  }
+
+  #transportClosed(error: Error): void {
+    const owner = this.#owner;
+    this.#owner = null;
+    if (owner !== null) this.options.clock.defer(() => owner.ending.transportClosed(error));
+  }
+
+  needLostAnswers(): LostAnswers {
+    return (this.lostAnswers ??= new LostAnswers(this.options.outcomesMaxBytes));
+  }
+
+  /** Closes the session with a child, or with the parent if `peer` is empty. The peer may send its calls again in the next one. */
+  closeSession(peer: string, channel: Channel | null): void {
+    if (channel === null) return;
+    if (channel.acknowledgedSeq < channel.sentSeq) this.needLostAnswers().keep(peer, channel);
+    channel.close();
+  }
+
+  /** Finds out whether a transport that is disconnected is closed for good: it refuses then what it would drop otherwise. */
+  probeTransport(): void {
+    this.publishBytes(endSubject(this.options.transport, this.path), NO_BYTES, 0);
+  }
+
+  /** That nothing gets through, for people who wait for it; empty while the transport is connected. */
+  get outage(): string {
+    const { rejection } = this.options.transport;
+    if (rejection) return rejection.message;
+    if (this.options.transport.connected) return "";
+    const since = this.disconnectedAtMs;
+    const forMs = since === null ? "" : ` for ${Math.round(this.now() - since)} ms`;
+    return `the transport of ${this.path} is disconnected${forMs}: check that its server runs and can be reached`;
+  }
+
+  /** Whether that was not told yet. */
+  #isNews(key: string): boolean {
+    this.#logged ??= new Set();
+    if (this.#logged.has(key) || this.#logged.size >= LOGGED_DROPS_MAX) return false;
+    this.#logged.add(key);
+    return true;
+  }
+
+  /** Listens to frames. */
+  listen(subject: string, listener: (carried: Carried, subject: string) => void): Subscription {
+    const { transport } = this.options;
+    return transport.collect?.(subject, listener) ?? transport.subscribe(subject, listener);
+  }
+
+  /** Whether all that can be reached, but for ports that were lent, runs in this thread. */
+  get staysInThread(): boolean {
+    return this.options.transport.locals !== undefined;
+  }
+
+  /** Whether that process is this very thread, and no message between us leaves it. */
+  isLocal(boot: string): boolean {
+    return this.options.transport.locals?.has(boot) === true;
+  }
+
+  now(): number {
+    return this.options.clock.now();
+  }
+
+  /** Calls back after a time, or at once when the node ends first; the returned function forgets it. */
+  wait(callback: () => void, delayMs: number): () => void {
+    const { clock } = this.options;
+    const wake = (): void => {
+      forget();
+      callback();
+    };
+    const timer = clock.setTimeout(wake, this.isOver ? 0 : delayMs);
+    const forget = (): void => {
+      clock.clearTimeout(timer);
+      this.#waits?.delete(wake);
+    };
+    (this.#waits ??= new Set()).add(wake);
+    return forget;
+  }
+
+  end(): void {
+    this.isOver = true;
+    for (const wake of this.#waits ?? []) wake();
+  }
+
+  /** Bytes that one message's payload may have: the transport's maximum less everything around it. */
+  maxBodyBytes(): number {
+    return this.options.transport.maxPayloadBytes - FRAME_OVERHEAD_BYTES;
+  }
+
+  troubled(): void {
+    this.localHealth = worsen(this.localHealth);
+  }
+
+  punctual(): void {
+    this.localHealth = improve(this.localHealth);
+  }
+
+  /** Counts a message that is not acted upon, and tells of it once for each sender and reason. */
+  drop(sender: string, reason: string): void {
+    this.#dropped ??= new Map();
+    this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1); // N2
+    // Each client and each member of a pool is a new sender: what they bring about anyway leaves room for what is wrong.
+    if (ORDINARY_DROPS.has(reason) && (this.#logged?.size ?? 0) >= LOGGED_DROPS_MAX / 2) return;
+    if (!this.#isNews(`${sender} ${reason}`)) return;
+    const fields = { event: "message.dropped", path: this.path, sender, reason };
+    if (ORDINARY_DROPS.has(reason)) this.log.debug(fields, "inbound message dropped");
+    else this.log.warn(fields, "inbound message dropped");
+    this.emitter.emit("message.dropped", { sender, reason });
+  }
+}

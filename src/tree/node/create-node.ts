@@ -1,0 +1,380 @@
+/** Makes nodes: the public face over the running parts. */
+import type { CoordinationState } from "../../../machines/node/coordination.js";
+import { formatEpoch } from "../../../machines/node/epoch.js";
+import { unlessAborted } from "../../base/async/abort.js";
+import { withDeadline } from "../../base/async/deadline.js";
+import {
+  CommandError,
+  InvalidOptionError,
+  NodeEndedError,
+  PayloadTooLargeError,
+  WrongStateError,
+} from "../../base/errors.js";
+import {
+  abortSignal,
+  atLeast,
+  callable,
+  delay,
+  flag,
+  known,
+  record,
+  warnUnlessKnown,
+} from "../../base/option-checks.js";
+import { sendableText } from "../protocol/fields.js";
+import { encodePayload } from "../protocol/payload.js";
+import type { Clock } from "../../base/time/clock.js";
+import { type NodeWatch, watchNode, type WatchOptions } from "../watch/watch.js";
+import type { Caller } from "./caller/caller.js";
+import type { ClientView } from "./clients/client-desk.js";
+import { registerEndpoint } from "./core/endpoint-core.js";
+import type { EndReason, NodeEvents } from "./core/events.js";
+import type { Hook } from "./core/hooks.js";
+import type { DepartureOptions } from "./ending/departure.js";
+import { countSubtree } from "./heartbeat/reporter.js";
+import { hasMachine, withoutMachines, withStarter } from "./machine/children.js";
+import { MachineHost } from "./machine/host.js";
+import { type MachineChildSpec, type MachineNodeOptions, resolveMachine } from "./machine/options.js";
+import type { FailOptions, Node, NodeExtension, StopOptions } from "./node.js";
+import type { ChildSpec, DynamicChild } from "./options/child-options.js";
+import type {
+  CommandOptions,
+  CommandOutcome,
+  FanOut,
+  FanOutOptions,
+  PathCallOptions,
+  RequestOptions,
+} from "./options/calls.js";
+import { commandOf, type Contract, DESCRIBE, type ServedOperation, type ServiceHandlers } from "./options/contract.js";
+import { assertCode } from "./options/handler-error.js";
+import type { NodeOptions } from "./options/options.js";
+import { resolveNodeOptions } from "./options/resolve-options.js";
+import type { ChildCount, ChildInfo } from "./owned-children/child-operations.js";
+import type { SyncedDocument } from "./routing/synchronizer.js";
+import type { TreeOptions, TreeRow, TreeView } from "./view/tree-view.js";
+import { NodeRuntime } from "./runtime.js";
+import { followTree, readTree } from "./view/viewer.js";
+import { type ChildView, childView, type NodeStatus } from "./views.js";
+import { untilState, type WaitOptions } from "./wait.js";
+import { type Health, healthOf } from "./obstacles.js";
+
+/**
+ * Creates a node; `start` makes it take part.
+ *
+ * @example
+ * ```ts
+ * const shop = createNode({ path: "shop", transport: memoryTransport(), children: [{ id: "orders", remote: true }] });
+ * await shop.start();
+ * ```
+ *
+ * @throws InvalidOptionError, InvalidPathError
+ */
+export function createNode(
+  // No type parameter or overload: with one, a handler that mentions its own node no longer compiles.
+  options: Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions,
+): Node {
+  const resolved = resolveNodeOptions(withoutMachines(record("options", options), createNode));
+  const machine = resolveMachine("", options);
+  const runtime = new NodeRuntime(options.path, resolved);
+  const node = new RunningNode(runtime);
+  resolved.telemetry?.attach(node);
+  if (machine !== null) new MachineHost(node, runtime, machine).attach();
+  if (options.extend !== undefined) callable("extend", options.extend)(node);
+  return node;
+}
+
+/** A command by its name, or an operation of a contract. */
+type Called = string | { readonly command: string };
+
+export class RunningNode implements Node {
+  readonly #runtime: NodeRuntime;
+  #starting: Promise<void> | null = null;
+
+  constructor(runtime: NodeRuntime) {
+    this.#runtime = runtime;
+    registerEndpoint(this, runtime.core);
+  }
+
+  get path(): string {
+    return this.#runtime.core.path;
+  }
+
+  get clock(): Clock {
+    return this.#runtime.core.options.clock;
+  }
+
+  get boot(): string {
+    return this.#runtime.core.boot;
+  }
+
+  get ended(): Promise<EndReason> {
+    return this.#runtime.ending.ended;
+  }
+
+  get #calls(): Caller {
+    return this.#runtime.caller;
+  }
+
+  get state(): CoordinationState {
+    this.#runtime.settleCounts();
+    return this.#runtime.coordinator.state;
+  }
+
+  get epoch(): string {
+    return formatEpoch(this.#runtime.core.epoch);
+  }
+
+  get synced(): SyncedDocument | null {
+    return this.#runtime.work.received;
+  }
+
+  get health(): Health {
+    this.#runtime.settleCounts();
+    return healthOf(this.#runtime);
+  }
+
+  get status(): NodeStatus {
+    this.#runtime.settleCounts();
+    const { core, coordinator, children, work } = this.#runtime;
+    return {
+      path: core.path,
+      state: coordinator.state,
+      reasons: coordinator.reasons,
+      failure: coordinator.state === "FAILED" ? coordinator.failure : null,
+      epoch: this.epoch,
+      running: work.running,
+      queued: work.queued,
+      ...countSubtree(children, coordinator.isAvailable),
+      localHealth: core.localHealth,
+      connected: core.options.transport.connected,
+      dropped: Object.fromEntries(core.dropped),
+    };
+  }
+
+  onStart(name: string, hook: Hook): () => void {
+    if (this.#runtime.phase !== "created") throw new WrongStateError(`node ${this.path} has started`);
+    return this.#runtime.needHooks().onStart(name, hook);
+  }
+
+  onStop(name: string, hook: Hook): () => void {
+    const hooks = this.#runtime.needHooks();
+    const forget = hooks.onStop(name, hook);
+    // Such as one of a start that was given up, and goes on.
+    if (this.#runtime.ending.isOver) void hooks.end();
+    return forget;
+  }
+
+  start(options?: WaitOptions): Promise<void> {
+    return this.#within(options, "the start", () => this.#start());
+  }
+
+  async #start(): Promise<void> {
+    const { phase } = this.#runtime;
+    if (phase !== "created" && phase !== "running") {
+      throw new WrongStateError(`node ${this.path} has ended; create a new one`);
+    }
+    this.#starting ??= this.#runtime.start();
+    try {
+      await this.#starting;
+    } catch (error) {
+      this.#starting = null;
+      throw error;
+    }
+  }
+
+  async stop(options: StopOptions = {}): Promise<void> {
+    await this.#end(options, { reason: "stopped", why: "stop", isTree: false });
+  }
+
+  async shutdownTree(options: StopOptions = {}): Promise<void> {
+    await this.#end(options, { reason: "shutdown", why: "shutdown", isTree: true });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
+  }
+
+  drain(options?: WaitOptions): Promise<void> {
+    const { rest } = this.#runtime;
+    return rest.unlessAwaited(this.#within(options, "the drain", () => rest.drain()));
+  }
+
+  recover(): void {
+    this.#runtime.coordinator.send({ type: "recovery.requested" });
+  }
+
+  fail(reason: string, { dependencyDown = false, code, details }: FailOptions = {}): void {
+    if (code !== undefined) assertCode(code);
+    else if (details !== undefined) throw new InvalidOptionError("details", details, "given only with a code");
+    // What cannot travel is refused wherever the node runs.
+    encodePayload(details, "details");
+    const fault = {
+      dependencyDown: flag("dependencyDown", dependencyDown),
+      ...(code !== undefined && { code, details }),
+    };
+    this.#runtime.fail(shortened("reason", reason), fault);
+  }
+
+  progress(): void {
+    this.#runtime.progressed();
+  }
+
+  startChild(child: ChildSpec | MachineChildSpec | DynamicChild, options?: WaitOptions): Promise<ChildInfo> {
+    return this.#within(options, "the start of a child", async () =>
+      this.#runtime.operations.start(
+        hasMachine(child) ? (withStarter("child", child, createNode) as ChildSpec) : child,
+      ),
+    );
+  }
+
+  terminateChild(id: string, options?: WaitOptions): Promise<void> {
+    return this.#within(options, "the end of a child", () => this.#runtime.operations.terminate(id));
+  }
+
+  restartChild(id: string, options?: WaitOptions): Promise<ChildInfo> {
+    return this.#within(options, "the restart of a child", () => this.#runtime.operations.restart(id));
+  }
+
+  deleteChild(id: string): void {
+    this.#runtime.operations.delete(id);
+  }
+
+  getChildSpec(id: string): ChildSpec {
+    return this.#runtime.operations.spec(id);
+  }
+
+  whichChildren(): readonly ChildInfo[] {
+    return this.#runtime.operations.which();
+  }
+
+  countChildren(): ChildCount {
+    return this.#runtime.operations.count();
+  }
+
+  command<Output>(target: string, called: Called, input?: unknown, options: CommandOptions = {}): Promise<Output> {
+    return this.#calls.command(target, commandOf(called), input, options);
+  }
+
+  tryCommand<Output, Errors>(
+    target: string,
+    called: Called,
+    input?: unknown,
+    options: CommandOptions = {},
+  ): Promise<CommandOutcome<Output, Errors>> {
+    const outcome = this.#calls.tryCommand<Output>(target, commandOf(called), input, options);
+    return outcome as Promise<CommandOutcome<Output, Errors>>;
+  }
+
+  fanOut<Output, Errors>(
+    targets: readonly string[] | "*",
+    called: Called,
+    input?: unknown,
+    options: FanOutOptions = {},
+  ): FanOut<Output, Errors> {
+    return this.#calls.fanOut<Output>(targets, commandOf(called), input, options) as FanOut<Output, Errors>;
+  }
+
+  request<Output>(called: Called, input?: unknown, options: RequestOptions = {}): Promise<Output> {
+    return this.#calls.request(commandOf(called), input, options);
+  }
+
+  call<Output>(path: string, called: Called, input?: unknown, options: PathCallOptions = {}): Promise<Output> {
+    return this.#calls.call(path, commandOf(called), input, options);
+  }
+
+  describe(target: string, options: WaitOptions = {}): Promise<readonly ServedOperation[]> {
+    return this.#calls.command(target, DESCRIBE, undefined, { ...options, idempotent: true });
+  }
+
+  serve<Operations extends Contract>(contract: Operations, handlers: ServiceHandlers<Operations>): () => void {
+    return this.#runtime.work.serve(contract, handlers);
+  }
+
+  report(data: unknown): void {
+    const bytes = encodePayload(data, "data");
+    const maxBytes = this.#runtime.core.maxBodyBytes();
+    if (bytes.length > maxBytes) throw new PayloadTooLargeError(bytes.length, maxBytes);
+    const channel = this.#runtime.uplink?.channel;
+    if (!channel) return;
+    if (channel.sentSeq - channel.acknowledgedSeq >= this.#runtime.core.options.linkQueueMax)
+      throw overloaded(this.path);
+    channel.send({ kind: "status.data", seq: 0, data: bytes });
+  }
+
+  synchronize(document: unknown): number {
+    if (this.#runtime.phase === "ended") throw new NodeEndedError(this.path, "create a new one");
+    return this.#runtime.work.synchronizer.publish(document);
+  }
+
+  children(): readonly ChildView[] {
+    const nowMs = this.#runtime.core.now();
+    return Array.from(this.#runtime.children.all(), (link) => childView(link, nowMs));
+  }
+
+  child(id: string): ChildView | undefined {
+    const link = this.#runtime.children.get(id);
+    return link === undefined ? undefined : childView(link, this.#runtime.core.now());
+  }
+
+  clients(): readonly ClientView[] {
+    return this.#runtime.clients?.list() ?? [];
+  }
+
+  tree(path: string, options: TreeOptions = {}): Promise<readonly TreeRow[]> {
+    return readTree(this.#runtime, path, options);
+  }
+
+  followTree(path: string, options: TreeOptions = {}): Promise<TreeView> {
+    return followTree(this.#runtime, path, options);
+  }
+
+  until(state: CoordinationState, options: WaitOptions = {}): Promise<void> {
+    warnUnlessKnown("until()", options, ["timeoutMs", "signal"]);
+    return untilState(this.#runtime, state, options);
+  }
+
+  watch(path: string, options: WatchOptions = {}): NodeWatch {
+    const { transport, clock, failureDetector } = this.#runtime.core.options;
+    known("options", record("options", options), ["subtree", "silenceMs", "signal"]);
+    const { silenceMs } = options;
+    if (silenceMs !== undefined)
+      atLeast("silenceMs", silenceMs, "failureDetector.deadMs + 1", failureDetector.deadMs + 1);
+    return watchNode({ ...options, transport, clock, path });
+  }
+
+  on<K extends keyof NodeEvents>(name: K, listener: (event: NodeEvents[K]) => void): () => void {
+    return this.#runtime.core.emitter.on(name, listener);
+  }
+
+  events<K extends keyof NodeEvents>(
+    name: K,
+    { signal }: Pick<WaitOptions, "signal"> = {},
+  ): AsyncIterableIterator<NodeEvents[K]> {
+    return this.#runtime.core.emitter.stream(name, signal);
+  }
+
+  /** Bounds a wait by the user's `{ timeoutMs, signal }`, if there are any. */
+  #within<Value>(options: WaitOptions | undefined, what: string, work: () => Promise<Value>): Promise<Value> {
+    if (options === undefined) return work();
+    return withDeadline(options, { clock: this.clock, what: `${what} of ${this.path}` }, work);
+  }
+
+  #end({ timeoutMs, reason, signal }: StopOptions, how: Omit<DepartureOptions, "timeoutMs">): Promise<void> {
+    const { core, rest, ending } = this.#runtime;
+    const why = shortened("reason", reason ?? how.why);
+    const deadlineMs = delay("timeoutMs", timeoutMs ?? core.options.shutdownTimeoutMs);
+    if (signal !== undefined) abortSignal("signal", signal);
+    const ended = ending.departure.begin({ ...how, why, timeoutMs: deadlineMs });
+    return rest.unlessAwaited(signal === undefined ? ended : unlessAborted(ended, signal));
+  }
+}
+
+function overloaded(path: string): CommandError {
+  const message = "the parent does not keep up with the reports";
+  return new CommandError({ status: "notStarted", code: "OVERLOADED", message, path, name: "report", commandId: "" });
+}
+
+/** @throws InvalidOptionError */
+function shortened(option: string, text: unknown): string {
+  if (typeof text !== "string") throw new InvalidOptionError(option, text, "a string");
+  return sendableText(text);
+}

@@ -1,0 +1,207 @@
+/**
+ * One caller's direct session, at the member.
+ *
+ * DS1. A handler starts only for a call with a valid ticket, which the member's own `authorize` allows too.
+ * DS2. The caller is the one that the subject names, whatever the message says.
+ * DS3. Every call is answered once, and STATUS.leaving follows the last answer of a call that started.
+ * DS4. Credit is the number of answered calls plus a fixed window, so that other callers' load never starves a session.
+ */
+import { idWithin } from "../../calls/call-ids.js";
+import { type Call, type CallSink, type Outcome, refused } from "../../calls/call.js";
+import {
+  type CommandRun,
+  type Frame,
+  type Message,
+  type Ticket,
+  type UnknownMessage,
+  VERSION_WITH_ROUTES,
+} from "../../protocol/messages.js";
+import { rememberLatest } from "../../../base/remember-latest.js";
+import { Channel, type ChannelPort } from "../../session/channel.js";
+import type { FrameLetter } from "../../session/frame-letter.js";
+import { type Clock, randomId } from "../../../base/time/clock.js";
+import type { NodeCore, Outlet } from "../core/core.js";
+import type { TicketFault } from "../core/events.js";
+import type { Executor } from "../handlers/executor.js";
+import { isFromAbove, refusalBy } from "../routing/authorization.js";
+import { toAnswer } from "../routing/command-router.js";
+import { isExpired, type TicketVerifier, type VerifiedTicket } from "./tickets.js";
+
+export interface MemberSessionPort {
+  readonly core: NodeCore;
+  readonly executor: Executor;
+  readonly verifier: TicketVerifier;
+  /** Calls of one session that may be unanswered. */
+  readonly window: number;
+  /** Null when the node can work; otherwise why not. */
+  refusal(): Outcome | null;
+  /** Counts a bad ticket, and returns the reason for the caller. */
+  rejectTicket(caller: string, name: string, fault: TicketFault): string;
+  forget(session: MemberSession): void;
+}
+
+/** The process that asked for a session. */
+export interface Connection {
+  readonly caller: string;
+  readonly callerBoot: string;
+  readonly attempt: number;
+  /** On which its frames arrive. */
+  readonly subject: string;
+  readonly outlet: Outlet;
+}
+
+/** Operations whose tickets one session remembers. */
+const TICKETS_MAX = 1_024;
+
+export class MemberSession implements ChannelPort {
+  readonly connection: Connection;
+  readonly channel: Channel;
+  readonly isLocal = false;
+  readonly ackKind = "ack.frame";
+  heardAtMs: number;
+  readonly #port: MemberSessionPort;
+  readonly #core: NodeCore;
+  readonly #tickets = new Map<string, VerifiedTicket>();
+  #received = 0;
+  #answered = 0;
+  /** The number of STATUS.leaving; 0 before it was sent. */
+  #leavingSeq = 0;
+  #leftAtMs = 0;
+
+  constructor(port: MemberSessionPort, connection: Connection) {
+    this.connection = connection;
+    this.#port = port;
+    this.#core = port.core;
+    this.heardAtMs = port.core.now();
+    const session = randomId(port.core.options.random, 12);
+    this.channel = new Channel(this, { version: VERSION_WITH_ROUTES, session, broadcastStart: 0 });
+  }
+
+  get clock(): Clock {
+    return this.#core.options.clock;
+  }
+
+  get maxPayloadBytes(): number {
+    return this.#core.options.transport.maxPayloadBytes;
+  }
+
+  receive(frame: Frame): void {
+    this.heardAtMs = this.#core.now();
+    this.#core.tap?.carried(this.connection.caller, this.#core.path, frame.messages);
+    this.channel.receive(frame);
+  }
+
+  /** Call it only when the executor has answered all calls and takes no more. */
+  leave(reason: string): void {
+    if (this.#leavingSeq > 0) return;
+    this.channel.send({ kind: "status.leaving", seq: 0, reason }); // DS3
+    this.channel.flush();
+    this.#leavingSeq = this.channel.sentSeq;
+    this.#leftAtMs = this.#core.now();
+  }
+
+  /** Whether a stopping member should still wait for this caller's acknowledgement. */
+  isAwaited(nowMs: number): boolean {
+    const { acknowledgedSeq } = this.channel;
+    const { failureDetector, transport } = this.#core.options;
+    if (acknowledgedSeq >= this.#leavingSeq) return false;
+    if (nowMs - this.#leftAtMs < failureDetector.pauseMs) return true;
+    // A caller that waits for an answer probes: one that was silent for so long is gone.
+    const mayListen = !transport.connected || nowMs - this.heardAtMs < failureDetector.deadMs;
+    return acknowledgedSeq < this.#leavingSeq - 1 && mayListen;
+  }
+
+  #answer(commandId: string, outcome: Outcome): void {
+    this.#answered++;
+    this.channel.send(toAnswer(commandId, outcome, this.#core.maxBodyBytes()), true);
+  }
+
+  #progress(commandId: string, value: Uint8Array): void {
+    if (value.length > this.#core.maxBodyBytes()) return;
+    this.channel.send({ kind: "status.progress", seq: 0, commandId, value });
+  }
+
+  deliver(message: Message | UnknownMessage): void {
+    switch (message.kind) {
+      case "command.run":
+        return this.#run(message);
+      case "command.cancel":
+        return void this.#port.executor.cancel(idWithin(this.connection.caller, message.commandId));
+      case "command.ticket":
+        return this.#takeTicket(message);
+      case "shutdown.leaving":
+        return this.#port.forget(this);
+      case "heartbeat.ack":
+        return;
+      default:
+        return this.drop(`unexpected ${message.kind}`);
+    }
+  }
+
+  publish(frame: FrameLetter, ttlMs: number): boolean {
+    this.#core.tap?.carried(this.#core.path, this.connection.caller, frame.messages);
+    return this.#core.publish(this.connection.outlet, frame, ttlMs);
+  }
+
+  drop(reason: string): void {
+    this.#core.drop(this.connection.caller, reason);
+  }
+
+  credit(): number {
+    return this.#answered + this.#port.window; // DS4
+  }
+
+  isBusy(): boolean {
+    return this.#received - this.#answered > 1;
+  }
+
+  overrun(): void {
+    this.#port.forget(this);
+  }
+
+  #takeTicket(ticket: Ticket): void {
+    const { caller } = this.connection;
+    const verified = this.#port.verifier.verify(caller, ticket);
+    if (verified === null) this.#port.rejectTicket(caller, ticket.name, "invalid");
+    else rememberLatest(this.#tickets, ticket.name, verified, TICKETS_MAX);
+  }
+
+  #run(message: CommandRun): void {
+    this.#received++;
+    const { caller } = this.connection;
+    const { executor } = this.#port;
+    // A call that was too large to send has no name, and the executor says so.
+    const denial = message.name === "" ? null : this.#denialOf(message.name); // DS1
+    if (denial !== null) return this.#answer(message.commandId, denial);
+    const id = idWithin(caller, message.commandId);
+    const call = toCall(message, caller);
+    const sink: CallSink = {
+      progress: (value) => this.#progress(message.commandId, value),
+      settle: (outcome) => this.#answer(message.commandId, outcome),
+    };
+    if (executor.join(id, call, sink)) return;
+    const refusal = this.#port.refusal();
+    if (refusal === null) executor.acceptNew(id, call, sink, message.deadlineMs);
+    else sink.settle(refusal, id);
+  }
+
+  #denialOf(name: string): Outcome | null {
+    const core = this.#core;
+    const { caller } = this.connection;
+    const ticket = this.#tickets.get(name);
+    if (ticket === undefined || isExpired(ticket, this.heardAtMs)) {
+      return refused(
+        "UNAVAILABLE",
+        this.#port.rejectTicket(caller, name, ticket === undefined ? "missing" : "expired"),
+      );
+    }
+    if (core.options.authorize === null || isFromAbove(core, caller)) return null;
+    return refusalBy(core, { caller, name, path: core.path });
+  }
+}
+
+function toCall(message: CommandRun, caller: string): Call {
+  const { commandId, name, input, meta, urgent, idempotent } = message;
+  const origin = { caller, correlationId: message.origin?.correlationId ?? commandId, hops: message.origin?.hops ?? 0 }; // DS2
+  return { name, input, meta, origin, urgent, isDirect: true, arrivesOnce: !idempotent };
+}

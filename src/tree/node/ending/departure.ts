@@ -1,0 +1,275 @@
+/**
+ * How a node ends in order: it finishes what it accepted, shuts down what it must, takes leave of its parent.
+ *
+ * Ending twice ends once, for the first reason; the shorter deadline counts, and it holds whatever others do. When one of
+ * both is for the whole tree, the tree is shut down.
+ */
+import type { ChildLink } from "../children/child-link.js";
+import type { Children } from "../children/children.js";
+import { drainBackgroundWork, prepareStop, tellEndingCalls } from "../core/background-work.js";
+import type { NodeCore } from "../core/core.js";
+import type { EndReason } from "../core/events.js";
+import type { Hooks } from "../core/hooks.js";
+import type { OwnedChildren } from "../owned-children/owned-children.js";
+import type { Uplink } from "../parent/uplink.js";
+import { reserveMs } from "../../../base/time/reserve.js";
+import { isReachable, type Patience, shutdownChildren, untilHeard, untilTrue, withDeadline } from "./shutdown.js";
+
+export interface DepartureOptions {
+  readonly reason: EndReason;
+  /** Told to parent and children. */
+  readonly why: string;
+  readonly timeoutMs: number;
+  /** Shut down everything below too. */
+  readonly isTree: boolean;
+}
+
+export interface DeparturePort {
+  readonly core: NodeCore;
+  readonly children: Children;
+  readonly uplink: Uplink | null;
+  /** The node has started: others may know of it. */
+  readonly isStarted: boolean;
+  /** From now on only requests from below are accepted. Returns what tells whether all that had begun has ended. */
+  stopAccepting(): () => boolean;
+  /** From now on nothing is accepted. Returns what tells whether all has ended. */
+  refuseRequests(): () => boolean;
+  /** The children that the node started itself: they end with it. */
+  readonly owned: OwnedChildren;
+  /** What its user has closed at its end; null for nothing. */
+  readonly hooks: Hooks | null;
+  /** Null for a node without direct routes. `leave` returns what tells whether direct callers have heard it. */
+  readonly direct: { leave(why: string): () => boolean } | null;
+  /** Ends the calls that are still under way. */
+  endCalls(why: string): void;
+}
+
+/** What follows a departure. */
+export interface End {
+  finish(reason: EndReason): void;
+  /**
+   * Resolves when the last of the node's own children is certainly gone, and its hooks have ended: those that are left after
+   * this time are killed, or given up.
+   */
+  untilEnded(timeoutMs: number): Promise<void>;
+}
+
+/** What a leaving node waits for its parent's acknowledgement at least, milliseconds. */
+const LINGER_MIN_MS = 50;
+
+export class Departure {
+  readonly #port: DeparturePort;
+  readonly #end: End;
+  /** What a shorter deadline wakes. */
+  readonly #waits = new Set<() => void>();
+  #running: Promise<void> | null = null;
+  #tree: Promise<void> | null = null;
+  /** Settles when the services have finished their work; null if none has any. */
+  #background: Promise<unknown> | null = null;
+  /** What was told to parent and children; empty before the end begins. */
+  why = "";
+  /** Everything below is to end, too. */
+  isTree = false;
+  #startedAtMs = 0;
+  #deadlineAtMs = Infinity;
+
+  constructor(port: DeparturePort, end: End) {
+    this.#port = port;
+    this.#end = end;
+  }
+
+  begin(options: DepartureOptions): Promise<void> {
+    const { core } = this.#port;
+    // It was superseded, or failed: its own children may still be ending.
+    if (core.isOver) return this.#end.untilEnded(options.timeoutMs);
+    if (!this.#port.isStarted) {
+      this.#end.finish(options.reason);
+      return this.#end.untilEnded(options.timeoutMs);
+    }
+    if (this.#running === null) this.#startedAtMs = core.now();
+    if (this.#running === null) this.why = options.why;
+    this.isTree ||= options.isTree;
+    this.#setDeadline(options.timeoutMs);
+    this.#running ??= this.#run(options).then(() => this.#end.untilEnded(0));
+    this.#port.owned.halt();
+    if (options.isTree) this.#tree ??= this.#shutdownTree(options.why);
+    return this.#running;
+  }
+
+  /** What is left of the time to end, milliseconds; Infinity while nobody wants the end. */
+  get leftMs(): number {
+    return Math.max(0, this.#deadlineAtMs - this.#port.core.now());
+  }
+
+  /** What is left of that for a child, which needs some to answer, milliseconds. */
+  get childMs(): number {
+    const { leftMs } = this;
+    return leftMs === Infinity ? Infinity : Math.max(0, leftMs - reserveMs(leftMs) - this.#keptMs);
+  }
+
+  /** The last part of the time, which is for hooks: work and children have to be done before. */
+  get #keptMs(): number {
+    return this.#port.hooks?.keptMs(this.#deadlineAtMs - this.#startedAtMs) ?? 0;
+  }
+
+  /** Shuts one remote child down, within the node's usual time. */
+  shutDown(link: ChildLink): Promise<void> {
+    const { core, owned } = this.#port;
+    const deadlineAtMs = core.now() + core.options.shutdownTimeoutMs;
+    const patience = this.#patience(() => Math.min(deadlineAtMs, this.#deadlineAtMs));
+    return shutdownChildren(core, [link], { patience, reason: "terminated", ...owned.shutdownOrder() });
+  }
+
+  #setDeadline(timeoutMs: number): void {
+    const deadlineAtMs = this.#port.core.now() + timeoutMs;
+    if (deadlineAtMs >= this.#deadlineAtMs) return;
+    this.#deadlineAtMs = deadlineAtMs;
+    this.#port.hooks?.limit(timeoutMs - this.#leaveMs);
+    // What is woken may wait again.
+    const waits = Array.from(this.#waits);
+    for (const wake of waits) wake();
+  }
+
+  #wait(callback: () => void, delayMs: number): () => void {
+    const wake = (): void => {
+      forget();
+      callback();
+    };
+    const forgetWait = this.#port.core.wait(wake, delayMs);
+    const forget = (): void => {
+      forgetWait();
+      this.#waits.delete(wake);
+    };
+    this.#waits.add(wake);
+    return forget;
+  }
+
+  /** Waits no longer than until a time before the deadline. */
+  #patience(deadlineAtMs: () => number): Patience {
+    return { deadlineAtMs, wait: (callback, delayMs) => this.#wait(callback, delayMs) };
+  }
+
+  /** What is kept to take leave, milliseconds. */
+  get #leaveMs(): number {
+    return reserveMs(this.#deadlineAtMs - this.#startedAtMs) / 2;
+  }
+
+  /** The time for work ends before the deadline, which leaves some for hooks, and to take leave. */
+  #workPatience(): Patience {
+    return this.#patience(() => this.#deadlineAtMs - this.#leaveMs - this.#keptMs);
+  }
+
+  /** The other half is for children that the node has to end, which finish what they accepted. */
+  #halfPatience(): Patience {
+    return this.#patience(() => (this.#startedAtMs + this.#deadlineAtMs) / 2);
+  }
+
+  /** Background work may still call the children, so it gets half of the time first. */
+  #shutdownTree(why: string): Promise<void> {
+    const shutDown = (): Promise<void> => this.#shutdown(why, () => true);
+    if (this.#background === null) return shutDown();
+    return withDeadline(this.#port.core, this.#background, this.#halfPatience()).then(shutDown);
+  }
+
+  async #shutdown(why: string, concerns: (link: ChildLink) => boolean): Promise<void> {
+    const { core, children, owned } = this.#port;
+    const isConcerned = (link: ChildLink): boolean => owned.isActive(link.id) || isReachable(link, core);
+    const links = Array.from(children.everyone()).filter((link) => isConcerned(link) && concerns(link));
+    await shutdownChildren(core, links, { patience: this.#workPatience(), reason: why, ...owned.shutdownOrder() });
+    if (!owned.hasActive) return;
+    const { supervision } = owned;
+    supervision.killAll("the node's time to end is over");
+    await withDeadline(
+      core,
+      supervision.idle(),
+      this.#patience(() => this.#deadlineAtMs),
+    );
+  }
+
+  /** Children that others started go on; those that this node started do not outlive it. */
+  #shutdownOwned(why: string): Promise<void> {
+    const { owned } = this.#port;
+    owned.release();
+    if (!owned.hasActive) return Promise.resolve();
+    return this.#shutdown(why, ({ id }) => owned.isActive(id));
+  }
+
+  async #run({ reason, why }: DepartureOptions): Promise<void> {
+    const { core } = this.#port;
+    core.log.info({ event: "node.stopping", path: core.path, reason: why }, "stopping");
+    let isWorkDone: (() => boolean) | undefined;
+    const drain = (): Promise<unknown> | null => {
+      if (core.isOver) return null;
+      isWorkDone = this.#port.stopAccepting();
+      return drainBackgroundWork(core);
+    };
+    const preparing = prepareStop(core);
+    const prepared = preparing && withDeadline(core, preparing, this.#halfPatience());
+    this.#background = prepared === null ? drain() : prepared.then(drain);
+    this.#armDeadline(reason);
+    await prepared;
+    await this.#tree;
+    const patience = this.#port.owned.hasActive ? this.#halfPatience() : this.#workPatience();
+    await untilTrue(core, () => isWorkDone?.() ?? true, patience);
+    if (this.#background !== null) await withDeadline(core, this.#background, patience);
+    await this.#tree;
+    if (core.isOver) return;
+    if (this.#tree === null) await this.#shutdownOwned(why);
+    if (core.isOver) return;
+    await untilTrue(core, this.#port.refuseRequests(), this.#workPatience());
+    if (core.isOver) return;
+    tellEndingCalls(core);
+    this.#port.endCalls("the node is stopping");
+    const haveCallersHeard = this.#port.direct?.leave(why);
+    await this.#port.hooks?.end();
+    if (haveCallersHeard !== undefined) {
+      await untilTrue(
+        core,
+        haveCallersHeard,
+        this.#patience(() => this.#deadlineAtMs - this.#leaveMs / 2),
+      );
+    }
+    if (core.isOver) return;
+    await this.#takeLeave(reason, why);
+    this.#end.finish(reason);
+  }
+
+  /** Whatever the others do. */
+  #armDeadline(reason: EndReason): void {
+    const { core } = this.#port;
+    const leftMs = this.#deadlineAtMs + LINGER_MIN_MS - core.now();
+    if (leftMs <= 0) this.#end.finish(reason);
+    else if (!core.isOver) this.#wait(() => this.#armDeadline(reason), Math.ceil(leftMs));
+  }
+
+  async #takeLeave(reason: EndReason, why: string): Promise<void> {
+    const { core, children, uplink } = this.#port;
+    for (const link of children.open()) link.channel?.flush();
+    if (this.#tree === null && !core.isClient)
+      children.broadcaster.publish({ kind: "shutdown.leaving", seq: 0, reason: why });
+    uplink?.retire();
+    if (!uplink?.channel) return;
+    const isOwing = uplink.channel.acknowledgedSeq < uplink.channel.sentSeq;
+    if (reason === "shutdown") uplink.send({ kind: "complete.shutdown", seq: 0 });
+    else uplink.send({ kind: "status.leaving", seq: 0, reason: why });
+    // Of what is sent after the farewell, such as refusals, nothing is acknowledged any more.
+    await untilHeard(core, uplink, this.#lastPatience(isOwing));
+  }
+
+  /**
+   * A parent that does not hear the farewell within the time in which silence means death knows no less. While the transport is
+   * disconnected nobody hears anything: then answers, for which callers wait, are worth nearly all the time that there is, and a mere farewell none.
+   */
+  #lastPatience(isOwing: boolean): Patience {
+    const { core } = this.#port;
+    const { transport, failureDetector } = core.options;
+    const startedAtMs = core.now();
+    let audibleAtMs = startedAtMs;
+    const untilMs = (): number => {
+      if (transport.connected) return Math.min(audibleAtMs + failureDetector.deadMs, this.#deadlineAtMs);
+      audibleAtMs = core.now();
+      return isOwing ? this.#deadlineAtMs - this.#leaveMs : startedAtMs;
+    };
+    return this.#patience(() => Math.max(startedAtMs + LINGER_MIN_MS, untilMs()));
+  }
+}

@@ -1,0 +1,219 @@
+/**
+ * How a node is over: by failure, because it was superseded, or at the end of its departure. In each case the children that
+ * it started end first.
+ */
+import { type Epoch, formatEpoch } from "../../../../machines/node/epoch.js";
+import { DuplicatePathError, NodeFencedError } from "../../../base/errors.js";
+import { isDependencyDown } from "../../supervision/exit.js";
+import type { EndReason, Fault } from "../core/events.js";
+import { HOOKS_MIN_MS } from "../core/hooks.js";
+import { Departure, type DeparturePort, type End } from "./departure.js";
+import { EndNotices } from "./end-notices.js";
+import { untilHeard, untilTrue } from "./shutdown.js";
+
+export interface EndingPort extends DeparturePort {
+  /** Ends every part of the node, whose state is over from then on. Returns false if that was so before. */
+  close(): boolean;
+}
+
+/** What `stop` waits beyond its deadline for the confirmed exits of children that were killed, milliseconds. */
+const KILL_CONFIRMATION_MS = 1_000;
+
+/** After this time a node is over although a starter has not told that a killed child is gone: it may never do so, milliseconds. */
+const SILENT_STARTER_MS = 10_000;
+
+/** Ends that children of starters with `outlivesParent` do not survive: whoever ended the node meant the tree. */
+const ENDS_WITH_ALL: ReadonlySet<EndReason> = new Set<EndReason>(["shutdown", "failed", "dependencyDown"]);
+
+export class Ending implements End {
+  /** Resolves when the node is over, and so are its own children; never rejects. */
+  readonly ended: Promise<EndReason>;
+  readonly notices: EndNotices;
+  /** What is failing the node; null while it fails, if it does, for want of its children. */
+  fault: Fault | null = null;
+  /** The node's children were told to look for another parent. */
+  hasGivenUp = false;
+  readonly #port: EndingPort;
+  /** Why it failed last. */
+  #failure: string | null = null;
+  #isOver = false;
+  #resolveEnded: (reason: EndReason) => void = () => {};
+  #departure: Departure | null = null;
+
+  constructor(port: EndingPort) {
+    this.#port = port;
+    this.ended = new Promise((resolve) => (this.#resolveEnded = resolve));
+    this.notices = new EndNotices(port.core);
+  }
+
+  /** How the node leaves in order; made when somebody wants that. */
+  get departure(): Departure {
+    return (this.#departure ??= new Departure(this.#port, this));
+  }
+
+  /** The node is over, and all that it had to wait for. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /** What is left for a child to end, milliseconds; Infinity while nobody wants the end. */
+  get childMs(): number {
+    return this.#departure?.childMs ?? Infinity;
+  }
+
+  /** A hook of its start failed. Resolves when what was open is closed. */
+  async notStarted(error: unknown): Promise<void> {
+    this.finish(isDependencyDown(error) ? "dependencyDown" : "failed");
+    await this.ended;
+  }
+
+  /**
+   * FAILED: the node leaves its parent, until it tries again or for good. Returns null when that is done at once.
+   *
+   * Its children keep their sessions, and what they do: they are not what is wrong. Only a fault of its own ends the children
+   * that it started, which are started again with it.
+   */
+  failed(reason: string): Promise<void> | null {
+    const { core, owned, uplink } = this.#port;
+    const { fault } = this;
+    this.fault = null;
+    this.#failure = reason;
+    core.log.error({ event: "node.failed", path: core.path, reason }, `node failed: ${reason}`);
+    if (core.options.onFailed === "end" || uplink?.isOwned === true) return this.#endFailed(reason, fault);
+    this.#leaveFailed(reason, fault);
+    if (fault === null) return null;
+    owned.halt();
+    return owned.hasActive ? owned.supervision.endAll(core.options.shutdownTimeoutMs) : null;
+  }
+
+  /** Another process takes the node's place: first it finishes what it accepted. */
+  async #endFailed(reason: string, fault: Fault | null): Promise<void> {
+    const { core, owned, uplink, hooks } = this.#port;
+    const { shutdownTimeoutMs } = core.options;
+    hooks?.limit(shutdownTimeoutMs);
+    const deadlineAtMs = core.now() + shutdownTimeoutMs - (hooks?.keptMs(shutdownTimeoutMs) ?? 0);
+    const patience = { deadlineAtMs: () => deadlineAtMs, wait: core.wait.bind(core) };
+    await untilTrue(core, this.#port.stopAccepting(), patience);
+    if (uplink !== null) await untilHeard(core, uplink, patience);
+    if (core.isOver) return;
+    // The parent keeps what it has given to a node that FAILED, which comes back otherwise.
+    this.#port.endCalls("the node has failed");
+    this.#leaveFailed(reason, fault);
+    this.hasGivenUp = true;
+    owned.halt();
+    owned.leaveOthers(reason);
+    if (owned.hasActive) await owned.supervision.endAll(Math.max(1, deadlineAtMs - core.now()));
+    this.finish(fault?.dependencyDown === true ? "dependencyDown" : "failed");
+  }
+
+  #leaveFailed(reason: string, fault: Fault | null): void {
+    const { uplink } = this.#port;
+    uplink?.send({ kind: "error.node", seq: 0, reason, dependencyDown: fault?.dependencyDown === true });
+    uplink?.channel?.flush();
+    uplink?.end();
+  }
+
+  fenced(epoch: Epoch): void {
+    this.#stopLoudly("fenced", new NodeFencedError(this.#port.core.path, formatEpoch(epoch)));
+  }
+
+  duplicate(): void {
+    this.#stopLoudly("duplicatePath", new DuplicatePathError(this.#port.core.path));
+  }
+
+  /** The transport was closed first, by its owner or by a client that gave up: without it there is nothing left to do. */
+  transportClosed(error: Error): void {
+    const { log, path, options } = this.#port.core;
+    const { cause } = error;
+    if (cause === undefined) {
+      log.error({ event: "transport.closed", path }, "the transport was closed under a running node; stop nodes first");
+    } else {
+      log.error({ event: "transport.closed", path, err: cause }, `the node ends: ${error.message}`);
+      // Nobody meant it to end.
+      if (options.logger === null) process.emitWarning(error);
+    }
+    this.finish("transportClosed");
+  }
+
+  finish(reason: EndReason): void {
+    if (!this.#port.close()) return;
+    const { owned, hooks } = this.#port;
+    const { clock, shutdownTimeoutMs } = this.#port.core.options;
+    const timeoutMs = Math.min(shutdownTimeoutMs, this.#departure?.leftMs ?? Infinity);
+    hooks?.limit(timeoutMs);
+    if (!ENDS_WITH_ALL.has(reason)) owned.release();
+    if (!owned.hasActive) return this.#childrenGone(reason);
+    // It was superseded, or its time is over: its children end with it, and it has not ended before.
+    const giveUp = clock.setTimeout(() => this.#childrenGone(reason), timeoutMs + SILENT_STARTER_MS);
+    void owned.supervision.endAll(timeoutMs - (hooks?.keptMs(timeoutMs) ?? 0)).then(() => {
+      clock.clearTimeout(giveUp);
+      return this.#childrenGone(reason);
+    });
+  }
+
+  /** Nobody works with what the hooks close. */
+  #childrenGone(reason: EndReason): void {
+    const { hooks } = this.#port;
+    if (hooks === null || hooks.areOver) this.#over(reason);
+    else void hooks.end().then(() => this.#over(reason));
+  }
+
+  /**
+   * Resolves when the last of the own children is certainly gone, and the hooks have ended. Those that are left after this time
+   * are killed; who does not go in spite of that is not waited for without end.
+   */
+  async untilEnded(timeoutMs: number): Promise<void> {
+    const { clock } = this.#port.core.options;
+    const { owned, hooks } = this.#port;
+    hooks?.limit(timeoutMs);
+    if (this.#isOver) return;
+    if (!owned.hasActive) return void (await this.ended);
+    const { supervision } = owned;
+    await new Promise<void>((resolve) => {
+      const hooksMs = hooks === null ? 0 : HOOKS_MIN_MS;
+      let timer = clock.setTimeout(() => {
+        // Counted from the kill, which comes late in a process that has stood still.
+        timer = clock.setTimeout(resolve, KILL_CONFIRMATION_MS + hooksMs);
+        supervision.killAll("the node's time to end is over");
+      }, timeoutMs);
+      void this.ended.then(() => {
+        clock.clearTimeout(timer);
+        return resolve();
+      });
+    });
+  }
+
+  /** Nobody may miss that a process stopped itself. */
+  #stopLoudly(reason: "fenced" | "duplicatePath", error: NodeFencedError | DuplicatePathError): void {
+    const { core, uplink, children } = this.#port;
+    if (core.isOver) return;
+    core.log.error({ event: "node.fenced", path: core.path, code: error.code }, error.message);
+    if (core.options.logger === null && !core.emitter.hasListeners("node.fenced")) process.emitWarning(error);
+    core.emitter.emit("node.fenced", { error });
+    this.#port.endCalls("the node was superseded");
+    // Speaking once more tells the parent that two processes are alive at this path.
+    uplink?.send({ kind: "status.leaving", seq: 0, reason });
+    uplink?.channel?.flush();
+    // Children in our thread do not judge us by our silence.
+    for (const link of children.open()) {
+      if (!link.isLocal) continue;
+      link.send({ kind: "shutdown.leaving", seq: 0, reason });
+      link.channel?.flush();
+    }
+    this.finish(reason);
+  }
+
+  #over(reason: EndReason): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    const { core, uplink, children, owned } = this.#port;
+    const { session = "" } = uplink ?? {};
+    const texts = { why: this.#departure?.why ?? "", failure: this.#failure };
+    this.notices.ended(reason, texts, { session, broadcastSession: children.broadcaster.session });
+    owned.close();
+    core.log.info({ event: "node.ended", path: core.path, reason }, `ended: ${reason}`);
+    core.emitter.emit("node.ended", { reason });
+    core.emitter.close();
+    this.#resolveEnded(reason);
+  }
+}

@@ -1,0 +1,608 @@
+/**
+ * Runs handlers: the executor's side of commands and of upward requests.
+ *
+ * X1. A handler runs at most once for one call id while its outcome is retained; a duplicate gets the stored outcome.
+ * X2. Every accepted call's sink is settled exactly once, also when the handler never ends: the deadline answers.
+ * X3. Running and queued calls are bounded; beyond that the answer is "overloaded", at once.
+ * X4. A handler that throws harms nobody: the caller gets its message and code, the log its stack.
+ */
+import {
+  type Call,
+  type CallSink,
+  completed,
+  detailsMaxBytes,
+  type Outcome,
+  refused,
+  uncompleted,
+  URGENT_CALLS_MAX,
+  withRouteOffer,
+} from "../../calls/call.js";
+import { KnownCalls } from "../../calls/known-calls.js";
+import { Registry } from "../../calls/registry.js";
+import { textOf, toError } from "../../../base/mishaps.js";
+import type { Meta, Origin } from "../../protocol/messages.js";
+import { decodePayload, type Payload, toPayload, encodePayload } from "../../protocol/payload.js";
+import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
+import type { Clock } from "../../../base/time/clock.js";
+import type { NodeCore } from "../core/core.js";
+import type { ContextCalls } from "../options/commands.js";
+import { otherVersions } from "../options/contract.js";
+import type { Measured } from "../options/instruments.js";
+import { guardSignal } from "../../../base/guarded-signal.js";
+import { Hold, type NodeHold, passesHold } from "./hold.js";
+import { toldBy } from "./told-failure.js";
+import { waitingFor } from "./waiting-handlers.js";
+import { CANCELLED, EXPIRED } from "../../calls/call-entry.js";
+
+/** What a prepared handler gets; the node adds its own parts for the user. */
+export interface Invocation {
+  readonly id: string;
+  readonly name: string;
+  readonly signal: AbortSignal;
+  readonly meta: Meta | null;
+  readonly origin: Origin | null;
+  remainingMs(): number;
+  progress(value: unknown): void;
+}
+
+/** What the node adds to an invocation. */
+export interface HandlerEnvironment {
+  readonly core: Pick<NodeCore, "path" | "epoch" | "commander">;
+  /** What a handler calls the tree with. */
+  callsWithin(invocation: Invocation): ContextCalls;
+}
+
+/** Gets the decoded input, which it validates; the result is not encoded yet. */
+export type PreparedHandler = (input: unknown, invocation: Invocation, environment: HandlerEnvironment) => unknown;
+
+/** By name. */
+export type Handlers = ReadonlyMap<string, PreparedHandler>;
+
+export interface ExecutorPort extends HandlerEnvironment {
+  readonly core: NodeCore;
+  /** Asked before each handler starts; false holds it until `resume`. */
+  mayStart(nowMs: number): boolean;
+  /** A call has ended. */
+  progressed(): void;
+  /** What every node serves, besides these handlers; undefined for other names. */
+  ownHandler(name: string, handlers: Handlers): PreparedHandler | undefined;
+}
+
+/** One accepted call, and what its handler knows of it. */
+class Entry implements Invocation {
+  readonly id: string;
+  readonly call: Call;
+  readonly handler: PreparedHandler;
+  readonly deadlineAtMs: number;
+  sink: CallSink;
+  state: "new" | "held" | "queued" | "running" | "ended" = "new";
+  /** Null unless it had to wait. */
+  queuedAtMs: number | null = null;
+  measured: Measured | undefined;
+  /** Set only on long polls, so that other calls stay small. */
+  declare isParked?: true;
+  readonly #core: NodeCore;
+  /** Made when the handler asks for its signal: most never do. */
+  #controller: AbortController | null = null;
+  /** Why the handler is to stop; null while it is not. */
+  #abortReason: DOMException | null = null;
+
+  constructor(id: string, call: Call, accepted: Pick<Entry, "handler" | "sink" | "deadlineAtMs">, core: NodeCore) {
+    this.id = id;
+    this.call = call;
+    this.handler = accepted.handler;
+    this.sink = accepted.sink;
+    this.deadlineAtMs = accepted.deadlineAtMs;
+    this.#core = core;
+  }
+
+  get name(): string {
+    return this.call.name;
+  }
+
+  get meta(): Meta | null {
+    return this.measured?.meta ?? this.call.meta;
+  }
+
+  get origin(): Origin | null {
+    return this.call.origin;
+  }
+
+  get signal(): AbortSignal {
+    if (this.#controller === null) {
+      this.#controller = new AbortController();
+      const complain = (thrown: unknown): void => this.#core.complain(`an abort listener of ${this.name}`, thrown);
+      guardSignal(this.#controller.signal, complain);
+      if (this.#abortReason !== null) this.#controller.abort(this.#abortReason);
+    }
+    return this.#controller.signal;
+  }
+
+  remainingMs(): number {
+    return Math.max(0, this.deadlineAtMs - this.#core.now());
+  }
+
+  progress(value: unknown): void {
+    const bytes = encodePayload(value, "progress");
+    if (this.state === "running") this.sink.progress(bytes, this.id);
+  }
+
+  /** Calls the handler. */
+  invoke(environment: HandlerEnvironment): unknown {
+    if (this.#core.options.telemetry !== null) this.measured = this.#measure();
+    const input = decodeInput(this.call.input);
+    if (this.measured === undefined) return this.handler(input, this, environment);
+    return this.measured.run(this.handler.bind(null, input, this, environment));
+  }
+
+  #measure(): Measured | undefined {
+    const { options, path, commander } = this.#core;
+    const { name, meta, origin } = this.call;
+    const about = (origin === null ? commander : origin.caller) ?? "";
+    const queuedMs = this.queuedAtMs === null ? 0 : this.#core.now() - this.queuedAtMs;
+    return options.telemetry?.begin({ kind: "handler", name, path, about, meta, queuedMs });
+  }
+
+  abort(why: string): void {
+    this.#abortReason = new DOMException(why, "AbortError");
+    this.#controller?.abort(this.#abortReason);
+  }
+}
+
+/** Of executors that had none yet. Never written to. */
+const NO_CALLS = new Registry<Entry>();
+
+export class Executor implements AlarmPort {
+  readonly #port: ExecutorPort;
+  readonly #core: NodeCore;
+  readonly #known: KnownCalls;
+  /** What is queued or running, by id. */
+  #calls = NO_CALLS;
+  /** Of those what is queued, in the order of arrival. */
+  #queue = NO_CALLS;
+  /** Something urgent may be queued: it does not wait for the room that those before it need. */
+  #hasUrgent = false;
+  #handlers: Handlers;
+  #draining = false;
+  #hold: Hold<Entry> | null = null;
+  /** Its handler is being called: most that end at once are never looked for. */
+  #starting: Entry | null = null;
+  /** For the deadlines. */
+  #alarm: Alarm | null = null;
+  #isPumping = false;
+  /** Promises of handlers that are awaited. */
+  #unfinished = 0;
+  #parked = 0;
+  /** Made for the first handler that returns a promise. */
+  #await: ((entry: Entry, promise: PromiseLike<unknown>) => Promise<void>) | null = null;
+
+  constructor(port: ExecutorPort, handlers: Handlers) {
+    this.#port = port;
+    this.#core = port.core;
+    this.#handlers = handlers;
+    this.#known = new KnownCalls(port.core.options.outcomesMax, port.core.options.outcomesMaxBytes);
+  }
+
+  get clock(): Clock {
+    return this.#core.options.clock;
+  }
+
+  /** Calls that are queued or running. */
+  get size(): number {
+    return this.#calls.size + (this.#starting === null ? 0 : 1);
+  }
+
+  /** Handlers that have not returned: some of them run on although their callers have given up. */
+  get unfinished(): number {
+    return this.#unfinished + (this.#starting === null ? 0 : 1);
+  }
+
+  get running(): number {
+    return this.size - this.queued - this.#parked;
+  }
+
+  get queued(): number {
+    return this.#hold === null ? this.#queue.size : this.#queue.size + this.#hold.calls.size;
+  }
+
+  get underWay(): Iterable<Invocation & Pick<Entry, "state">> {
+    return this.#calls.values();
+  }
+
+  get handlers(): Handlers {
+    return this.#handlers;
+  }
+
+  get freeSlots(): number {
+    return Math.max(0, this.#core.options.queueMax - this.#queue.size);
+  }
+
+  /** Whether there is a handler for this name. */
+  serves(name: string): boolean {
+    return this.#handlers.has(name);
+  }
+
+  /** Adds handlers. Nodes that were made alike share those that they were made with. */
+  serve(handlers: Handlers): void {
+    this.#handlers = new Map([...this.#handlers, ...handlers]);
+  }
+
+  /** Takes handlers back; calls that they have begun go on. */
+  withdraw(handlers: Handlers): void {
+    // Taking handlers back a second time leaves alone what is served under their names since.
+    this.#handlers = new Map([...this.#handlers].filter(([name, handler]) => handlers.get(name) !== handler));
+  }
+
+  /** Takes a call that is not known and has so much time left, milliseconds, or refuses it. */
+  acceptNew(id: string, call: Call, sink: CallSink, deadlineMs: number): void {
+    const handler = this.#handlers.get(call.name) ?? this.#port.ownHandler(call.name, this.#handlers);
+    const refusal = this.#refusal(call, handler, deadlineMs);
+    if (refusal !== null) return sink.settle(refusal, id);
+    const nowMs = this.clock.now();
+    const accepted = { handler: handler as PreparedHandler, sink, deadlineAtMs: nowMs + deadlineMs };
+    const entry = new Entry(id, call, accepted, this.#core);
+    if (this.#hold !== null && !passesHold(call.name)) return this.#acceptHeld(this.#hold, entry, nowMs);
+    if ((this.#queue.size === 0 || call.urgent) && this.#mayRun(nowMs, call)) this.#run(entry);
+    else if (call.isDirect === true && !this.#port.mayStart(nowMs)) sink.settle(AWAITS_PARENT, id);
+    else this.#enqueue(entry, nowMs);
+  }
+
+  /** Answers a call that is known already: now, or when it ends. Returns whether it is. */
+  rejoin(id: string, sink: CallSink): boolean {
+    if (this.#known.add(id)) return false; // X1
+    const entry = this.#calls.get(id);
+    const outcome = this.#known.outcomeOf(id);
+    if (outcome !== undefined) sink.settle(outcome, id);
+    else if (entry !== undefined) entry.sink = sink;
+    return outcome !== undefined || entry !== undefined;
+  }
+
+  /** As `rejoin`, but a caller that already waits for the call is answered too. */
+  join(id: string, call: Call, sink: CallSink): boolean {
+    const earlier = this.#calls.get(id)?.sink;
+    if (earlier === undefined && call.arrivesOnce === true) {
+      this.#known.add(id);
+      return false;
+    }
+    return this.rejoin(id, earlier === undefined ? sink : bothSinks(earlier, sink));
+  }
+
+  /** What a call came to, if that is kept. */
+  outcomeOf(id: string): Outcome | undefined {
+    return this.#known.outcomeOf(id);
+  }
+
+  /**
+   * Cancels a call; one that is not here yet will be answered as cancelled when it comes. Returns how one ended that is not under
+   * way: the caller may have missed that.
+   */
+  cancel(id: string): Outcome | undefined {
+    const entry = this.#known.add(id) ? undefined : this.#calls.get(id);
+    if (entry !== undefined) {
+      this.#cancel(entry);
+      return undefined;
+    }
+    if (this.#known.outcomeOf(id) === undefined) this.#known.ended(id, CANCELLED);
+    return this.#known.outcomeOf(id);
+  }
+
+  /** Those that wait may be cancelled next: none is started before that was read. */
+  #cancel(entry: Entry): void {
+    const wasPumping = this.#isPumping;
+    this.#isPumping = true;
+    try {
+      this.#finish(entry, CANCELLED);
+    } finally {
+      this.#isPumping = wasPumping;
+    }
+    if (this.#queue.size > 0) this.clock.defer(() => this.#pump());
+  }
+
+  /** Marks a running call as a long poll: until it ends, it takes no place among the `concurrency` handlers. */
+  park(id: string): void {
+    const entry = this.#starting?.id === id ? this.#starting : this.#calls.get(id);
+    if (entry?.state !== "running" || entry.isParked) return;
+    entry.isParked = true;
+    this.#parked++;
+  }
+
+  /** Asks again whether handlers may start. */
+  resume(): void {
+    this.#pump();
+  }
+
+  /** Null unless it is held. */
+  get hold(): NodeHold | null {
+    return this.#hold?.who ?? null;
+  }
+
+  /** Starts none of the user's handlers until `release`. */
+  beginHold(who: NodeHold): void {
+    const hold = (this.#hold = new Hold<Entry>(who));
+    for (const entry of this.#queue.values()) {
+      if (passesHold(entry.name)) continue;
+      this.#queue.delete(entry.id);
+      this.#setAside(hold, entry);
+    }
+    this.#refuseDirect(hold.calls.keys(), hold.refusal("NOT_READY", "it did not start"));
+  }
+
+  release(): void {
+    for (const entry of this.#hold?.calls.keys() ?? []) this.#lineUp(entry);
+    this.#hold = null;
+    this.#pump();
+  }
+
+  #acceptHeld(hold: Hold<Entry>, entry: Entry, nowMs: number): void {
+    if (entry.call.isDirect === true) return entry.sink.settle(hold.refusal("NOT_READY", "it did not start"), entry.id);
+    const { size } = hold.calls;
+    if (size >= this.#core.options.queueMax) {
+      return entry.sink.settle(hold.refusal("OVERLOADED", `${size} calls already wait`), entry.id);
+    }
+    entry.queuedAtMs = nowMs;
+    this.#keep(entry);
+    this.#setAside(hold, entry);
+  }
+
+  #refuseDirect(waiting: Iterable<Entry>, refusal: Outcome): void {
+    for (const entry of waiting) if (entry.call.isDirect === true) this.#finish(entry, refusal);
+  }
+
+  #setAside(hold: Hold<Entry>, entry: Entry): void {
+    entry.state = "held";
+    this.#alarm?.coverUntil(hold.add(entry, this.clock.now()));
+  }
+
+  /** Returns when the next one is due. */
+  #expireHeld(hold: Hold<Entry>, nowMs: number): number {
+    let nextMs = Infinity;
+    for (const [entry, untilMs] of hold.calls) {
+      if (untilMs <= nowMs) this.#finish(entry, hold.refusal("DEADLINE_EXCEEDED", "it did not start in time"));
+      else nextMs = Math.min(nextMs, untilMs);
+    }
+    return nextMs;
+  }
+
+  /** Refuses what waits and needs a document of the parent: another parent's are not the same. */
+  refuseInformed(why: string): void {
+    for (const entry of [...this.#queue.values(), ...(this.#hold?.calls.keys() ?? [])]) {
+      if ((entry.call.minSyncVersion ?? 0) > 0) this.#finish(entry, refused("UNAVAILABLE", why));
+    }
+  }
+
+  get isDraining(): boolean {
+    return this.#draining;
+  }
+
+  /** Refuses new calls from now on, and those that are held. */
+  drain(): void {
+    this.#draining = true;
+    this.refuseHeld("DRAINING", "it did not start before a stop or drain");
+  }
+
+  refuseHeld(code: "DRAINING" | "UNAVAILABLE", what: string): void {
+    const hold = this.#hold;
+    if (hold === null) return;
+    for (const entry of hold.calls.keys()) this.#finish(entry, hold.refusal(code, what));
+  }
+
+  /** Tells later whether those that are queued or running now have ended. */
+  endOfPresent(): () => boolean {
+    const present = [...this.#calls.values()];
+    if (this.#starting !== null) present.push(this.#starting);
+    return () => present.every(({ state }) => state === "ended");
+  }
+
+  /** Ends everything: aborts what runs, refuses what waits. */
+  close(why: string): void {
+    this.drain();
+    for (const entry of this.#queue.values()) this.#finish(entry, refused("UNAVAILABLE", why));
+    for (const entry of this.#calls.values()) this.#finish(entry, uncompleted("unknown", "EXECUTOR_LOST", why));
+    if (this.#starting !== null) this.#finish(this.#starting, uncompleted("unknown", "EXECUTOR_LOST", why));
+    this.#alarm?.stop();
+  }
+
+  #refusal({ name, urgent }: Call, handler: PreparedHandler | undefined, deadlineMs: number): Outcome | null {
+    if (this.#draining) return refused("DRAINING", "the node is draining and takes no new calls");
+    if (name === "") return refused("TOO_LARGE_FOR_HOP", "the call is larger than what the transport carries by now");
+    if (handler === undefined) return unserved(name, this.#handlers);
+    if (this.#queue.size >= this.#core.options.queueMax + (urgent ? URGENT_CALLS_MAX : 0)) {
+      // X3
+      return refused("OVERLOADED", `${this.#queue.size} calls are already queued`);
+    }
+    return deadlineMs <= 0 ? refused("DEADLINE_EXCEEDED", "it arrived after its deadline") : null;
+  }
+
+  /** Ends what has expired, for the alarm. */
+  wake(nowMs: number): number {
+    let nextMs = this.#hold === null ? Infinity : this.#expireHeld(this.#hold, nowMs);
+    for (const entry of this.#calls.values()) {
+      if (entry.deadlineAtMs <= nowMs) this.#finish(entry, EXPIRED);
+      else nextMs = Math.min(nextMs, entry.deadlineAtMs);
+    }
+    return nextMs;
+  }
+
+  #mayRun(nowMs: number, call: Call): boolean {
+    return this.#hasRoom(call) && this.#port.mayStart(nowMs);
+  }
+
+  #hasRoom({ urgent }: Call): boolean {
+    return this.running < this.#core.options.concurrency + (urgent ? URGENT_CALLS_MAX : 0);
+  }
+
+  /** A call that ends at once would start the next from within: the loop that is under way does. */
+  #pump(): void {
+    if (this.#isPumping) return;
+    this.#isPumping = true;
+    let isUrgentLeft = false;
+    try {
+      for (const entry of this.#queue.values()) {
+        const nowMs = this.clock.now();
+        if (entry.deadlineAtMs <= nowMs) this.#finish(entry, EXPIRED);
+        else if (this.#hasRoom(entry.call)) {
+          if (!this.#port.mayStart(nowMs)) return this.#refuseDirect(this.#queue.values(), AWAITS_PARENT);
+          this.#queue.delete(entry.id);
+          this.#run(entry);
+        } else if (this.#hasUrgent) isUrgentLeft ||= entry.call.urgent;
+        else return;
+      }
+      this.#hasUrgent = isUrgentLeft;
+    } finally {
+      this.#isPumping = false;
+    }
+  }
+
+  #enqueue(entry: Entry, nowMs: number): void {
+    entry.queuedAtMs = nowMs;
+    this.#keep(entry);
+    this.#lineUp(entry);
+  }
+
+  #lineUp(entry: Entry): void {
+    entry.state = "queued";
+    if (this.#queue === NO_CALLS) this.#queue = new Registry();
+    this.#queue.add(entry.id, entry);
+    this.#hasUrgent ||= entry.call.urgent;
+  }
+
+  /** Until its deadline. */
+  #keep(entry: Entry): void {
+    if (this.#calls === NO_CALLS) this.#calls = new Registry();
+    this.#calls.add(entry.id, entry);
+    (this.#alarm ??= new Alarm(this)).coverUntil(entry.deadlineAtMs);
+  }
+
+  /** What a handler returns without a promise is its answer at once. */
+  #run(entry: Entry): void {
+    if (entry.state === "new") this.#starting = entry;
+    entry.state = "running";
+    try {
+      const result = entry.invoke(this.#port);
+      if (isThenable(result)) this.#goOn(entry, result);
+      else this.#finish(entry, this.#encodeResult(entry, result));
+    } catch (error) {
+      this.#fail(entry, error); // X4
+    }
+  }
+
+  #goOn(entry: Entry, result: PromiseLike<unknown>): void {
+    if (this.#starting === entry) {
+      this.#starting = null;
+      this.#keep(entry);
+    }
+    this.#unfinished++;
+    void (this.#await ??= this.#newAwait())(entry, result);
+  }
+
+  /** What it makes never rejects. */
+  #newAwait(): (entry: Entry, promise: PromiseLike<unknown>) => Promise<void> {
+    return waitingFor(this.#core, async (entry: Entry, promise: PromiseLike<unknown>) => {
+      try {
+        const result = await promise;
+        this.#finish(entry, this.#encodeResult(entry, result));
+      } catch (error) {
+        this.#fail(entry, error);
+      } finally {
+        this.#unfinished--;
+      }
+    });
+  }
+
+  #fail(entry: Entry, thrown: unknown): void {
+    const error = toError(thrown);
+    if (error instanceof InvalidInput) return this.#finish(entry, refused("INVALID_INPUT", error.message));
+    this.#logFailure(entry, error);
+    if (error instanceof InvalidResult)
+      return this.#finish(entry, uncompleted("failed", "INVALID_RESULT", error.message));
+    const told = toldBy(thrown, detailsMaxBytes(this.#core.maxBodyBytes()), (why) => this.#logLeftOut(entry, why));
+    this.#finish(entry, uncompleted("failed", "HANDLER_FAILED", textOf(thrown), told));
+  }
+
+  #logLeftOut({ name, id }: Entry, why: unknown): void {
+    const { log, path } = this.#core;
+    const err = toError(why);
+    log.warn(
+      { event: "handler.detailsLeftOut", path, name, commandId: id, err },
+      `the error of ${name} goes without its details: ${err.message}`,
+    );
+  }
+
+  /** The caller gets the message alone: the stack is for whoever runs the handler. */
+  #logFailure({ state, name, id }: Entry, err: Error): void {
+    const { log, path } = this.#core;
+    // After its end it mostly fails because it was aborted.
+    if (state === "ended") return;
+    log.error(
+      { event: "handler.failed", path, name, commandId: id, err },
+      `the handler of ${name} failed: ${err.message}`,
+    );
+  }
+
+  #encodeResult(entry: Entry, result: unknown): Outcome {
+    try {
+      const output = toPayload(result, "result", this.#core.copyBytesMax());
+      if (output.length <= this.#core.maxBodyBytes()) return completed(output);
+      return uncompleted("failed", "RESULT_NOT_SENDABLE", `the result of ${output.length} bytes exceeds the transport`);
+    } catch (error) {
+      this.#logFailure(entry, toError(error));
+      return uncompleted("failed", "RESULT_NOT_SENDABLE", textOf(error));
+    }
+  }
+
+  /** The first outcome counts: a handler that ends after its deadline or cancellation changes nothing. */
+  #finish(entry: Entry, outcome: Outcome): void {
+    if (entry.state === "ended") return; // X2
+    if (entry.state === "queued") this.#queue.delete(entry.id);
+    else if (entry.state === "held") this.#hold?.calls.delete(entry);
+    entry.state = "ended";
+    if (entry.isParked) this.#parked--;
+    if (this.#starting === entry) this.#starting = null;
+    else this.#calls.delete(entry.id);
+    if (outcome.status !== "notStarted" && entry.call.arrivesOnce !== true) this.#known.ended(entry.id, outcome);
+    this.#port.progressed();
+    entry.measured?.settle(outcome);
+    const isOffered = this.#core.directOffers?.has(entry.name) === true && entry.call.isDirect !== true;
+    entry.sink.settle(isOffered ? withRouteOffer(outcome) : outcome, entry.id);
+    if (ABORTING.has(outcome.status)) entry.abort(outcome.message);
+    if (this.#queue.size > 0) this.#pump();
+  }
+}
+
+const AWAITS_PARENT = refused("NOT_READY", "the node starts no handler until it has heard from its parent");
+
+function bothSinks(first: CallSink, second: CallSink): CallSink {
+  return {
+    progress: (value, id) => [first, second].forEach((sink) => sink.progress(value, id)),
+    settle: (outcome, id) => [first, second].forEach((sink) => sink.settle(outcome, id)),
+  };
+}
+
+/** Outcomes of calls whose handler may still be running. */
+const ABORTING: ReadonlySet<Outcome["status"]> = new Set<Outcome["status"]>(["cancelled", "timedOut", "unknown"]);
+
+function isThenable(value: unknown): value is PromiseLike<unknown> {
+  if ((typeof value !== "object" && typeof value !== "function") || value === null) return false;
+  return typeof (value as { readonly then?: unknown }).then === "function";
+}
+
+/** What a handler returned breaks its contract: the call has failed. */
+export class InvalidResult extends Error {}
+
+/** A handler refuses its input with this; the call counts as not started. */
+export class InvalidInput extends Error {}
+
+function decodeInput(input: Payload): unknown {
+  try {
+    return decodePayload(input, "input");
+  } catch (error) {
+    throw new InvalidInput(textOf(error));
+  }
+}
+
+function unserved(name: string, handlers: Handlers): Outcome {
+  const served = otherVersions(name, handlers.keys());
+  if (served.length === 0) return refused("UNKNOWN_COMMAND", `there is no handler for ${JSON.stringify(name)}`);
+  const message = `${name} is asked for, but ${served.join(" and ")} is served: serve both versions while callers change over`;
+  return refused("CONTRACT_MISMATCH", message);
+}

@@ -1,0 +1,149 @@
+/** What a node tells its parent of itself: its state, its load and the size of its subtree. */
+import type { DegradedReason } from "../../../../machines/node/coordination.js";
+import {
+  REASON_CHILDREN,
+  REASON_DRAINING,
+  REASON_HELD,
+  REASON_LEAVING,
+  REASON_UPLINK,
+  STATES,
+  type StatusReport,
+} from "../../protocol/messages.js";
+import type { Timer } from "../../../base/time/clock.js";
+import type { Children } from "../children/children.js";
+import type { Coordinator } from "../coordination/coordinator.js";
+import type { NodeCore } from "../core/core.js";
+import type { Uplink } from "../parent/uplink.js";
+
+/** Subtree news travel upward at most this often: a flapping leaf must not keep every level above it busy. */
+const NEWS_DELAY_MS = 100;
+
+export interface ReporterPort {
+  readonly core: NodeCore;
+  readonly uplink: Uplink | null;
+  readonly coordinator: Coordinator;
+  readonly children: Children;
+  readonly work: Workload;
+}
+
+/** What a node does for others, as its parent hears of it. */
+export interface Workload {
+  /** Handlers of commands that run, and commands that wait for one. */
+  readonly running: number;
+  readonly queued: number;
+  /** New commands are refused. */
+  readonly isDraining: boolean;
+  /** Commands wait for an operator. */
+  readonly isHeld: boolean;
+  /** The version of the parent's document that is here; 0 for none. */
+  readonly receivedVersion: number;
+  readonly profileNumber: number;
+}
+
+export class Reporter {
+  readonly #port: ReporterPort;
+  #timer: Timer | null = null;
+  /** What was told last of `core.progress`. */
+  #toldProgress = 0;
+  /** What the parent is promised for the next sign of life, milliseconds. */
+  promiseMs: number;
+
+  constructor(port: ReporterPort) {
+    this.#port = port;
+    this.promiseMs = port.core.options.heartbeat.minMs;
+  }
+
+  /** Something that the parent is told with the heartbeat is new, or may soon be. */
+  get hasNews(): boolean {
+    const { core, work } = this.#port;
+    const { running, queued } = work;
+    return running + queued > 0 || core.progress !== this.#toldProgress;
+  }
+
+  /** READY, if the subtree is, and a report, at once: the state changed, or a session was opened. */
+  announceState(): void {
+    const { uplink, coordinator } = this.#port;
+    if (coordinator.isAvailable) {
+      uplink?.send({ kind: "ready.subtree", seq: 0, state: STATES.indexOf(coordinator.state) });
+    }
+    this.send();
+  }
+
+  /** A report; a sequenced one must be acknowledged. */
+  send(options: { readonly sequenced: boolean } = { sequenced: false }): void {
+    this.#port.uplink?.send(this.#report(), options.sequenced);
+  }
+
+  /** A report that is also the heartbeat. */
+  beat(): void {
+    this.#port.uplink?.channel?.sendAlone(this.#report());
+  }
+
+  /** A report soon, together with what changes until then. */
+  schedule(): void {
+    const { uplink, core } = this.#port;
+    if (uplink === null) return;
+    this.#timer ??= core.options.clock.setTimeout(() => {
+      this.#timer = null;
+      this.send();
+    }, NEWS_DELAY_MS);
+  }
+
+  close(): void {
+    if (this.#timer !== null) this.#port.core.options.clock.clearTimeout(this.#timer);
+    this.#timer = null;
+  }
+
+  #report(): StatusReport {
+    this.#toldProgress = this.#port.core.progress;
+    return this.present;
+  }
+
+  /** What a report would say now. */
+  get present(): StatusReport {
+    const { coordinator, children, core, work } = this.#port;
+    const { running, queued, receivedVersion, isDraining } = work;
+    const closing = (isDraining ? REASON_DRAINING : 0) | (core.isLeaving ? REASON_LEAVING : 0);
+    return {
+      kind: "status.report",
+      seq: 0,
+      nextInMs: Math.ceil(this.promiseMs),
+      localHealth: core.localHealth,
+      state: STATES.indexOf(coordinator.state),
+      reasons: toBits(coordinator.reasons) | closing | (work.isHeld ? REASON_HELD : 0),
+      running,
+      queued,
+      ...countSubtree(children, coordinator.isAvailable),
+      syncVersion: receivedVersion,
+      progress: core.progress,
+      children: children.size,
+      profile: work.profileNumber,
+    };
+  }
+}
+
+export function reasonsOf(bits: number): readonly DegradedReason[] {
+  const reasons: DegradedReason[] = [];
+  if ((bits & REASON_CHILDREN) !== 0) reasons.push("children");
+  if ((bits & REASON_UPLINK) !== 0) reasons.push("uplink");
+  return reasons;
+}
+
+function toBits(reasons: readonly DegradedReason[]): number {
+  return (reasons.includes("children") ? REASON_CHILDREN : 0) | (reasons.includes("uplink") ? REASON_UPLINK : 0);
+}
+
+/** What a child claims must not make our own report unreadable. */
+const REPORTED_NODES_MAX = 2 ** 31;
+
+/** Size of a subtree: the node itself and what its children last reported. */
+export function countSubtree(children: Children, isAvailable: boolean): { nodes: number; available: number } {
+  let nodes = 1;
+  let available = isAvailable ? 1 : 0;
+  for (const link of children.all()) {
+    if (link.report === null || link.state === "left") continue;
+    nodes = Math.min(REPORTED_NODES_MAX, nodes + link.report.nodes);
+    if (link.isAttached) available = Math.min(REPORTED_NODES_MAX, available + link.report.available);
+  }
+  return { nodes, available };
+}

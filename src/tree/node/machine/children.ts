@@ -1,0 +1,83 @@
+/** Turns children that are declared with a `machine` into ordinary children with a starter. */
+import { InvalidOptionError } from "../../../base/errors.js";
+import { known } from "../../../base/option-checks.js";
+import { inProcess, type StartableNode } from "../../supervision/in-process.js";
+import { type ChildTemplate, TEMPLATE_OPTIONS } from "../options/child-options.js";
+import type { NodeOptions } from "../options/options.js";
+import type { NodeExtension } from "../node.js";
+import type { InnerStarter, NodeRuntime } from "../runtime.js";
+import { keepLastView } from "./last-views.js";
+import { type MachineChildSpec, type MachineNodeOptions, type MachineTemplate, resolveMachine } from "./options.js";
+
+export type AllNodeOptions = Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions;
+
+type CreateNode = (options: AllNodeOptions) => StartableNode;
+
+const MACHINE_OPTIONS = ["machine", "input", "machineOptions", ...TEMPLATE_OPTIONS.filter((name) => name !== "start")];
+
+export function hasMachine(spec: unknown): spec is MachineTemplate {
+  return typeof spec === "object" && spec !== null && "machine" in spec;
+}
+
+/** Returns the options without anything about machines; the same object if they have none. @throws InvalidOptionError */
+export function withoutMachines(options: AllNodeOptions, create: CreateNode): NodeOptions {
+  const { children, supervision } = options;
+  const hasChild = Array.isArray(children) && children.some(hasMachine);
+  const template = supervision?.template;
+  if (!hasChild && !hasMachine(template) && !hasMachine(options)) return options as NodeOptions;
+  const { machine: _machine, input: _input, machineOptions: _options, ...rest } = options;
+  const convert = (child: unknown, index: number): unknown =>
+    hasMachine(child) ? withStarter(`children[${index}]`, child, create) : child;
+  return {
+    ...rest,
+    ...(hasChild && { children: children.map(convert) }),
+    ...(hasMachine(template) && {
+      supervision: { ...supervision, template: withStarter("supervision.template", template, create) },
+    }),
+  } as NodeOptions;
+}
+
+/** The result keeps the spec's `id`, if it has one. @throws InvalidOptionError */
+export function withStarter(
+  option: string,
+  spec: MachineTemplate & Pick<MachineChildSpec, "input">,
+  create: CreateNode,
+): ChildTemplate {
+  const { machine, input, machineOptions = {}, ...rest } = spec;
+  resolveMachine(`${option}.`, { machine, machineOptions });
+  for (const name of ["start", "args"]) {
+    if (name in rest)
+      throw new InvalidOptionError(`${option}.${name}`, name, "absent where machine is given", "but it is set");
+  }
+  known(option, spec, "id" in spec ? ["id", ...MACHINE_OPTIONS] : MACHINE_OPTIONS);
+  const start: InnerStarter = {
+    start: () => Promise.reject(new InvalidOptionError("start", option, "called only by the child's parent")),
+    within: (parent, link) =>
+      inProcess(({ path, args = input }) => {
+        const node = create({ ...inherited(parent), path, machine, machineOptions, input: args });
+        keepLastView(link, node);
+        return node;
+      }),
+  };
+  return { ...rest, restart: rest.restart ?? "transient", start };
+}
+
+/** Such a child has no options of its own, so it is observed and timed like its parent. */
+function inherited({ core }: NodeRuntime): Omit<AllNodeOptions, "path"> {
+  const { transport, clock, random, treeId, version, heartbeat, failureDetector, commandTimeoutMs } = core.options;
+  const { logger, telemetry, inspect, revealPayloads } = core.options;
+  return {
+    transport,
+    clock,
+    random,
+    treeId,
+    version,
+    heartbeat,
+    failureDetector,
+    commandTimeoutMs,
+    revealPayloads,
+    ...(logger && { logger }),
+    ...(telemetry && { telemetry: telemetry.listeners }),
+    ...(inspect && { inspect }),
+  };
+}

@@ -1,0 +1,299 @@
+/**
+ * The recent steps of a node's machine, and the callers that wait for the next one. The host calls `add`; the built-in
+ * operations call `follow` and `detail`.
+ *
+ * MHI1. A watcher gets every change in order, unless it stops asking or falls behind by more than the backlog holds.
+ * MHI2. Operators get contexts and event data only from a node with `revealPayloads`.
+ */
+import { whenAborted } from "../../../base/async/abort.js";
+import { InvalidOptionError, type MachineErrorCode, PayloadTooLargeError } from "../../../base/errors.js";
+import { textOf } from "../../../base/mishaps.js";
+import { delayOrNone, list, record } from "../../../base/option-checks.js";
+import { sendableText } from "../../protocol/fields.js";
+import { encodePayload } from "../../protocol/payload.js";
+import { describeMachine } from "../../statechart/describe.js";
+import type { PendingTimer, PlainStep } from "../../statechart/plain-actor.js";
+import { asPlainData } from "../../statechart/plain-context.js";
+import { activeStates, type MachineView } from "../../statechart/view.js";
+import type { NodeCore } from "../core/core.js";
+import { fitting, fittingLast } from "../operating/fitting.js";
+import { HandlerError } from "../options/handler-error.js";
+import { Backlog } from "./backlog.js";
+import type {
+  DetailQuestion,
+  FollowAnswer,
+  FollowQuestion,
+  MachineDetail,
+  StepCursor,
+  StepRecord,
+} from "./operations.js";
+import type { ResolvedMachine } from "./options.js";
+
+interface Step extends PlainStep {
+  readonly number: number;
+  readonly atMs: number;
+}
+
+/** How long a watcher may take between an answer and its next question before it counts as gone, in milliseconds. */
+const WATCHER_GAP_MS = 1_000;
+/** Room for what surrounds the views in an answer. */
+const ENVELOPE_BYTES = 128;
+/** The caller passes a whole answer to its reader at once, so it must be well below what a reader may fall behind. */
+const ANSWER_VIEWS_MAX = 256;
+const REVEALED_BYTES_MAX = 16_384;
+const TIMERS_MAX = 100;
+const REMEDY = "select what callers see with machineOptions.publicContext";
+
+const histories = new WeakMap<NodeCore, MachineHistory>();
+
+/** Returns undefined for a node without a machine. */
+export function historyOf(core: NodeCore): MachineHistory | undefined {
+  return histories.get(core);
+}
+
+/** An error that `machineAt` turns into a `MachineError`. */
+export function machineFailure(code: MachineErrorCode, problem: string): HandlerError {
+  return new HandlerError(code, { message: problem, details: sendableText(problem) });
+}
+
+export class MachineHistory {
+  readonly #core: NodeCore;
+  readonly #spec: ResolvedMachine;
+  readonly #timers: () => readonly PendingTimer[];
+  readonly #steps: Step[] = [];
+  readonly #backlog: Backlog<Step>;
+  readonly #waiters = new Set<(step: Step) => void>();
+  /** The watchers that are between an answer and their next question, and until when that question is expected. */
+  readonly #watchers = new Map<string, number>();
+  /** Kept apart from the steps, where ignored events may push it out. */
+  #lastChange: Step | null = null;
+
+  constructor(core: NodeCore, spec: ResolvedMachine, timers: () => readonly PendingTimer[]) {
+    this.#core = core;
+    this.#spec = spec;
+    this.#timers = timers;
+    this.#backlog = new Backlog(core, ({ view }) => this.#bytesOf(view));
+    histories.set(core, this);
+  }
+
+  /** Undefined before the machine has started. */
+  get latest(): PlainStep | undefined {
+    return this.#steps.at(-1);
+  }
+
+  /** Whether no watcher is still expected to fetch the machine's last view. */
+  get isDelivered(): boolean {
+    this.#forgetWatchers();
+    return this.#watchers.size === 0;
+  }
+
+  add(plain: PlainStep): void {
+    const number = (this.#steps.at(-1)?.number ?? 0) + 1;
+    const step = { ...plain, number, atMs: Math.floor(this.#core.options.clock.wallNow()) };
+    const oldest = this.#steps.push(step) > this.#spec.historyMax ? this.#steps.shift() : undefined;
+    if (oldest?.isChange === true) this.#backlog.offer(oldest); // MHI1
+    if (!step.isChange) return;
+    this.#lastChange = step;
+    for (const waiter of this.#waiters) waiter(step);
+  }
+
+  /** The view as callers get it. `note` begins the error's message. @throws HandlerError MACHINE_VIEW_NOT_SENDABLE */
+  sendable({ view }: PlainStep, note = ""): MachineView {
+    const copy = this.#copy(view);
+    if (!(copy instanceof Error)) return copy;
+    throw machineFailure("MACHINE_VIEW_NOT_SENDABLE", `${note}its view cannot be sent (${copy.message}); ${REMEDY}`);
+  }
+
+  /** Returns the error for an event that makes the view unsendable. If it was unsendable before, the event is not the cause. */
+  rejectionOf(type: string, after: MachineView, before: MachineView): HandlerError | null {
+    if (after.context === before.context && after.status === "active") return null;
+    const problem = this.#copy(after);
+    if (!(problem instanceof Error) || this.#copy(before) instanceof Error) return null;
+    return machineFailure(
+      problem instanceof PayloadTooLargeError ? "ACTOR_TOO_LARGE" : "ACTOR_NOT_STORABLE",
+      `the event ${type} was rejected, because the view after it cannot be sent (${problem.message}); ${REMEDY}`,
+    );
+  }
+
+  /** Answers with the changes after the cursor, and waits for one if there is none. @throws InvalidOptionError */
+  async follow(question: FollowQuestion, signal: AbortSignal): Promise<FollowAnswer> {
+    const { watcher, states, waitMs } = checked(question);
+    this.#assertStates(states ?? []);
+    const isWanted = ({ view }: Step): boolean => states === undefined || view.status === "done" || isIn(view, states);
+    const after = this.#positionOf(question);
+    this.#forgetWatchers();
+    this.#watchers.delete(watcher);
+    const seen = this.#lastChange?.number ?? 0;
+    const isWatch = states === undefined && watcher !== "";
+    const found = this.#changesAfter(after).find(isWanted);
+    // A wait for a state sees each change as it happens.
+    if (isWatch) this.#backlog.expect(watcher, after, waitMs);
+    else this.#backlog.forget(watcher);
+    const first = found ?? (await this.#nextChange(isWanted, waitMs, signal));
+    const answer =
+      first === null
+        ? { boot: this.#core.boot, after: Math.max(after, seen), views: [] }
+        : this.#answer(first, isWatch);
+    const asksAgain = first === null ? watcher !== "" : isWatch && answer.views.at(-1)?.status === "active";
+    if (asksAgain && !signal.aborted) this.#watchers.set(watcher, this.#core.now() + WATCHER_GAP_MS);
+    // The answer may be lost, so its changes stay until the next question.
+    if (asksAgain && !signal.aborted) this.#backlog.expect(watcher, after, 0);
+    else this.#backlog.forget(watcher);
+    return answer;
+  }
+
+  /** @throws InvalidOptionError */
+  detail(question: DetailQuestion): MachineDetail {
+    const { boot, options } = this.#core;
+    const { machine } = this.#spec;
+    const isKnown = record("input", question).boot === boot;
+    const latest = this.#steps.at(-1);
+    const brief = {
+      id: machine.id,
+      boot,
+      atMs: Math.floor(options.clock.wallNow()),
+      revealsPayloads: options.revealPayloads,
+      current: latest === undefined ? null : this.#record(latest),
+    };
+    if (question.isBrief === true) return { ...brief, chart: null, steps: [], timers: [] };
+    const steps = this.#steps.filter(({ number }) => !isKnown || number > question.after);
+    const records = steps.map((step) => this.#record(step));
+    return {
+      ...brief,
+      chart: isKnown ? null : describeMachine(machine),
+      steps: fittingLast(records, this.#roomBytes / 4),
+      timers: fitting(this.#timers().slice(0, TIMERS_MAX), this.#roomBytes / 8),
+    };
+  }
+
+  get #roomBytes(): number {
+    return this.#core.maxBodyBytes() - ENVELOPE_BYTES;
+  }
+
+  /** Returns the view as callers get it, or why it cannot be sent. */
+  #copy(view: MachineView): MachineView | Error {
+    try {
+      const copy = asPlainData({ ...view, context: this.#publicContext(view) }) as MachineView;
+      const { length } = encodePayload(copy, "view");
+      return length > this.#roomBytes ? new PayloadTooLargeError(length, this.#roomBytes) : copy;
+    } catch (error) {
+      return error instanceof Error ? error : new Error(textOf(error));
+    }
+  }
+
+  /** A view that cannot be sent counts as one that fills a message. */
+  #bytesOf(view: MachineView): number {
+    const copy = this.#copy(view);
+    return copy instanceof Error ? this.#roomBytes : encodePayload(copy, "view").length;
+  }
+
+  /** A wait for a misspelled state would never end. */
+  #assertStates(paths: readonly string[]): void {
+    const { states } = describeMachine(this.#spec.machine);
+    const unknown = paths.find((path) => !states.some((state) => state.path === path));
+    if (unknown !== undefined)
+      throw machineFailure("MACHINE_STATE_UNKNOWN", `it has no state ${JSON.stringify(unknown)}`);
+  }
+
+  /** A new caller begins with the current view. One that followed an earlier incarnation gets all of this one. */
+  #positionOf({ boot, after }: StepCursor): number {
+    if (boot === this.#core.boot) return after;
+    return boot === "" ? (this.#lastChange?.number ?? 1) - 1 : 0;
+  }
+
+  #changesAfter(after: number): Step[] {
+    const changes = [...this.#backlog.changes, ...this.#steps].filter(
+      ({ number, isChange }) => isChange && number > after,
+    );
+    const last = this.#lastChange;
+    return changes.length === 0 && last !== null && last.number > after ? [last] : changes;
+  }
+
+  /** Resolves with null when the time is over, the caller has gone or the node has ended. */
+  #nextChange(isWanted: (step: Step) => boolean, waitMs: number, signal: AbortSignal): Promise<Step | null> {
+    if (signal.aborted) return Promise.resolve(null);
+    return new Promise((resolve) => {
+      const end = (step: Step | null): void => {
+        this.#waiters.delete(waiter);
+        cancelTimer();
+        unsubscribe();
+        resolve(step);
+      };
+      const waiter = (step: Step): void => (isWanted(step) ? end(step) : undefined);
+      const cancelTimer = this.#core.wait(() => end(null), waitMs);
+      const unsubscribe = whenAborted(signal, () => end(null));
+      this.#waiters.add(waiter);
+    });
+  }
+
+  /** With `hasFollowing`, later changes are added while they fit into one message (MHI1). */
+  #answer(first: Step, hasFollowing: boolean): FollowAnswer {
+    const { boot } = this.#core;
+    const views: MachineView[] = [];
+    let after = first.number;
+    let roomBytes = this.#roomBytes;
+    for (const step of [first, ...(hasFollowing ? this.#changesAfter(first.number) : [])]) {
+      const view = this.sendable(step);
+      roomBytes -= encodePayload(view, "view").length;
+      if (roomBytes < 0 || views.length === ANSWER_VIEWS_MAX) break;
+      views.push(view);
+      after = step.number;
+    }
+    return { boot, after, views };
+  }
+
+  #forgetWatchers(): void {
+    const nowMs = this.#core.now();
+    for (const [watcher, untilMs] of this.#watchers) if (untilMs <= nowMs) this.#watchers.delete(watcher);
+  }
+
+  #publicContext({ context }: MachineView): unknown {
+    const { publicContext } = this.#spec;
+    return publicContext === null ? context : publicContext(context);
+  }
+
+  #record({ number, atMs, event, view }: Step): StepRecord {
+    const { type, ...data } = event;
+    const { value, status, error } = view;
+    const step = {
+      number,
+      atMs,
+      type: sendableText(type),
+      value,
+      status,
+      ...(error && { error: sendableText(error) }),
+    };
+    if (!this.#core.options.revealPayloads) return step; // MHI2
+    const maxBytes = Math.min(REVEALED_BYTES_MAX, this.#roomBytes / 16);
+    return {
+      ...step,
+      ...(Object.keys(data).length > 0 && { data: ifSmall(() => data, maxBytes) }),
+      context: ifSmall(() => this.#publicContext(view), maxBytes),
+    };
+  }
+}
+
+function isIn({ value, status }: MachineView, states: readonly string[]): boolean {
+  const active = activeStates(value);
+  return status === "active" && states.every((path) => active.includes(path));
+}
+
+/** Returns undefined for a value that is too large or cannot be sent. */
+function ifSmall(read: () => unknown, maxBytes: number): unknown {
+  try {
+    const value = asPlainData(read());
+    return encodePayload(value, "value").length <= maxBytes ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function checked(question: FollowQuestion): FollowQuestion {
+  const { boot, after, watcher, states = [], waitMs } = record("input", question);
+  const hasStrings = [boot, watcher, ...list("states", states)].every((each) => typeof each === "string");
+  if (!hasStrings || !Number.isSafeInteger(after)) {
+    throw new InvalidOptionError("input", question, "{ boot, after, watcher, waitMs }");
+  }
+  delayOrNone("waitMs", waitMs);
+  return question;
+}

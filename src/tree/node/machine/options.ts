@@ -1,0 +1,106 @@
+/** The options with which a node or a child is given a user's machine, and their checks. */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+import type { AnyStateMachine, ContextFrom, InputFrom } from "xstate";
+import { callable, flag, known, positiveInteger, record } from "../../../base/option-checks.js";
+import { assertSupportedMachine } from "../../statechart/xstate-version.js";
+import { checkSystemId } from "../../statechart/system-ids.js";
+import type { ChildSpec, ChildTemplate, SupervisionOptions } from "../options/child-options.js";
+import { assertSchema } from "../options/commands.js";
+
+/** How a node runs its machine. */
+export interface MachineOptions<Machine extends AnyStateMachine = AnyStateMachine> {
+  /** A Standard Schema for events from callers. The machine receives the schema's output. @default any event */
+  readonly events?: StandardSchemaV1;
+  /** Selects what callers see as `context`. Use it if the context holds values that cannot be sent. @default all of it */
+  readonly publicContext?: (context: ContextFrom<Machine>) => unknown;
+  /** The most microsteps for one event, unless a machine sets `options.maxIterations`. @default 10_000 */
+  readonly maxIterations?: number;
+  /** The most events that the machine and its actors may send each other without a pause. More is a crash. @default 100_000 */
+  readonly maxChainedEvents?: number;
+  /**
+   * Whether the actions for a caller's event run after all guards and assigns of the step, so that a rejected event runs
+   * none. With false they run in between, as in XState. @default true, unless the context holds a function or an object
+   * such as a socket
+   */
+  readonly deferActions?: boolean;
+  /** The id under which the machine's children find it with `system.get`. @default none */
+  readonly systemId?: string;
+  /** How many recent steps the node keeps for watchers and the dashboard. @default 100 */
+  readonly historyMax?: number;
+}
+
+/** A child that runs a machine in its parent's process. Its `restart` defaults to `"transient"`. */
+export interface MachineChildSpec extends MachineTemplate {
+  /** The last token of its path. */
+  readonly id: string;
+  /** The machine's input at each start. */
+  readonly input?: unknown;
+}
+
+/** A template for children that run a machine. The `args` of `startChild` are the machine's input. */
+export interface MachineTemplate extends Omit<ChildTemplate, "start"> {
+  readonly machine: AnyStateMachine;
+  readonly machineOptions?: MachineOptions;
+}
+
+/** The options of `createNode` that concern users' machines. */
+export interface MachineNodeOptions<Machine extends AnyStateMachine = AnyStateMachine> {
+  /**
+   * An XState machine that starts when the node is first ready and stops with the node. An unhandled error fails the node,
+   * and a final state stops it. Reach it with `machineAt`. @default none
+   */
+  readonly machine?: Machine;
+  /** The machine's input at each start. */
+  readonly input?: InputFrom<Machine>;
+  /** How the node runs `machine`: the validation of events, the visible context and limits. */
+  readonly machineOptions?: MachineOptions<Machine>;
+  /** The children, in the order of their start. @default none */
+  readonly children?: readonly (ChildSpec | MachineChildSpec)[];
+  /** How the children that this node starts are restarted. */
+  readonly supervision?: Omit<SupervisionOptions, "template"> & { readonly template?: ChildTemplate | MachineTemplate };
+}
+
+export interface ResolvedMachine {
+  readonly machine: AnyStateMachine;
+  readonly input: unknown;
+  readonly events: StandardSchemaV1 | null;
+  readonly publicContext: ((context: unknown) => unknown) | null;
+  readonly maxIterations: number;
+  readonly maxChainedEvents: number;
+  readonly deferActions: boolean | null;
+  readonly systemId: string | undefined;
+  readonly historyMax: number;
+}
+
+type Given = Pick<MachineNodeOptions, "machine" | "input" | "machineOptions">;
+
+/** Returns null if there is no machine. `prefix` comes before option names in messages. @throws InvalidOptionError */
+export function resolveMachine(prefix: string, { machine, input, machineOptions }: Given): ResolvedMachine | null {
+  if (machine === undefined && input === undefined && machineOptions === undefined) return null;
+  assertSupportedMachine(`${prefix}machine`, machine);
+  const option = `${prefix}machineOptions`;
+  const options = record(option, machineOptions === undefined ? {} : machineOptions);
+  known(option, options, [
+    "events",
+    "publicContext",
+    "maxIterations",
+    "maxChainedEvents",
+    "deferActions",
+    "systemId",
+    "historyMax",
+  ]);
+  const { events, publicContext, deferActions, systemId } = options;
+  const { maxIterations = 10_000, maxChainedEvents = 100_000, historyMax = 100 } = options;
+  if (events !== undefined) assertSchema(`${option}.events`, events);
+  return {
+    machine,
+    input,
+    events: events ?? null,
+    publicContext: publicContext === undefined ? null : callable(`${option}.publicContext`, publicContext),
+    maxIterations: positiveInteger(`${option}.maxIterations`, maxIterations),
+    maxChainedEvents: positiveInteger(`${option}.maxChainedEvents`, maxChainedEvents),
+    deferActions: deferActions === undefined ? null : flag(`${option}.deferActions`, deferActions),
+    systemId: systemId === undefined ? undefined : checkSystemId(`${option}.systemId`, systemId),
+    historyMax: positiveInteger(`${option}.historyMax`, historyMax),
+  };
+}

@@ -1,0 +1,99 @@
+/** One node in detail, read from its parts when somebody asks. */
+import { formatEpoch } from "../../../../machines/node/epoch.js";
+import type { CallEntry } from "../../calls/call-entry.js";
+import { sendableText } from "../../protocol/fields.js";
+import { encodePayload } from "../../protocol/payload.js";
+import type { ChildLink } from "../children/child-link.js";
+import { describeHandlers } from "../handlers/prepared-handlers.js";
+import { isBuiltIn } from "../routing/built-in-lane.js";
+import { whyNot } from "./actions.js";
+import { fitting, fittingLast } from "./fitting.js";
+import type { CallUnderWay, ChildDetail, NodeDetail } from "./node-operations.js";
+import type { OperatedNode } from "./operated-node.js";
+
+const CHILDREN_MAX = 200;
+const CALLS_MAX = 50;
+
+type Lists = "children" | "calls" | "operations" | "events";
+
+export function detailOf(node: OperatedNode): NodeDetail {
+  const { core, children, work } = node;
+  const operations = describeHandlers(work.executor.handlers);
+  const totals = { children: children.size, operations: operations.length, running: 0, queued: 0, sent: 0, unsent: 0 };
+  const calls = [...callsHere(node), ...callsElsewhere(node)].filter(({ state }) => ++totals[state] <= CALLS_MAX);
+  const refusals = core.routeRefusals && {
+    routeRefusals: fittingLast([...core.routeRefusals.values()], core.maxBodyBytes() / 5),
+  };
+  const bare = { ...conditionOf(node), ...refusals, totals, children: [], calls: [], operations: [], events: [] };
+  const shareBytes = (core.maxBodyBytes() - encodePayload(bare, "result").length) / 4;
+  return {
+    ...bare,
+    children: fitting(childrenOf(node), shareBytes),
+    calls: fitting(calls, shareBytes),
+    operations: fitting(operations, shareBytes),
+    events: fittingLast(core.lastEvents ?? [], shareBytes),
+  };
+}
+
+function conditionOf(node: OperatedNode): Omit<NodeDetail, Lists | "totals"> {
+  const { core, coordinator, work } = node;
+  const { clock, version, concurrency, supervision } = core.options;
+  const { state, reasons, failure } = coordinator;
+  return {
+    path: core.path,
+    state,
+    reasons,
+    failure: failure && sendableText(failure),
+    epoch: formatEpoch(core.epoch),
+    version,
+    atMs: Math.floor(clock.wallNow()),
+    enteredAtMs: Math.floor(clock.wallNow() - coordinator.inStateMs),
+    draining: work.executor.isDraining,
+    hold: work.executor.hold,
+    concurrency: concurrency === Infinity ? null : concurrency,
+    pool: node.pool !== undefined,
+    strategy: supervision.strategy,
+    whyNot: whyNot(node),
+  };
+}
+
+function childrenOf(node: OperatedNode): ChildDetail[] {
+  const links = [...node.children.all()].toSorted((a, b) => Number(a.state === "alive") - Number(b.state === "alive"));
+  return links.slice(0, CHILDREN_MAX).map((link) => childOf(node, link));
+}
+
+function childOf({ owned, operations }: OperatedNode, link: ChildLink): ChildDetail {
+  const child = { path: link.path, link: link.state, critical: link.critical, problem: sendableText(link.absence) };
+  if (!owned.has(link.id)) return { ...child, supervision: null };
+  const { state, restart, generation, restartsLeft } = operations.info(link.id);
+  return { ...child, supervision: { state, restart, generation, restartsLeft } };
+}
+
+function callsHere({ core, work }: OperatedNode): CallUnderWay[] {
+  return [...work.executor.underWay, ...work.requesting.underWay].map((call) => ({
+    id: call.id,
+    name: call.name,
+    state: call.state === "running" ? "running" : "queued",
+    peer: (call.origin === null ? core.commander : call.origin.caller) ?? "",
+    remainingMs: Math.round(call.remainingMs()),
+  }));
+}
+
+function* callsElsewhere({ core, children, work }: OperatedNode): Iterable<CallUnderWay> {
+  const nowMs = core.now();
+  for (const entry of work.requests.calls.underWay) {
+    if (!isBuiltIn(entry.call.content.name)) yield outgoing(entry, entry.call.target || (core.parentPath ?? ""), nowMs);
+  }
+  for (const link of children.all()) {
+    for (const { call } of link.pool?.waiting ?? []) yield outgoing({ call, state: "queued" }, link.path, nowMs);
+    for (const entry of link.pending > 0 ? link.calls.underWay : []) {
+      yield outgoing(entry, entry.call.target === "" ? link.path : `${link.path}.${entry.call.target}`, nowMs);
+    }
+  }
+}
+
+function outgoing({ call, state }: Pick<CallEntry, "call" | "state">, peer: string, nowMs: number): CallUnderWay {
+  const { name, deadlineAtMs } = call.content;
+  const remainingMs = Math.max(0, Math.round(deadlineAtMs - nowMs));
+  return { id: call.id, name, state: state === "queued" ? "unsent" : "sent", peer, remainingMs };
+}

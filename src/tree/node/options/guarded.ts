@@ -1,0 +1,39 @@
+/**
+ * What users give a node to be called all the time, made such that it can harm nobody: the node works, and ends, as if
+ * nothing had happened, and a warning of the process tells what did.
+ */
+import type { InspectionEvent } from "xstate";
+import { callUser, surfaceOnce } from "../../../base/mishaps.js";
+import type { Random } from "../../../base/time/clock.js";
+import type { Inspect, Logger } from "./options.js";
+
+export function guardedLogger(logger: Logger): Logger {
+  const complain = surfaceOnce("a node's logger fails");
+  const guarded =
+    (level: keyof Logger) =>
+    (fields: object, message: string): void =>
+      callUser(() => logger[level](fields, message), null, complain);
+  return { debug: guarded("debug"), info: guarded("info"), warn: guarded("warn"), error: guarded("error") };
+}
+
+export function guardedInspect(inspect: Inspect): (event: InspectionEvent) => void {
+  const tell = (event: InspectionEvent): unknown =>
+    typeof inspect === "function" ? inspect(event) : inspect.next?.(event);
+  const complain = surfaceOnce("a node's inspector fails");
+  return (event) => callUser(tell, event, complain);
+}
+
+/** Whatever it gives, ids and delays are made of numbers from 0 to 1. */
+export function guardedRandom(random: Random): Random {
+  if (random === Math.random) return random;
+  const complain = surfaceOnce("a node's source of randomness fails");
+  return () => {
+    try {
+      const given = random();
+      if (given >= 0 && given < 1) return given;
+    } catch (thrown) {
+      complain(thrown);
+    }
+    return Math.random();
+  };
+}

@@ -1,0 +1,197 @@
+/** A node's options: what users may give, what they get otherwise, and the rules between them. */
+import type { InspectionEvent, Observer } from "xstate";
+import type { BackoffOptions } from "../../../../machines/supervision/backoff.js";
+import type { DetectorOptions } from "../../../../machines/node/failure-detector.js";
+import type { HeartbeatOptions } from "../../../../machines/node/heartbeat-interval.js";
+import type { Threshold, Thresholds } from "../../../../machines/node/thresholds.js";
+import type { Clock, Random } from "../../../base/time/clock.js";
+import type { Transport } from "../../transport/transport.js";
+import type { ChildSpec, ResolvedChildSpec, ResolvedSupervision, SupervisionOptions } from "./child-options.js";
+import type { Commands } from "./commands.js";
+import type { Instruments } from "./instruments.js";
+
+/** What a node does with accepted work while it has no parent. */
+export type OrphanPolicy =
+  /** Goes on and announces itself until a parent answers. */
+  | "continue"
+  /** Starts no further handler until a parent answers. */
+  | "pause"
+  /** Stops itself once the parent is declared dead or left. */
+  | "stop";
+
+/** What a node does once it has FAILED and cleaned up. */
+export type FailurePolicy = "recover" | "end";
+
+/** Gives a root its epoch, so that clocks do not matter. */
+export interface EpochStore {
+  /** A number above every number given before for this path, and at least `atLeast`. */
+  next(path: string, atLeast: number): Promise<number> | number;
+  /**
+   * Whether an election gives the numbers, as with `hosting`. Then the root with the higher one always stays: many takeovers
+   * in a short time are no fight, which children would end by keeping the older root. @default false
+   */
+  readonly isElected?: boolean;
+}
+
+/** What a logger must have; a pino logger or child fits. */
+export interface Logger {
+  debug(fields: object, message: string): void;
+  info(fields: object, message: string): void;
+  warn(fields: object, message: string): void;
+  error(fields: object, message: string): void;
+}
+
+/** A call between two branches of the tree, as a node sees it that it passes. */
+export interface PassingCall {
+  /**
+   * The node that calls, by its path from the root, as the parents on the way know it; null when one of them cannot tell. Any node can
+   * hide behind that: a rule that forbids some callers has to forbid null, too.
+   */
+  readonly caller: string | null;
+  /** The node that is called, from the root. */
+  readonly path: string;
+  /** The command. */
+  readonly name: string;
+}
+
+export type Inspect = ((event: InspectionEvent) => void) | Observer<InspectionEvent>;
+
+export interface NodeOptions {
+  /** Where the node stands: `shop` is a root, `shop.orders` a child of it. */
+  readonly path: string;
+  /** Carries the node's messages, such as `memoryTransport()` or the result of `connectNats`. */
+  readonly transport: Transport;
+  /**
+   * Children declared in advance, in the order in which they are started; READY waits for them. Those with a `start` are
+   * supervised, the others are started by somebody else. Further ones may join, see `acceptJoining`. @default []
+   */
+  readonly children?: readonly ChildSpec[];
+  /** How children with a `start` are supervised. @default one_for_one, at most 3 restarts of one child in 30 s */
+  readonly supervision?: SupervisionOptions;
+  /** Whether children that are not listed may join by announcing themselves. @default true */
+  readonly acceptJoining?: boolean;
+  /** Most children, listed and joined. Joined ones that are gone make room for others. @default 10_000 */
+  readonly childrenMax?: number;
+  /**
+   * How long a joined child that vanished without a graceful leave counts as missing, in milliseconds. Then it is
+   * forgotten, and joins as a new child if it comes back. @default 300_000
+   */
+  readonly forgetJoinedAfterMs?: number;
+  /** Most clients that a root has at one time; 0 refuses all. @default 10_000 */
+  readonly clientsMax?: number;
+  /** Which release of your program this is, up to 64 characters: `tree` shows it. @default "" */
+  readonly version?: string;
+  /** Handlers of commands by name. @default {} */
+  readonly commands?: Commands;
+  /** Handlers of requests that nodes below ask upward, by name. @default {} */
+  readonly requests?: Commands;
+  /**
+   * Whether a call of another branch may pass this node, to itself or to a node below it, and one from below to another branch.
+   * Calls of ancestors, and requests of nodes, are not asked for; a root is asked for all that a client calls or requests.
+   * A rule that throws lets nothing pass. @default everything may pass
+   */
+  readonly authorize?: (call: PassingCall) => boolean;
+  /**
+   * How long an answer of `authorize` may stand for later calls of the same caller, path and name, milliseconds. Set it to let
+   * calls to direct pools bypass this node. Without it, every call that `authorize` applies to goes through the tree.
+   */
+  readonly authorizeCacheMs?: number;
+  /** Most callers that have a direct session with this node; further ones call it through the tree. @default 10_000 */
+  readonly directSessionsMax?: number;
+  /** Tells deployments apart that share a tree name by accident: nodes of another tree id are ignored. @default the transport's tree */
+  readonly treeId?: string;
+  /** When missing children degrade or fail the node; joined ones degrade it at most. @default { degraded: { count: 1 }, failed: { fraction: 1 } } */
+  readonly thresholds?: { readonly degraded?: Threshold; readonly failed?: Threshold };
+  /** Longest stay in CONNECTING, milliseconds. @default 10_000 */
+  readonly initTimeoutMs?: number;
+  /** Longest stay in DEGRADED before FAILED, unless only joined children are missing, milliseconds; null for no limit. @default null */
+  readonly recoveryTimeoutMs?: number | null;
+  /** Longest stay in FAILED, milliseconds. @default 5_000 */
+  readonly cleanupTimeoutMs?: number;
+  /** Deadline of commands and requests that give none, milliseconds. @default 30_000 */
+  readonly commandTimeoutMs?: number;
+  /** Calls that one call may lead to, each made through the context of the one before; more are taken for a loop. @default 32 */
+  readonly hopsMax?: number;
+  /**
+   * Deadline of `stop` and `shutdownTree` when none is given, and of accepted work when a node FAILED and ends, milliseconds.
+   * @default 10_000
+   */
+  readonly shutdownTimeoutMs?: number;
+  /** Delays between attempts to coordinate again after FAILED. @default { baseMs: 200, maxMs: 30_000 } */
+  readonly backoff?: Partial<BackoffOptions>;
+  /**
+   * How soon silence means death; give all nodes of a tree the same. "patient": after 10 s, and stalls of 6 s are forgiven. "fast":
+   * within 3 s, and stalls of 1 s are forgiven. It sets the defaults of `heartbeat` and `failureDetector`. @default "patient"
+   */
+  readonly detection?: "patient" | "fast";
+  /**
+   * Bounds of the adaptive heartbeat interval. Between nodes that share the memory transport of one thread it is 60 × `maxMs`
+   * while there is nothing to tell. @default { minMs: 500, maxMs: 2_000 }
+   */
+  readonly heartbeat?: Partial<HeartbeatOptions>;
+  /** When silence is suspect, and when it is death. @default { pauseMs: 1_000, deadMs: 10_000 } */
+  readonly failureDetector?: Partial<DetectorOptions>;
+  /**
+   * How long a child's older process may go on when a newer one has taken its path, milliseconds: it finishes what it began,
+   * gets nothing new, and leaves. 0 ends it at once: for handlers that use `context.epoch` as fencing token. @default 30_000
+   */
+  readonly handoverMs?: number;
+  /** After FAILED: try again after a backoff, or end. A child that its parent starts always ends. @default "recover" */
+  readonly onFailed?: FailurePolicy;
+  /** What happens to accepted work while there is no parent. @default "continue" */
+  readonly onOrphaned?: OrphanPolicy;
+  /** Handlers that run at once, commands and requests each. @default 256 */
+  readonly concurrency?: number;
+  /** Calls that wait for a handler; beyond that they are answered "overloaded". @default 1_024 */
+  readonly queueMax?: number;
+  /**
+   * Calls to one child (or to the parent) that wait for it or for its credit. Behind them wait as many idempotent ones, and as
+   * many for each target that it refused and that are sent again; what is beyond is refused at once. @default 4_096
+   */
+  readonly linkQueueMax?: number;
+  /** Outcomes kept to answer duplicates, at most; at least the latest half of them is kept. @default 10_000 */
+  readonly outcomesMax?: number;
+  /** Bytes of results kept to answer duplicates, as for `outcomesMax`. @default 16_777_216 */
+  readonly outcomesMaxBytes?: number;
+  /** Where a root takes its epoch from. @default the wall clock, raised above any epoch that its children have seen */
+  readonly epochStore?: EpochStore;
+  /**
+   * Structured logs with stable event names; a pino child fits. Errors of handlers, starts and listeners come with their
+   * stack, as `err`. One that throws is told of in a warning of the process, and harms nobody. @default silent
+   */
+  readonly logger?: Logger;
+  /** Passed to XState: `inspect` of @statelyai/inspect shows the node in Stately's inspector. */
+  readonly inspect?: Inspect;
+  /**
+   * A user who may view this node in the dashboard or the inspector may also read the small inputs and results that pass it,
+   * those of other nodes' calls included. @default false
+   */
+  readonly revealPayloads?: boolean;
+  /** The source of time and timers, which tests replace with a virtual clock. @default the process's clock */
+  readonly clock?: Clock;
+  /** The source of random numbers for ids and jitter, which tests replace with a seeded one. @default Math.random */
+  readonly random?: Random;
+}
+
+/** The options that are null when they are not given. */
+type WithoutDefault = "authorize" | "authorizeCacheMs" | "epochStore" | "logger" | "inspect";
+
+type Completed = Required<Omit<NodeOptions, "path" | "detection" | "children" | "supervision" | WithoutDefault>>;
+
+/** What nodes that are made alike have in common. */
+export interface ResolvedNodeOptions extends Completed {
+  readonly children: readonly ResolvedChildSpec[];
+  readonly supervision: ResolvedSupervision;
+  readonly authorize: ((call: PassingCall) => boolean) | null;
+  readonly authorizeCacheMs: number | null;
+  readonly thresholds: Thresholds;
+  readonly backoff: BackoffOptions;
+  readonly heartbeat: HeartbeatOptions;
+  readonly failureDetector: DetectorOptions;
+  /** The interval of beats between nodes of one thread, milliseconds. */
+  readonly localIntervalMs: number;
+  readonly epochStore: EpochStore | null;
+  readonly logger: Logger | null;
+  readonly telemetry: Instruments | null;
+  readonly inspect: Inspect | null;
+}

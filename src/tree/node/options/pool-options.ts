@@ -1,0 +1,103 @@
+/** What users declare of a pool, and how a call names its key. */
+import type { SpareOptions } from "../../../../machines/pools/sparing.js";
+import { InvalidOptionError } from "../../../base/errors.js";
+import {
+  atLeast,
+  boundedText,
+  delay,
+  flag,
+  known,
+  oneOf,
+  positiveInteger,
+  record,
+} from "../../../base/option-checks.js";
+import type { Meta } from "../../protocol/messages.js";
+import { POOL_DEFAULTS } from "./defaults.js";
+
+export interface PoolOptions {
+  /** Ready members that make the pool ready. With fewer it is DEGRADED, and those that are there still serve. @default 1 */
+  readonly membersMin?: number;
+  /** Most members; a further one waits until a place is free. Leave room for the new ones of a deploy. @default 1_000 */
+  readonly membersMax?: number;
+  /** While no member is ready, a call waits for one until its deadline, or is refused with `NO_MEMBERS`. @default "wait" */
+  readonly whenEmpty?: "wait" | "refuse";
+  /** With "one", one member gets all calls, and the others stand by until it has drained, left or died. @default "all" */
+  readonly serving?: "all" | "one";
+  /**
+   * Unanswered calls that one member is given; further ones wait in the pool for whichever member is free first. Urgent calls
+   * and calls with a `key` do not wait. @default no limit
+   */
+  readonly callsPerMemberMax?: number;
+  /** When a member that keeps failing gets no calls for a while; false for never. @default { afterFailures: 5, forMs: 10_000 } */
+  readonly spare?: Partial<SpareOptions> | false;
+  /**
+   * Lets clients and nodes call the members without passing the tree, once the tree has authorized them. Load, order and
+   * `spare` are then per caller. It cannot be combined with `serving: "one"` or `callsPerMemberMax`. @default false
+   */
+  readonly direct?: boolean;
+  /**
+   * How long the tree's permission to call a direct pool lasts, milliseconds. Callers renew it after a third of this time, so
+   * they outlast an absent root for at least two thirds of it. @default 60_000
+   */
+  readonly ticketMs?: number;
+}
+
+export interface ResolvedPoolOptions extends Required<Omit<PoolOptions, "spare">> {
+  readonly spare: SpareOptions | null;
+}
+
+/** @throws InvalidOptionError */
+export function resolvePoolOptions(options: PoolOptions): ResolvedPoolOptions {
+  const usual = POOL_DEFAULTS;
+  known("options", record("options", options), Object.keys(usual));
+  const { membersMin = usual.membersMin, membersMax = usual.membersMax, spare = {} } = options;
+  const { callsPerMemberMax: callsMax = usual.callsPerMemberMax } = options;
+  positiveInteger("membersMin", membersMin);
+  atLeast("membersMax", positiveInteger("membersMax", membersMax), "membersMin", membersMin);
+  return {
+    membersMin,
+    membersMax,
+    whenEmpty: oneOf("whenEmpty", options.whenEmpty ?? usual.whenEmpty, ["wait", "refuse"]),
+    serving: oneOf("serving", options.serving ?? usual.serving, ["all", "one"]),
+    callsPerMemberMax: callsMax === Infinity ? callsMax : positiveInteger("callsPerMemberMax", callsMax),
+    spare: spare === false ? null : resolveSpare(spare),
+    direct: resolveDirect(options),
+    ticketMs: delay("ticketMs", options.ticketMs ?? usual.ticketMs),
+  };
+}
+
+function resolveDirect({ direct = POOL_DEFAULTS.direct, serving, callsPerMemberMax, ticketMs }: PoolOptions): boolean {
+  if (!flag("direct", direct)) {
+    if (ticketMs !== undefined) throw new InvalidOptionError("ticketMs", ticketMs, "given only with direct: true");
+    return false;
+  }
+  const why = "with direct: true, where each caller chooses members by itself";
+  if (serving === "one") throw new InvalidOptionError("serving", serving, `"all" ${why}`);
+  if (callsPerMemberMax !== undefined && callsPerMemberMax !== Infinity) {
+    throw new InvalidOptionError("callsPerMemberMax", callsPerMemberMax, `left out ${why}`);
+  }
+  return true;
+}
+
+function resolveSpare(spare: Partial<SpareOptions>): SpareOptions {
+  known("spare", record("spare", spare), Object.keys(POOL_DEFAULTS.spare));
+  const { afterFailures = POOL_DEFAULTS.spare.afterFailures, forMs = POOL_DEFAULTS.spare.forMs } = spare;
+  return { afterFailures: positiveInteger("spare.afterFailures", afterFailures), forMs: delay("spare.forMs", forMs) };
+}
+
+/** A call's `key` travels as this header, which relays of any version pass on. */
+export const KEY_HEADER = "pool-key";
+const KEY_LENGTH_MAX = 256;
+
+/** @throws InvalidOptionError */
+export function withKey(meta: Meta | null, key: string): Meta {
+  boundedText("key", key, KEY_LENGTH_MAX);
+  return { ...record("meta", meta ?? {}), [KEY_HEADER]: key };
+}
+
+/** A key is meant for one pool: the calls that a handler makes do not inherit it. */
+export function withoutKey(meta: Meta | null): Meta | null {
+  if (meta?.[KEY_HEADER] === undefined) return meta;
+  const others = Object.entries(meta).filter(([name]) => name !== KEY_HEADER);
+  return others.length === 0 ? null : Object.fromEntries(others);
+}

@@ -1,0 +1,300 @@
+/**
+ * The children that a node starts itself: brings together what the links see, what the supervisor decides and what the
+ * starters do.
+ */
+import { formatEpoch } from "../../../../machines/node/epoch.js";
+import type { LinkState } from "../../../../machines/node/link.js";
+import type {
+  FailureDirective,
+  SupervisedExit,
+  SupervisedFailure,
+  SupervisionDecision,
+} from "../../../../machines/supervision/supervision.js";
+import { textOf, toError } from "../../../base/mishaps.js";
+import { Supervision, type SupervisionPort } from "../../supervision/supervision.js";
+import type { ChildLink } from "../children/child-link.js";
+import type { Children } from "../children/children.js";
+import type { NodeCore } from "../core/core.js";
+import type { Fault, SupervisionEvent } from "../core/events.js";
+import type { OwnedChildSpec, ResolvedChildSpec, ResolvedOwnership } from "../options/child-options.js";
+import { directiveFor } from "./directive.js";
+import { ProgressWatch } from "./progress-watch.js";
+import type { Starter } from "../../supervision/starter.js";
+
+export interface OwnedChildrenPort {
+  readonly core: NodeCore;
+  readonly children: Children;
+  /** The node can go on no longer: its restarts are used up, or a failure was escalated. */
+  fail(reason: string, fault: Fault): void;
+  /** The node's work is done: significant children have ended. */
+  shutDown(timeoutMs: number, why: string): void;
+  /** Something was decided about a child; its link, if there is one. */
+  decided(link: ChildLink | undefined, decision: SupervisionDecision): void;
+  /** The thread or process of a child has exited, in which these nodes lived. */
+  exited(link: ChildLink | undefined, boots: readonly string[]): void;
+  /** The longest time that a child may take to end, milliseconds: the node's own is limited while it ends. */
+  readonly ending: { readonly childMs: number };
+  /** What starts a child that was declared with this starter. */
+  starterFor(id: string, declared: Starter): Starter;
+}
+
+/** How the node's end deals with its children. */
+export interface ShutdownOrder {
+  /** Ends a child that the node started itself; resolves when it is gone. Null for others. */
+  endOwned(id: string): Promise<void> | null;
+  /** Whether a child has a place in the order; the others go first and together. */
+  isOrdered(link: ChildLink): boolean;
+}
+
+export class OwnedChildren {
+  readonly #port: OwnedChildrenPort;
+  /** Made when the first child is declared, as everything here: most nodes start none. */
+  #supervision: Supervision | null = null;
+  /** Of some child, now or before: the children are to be looked at. */
+  requiresProgress = false;
+  #isStarted = false;
+  #progress: ProgressWatch | null = null;
+  /** Of those children that are declared, how each is started. */
+  #ownerships: Map<string, ResolvedOwnership> | null = null;
+  /** Why the link of a child failed, until its end is dealt with. */
+  #failures: Map<string, SupervisedExit> | null = null;
+
+  constructor(port: OwnedChildrenPort) {
+    this.#port = port;
+    for (const spec of port.core.options.children) if (spec.owned !== null) this.declare(spec.id, spec.owned);
+  }
+
+  get supervision(): Supervision {
+    if (this.#supervision !== null) return this.#supervision;
+    this.#supervision = this.#newSupervision();
+    if (this.#isStarted) this.#supervision.start();
+    return this.#supervision;
+  }
+
+  /** Starts the children that are to run, now or once they are declared. */
+  start(): void {
+    this.#isStarted = true;
+    this.#supervision?.start();
+  }
+
+  /** Starts nothing any more, whatever is scheduled. */
+  halt(): void {
+    this.#isStarted = false;
+    this.#supervision?.halt();
+  }
+
+  /** Whether the node starts a child of this id. */
+  has(id: string): boolean {
+    return this.#supervision?.has(id) === true;
+  }
+
+  /** Whether it is to run: its ends are ours to deal with. */
+  owns(id: string): boolean {
+    return this.#supervision?.owns(id) === true;
+  }
+
+  /** Whether an incarnation of it may live. */
+  isActive(id: string): boolean {
+    return this.#supervision?.isActive(id) === true;
+  }
+
+  get hasActive(): boolean {
+    return this.#supervision?.hasActive === true;
+  }
+
+  /** Lets those go on that outlive their parent. */
+  release(): void {
+    this.#isStarted = false;
+    this.#supervision?.release();
+  }
+
+  /** The node is over. */
+  close(): void {
+    this.#supervision?.close();
+  }
+
+  declare(id: string, owned: ResolvedOwnership, options?: { readonly isTrial: boolean }): void {
+    (this.#ownerships ??= new Map()).set(id, owned);
+    this.requiresProgress ||= owned.progress !== null;
+    this.supervision.declare({ ...owned, starter: this.#port.starterFor(id, owned.starter) }, options);
+  }
+
+  /** How a child was declared; undefined for a remote one. */
+  spec(id: string): OwnedChildSpec | undefined {
+    return this.#ownerships?.get(id)?.spec;
+  }
+
+  /** Adds a child at run time, whose first start its user waits for. */
+  add({ id, critical, owned }: ResolvedChildSpec): void {
+    this.#port.children.declare(id, critical);
+    if (owned !== null) this.declare(id, owned, { isTrial: true });
+  }
+
+  /** How the node's end deals with the children that it started. */
+  shutdownOrder(): ShutdownOrder {
+    return {
+      endOwned: (id) => (this.isActive(id) ? this.supervision.end(id) : null),
+      isOrdered: ({ id, listed }) => listed && this.#supervision?.spec(id)?.plan.isDynamic !== true,
+    };
+  }
+
+  /** The node has FAILED: children of others look for a recovered parent; its own are still to be told to end. */
+  leaveOthers(reason: string): void {
+    const { children } = this.#port;
+    const leaving = { kind: "shutdown.leaving", seq: 0, reason } as const;
+    if (!this.hasActive) {
+      children.broadcaster.publish(leaving);
+      return children.disconnect(reason);
+    }
+    for (const link of children.all()) {
+      if (this.isActive(link.id)) continue;
+      children.withdraw(link, leaving);
+      if (!link.isOpen) continue;
+      link.send(leaving);
+      link.channel?.flush();
+      link.close("child.died", reason);
+    }
+  }
+
+  /** A child's link changed: what that means for its incarnation. */
+  linkChanged(link: ChildLink): void {
+    const { id, state } = link;
+    if (!this.has(id)) return;
+    // The node of a pool serves its own process alone: that of a rival is not adopted.
+    if (state === "opening" && link.pool !== null) return;
+    const { supervision } = this;
+    if (state === "opening") supervision.linkOpened(id);
+    else if (state === "alive") supervision.linkReady(id);
+    else if (ENDED.has(state)) this.#linkEnded(link);
+  }
+
+  /** The child says that it failed, and why. */
+  noteFailure(id: string, exit: SupervisedExit): void {
+    if (this.has(id)) (this.#failures ??= new Map()).set(id, exit);
+  }
+
+  /** Ends children that make no progress. Called at each look at the children. */
+  judge(nowMs: number): void {
+    if (this.#ownerships === null) return;
+    for (const [id, { progress }] of this.#ownerships) {
+      const link = progress === null ? undefined : this.#port.children.get(id);
+      if (progress === null || link === undefined) continue;
+      const stuckMs = (this.#progress ??= new ProgressWatch()).stuckMs(link, progress, nowMs);
+      if (stuckMs !== null) this.supervision.condemn(id, `no progress for ${Math.round(stuckMs)} ms`);
+    }
+  }
+
+  /** Our own silence, or the transport's, is not theirs. */
+  forgive(nowMs: number): void {
+    this.#progress?.forgive(nowMs);
+    this.#supervision?.forgive();
+  }
+
+  /** The connection is back. */
+  reconnected(): void {
+    this.#supervision?.reconnected();
+  }
+
+  #newSupervision(): Supervision {
+    const { core, children } = this.#port;
+    const { clock, random, transport, supervision } = core.options;
+    const port: SupervisionPort = {
+      path: core.path,
+      clock,
+      random,
+      transport,
+      gone: (id, reason) => this.#withLink(id, (link) => children.gone(link, reason)),
+      isLinked: (id) => !core.isOver && children.get(id)?.isOpen === true,
+      tellStop: (id, timeoutMs) => this.#tellStop(id, timeoutMs),
+      // The node goes on without a child that its user left down, but not without a critical one.
+      wanted: (id, wanted, isMissed) =>
+        this.#withLink(id, (link) => children.want(link, link.critical ? isMissed : wanted)),
+      forgotten: (id) => this.#forgotten(id),
+      decided: (decision) => this.#decided(decision),
+      exited: (id, exit, boots) => {
+        this.#port.exited(children.get(id), boots);
+        core.emitter.emit("child.exited", { atMs: core.now(), id, boots, exit });
+      },
+      crashed: (id, thrown) => this.#crashed(id, thrown),
+      complain: (id, thrown) => core.complain(`the starter of child ${id}`, thrown),
+      directive: (id, failure) => this.#directive(id, failure),
+      failed: (reason, { kind, code, details }) =>
+        this.#port.fail(reason, {
+          dependencyDown: kind === "dependencyDown",
+          ...(code !== undefined && { code, details }),
+        }),
+      shutdown: (reason) => this.#port.shutDown(core.options.shutdownTimeoutMs, reason),
+      childMs: () => this.#port.ending.childMs,
+    };
+    return new Supervision(port, supervision);
+  }
+
+  #withLink(id: string, act: (link: ChildLink) => void): void {
+    const link = this.#port.children.get(id);
+    if (link !== undefined) act(link);
+  }
+
+  #tellStop(id: string, timeoutMs: number): void {
+    const message = { kind: "shutdown.stop", seq: 0, remainingMs: timeoutMs, reason: "supervisor" } as const;
+    this.#withLink(id, (link) => link.send(message));
+  }
+
+  #linkEnded(link: ChildLink): void {
+    const { id, state } = link;
+    const exit = this.#failures?.get(id) ?? EXITS[state] ?? EXITS.dead;
+    this.#failures?.delete(id);
+    this.#progress?.forget(link);
+    // While another incarnation is on its way it is missing, but it has not failed.
+    link.apply("child.expected");
+    this.supervision.linkEnded(id, exit as SupervisedExit, { kill: state === "dead" });
+  }
+
+  #forgotten(id: string): void {
+    this.#ownerships?.delete(id);
+    this.#withLink(id, (link) => {
+      this.#progress?.forget(link);
+      this.#port.children.undeclare(link);
+    });
+  }
+
+  /** Of a start that was called off nobody is to look after the error. */
+  #crashed(id: string, thrown: unknown): void {
+    const { path, log } = this.#port.core;
+    if (!this.owns(id)) return;
+    log.error(
+      { event: "child.crashed", path: `${path}.${id}`, err: toError(thrown) },
+      `child ${id}: ${textOf(thrown)}`,
+    );
+  }
+
+  #directive(id: string, failure: SupervisedFailure): FailureDirective {
+    const spec = this.spec(id);
+    const complain = (thrown: unknown): void => this.#port.core.complain(`onFailure of child ${id}`, thrown);
+    return spec === undefined ? "restart" : directiveFor(spec, failure, complain);
+  }
+
+  #decided(decision: SupervisionDecision): void {
+    const { core, children } = this.#port;
+    const link = children.get(decision.id);
+    const epoch = formatEpoch(link?.epoch ?? []);
+    const event: SupervisionEvent = { atMs: core.now(), epoch, ...decision };
+    const fields = { event: `supervision.${decision.decision}`, path: core.path, ...event };
+    const text = `child ${decision.id} ${decision.decision}${decision.reason === "" ? "" : `: ${decision.reason}`}`;
+    if (LOUD.has(decision.decision)) core.log.warn(fields, text);
+    else core.log.info(fields, text);
+    if (link !== undefined && decision.exit !== null) link.endedWhy = decision.reason;
+    this.#port.decided(link, decision);
+    core.emitter.emit("supervision.decided", event);
+  }
+}
+
+const ENDED: ReadonlySet<LinkState> = new Set<LinkState>(["dead", "failed", "left"]);
+
+const EXITS: Partial<Readonly<Record<LinkState, SupervisedExit>>> = {
+  dead: { kind: "failed", reason: "it fell silent" },
+  failed: { kind: "failed", reason: "it failed" },
+  left: { kind: "normal", reason: "it left" },
+};
+
+/** Decisions that somebody may have to look after. */
+const LOUD: ReadonlySet<string> = new Set(["restarting", "cooling", "killed", "escalated"]);

@@ -1,0 +1,137 @@
+/** What comes of what the parent says within its session, and of the session's beginning and end. */
+import { type Epoch, formatEpoch } from "../../../machines/node/epoch.js";
+import { type Message, type SyncFull, type UnknownMessage, VERSION_WITH_ORIGINS } from "../protocol/messages.js";
+import type { PeerClock } from "../session/peer-clock.js";
+import { reserveMs } from "../../base/time/reserve.js";
+import type { UplinkPort } from "./parent/uplink.js";
+import type { NodeParts } from "./node-parts.js";
+
+export class ParentInbox implements UplinkPort {
+  readonly #port: NodeParts;
+
+  constructor(port: NodeParts) {
+    this.#port = port;
+  }
+
+  deliver(message: Message | UnknownMessage): void {
+    const { core } = this.#port;
+    switch (message.kind) {
+      case "command.run":
+        return this.#port.work.router.receive(message);
+      case "command.cancel":
+        return this.#port.work.router.receiveCancel(message.commandId);
+      case "command.reply":
+        return this.#port.work.requests.replied(message);
+      case "sync.full":
+        return this.#synced(message);
+      case "heartbeat.beat":
+        return this.#port.uplink?.notePromise(message.nextInMs, message.localHealth);
+      case "heartbeat.ack":
+        // A question for a sign of life. A bare acknowledgement would be one, but can keep beats, and so reports, back.
+        return message.seq > 0 ? this.#port.reporter.send() : undefined;
+      case "heartbeat.unsupported":
+        return core.drop("parent", "unsupported by the parent");
+      case "shutdown.stop":
+        return this.#stop(message.remainingMs, message.reason);
+      case "shutdown.leaving":
+        return this.#left(message.reason);
+      case "unknown":
+        return this.#unsupported(message);
+      default:
+        return core.drop("parent", `unexpected ${message.kind}`);
+    }
+  }
+
+  opened({ budgetMs, sameParent }: { readonly budgetMs: number; readonly sameParent: boolean }): void {
+    const { core, coordinator, uplink, work } = this.#port;
+    core.log.info({ event: "session.opened", path: core.path, epoch: formatEpoch(core.epoch) }, "session opened");
+    core.commander = (uplink?.channel?.version ?? 0) < VERSION_WITH_ORIGINS ? null : core.parentPath;
+    work.parentOpened({ sameParent });
+    core.onReady?.("");
+    // The first frame in the session is what makes it count; it also says that the subtree was ready all along.
+    if (coordinator.isCoordinating) {
+      coordinator.send({ type: "uplink.opened" });
+      this.#port.reporter.announceState();
+    } else {
+      this.#port.requestCoordination(this.#initBudgetMs(budgetMs));
+      // A node that became available has told it.
+      if (!coordinator.isAvailable) this.#port.reporter.send();
+    }
+    this.#port.pulse.quicken();
+    this.#port.lease.opened();
+    this.#port.incidents?.sessionOpened();
+  }
+
+  /**
+   * Undefined for all of the node's own time. One that its parent started has that: what a slow start of its process has left
+   * of the parent's would end the process, and have it start as slowly again. Its supervisor judges how long it takes.
+   */
+  #initBudgetMs(budgetMs: number): number | undefined {
+    return this.#port.uplink?.isOwned === true ? undefined : Math.max(1, budgetMs - reserveMs(budgetMs));
+  }
+
+  gotTicketKey(secret: Uint8Array, clock: PeerClock): void {
+    this.#port.needDirect().joinedPool(this.#port.core.parentPath ?? "", { secret, clock });
+  }
+
+  lost(): void {
+    const { coordinator, core, uplink } = this.#port;
+    coordinator.send({ type: "uplink.lost" });
+    const { onOrphaned, shutdownTimeoutMs } = core.options;
+    if (onOrphaned !== "stop" || uplink?.channel !== null) return;
+    const orphaned = { reason: "orphaned", why: "orphaned", timeoutMs: shutdownTimeoutMs, isTree: true } as const;
+    void this.#port.ending.departure.begin(orphaned);
+  }
+
+  /** Without a parent the orphan policy decides what goes on. */
+  closed(): void {
+    this.#port.work.parentClosed();
+    this.#port.lease.reconsider();
+  }
+
+  regained(): void {
+    this.#port.coordinator.send({ type: "uplink.opened" });
+    this.#port.lease.reconsider();
+  }
+
+  superseded(epoch: Epoch): void {
+    this.#port.ending.fenced(epoch);
+  }
+
+  refusedAsDuplicate(): void {
+    this.#port.ending.duplicate();
+  }
+
+  granted(credit: number): void {
+    this.#port.work.granted(credit);
+  }
+
+  isBusy(): boolean {
+    return this.#port.work.isBusy;
+  }
+
+  #synced(message: SyncFull): void {
+    const { core, reporter, work } = this.#port;
+    const { synchronizer } = work;
+    if (!synchronizer.take(message)) return;
+    reporter.schedule();
+    const { received } = synchronizer;
+    if (received !== null) core.emitter.emit("sync.received", received);
+  }
+
+  #stop(remainingMs: number, reason: string): void {
+    this.#port.uplink?.send({ kind: "ack.shutdown", seq: 0 });
+    this.#port.shutDown(Math.max(1, remainingMs), reason);
+  }
+
+  #left(reason: string): void {
+    const { core, uplink } = this.#port;
+    core.log.info({ event: "parent.left", path: core.path, reason }, "the parent is stopping");
+    uplink?.lose();
+  }
+
+  #unsupported({ type, unknownKind }: UnknownMessage): void {
+    this.#port.core.drop("parent", "unknown kind");
+    this.#port.uplink?.send({ kind: "error.unsupported", seq: 0, type, unknownKind });
+  }
+}

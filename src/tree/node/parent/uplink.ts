@@ -1,0 +1,505 @@
+/**
+ * A node's link to its parent, from the child's side.
+ *
+ * U1. The parent alone opens sessions; the child announces itself, with backoff, until it gets one.
+ * U2. An INIT.open counts only if it answers the latest announcement of this very process.
+ *
+ * What happens when several processes claim to be the parent is in claims.ts.
+ */
+import { compareEpochs, type Epoch, isEpochPossible } from "../../../../machines/node/epoch.js";
+import {
+  createDetector,
+  type Detector,
+  forgive,
+  heard,
+  judge,
+  overdueAfterMs,
+  promise,
+} from "../../../../machines/node/failure-detector.js";
+import { LOCAL_HEALTH_MAX } from "../../../../machines/node/local-health.js";
+import {
+  type CommandRun,
+  type Frame,
+  type HeartbeatAcks,
+  type InitOpen,
+  type InitProbe,
+  type Message,
+  PROTOCOL_VERSION_MAX,
+  PROTOCOL_VERSION_MIN,
+  type UnknownMessage,
+  type UpMessage,
+} from "../../protocol/messages.js";
+import { clientsPath } from "../../protocol/client-path.js";
+import { allBelow } from "../../protocol/sequence.js";
+import { broadcastSubject, downSubject, rootSubject, upSubject } from "../../protocol/subjects.js";
+import { ackIn } from "../../session/acknowledger.js";
+import { Channel, type ChannelPort, silenceOf } from "../../session/channel.js";
+import {
+  type Carried,
+  decodeBroadcast,
+  decodeCarried,
+  frameApart,
+  type FrameLetter,
+} from "../../session/frame-letter.js";
+import { PeerClock } from "../../session/peer-clock.js";
+import type { Clock, Random } from "../../../base/time/clock.js";
+import type { Subscription } from "../../transport/transport.js";
+import { type NodeCore, type Outlet, UNJUDGED } from "../core/core.js";
+import { Announcer, type AnnouncerPort } from "./announcer.js";
+import { Claims, type ClaimsPort } from "./claims.js";
+
+export interface UplinkPort {
+  deliver(message: Message | UnknownMessage): void;
+  /** A session was opened: by the same parent process as before, or another. */
+  opened(options: { readonly budgetMs: number; readonly sameParent: boolean }): void;
+  /** The parent is a direct pool: its tickets are signed with this key, and expire by this clock. */
+  gotTicketKey(secret: Uint8Array, clock: PeerClock): void;
+  /** The parent fell silent, or took leave. */
+  lost(): void;
+  /** The session is over. */
+  closed(): void;
+  /** The silent parent was heard again. */
+  regained(): void;
+  /** This process was superseded, or refused. */
+  superseded(epoch: Epoch): void;
+  refusedAsDuplicate(): void;
+  /** Requests of this session that the parent takes in all. */
+  granted(credit: number): void;
+  /** Whether other calls over this link are under way. */
+  isBusy(): boolean;
+}
+
+/** The part that takes the parent's commands. */
+export interface CommandTaker {
+  receive(message: CommandRun): void;
+  /** Commands of this session that it takes in all. */
+  readonly credit: number;
+}
+
+/** Announcements after which the log says that nobody answers: some seconds. */
+const UNANSWERED_ATTEMPTS = 7;
+
+export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
+  readonly core: NodeCore;
+  channel: Channel | null = null;
+  #broadcastSession = "";
+  /** The parent was heard again after its session had ended. */
+  #isParentBack = false;
+  #detector: Detector | null = null;
+  /** The parent runs in our thread: it cannot die without us. */
+  isLocal = false;
+  #isSilent = false;
+  /** Known here once there is one: what leads to it otherwise are places that no cache holds. */
+  commands: CommandTaker | null = null;
+  /** Called when the parent may have acknowledged something: the lease waits for that. */
+  onAcknowledged: (() => void) | null = null;
+  readonly #outlet: Outlet;
+  readonly #port: UplinkPort;
+  readonly #parentPath: string;
+  readonly #announcer: Announcer;
+  #down: Subscription | null = null;
+  #broadcasts: Subscription | null = null;
+  /** Of a client: it learns of a new root as other roots do. */
+  #roots: Subscription | null = null;
+  /** The latest session, also when it is over. */
+  session = "";
+  #parentHealth = 0;
+  /** Null unless the parent is a direct pool. */
+  #parentClock: PeerClock | null = null;
+  parentBoot = "";
+  /** The parent starts this node again when it ends. */
+  isOwned = false;
+  parentEpoch: Epoch = [];
+  #claims: Claims | null = null;
+  /** Why a parent opens no session with this process; empty when none said so. */
+  #refusal = "";
+
+  constructor(core: NodeCore, parentPath: string, port: UplinkPort) {
+    this.core = core;
+    this.#port = port;
+    this.#parentPath = parentPath;
+    this.#outlet = core.outlet(upSubject(core.options.transport, core.path));
+    this.#announcer = new Announcer(this);
+  }
+
+  /** A session is open and the parent is not silent. */
+  get isOpen(): boolean {
+    return this.channel !== null && !this.#isSilent;
+  }
+
+  /** Why there is no parent that answers, for people; empty while there is one. */
+  get absence(): string {
+    const parent = `${this.core.isClient ? "the root" : "its parent"} ${this.#parentPath}`;
+    if (this.isOpen) return silenceOf(parent, this.channel);
+    if (this.channel !== null) return `${parent} has fallen silent`;
+    if (this.#refusal !== "") return `${parent} refuses it: ${this.#refusal}`;
+    if (this.session !== "") return `${parent} is gone, and no other has answered`;
+    const { namespace, tree } = this.core.options.transport;
+    const same = `uses the same server, tree (${tree}) and namespace (${namespace})`;
+    if (this.core.isClient)
+      return `${parent} has never answered: check that it runs and ${same}, and that this user has its clientPermissions`;
+    return `${parent} has never answered: check that it runs, has a parent itself unless it is the root, and ${same}; a pool must be declared by its parent`;
+  }
+
+  get #health(): number {
+    return Math.max(this.core.localHealth, this.#parentHealth);
+  }
+
+  /** Made when a session ends, or another parent appears: most nodes see one parent, once. */
+  get #rivals(): Claims {
+    return (this.#claims ??= new Claims(this));
+  }
+
+  /** When the parent's promise is over, for the next look; Infinity without a session. */
+  get overdueAtMs(): number {
+    if (this.#detector === null || this.isLocal) return Infinity;
+    return this.#detector.lastHeardMs + overdueAfterMs(this.#detector, this.core.options.failureDetector);
+  }
+
+  listen(): void {
+    const { path, options, isClient } = this.core;
+    this.#down = this.core.listen(downSubject(options.transport, path), this.#receive.bind(this));
+    const all = broadcastSubject(options.transport, isClient ? clientsPath(this.#parentPath) : this.#parentPath);
+    const hear = this.#receiveBroadcast.bind(this);
+    this.#broadcasts = this.core.listen(all, hear);
+    if (isClient) this.#roots = this.core.listen(rootSubject(options.transport, this.#parentPath), hear);
+  }
+
+  // Of the channel and of the announcer
+
+  get clock(): Clock {
+    return this.core.options.clock;
+  }
+
+  get isLossless(): boolean {
+    return this.core.staysInThread;
+  }
+
+  get random(): Random {
+    return this.core.options.random;
+  }
+
+  get heardAtMs(): number {
+    return this.isLocal || this.#detector === null ? this.core.now() : this.#detector.lastHeardMs;
+  }
+
+  get maxPayloadBytes(): number {
+    return this.core.options.transport.maxPayloadBytes;
+  }
+
+  get ackKind(): "ack.frame" {
+    return "ack.frame";
+  }
+
+  publish(frame: FrameLetter, ttlMs: number): boolean {
+    this.core.tap?.carried(this.core.path, this.#parentPath, frame.messages);
+    return this.core.publish(this.#outlet, frame, ttlMs);
+  }
+
+  deliver(message: Message | UnknownMessage): void {
+    if (message.kind === "command.run" && this.commands !== null) this.commands.receive(message);
+    else if (message.kind === "heartbeat.acks") this.#takeAcks(message);
+    else this.#port.deliver(message);
+  }
+
+  drop(reason: string): void {
+    this.core.drop(this.#parentPath, reason);
+  }
+
+  credit(): number {
+    return this.commands?.credit ?? this.core.options.queueMax;
+  }
+
+  isBusy(): boolean {
+    return this.#port.isBusy();
+  }
+
+  onHeader(frame: Frame): void {
+    this.#port.granted(frame.credit);
+    this.onAcknowledged?.();
+  }
+
+  overrun(): void {
+    this.lose();
+  }
+
+  /** Announces the node until a parent opens a session. */
+  seek(): void {
+    // U1
+    this.#announcer.start();
+  }
+
+  /** Sends within the session; without one the message is dropped. */
+  send(message: UpMessage, sequenced?: boolean): void {
+    this.channel?.send(message, sequenced);
+  }
+
+  /** The parent tells many children at once what it has of them. */
+  #takeAcks({ acks }: HeartbeatAcks): void {
+    const { channel } = this;
+    channel?.takeAck(ackIn(acks, channel.session));
+    this.onAcknowledged?.();
+  }
+
+  judge(nowMs: number): void {
+    if (this.#detector === null) return;
+    if (this.isLocal) return this.core.isLocal(this.parentBoot) ? undefined : this.lose();
+    if (nowMs >= this.overdueAtMs) this.#ask();
+    const verdict = judge(this.#detector, nowMs, this.core.options.failureDetector, this.#health);
+    if (verdict === "alive") return;
+    if (!this.#isSilent) this.#fallSilent();
+    if (verdict === "dead") this.lose();
+  }
+
+  #ask(): void {
+    this.channel?.probe();
+    this.core.options.transport.check?.();
+  }
+
+  forgive(nowMs: number): void {
+    if (this.#detector !== null) forgive(this.#detector, nowMs);
+  }
+
+  /** Ends the session and looks for a parent again. */
+  lose(): void {
+    this.end();
+    this.#port.lost();
+    this.seek();
+  }
+
+  /** Ends the session without looking for another. */
+  end(): void {
+    this.#announcer.stop();
+    if (this.channel === null) return;
+    this.#rivals.noteFormer(this.#asFormer(this.channel));
+    this.core.closeSession("", this.channel);
+    this.channel = null;
+    this.#detector = null;
+    this.#isSilent = false;
+    this.#isParentBack = false;
+    this.isLocal = false;
+    // No root raises its epoch on the word of a client, which would refuse for ever one whose clock is behind.
+    if (this.core.isClient) this.parentEpoch = [];
+    this.#port.closed();
+  }
+
+  /** The transport is back: what was said into the outage is said again. */
+  reconnected(): void {
+    if (this.channel === null) this.#announcer.hurry();
+    else this.channel.reconnected();
+  }
+
+  /** The session stays for the last words; no other one will be opened. */
+  retire(): void {
+    this.#announcer.retire();
+  }
+
+  close(): void {
+    this.#announcer.stop();
+    this.#down?.unsubscribe();
+    this.#broadcasts?.unsubscribe();
+    this.#roots?.unsubscribe();
+    this.#down = this.#broadcasts = this.#roots = null;
+    this.channel?.close();
+    this.channel = null;
+    this.#detector = null;
+  }
+
+  /** Lets the parent know that a newer one was seen at its path; it finds out whether that one lives. */
+  tellNewerParent(parentEpoch: Epoch): void {
+    if (compareEpochs(parentEpoch, this.parentEpoch) > 0) this.announce(this.#announcer.attempt, parentEpoch);
+  }
+
+  announce(attempt: number, parentEpoch = this.parentEpoch): void {
+    if (attempt === UNANSWERED_ATTEMPTS && this.session === "" && this.#refusal === "") {
+      const { log, path, outage } = this.core;
+      log.warn({ event: "parent.missing", path }, `${path} cannot join: ${outage || this.absence}`);
+    }
+    this.tell({
+      kind: "ready.announce",
+      seq: 0,
+      treeId: this.core.options.treeId,
+      childBoot: this.core.boot,
+      attempt,
+      epoch: this.core.epoch,
+      parentEpoch,
+      versionMin: PROTOCOL_VERSION_MIN,
+      versionMax: PROTOCOL_VERSION_MAX,
+    });
+  }
+
+  #receive(carried: Carried): void {
+    const decoded = decodeCarried(carried, "down");
+    if (decoded.kind === "malformed") return this.core.drop(this.#parentPath, decoded.reason);
+    const { frame } = decoded;
+    this.core.tap?.carried(this.#parentPath, this.core.path, frame.messages);
+    if (frame.session === "") return this.#receiveSessionless(frame, true);
+    if (this.channel === null || frame.session !== this.channel.session) return this.#receiveStale(frame.session);
+    this.#noteHeard(frame);
+    this.channel?.receive(frame);
+  }
+
+  /** Header fields mean nothing on the broadcast subject. */
+  #receiveBroadcast(carried: Carried): void {
+    const decoded = decodeBroadcast(carried);
+    if (decoded.kind === "malformed") return this.core.drop(this.#parentPath, decoded.reason);
+    const { frame } = decoded;
+    this.core.tap?.carried(this.#parentPath, allBelow(this.#parentPath), frame.messages);
+    if (frame.session === "") return this.#receiveSessionless(frame, false);
+    if (this.channel === null || frame.session !== this.#broadcastSession) return this.#receiveStale(frame.session);
+    this.#noteHeard(frame);
+    this.channel?.receiveBroadcast(frame);
+  }
+
+  #noteHeard({ writtenAtMs }: Frame): void {
+    this.#parentClock?.observe(writtenAtMs, this.core.now());
+    if (this.#detector === null) return;
+    if (!this.isLocal) heard(this.#detector, this.core.now(), this.core.options.failureDetector);
+    if (!this.#isSilent) return;
+    this.#isSilent = false;
+    this.#port.regained();
+  }
+
+  /** The parent's promise of its next beat, and its own troubles, which widen our patience. */
+  notePromise(nextInMs: number, parentHealth = 0): void {
+    this.#parentHealth = Math.min(LOCAL_HEALTH_MAX, parentHealth);
+    if (this.#detector !== null) promise(this.#detector, nextInMs, this.core.options.failureDetector);
+  }
+
+  #fallSilent(): void {
+    this.#isSilent = true;
+    this.#port.lost();
+  }
+
+  #receiveStale(session: string): void {
+    this.core.drop(this.#parentPath, "stale session");
+    this.#claims?.heardStale(session);
+    if (this.channel === null && (session === this.session || session === this.#broadcastSession)) this.#noteBack();
+  }
+
+  /** The parent that we gave up lives: it is asked again at once, but only once, since it may have reasons not to answer. */
+  #noteBack(): void {
+    if (this.#isParentBack) return;
+    this.#isParentBack = true;
+    this.#announcer.hurry();
+  }
+
+  #receiveSessionless(frame: Frame, isDirect: boolean): void {
+    for (const message of frame.messages) {
+      if (message.kind === "init.probe") this.#probed(message, isDirect);
+      else if (message.kind === "init.open") this.#offered(message);
+      else if (message.kind === "shutdown.fenced" && message.boot === this.core.boot) this.#fenced(message.epoch);
+      else if (message.kind === "shutdown.duplicate" && message.boot === this.core.boot) this.#refused();
+      else if (message.kind === "init.refuse" && message.boot === this.core.boot) this.#declined(message.reason);
+      else this.core.drop(this.#parentPath, "no session");
+    }
+  }
+
+  /** It may be a parent of another tree that says so, or change its mind: the node goes on announcing itself. */
+  #declined(reason: string): void {
+    if (this.channel !== null || reason === this.#refusal) return;
+    this.#refusal = reason;
+    const { log, path } = this.core;
+    log.warn({ event: "parent.refused", path, reason }, `the parent ${this.#parentPath} refuses ${path}: ${reason}`);
+  }
+
+  #fenced(epoch: Epoch): void {
+    if (compareEpochs(epoch, this.core.epoch) <= 0) return this.core.drop(this.#parentPath, "stale epoch");
+    if (this.#rivals.isOfAnotherParent(epoch)) return this.core.drop(this.#parentPath, "fenced by another parent");
+    this.#port.superseded(epoch);
+  }
+
+  /** An established process is not turned away by a late refusal. */
+  #refused(): void {
+    if (this.channel === null) this.#port.refusedAsDuplicate();
+  }
+
+  /**
+   * A parent calls. The one that we obey already knows us, unless it calls us alone (it lost our session) or has a new
+   * epoch.
+   */
+  #probed(message: InitProbe, isDirect: boolean): void {
+    if (!this.#isAcceptable(message)) return;
+    const isNews = message.parentBoot !== this.parentBoot || compareEpochs(message.parentEpoch, this.parentEpoch) > 0;
+    if (!this.#announcer.isSeeking && (this.channel === null || !(isDirect || isNews))) return;
+    const isRival = this.channel !== null && message.parentBoot !== this.parentBoot;
+    if (isRival) this.#rivals.answering(message.parentEpoch);
+    this.#announcer.startSoon({ isRival });
+  }
+
+  /** Whether a parent may call or open a session; another one than ours is told why not. */
+  #isAcceptable(message: InitProbe | InitOpen): boolean {
+    if (message.treeId !== this.core.options.treeId) {
+      this.core.drop(this.#parentPath, "foreign tree");
+      return false;
+    }
+    return message.parentBoot === this.parentBoot || !this.isOpen || this.#rivals.allows(message);
+  }
+
+  #offered(message: InitOpen): void {
+    if (message.childBoot !== this.core.boot) return this.core.drop(this.#parentPath, "addressed to another process");
+    if (message.session === this.channel?.session) return this.channel.acknowledge();
+    const fault = this.#faultOf(message);
+    if (fault !== null) return this.core.drop(this.#parentPath, fault);
+    if (!this.#isAcceptable(message)) return;
+    if (!this.#isOutrankedOffer(message)) this.#accept(message);
+  }
+
+  /** Our present parent answers an announcement that a newer one called for. */
+  #isOutrankedOffer({ parentBoot, parentEpoch }: InitOpen): boolean {
+    return this.#announcer.isAnsweringRival && parentBoot === this.parentBoot && this.#rivals.isOutranked(parentEpoch);
+  }
+
+  /** Why an offer cannot count, whichever parent made it; null when it can. */
+  #faultOf({ attempt, epoch, parentEpoch, version }: InitOpen): string | null {
+    if (!this.#announcer.isSeeking || attempt !== this.#announcer.attempt) return "stale offer"; // U2
+    // Made by another parent before this process had an epoch: it keeps the one it has.
+    const own = this.core.epoch;
+    if (own.length > 0 && compareEpochs(epoch, own) !== 0) return "stale offer";
+    // No parent could ever outrank it.
+    if (!isEpochPossible(parentEpoch)) return "impossible epoch";
+    if (compareEpochs(parentEpoch, this.parentEpoch) < 0) return "stale epoch";
+    return version < PROTOCOL_VERSION_MIN || version > PROTOCOL_VERSION_MAX ? "protocol version" : null;
+  }
+
+  #accept(message: InitOpen): void {
+    this.#announcer.stop();
+    const sameParent = message.parentBoot === this.parentBoot;
+    if (this.channel !== null) {
+      this.#rivals.noteFormer(this.#asFormer(this.channel));
+      this.core.closeSession("", this.channel);
+    }
+    this.parentBoot = message.parentBoot;
+    this.isLocal = this.core.isLocal(message.parentBoot);
+    this.parentEpoch = message.parentEpoch;
+    this.#broadcastSession = message.broadcastSession;
+    this.isOwned = message.owned;
+    this.session = message.session;
+    this.core.epoch = message.epoch;
+    this.#isSilent = false;
+    this.#refusal = "";
+    this.#detector = this.isLocal ? UNJUDGED : createDetector(this.core.now(), 0);
+    this.notePromise(message.nextInMs);
+    const { version, session, broadcastSeq } = message;
+    this.channel = new Channel(this, { version, session, broadcastStart: broadcastSeq });
+    this.#takeTicketKey(message);
+    this.#port.opened({ budgetMs: message.initBudgetMs, sameParent });
+  }
+
+  #takeTicketKey({ ticketKey, ticketClockMs = 0 }: InitOpen): void {
+    this.#parentClock = null;
+    if (ticketKey === undefined || ticketKey.length === 0) return;
+    this.#parentClock = new PeerClock(ticketClockMs, this.core.now());
+    this.#port.gotTicketKey(ticketKey, this.#parentClock);
+  }
+
+  #asFormer({ session }: Channel): Parameters<Claims["noteFormer"]>[0] {
+    return { boot: this.parentBoot, session, broadcastSession: this.#broadcastSession };
+  }
+
+  /** Tells the parent something outside any session. */
+  tell(message: UpMessage): void {
+    this.core.tap?.carried(this.core.path, this.#parentPath, [message]);
+    this.core.publish(this.#outlet, frameApart([message]));
+  }
+}

@@ -1,0 +1,287 @@
+/**
+ * Takes the calls for a pool's path and gives each to a member. It belongs to the pool's parent: calls need no message to get
+ * here, and those that wait outlast a restart of the pool's node.
+ *
+ * PB1. A call goes to another member only if it has certainly not started.
+ * PB2. One id runs once, whichever member is chosen: a duplicate joins the call, or gets its outcome while that is kept.
+ * PB3. Calls that wait for a member are bounded, keep their order, and are answered by their deadline.
+ * PB4. While the parent stops, only calls are taken that work which has begun may need.
+ */
+import {
+  type CallSink,
+  completed,
+  copyOutcome,
+  type Outcome,
+  refused,
+  uncompleted,
+  URGENT_CALLS_MAX,
+  withRouteOffer,
+} from "../../calls/call.js";
+import { type CallContent, CANCELLED, CANCELLED_UNSENT, EXPIRED, type OutgoingCall } from "../../calls/call-entry.js";
+import { OutcomeCache } from "../../calls/outcome-cache.js";
+import { Registry } from "../../calls/registry.js";
+import { isReservedName, TICKET_REQUEST } from "../../protocol/direct.js";
+import { pathBelow, splitTarget } from "../../protocol/path.js";
+import { encodePayload } from "../../protocol/payload.js";
+import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
+import type { Clock } from "../../../base/time/clock.js";
+import type { Children } from "../children/children.js";
+import type { PoolEntrance } from "../children/pool-entrance.js";
+import type { NodeCore } from "../core/core.js";
+import type { ResolvedPoolOptions } from "../options/pool-options.js";
+import type { Member } from "./member.js";
+import type { Members, MembersPort } from "./members.js";
+import { Attempt, type AttemptPort, PoolCall } from "./pool-call.js";
+import { POOL_READY, POOL_STATUS, type PoolStatus } from "./pool-status.js";
+
+/** Refusals that say something of the member, not of the call. The last two are what an older version says during a deploy. */
+export const FOR_ANOTHER: ReadonlySet<Outcome["code"]> = new Set<Outcome["code"]>([
+  "DRAINING",
+  "UNAVAILABLE",
+  "NOT_READY",
+  "OVERLOADED",
+  "UNKNOWN_COMMAND",
+  "CONTRACT_MISMATCH",
+]);
+
+const NOBODY: readonly Member[] = [];
+
+/** Answers the ticket requests of a direct pool. */
+export interface TicketSource {
+  answer(request: CallContent): Outcome;
+}
+
+export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
+  /** Of the pool's node; null while none runs. */
+  members: Members | null = null;
+  /** Of the node of a direct pool; null while none runs. */
+  tickets: TicketSource | null = null;
+  readonly caller: string;
+  readonly path: string;
+  readonly options: ResolvedPoolOptions;
+  /** Of the pool's parent. */
+  readonly #core: NodeCore;
+  readonly #children: Children;
+  readonly #calls = new Registry<PoolCall>();
+  /** Of those, what no member has, oldest first. */
+  readonly #waiting = new Set<PoolCall>();
+  readonly #outcomes: OutcomeCache;
+  readonly #alarm = new Alarm(this);
+  #isPumping = false;
+
+  constructor({ core, children }: Pick<MembersPort, "core" | "children">, path: string, options: ResolvedPoolOptions) {
+    this.#core = core;
+    this.#children = children;
+    this.caller = core.path;
+    this.path = path;
+    this.options = options;
+    this.#outcomes = new OutcomeCache(core.options.outcomesMax, core.options.outcomesMaxBytes);
+  }
+
+  get clock(): Clock {
+    return this.#core.options.clock;
+  }
+
+  get size(): number {
+    return this.#calls.size;
+  }
+
+  get waiting(): Iterable<PoolCall> {
+    return this.#waiting;
+  }
+
+  get readyCount(): number {
+    return this.members?.ready.length ?? 0;
+  }
+
+  submit(call: OutgoingCall): void {
+    if (call.content.name === POOL_STATUS) return call.sink.settle(this.#status(), call.id);
+    if (call.content.name === TICKET_REQUEST) return call.sink.settle(this.#ticket(call.content), call.id);
+    if (mayComeTwice(call) && this.#isKnown(call)) return; // PB2
+    if (this.#core.isLeaving && !this.#mayBeNeeded(call)) {
+      return call.sink.settle(refused("DRAINING", `${this.caller} is stopping`), call.id); // PB4
+    }
+    const entry = new PoolCall(call);
+    if (this.#waiting.size > 0) this.#pump();
+    this.#calls.add(call.id, entry);
+    if (this.#place(entry)) return;
+    const { size } = this.#waiting;
+    if (size < this.#core.options.linkQueueMax + (call.content.urgent ? URGENT_CALLS_MAX : 0)) return this.#wait(entry);
+    this.#finish(entry, refused("OVERLOADED", `${size} calls already wait: ${this.#obstacle()}`)); // PB3
+  }
+
+  cancel(id: string, _target: string, sink: CallSink): void {
+    const entry = this.#calls.get(id);
+    const caller = entry?.callers.find((each) => each.sink === sink);
+    if (entry === undefined || caller === undefined) return;
+    if (entry.isShared) return entry.part(caller, CANCELLED);
+    entry.isCancelled = true;
+    if (entry.attempt === null) this.#finish(entry, CANCELLED_UNSENT);
+    else entry.attempt.cancel();
+  }
+
+  answered(entry: PoolCall, member: Member, outcome: Outcome): void {
+    // Its callers were answered before.
+    if (entry.attempt === null) return this.#pump();
+    entry.attempt = null;
+    const isForAnother = outcome.status === "notStarted" && FOR_ANOTHER.has(outcome.code); // PB1
+    if (isForAnother && !entry.isCancelled) this.#placeAgain(entry, member, outcome);
+    else this.#finish(entry, outcome);
+    if (this.#waiting.size > 0) this.#pump();
+  }
+
+  reconsider(): void {
+    for (const entry of Array.from(this.#waiting)) if (this.#waiting.has(entry)) this.#place(entry);
+  }
+
+  close(why: string): void {
+    for (const entry of Array.from(this.#calls.values())) {
+      const lost = entry.attempt === null ? refused("UNAVAILABLE", why) : uncompleted("unknown", "EXECUTOR_LOST", why);
+      this.#finish(entry, lost);
+    }
+    this.#alarm.stop();
+  }
+
+  /** Answers what has waited for too long, for the alarm. */
+  wake(nowMs: number): number {
+    let nextMs = Infinity;
+    for (const entry of this.#calls.values()) {
+      for (const caller of entry.callers) {
+        const atMs = expiryOf(entry, caller);
+        if (atMs > nowMs) nextMs = Math.min(nextMs, atMs);
+        else if (entry.isShared) entry.part(caller, EXPIRED);
+        else if (entry.attempt !== null) this.#finish(entry, EXPIRED);
+        else this.#finish(entry, refused("DEADLINE_EXCEEDED", this.#obstacle()));
+      }
+    }
+    return nextMs;
+  }
+
+  /** It comes from the parent itself, or from a branch whose answer the parent waits for. */
+  #mayBeNeeded({ content: { origin } }: OutgoingCall): boolean {
+    const from = pathBelow(this.caller, origin?.caller ?? this.caller);
+    const link = from === null ? undefined : this.#children.get(splitTarget(from).childId);
+    return from === "" || (link !== undefined && link.pending + (link.pool?.size ?? 0) > 0);
+  }
+
+  #isKnown(call: OutgoingCall): boolean {
+    const entry = this.#calls.get(call.id);
+    if (entry !== undefined) {
+      entry.join(call);
+      if (entry.attempt !== null) call.sink.sent?.();
+      this.#alarm.coverUntil(expiryOf(entry, call));
+      return true;
+    }
+    const outcome = this.#outcomes.get(call.id);
+    if (outcome === undefined || (outcome.status === "unknown" && call.content.idempotent)) return false;
+    call.sink.settle(outcome, call.id);
+    return true;
+  }
+
+  /** Gives a call to a member, or answers it. Returns false if it has to wait. */
+  #place(entry: PoolCall): boolean {
+    const { members } = this;
+    const { content } = entry.call;
+    const candidates = content.name === POOL_READY ? NOBODY : (members?.candidates(entry.refusers) ?? NOBODY);
+    if (members === null || candidates.length === 0) return this.#answerItself(entry);
+    const member = members.choose(candidates, content);
+    if (member === undefined) return false;
+    if (this.#waiting.size > 0) this.#waiting.delete(entry);
+    entry.attempt = new Attempt(this, entry, members, member);
+    entry.attempt.start();
+    return true;
+  }
+
+  #placeAgain(entry: PoolCall, member: Member, refusal: Outcome): void {
+    // A link ends its calls before it tells that it has closed.
+    if (member.link.isOpen && member.isReady) {
+      (entry.refusers ??= new Set()).add(member);
+      entry.refusal = refusal;
+    } else this.members?.changed();
+    if (!this.#place(entry)) this.#wait(entry);
+  }
+
+  #answerItself(entry: PoolCall): boolean {
+    const outcome = this.#ownAnswer(entry);
+    if (outcome !== null) this.#finish(entry, outcome);
+    return outcome !== null;
+  }
+
+  /** To a call that no member can have now; null if it is to wait. */
+  #ownAnswer({ call, refusal }: PoolCall): Outcome | null {
+    const { isLeaving, isOver, path } = this.#core;
+    const stopping =
+      isLeaving || isOver ? refused("UNAVAILABLE", `${path} is stopping, and ${this.#obstacle()}`) : null;
+    if (call.content.name === POOL_READY) return this.readyCount >= this.options.membersMin ? this.#status() : stopping;
+    if (this.readyCount > 0) return this.members?.candidates(null).length === 0 ? null : refusal;
+    return this.options.whenEmpty === "refuse" ? refused("NO_MEMBERS", this.#obstacle()) : stopping;
+  }
+
+  #wait(entry: PoolCall): void {
+    this.#waiting.add(entry);
+    for (const caller of entry.callers) this.#alarm.coverUntil(expiryOf(entry, caller));
+  }
+
+  /** Places what waits, up to the first call that any member would do for, and none is free for. */
+  #pump(): void {
+    if (this.#isPumping) return;
+    this.#isPumping = true;
+    try {
+      for (const entry of this.#waiting) {
+        if (!this.#place(entry) && entry.refusal === null && entry.call.content.name !== POOL_READY) return;
+      }
+    } finally {
+      this.#isPumping = false;
+    }
+  }
+
+  #finish(entry: PoolCall, outcome: Outcome): void {
+    const { call } = entry;
+    if (!this.#calls.delete(call.id)) return;
+    if (this.#waiting.size > 0) this.#waiting.delete(entry);
+    entry.attempt = null;
+    // A user may give the id of a call that failed to the next one.
+    const isKept = outcome.status === "completed" ? mayComeTwice(call) : outcome.status !== "notStarted";
+    if (isKept) this.#outcomes.set(call.id, copyOutcome(outcome));
+    entry.settle(this.#offersRoute(call.content) ? withRouteOffer(outcome) : outcome);
+  }
+
+  /** The parent's own calls pass no other node anyway. */
+  #offersRoute({ name, origin }: CallContent): boolean {
+    return this.options.direct && origin !== null && origin.caller !== this.caller && !isReservedName(name);
+  }
+
+  #ticket(request: CallContent): Outcome {
+    if (!this.options.direct) return refused("UNKNOWN_COMMAND", `the pool ${this.path} is not direct`);
+    return this.tickets?.answer(request) ?? refused("NOT_READY", this.#obstacle());
+  }
+
+  #status(): Outcome {
+    const status: PoolStatus = {
+      ready: this.readyCount >= this.options.membersMin,
+      waiting: this.#waiting.size,
+      members: this.members?.describe() ?? [],
+      ...(this.options.direct && { direct: true }),
+    };
+    return completed(encodePayload(status, "status"));
+  }
+
+  /** Why calls wait, for people. */
+  #obstacle(): string {
+    const { path, readyCount, options } = this;
+    if (this.members === null) return this.#core.outage || `the pool ${path} does not run`;
+    if (readyCount >= options.membersMin) return `no member of the pool ${path} is free`;
+    const lack = `the pool ${path} has ${readyCount} of ${options.membersMin} members ready`;
+    return this.#core.outage || `${lack}: start nodes at memberPath("${path}"), or see why theirs are not ready`;
+  }
+}
+
+/** Unless the pool's parent has just made its id: one that was passed on, or given by a user. */
+function mayComeTwice({ content }: OutgoingCall): boolean {
+  return content.key !== null;
+}
+
+/** A relay must tell in time that a call has not started. */
+function expiryOf({ attempt }: PoolCall, { content }: OutgoingCall): number {
+  return attempt === null ? (content.sendUntilMs ?? content.deadlineAtMs) : content.deadlineAtMs;
+}

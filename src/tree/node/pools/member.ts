@@ -1,0 +1,49 @@
+/** One process of a pool, as the pool sees it. */
+import { constants } from "node:os";
+import { type Choosable, hashOf } from "../../../../machines/pools/choice.js";
+import type { Sparable } from "../../../../machines/pools/sparing.js";
+import type { Outcome } from "../../calls/call.js";
+import { VERSION_WITH_ROUTES } from "../../protocol/messages.js";
+import type { ChildLink } from "../children/child-link.js";
+
+export class Member implements Choosable, Sparable {
+  load = 0;
+  failures = 0;
+  isSpared = false;
+  /** It has refused a call because it drains; its report of that may be lost. */
+  hasRefused = false;
+  readonly link: ChildLink;
+  /** A link passes to the next process that comes under the same id. */
+  readonly boot: string;
+  readonly hash: number;
+
+  constructor(link: ChildLink) {
+    this.link = link;
+    this.boot = link.boot;
+    this.hash = hashOf(link.id);
+  }
+
+  get isDraining(): boolean {
+    return this.hasRefused || this.link.refuses("");
+  }
+
+  /** Its release can take direct calls. */
+  get isDirect(): boolean {
+    return (this.link.channel?.version ?? 0) >= VERSION_WITH_ROUTES;
+  }
+
+  get isReady(): boolean {
+    return this.link.state === "alive" && !this.isDraining && !this.link.isHeld;
+  }
+}
+
+/** Node's own codes for a host name that cannot be resolved. */
+const LOOKUP_CODES: ReadonlySet<string> = new Set(["ENOTFOUND", "EAI_AGAIN"]);
+
+/** Whether an outcome speaks against the member. An error with a code of the application, such as OUT_OF_STOCK, is an answer. */
+export function isMembersFault({ status, handlerCode, retryable }: Outcome): boolean {
+  if (status !== "failed") return status === "timedOut" || status === "unknown";
+  return (
+    retryable || handlerCode === "" || Object.hasOwn(constants.errno, handlerCode) || LOOKUP_CODES.has(handlerCode)
+  );
+}

@@ -1,0 +1,157 @@
+/**
+ * The members of one pool node, and which of them may have a call.
+ *
+ * PM1. A member that is starting, suspect, held or draining gets nothing new.
+ * PM2. A member that is spared gets only what no other one takes.
+ * PM3. In a pool of one, the next member serves only when the last one has no unanswered call, and not for a mere suspicion.
+ */
+import { leastLoaded, ownerOf } from "../../../../machines/pools/choice.js";
+import { isToSpare } from "../../../../machines/pools/sparing.js";
+import type { Outcome } from "../../calls/call.js";
+import type { CallContent } from "../../calls/call-entry.js";
+import type { ChildLink } from "../children/child-link.js";
+import type { Children } from "../children/children.js";
+import type { NodeCore } from "../core/core.js";
+import { KEY_HEADER, type ResolvedPoolOptions } from "../options/pool-options.js";
+import { isMembersFault, Member } from "./member.js";
+import type { PoolMember } from "./pool-status.js";
+
+export interface MembersPort {
+  readonly core: NodeCore;
+  readonly children: Children;
+  /** The members that may have a call have changed. */
+  membersChanged(): void;
+}
+
+export class Members {
+  readonly core: NodeCore;
+  readonly #port: MembersPort;
+  readonly #options: ResolvedPoolOptions;
+  readonly #byLink = new WeakMap<ChildLink, Member>();
+  /** Null after a change, until somebody asks. */
+  #ready: readonly Member[] | null = null;
+  #unspared: readonly Member[] = [];
+  /** The member that serves a pool of one. */
+  #one: Member | undefined;
+  #turn = 0;
+
+  constructor(port: MembersPort, options: ResolvedPoolOptions) {
+    this.core = port.core;
+    this.#port = port;
+    this.#options = options;
+  }
+
+  get ready(): readonly Member[] {
+    if (this.#ready !== null) return this.#ready;
+    this.#ready = this.#all().filter(({ isReady }) => isReady); // PM1
+    this.#unspared = withoutSpared(this.#ready);
+    return this.#ready;
+  }
+
+  /** Links have changed, or what members said of themselves. */
+  changed(): void {
+    this.#ready = null;
+  }
+
+  /** Who may have a call that these members have refused. */
+  candidates(refusers: ReadonlySet<Member> | null): readonly Member[] {
+    const { ready } = this;
+    const isOne = this.#options.serving === "one";
+    if (!isOne && refusers === null) return this.#unspared;
+    return withoutSpared((isOne ? this.#serving() : ready).filter((member) => refusers?.has(member) !== true));
+  }
+
+  /** Undefined while all candidates have as many calls as they may have. */
+  choose(candidates: readonly Member[], { meta, urgent }: CallContent): Member | undefined {
+    const key = meta?.[KEY_HEADER];
+    if (key !== undefined) return ownerOf(candidates, key);
+    const place = leastLoaded(candidates, this.#turn, urgent ? Infinity : this.#options.callsPerMemberMax);
+    if (place === -1) return undefined;
+    this.#turn = place + 1;
+    return candidates[place];
+  }
+
+  /** Notes how a call ended that a member was given. */
+  answered(member: Member, outcome: Outcome): void {
+    const { status } = outcome;
+    if (status === "notStarted" || status === "cancelled") {
+      if (outcome.code === "DRAINING") this.#drains(member);
+    } else if (status !== "completed" && isMembersFault(outcome)) this.#failed(member, outcome);
+    else member.failures = 0;
+  }
+
+  describe(): readonly PoolMember[] {
+    const serving = new Set(this.candidates(null));
+    return this.#all().map((member) => {
+      const { id, path } = member.link;
+      const state = serving.has(member) ? "serving" : stateOfIdle(member);
+      return { id, path, state, pending: member.load, ...(this.#options.direct && { direct: member.isDirect }) };
+    });
+  }
+
+  #all(): readonly Member[] {
+    const links = Array.from(this.#port.children.all()).filter(({ isOpen }) => isOpen);
+    return links.map((link) => this.#memberAt(link));
+  }
+
+  #memberAt(link: ChildLink): Member {
+    const known = this.#byLink.get(link);
+    if (known?.boot === link.boot) return known;
+    const member = new Member(link);
+    this.#byLink.set(link, member);
+    return member;
+  }
+
+  /** The one who serves; nobody while that passes from one to the next. */
+  #serving(): readonly Member[] {
+    const last = this.#one;
+    if (last !== undefined && this.#unspared.includes(last)) return [last];
+    if (last !== undefined && (last.load > 0 || last.link.state === "suspect")) return []; // PM3
+    const [next] = this.#unspared;
+    this.#one = next;
+    if (next === undefined) return [];
+    const { log, path } = this.core;
+    log.info({ event: "pool.serving", path, id: next.link.id }, `member ${next.link.id} serves ${path} from now on`);
+    return [next];
+  }
+
+  #drains(member: Member): void {
+    if (member.hasRefused) return;
+    member.hasRefused = true;
+    this.#port.membersChanged();
+  }
+
+  #failed(member: Member, { message }: Outcome): void {
+    const { spare } = this.#options;
+    member.failures++;
+    if (spare === null || !member.link.isOpen || !isToSpare(member, this.ready, spare)) return;
+    const { log, path } = this.core;
+    const { id } = member.link;
+    const why = `${member.failures} calls in a row have failed, the last with: ${message}`;
+    log.warn(
+      { event: "pool.spared", path, id, forMs: spare.forMs },
+      `member ${id} is spared for ${spare.forMs} ms: ${why}`,
+    );
+    member.isSpared = true;
+    this.#port.membersChanged();
+    this.core.wait(() => this.#readmit(member), spare.forMs);
+  }
+
+  #readmit(member: Member): void {
+    member.isSpared = false;
+    this.#port.membersChanged();
+  }
+}
+
+function withoutSpared(members: readonly Member[]): readonly Member[] {
+  const unspared = members.filter(({ isSpared }) => !isSpared);
+  return unspared.length > 0 ? unspared : members; // PM2
+}
+
+function stateOfIdle({ link, isDraining, isSpared }: Member): PoolMember["state"] {
+  if (link.state === "suspect") return "suspect";
+  if (isDraining) return "draining";
+  if (link.isHeld) return "held";
+  if (link.state !== "alive") return "starting";
+  return isSpared ? "spared" : "standby";
+}

@@ -1,0 +1,29 @@
+/** Whether a node lets a call pass that comes from, or goes to, another branch of the tree: its user's rule decides. */
+import { type Outcome, refused } from "../../calls/call.js";
+import { callUser } from "../../../base/mishaps.js";
+import { pathBelow } from "../../protocol/path.js";
+import type { NodeCore } from "../core/core.js";
+import type { PassingCall } from "../options/options.js";
+
+/** Null when it may pass; a rule that throws lets nobody pass. */
+export function refusalBy(core: NodeCore, call: PassingCall): Outcome | null {
+  const { authorize } = core.options;
+  if (authorize === null) return null;
+  let isAllowed = false;
+  const complain = (thrown: unknown): void => core.complain("authorize", thrown);
+  const ask = (each: PassingCall): unknown => {
+    const answer: unknown = authorize(each);
+    isAllowed = answer === true;
+    // One that is asynchronous by mistake allows nothing, and may throw later.
+    return answer;
+  };
+  callUser(ask, call, complain);
+  if (isAllowed) return null;
+  const caller = call.caller ?? "an unidentified node";
+  return refused("FORBIDDEN", `${core.path} does not let ${caller} call ${call.path}: its option authorize decides`);
+}
+
+/** Ancestors may do everything below them. */
+export function isFromAbove(core: NodeCore, caller: string | null): boolean {
+  return caller !== null && pathBelow(caller, core.path) !== null;
+}

@@ -1,0 +1,367 @@
+/** Commands that come from the parent: run here, or passed on to the child that leads to their target. */
+import { CANCELLED, type OutgoingCall } from "../../calls/call-entry.js";
+import { callCountIn } from "../../calls/call-ids.js";
+import { type CallSink, isOfItsSession, type Outcome, refused, withFittingDetails } from "../../calls/call.js";
+import { noteTarget } from "../../calls/lost-answers.js";
+import { Registry } from "../../calls/registry.js";
+import { RelayMemory } from "../../calls/relay-memory.js";
+import { CLIENTS_ID } from "../../protocol/client-path.js";
+import { estimateBytes } from "../../protocol/codec.js";
+import { TICKET_REQUEST } from "../../protocol/direct.js";
+import { type CommandRun, STATUSES, type UpMessage, VERSION_WITH_ROUTES } from "../../protocol/messages.js";
+import { splitTarget } from "../../protocol/path.js";
+import { reserveMs } from "../../../base/time/reserve.js";
+import { rememberLatest } from "../../../base/remember-latest.js";
+import type { ChildLink } from "../children/child-link.js";
+import type { Children } from "../children/children.js";
+import { toCommandRun } from "../children/command-run.js";
+import type { NodeCore } from "../core/core.js";
+import type { Executor } from "../handlers/executor.js";
+import type { Uplink } from "../parent/uplink.js";
+import { isFromAbove, refusalBy } from "./authorization.js";
+import { type BuiltInLane, isBuiltIn } from "./built-in-lane.js";
+import { Parking } from "./parking.js";
+import type { Synchronizer } from "./synchronizer.js";
+import { checkTicketRequest, refuseOldRelease } from "./ticket-requests.js";
+import type { Way } from "./way.js";
+
+/** The parts of the node that commands concern. */
+export interface CommandRouterPort {
+  readonly core: NodeCore;
+  readonly children: Children;
+  /** Null unless the node is a root. */
+  readonly clients: { readonly links: Children } | null;
+  readonly work: { readonly lane: BuiltInLane | null; needLane(): BuiltInLane };
+  readonly uplink: Uplink | null;
+  /** Null when the node can work; otherwise why not. */
+  refusal(): Outcome | null;
+  /** After FAILED, until it tries again: its children go on with what they do, and get nothing new. */
+  readonly isWithdrawn: boolean;
+  notReady(): Outcome;
+}
+
+/** A command passed on: where a cancel goes. */
+interface Relayed {
+  readonly id: string;
+  readonly link: ChildLink;
+  readonly sink: CallSink;
+  /** In which it last arrived. */
+  session: number;
+}
+
+/** Characters of a boot id, with which the ids of calls begin. */
+const BOOT_LENGTH = 12;
+
+/** Of nodes that passed nothing on yet. Never written to. */
+const NOTHING_RELAYED = new Registry<Relayed>();
+
+/** Answers go into whatever session is open when they are ready: a re-sent command is answered from the cache. */
+export class CommandRouter implements CallSink, Way {
+  readonly #port: CommandRouterPort;
+  readonly #executor: Executor;
+  /** Commands of this session that arrived. */
+  #taken = 0;
+  /** Commands passed on, by id: to whom a cancel goes. */
+  #relayed = NOTHING_RELAYED;
+  readonly #synchronizer: Synchronizer;
+  #memory: RelayMemory | null = null;
+  readonly #parking: Parking;
+  /** Counts the sessions with the parent. */
+  #session = 0;
+  /** Commands that ended while there was none, oldest first. */
+  #untold: Map<string, true> | null = null;
+  /** Commands of earlier sessions that are under way, and have not come again in this one. */
+  #earlier: Set<string> | null = null;
+
+  constructor(port: CommandRouterPort, executor: Executor, synchronizer: Synchronizer) {
+    this.#port = port;
+    this.#executor = executor;
+    this.#synchronizer = synchronizer;
+    this.#parking = new Parking(port.core, synchronizer);
+  }
+
+  /** Commands of this session that we take in all. */
+  get credit(): number {
+    return this.#taken + this.#executor.freeSlots;
+  }
+
+  /** Commands of the parent are under way here or below. */
+  get isBusy(): boolean {
+    return this.#executor.size + this.#relayed.size > 0;
+  }
+
+  /** Commands of the parent that were passed on are under way. */
+  get isRelaying(): boolean {
+    return this.#relayed.size > 0;
+  }
+
+  /** A parent that waits for answers gets them first: it may not send again before we are ready, which can take long. */
+  newSession(): void {
+    this.#session++;
+    this.#taken = 0;
+    this.#earlier = this.#idsUnderWay();
+    const untold = this.#untold?.keys() ?? [];
+    this.#untold = null;
+    for (const id of untold) {
+      const outcome = this.#executor.outcomeOf(id) ?? this.#memory?.recall(id, this.#session);
+      if (outcome !== undefined) this.settle(outcome, id);
+    }
+  }
+
+  #idsUnderWay(): Set<string> | null {
+    const ids = new Set(this.#parking.ids);
+    for (const { id } of [...this.#executor.underWay, ...this.#relayed.values()]) ids.add(id);
+    return ids.size === 0 ? null : ids;
+  }
+
+  receive(message: CommandRun): void {
+    this.#taken++;
+    this.#earlier?.delete(message.commandId);
+    if (isBuiltIn(message.name)) return this.#receiveBuiltIn(message);
+    if (this.#isKnown(message)) return;
+    if (message.name === TICKET_REQUEST) return this.#receiveTicketRequest(message);
+    // Too large to be sent again, it has no name and asks for no document: the whole one is here.
+    if (message.name === "" && this.#parking.has(message.commandId)) return;
+    const refusal = this.#port.refusal() ?? this.#refusalBy(message);
+    if (refusal !== null) return this.settle(refusal, message.commandId);
+    // Nearly no command asks for one.
+    const receivedVersion = message.minSyncVersion === 0 ? 0 : this.#synchronizer.receivedVersion;
+    if (message.minSyncVersion <= receivedVersion) return this.#start(message, message.deadlineMs);
+    this.#port.uplink?.send({ kind: "status.syncRequest", seq: 0, version: receivedVersion });
+    this.#parking.park(message, this, (deadlineMs) => {
+      if (!this.#isKnown(message)) this.#start(message, deadlineMs);
+    });
+  }
+
+  #receiveBuiltIn(message: CommandRun): void {
+    const refusal = this.#refusalBy(message);
+    if (refusal !== null) return this.settle(refusal, message.commandId);
+    this.#port.work.needLane().submit(this.#asCall(message, message.deadlineMs, this), message.target);
+  }
+
+  #receiveTicketRequest(message: CommandRun): void {
+    const { core, uplink } = this.#port;
+    const { kind, seq, commandId, target, name, input, deadlineMs, idempotent, origin, urgent } = message;
+    const caller = origin === null ? core.commander : origin.caller;
+    const refusal = this.#port.refusal();
+    if (refusal !== null) return this.settle(refusal, commandId);
+    const checked = checkTicketRequest(core, {
+      caller,
+      path: target === "" ? core.path : `${core.path}.${target}`,
+      meta: message.meta,
+      peer: core.parentPath ?? "",
+      version: uplink?.channel?.version ?? 0,
+      isSubjectToRule: !isFromAbove(core, caller),
+    });
+    if ("refusal" in checked) return this.settle(checked.refusal, commandId);
+    const call = { kind, seq, commandId, target, name, input, deadlineMs, idempotent, origin, urgent };
+    this.#start({ ...call, minSyncVersion: 0, meta: checked.meta }, deadlineMs);
+  }
+
+  /** A parent of an older release drops the offer of a direct route. */
+  #noteLostOffer({ target, name, origin }: CommandRun): void {
+    const { core, uplink } = this.#port;
+    if ((uplink?.channel?.version ?? Infinity) >= VERSION_WITH_ROUTES) return;
+    const route = { target: `${core.path}.${target}`, caller: origin?.caller ?? "", name };
+    refuseOldRelease(core, route, core.parentPath ?? "");
+  }
+
+  /** The user's rule is asked for calls that may be of another branch. */
+  #refusalBy({ origin, name, target }: CommandRun): Outcome | null {
+    const { core } = this.#port;
+    if (core.options.authorize === null) return null;
+    const caller = origin === null ? core.commander : origin.caller;
+    if (isFromAbove(core, caller)) return null;
+    return refusalBy(core, { caller, name, path: target === "" ? core.path : `${core.path}.${target}` });
+  }
+
+  progress(value: Uint8Array, commandId: string): void {
+    const { core, uplink } = this.#port;
+    if (value.length > core.maxBodyBytes()) return;
+    uplink?.send({ kind: "status.progress", seq: 0, commandId, value });
+  }
+
+  settle(outcome: Outcome, commandId: string): void {
+    this.#answer(outcome, commandId, "");
+  }
+
+  #answer(outcome: Outcome, commandId: string, target: string): void {
+    const { core, uplink } = this.#port;
+    const isEarlier = this.#earlier?.delete(commandId) === true;
+    if (uplink === null || (isEarlier && isOfItsSession(outcome))) return;
+    if (isEarlier || uplink.channel === null) core.needLostAnswers().note("", commandId, outcome, target);
+    if (uplink.channel === null)
+      return rememberLatest((this.#untold ??= new Map()), commandId, true, core.options.outcomesMax);
+    const answer = toAnswer(commandId, outcome, core.maxBodyBytes());
+    if (target !== "" && !uplink.isLocal) noteTarget(answer, target);
+    uplink.send(answer, true);
+  }
+
+  receiveCancel(commandId: string): void {
+    if (this.#port.work.lane?.cancel(commandId, "", this) === true) return;
+    if (this.#parking.answer(commandId, CANCELLED)) return;
+    const relayed = this.#relayed.get(commandId);
+    if (relayed !== undefined) return this.cancel(commandId, relayed.link.id, relayed.sink);
+    const outcome = this.#memory?.recall(commandId, this.#session) ?? this.#executor.cancel(commandId);
+    if (outcome !== undefined) this.settle(outcome, commandId);
+  }
+
+  /** The caller gives up a command that was submitted. */
+  cancel(commandId: string, target: string, sink: CallSink): void {
+    const { children } = this.#port;
+    const link = children.get(splitTarget(target).childId) ?? this.#clientAt(target);
+    link?.pool?.cancel(commandId, target, sink);
+    if (link !== undefined) children.withCall(link, commandId).calls.cancel(commandId, sink);
+  }
+
+  /** Refuses what waits for a document that will not come any more, or has one that does not count any more. */
+  closeParking(why: string): void {
+    this.#parking.close(why);
+    this.#executor.refuseInformed(why);
+  }
+
+  /** Hands a call to the child that leads to `target`, or refuses it. */
+  submit(call: OutgoingCall, target: string): void {
+    const child = this.#port.children.get(target);
+    // No id has a dot in it.
+    if (child !== undefined) return this.submitTo(child, call);
+    const { childId, rest } = splitTarget(target);
+    const link = this.#port.children.get(childId);
+    if (link === undefined) return this.#submitToClient(call, target);
+    this.submitTo(link, call, rest);
+  }
+
+  #clientAt(target: string): ChildLink | undefined {
+    const { childId, rest } = splitTarget(target);
+    return childId === CLIENTS_ID ? this.#port.clients?.links.get(rest) : undefined;
+  }
+
+  /** No child leads to the target. */
+  #submitToClient(call: OutgoingCall, target: string): void {
+    const client = this.#clientAt(target);
+    if (client !== undefined) return this.submitTo(client, call);
+    const { childId, rest } = splitTarget(target);
+    const missing = childId === CLIENTS_ID ? `client ${rest}` : `child ${childId}`;
+    call.sink.settle(refused("UNKNOWN_CHILD", `there is no ${missing}`), call.id);
+  }
+
+  /** Hands a call to a child, for itself or for what is below it. */
+  submitTo(link: ChildLink, call: OutgoingCall, rest = ""): void {
+    if (link.pool !== null && rest === "") {
+      return this.#port.isWithdrawn ? call.sink.settle(this.#port.notReady(), call.id) : link.pool.submit(call);
+    }
+    const isComing = link.isAttached || link.state === "opening";
+    if (!isComing && !call.content.idempotent && !link.keepsCalls()) {
+      return call.sink.settle(refused("UNAVAILABLE", link.absence), call.id);
+    }
+    if (link.isOpen && this.#port.isWithdrawn) return call.sink.settle(this.#port.notReady(), call.id);
+    if (isRefusedBelow(link, call, rest)) {
+      return call.sink.settle(
+        refused("DRAINING", `${link.path} takes no new commands: it is stopping, or drains`),
+        call.id,
+      );
+    }
+    call.target = rest;
+    this.#port.children.withCall(link, call.id).calls.submit(call);
+  }
+
+  /** Sent again over a new session: it is answered, or will be, whatever state this node is in by now. */
+  #isKnown({ commandId, target }: CommandRun): boolean {
+    if (target === "" && this.#executor.rejoin(commandId, this)) return true;
+    const relayed = target === "" ? undefined : this.#relayed.get(commandId);
+    if (relayed !== undefined) {
+      relayed.session = this.#session;
+      return true;
+    }
+    const lost = this.#port.core.lostAnswers?.recall("", commandId, this.#session, target);
+    const outcome = target === "" ? lost : (this.#memory?.recall(commandId, this.#session, target) ?? lost);
+    if (outcome !== undefined) this.#answer(outcome, commandId, target);
+    return outcome !== undefined;
+  }
+
+  #start(message: CommandRun, deadlineMs: number): void {
+    if (message.target === "") this.#executor.acceptNew(message.commandId, message, this, deadlineMs);
+    else this.#relay(message, deadlineMs);
+  }
+
+  #relay(message: CommandRun, deadlineMs: number): void {
+    const { core, children } = this.#port;
+    const { childId } = splitTarget(message.target);
+    const link = children.get(childId);
+    const call = this.#asCall(message, deadlineMs, this.#relaySink(message));
+    if (estimateBytes(toCommandRun(call, core)) > core.maxBodyBytes()) {
+      const why = `${core.path} cannot pass on a message of this size`;
+      return this.settle(refused("TOO_LARGE_FOR_HOP", why), message.commandId);
+    }
+    if (this.#relayed === NOTHING_RELAYED) this.#relayed = new Registry();
+    if (link !== undefined)
+      this.#relayed.add(message.commandId, { id: call.id, link, sink: call.sink, session: this.#session });
+    this.submit(call, message.target);
+  }
+
+  #asCall(message: CommandRun, deadlineMs: number, sink: CallSink): OutgoingCall {
+    const { core } = this.#port;
+    return {
+      id: message.commandId,
+      target: "",
+      content: {
+        name: message.name,
+        input: message.input,
+        deadlineAtMs: core.now() + deadlineMs,
+        sendUntilMs: core.now() + deadlineMs - reserveMs(deadlineMs),
+        idempotent: message.idempotent,
+        minSyncVersion: 0,
+        meta: message.meta,
+        urgent: message.urgent,
+        origin: message.origin ?? { caller: core.commander, correlationId: message.commandId, hops: 0 },
+      },
+      sink,
+    };
+  }
+
+  #relaySink(message: CommandRun): CallSink {
+    const { commandId, target } = message;
+    return {
+      progress: (value) => this.progress(value, commandId),
+      settle: (outcome) => {
+        const { outcomesMax, outcomesMaxBytes } = this.#port.core.options;
+        this.#memory ??= new RelayMemory(outcomesMax, outcomesMaxBytes);
+        this.#memory.note(commandId, outcome, this.#relayed.get(commandId)?.session ?? this.#session, target);
+        this.#relayed.delete(commandId);
+        if (outcome.direct === true) this.#noteLostOffer(message);
+        this.#answer(outcome, commandId, target);
+      },
+    };
+  }
+}
+
+/**
+ * Whether the child would certainly refuse a call. It answers what it knows, which only a call with an id of the user's own can be,
+ * and one that is idempotent is sent again until somebody takes it.
+ */
+function isRefusedBelow(link: ChildLink, { id, content }: OutgoingCall, rest: string): boolean {
+  if (content.idempotent || !link.isOpen || !link.refuses(rest)) return false;
+  return callCountIn(id, BOOT_LENGTH) !== -1 && !link.keepsCalls();
+}
+
+/** The message that tells a caller the outcome of its command. */
+export function toAnswer(commandId: string, outcome: Outcome, maxBytes: number): UpMessage {
+  const direct = outcome.direct === true;
+  if (outcome.status === "completed" && outcome.output.length <= maxBytes) {
+    return { kind: "complete.command", seq: 0, commandId, output: outcome.output, direct };
+  }
+  const isTooLarge = outcome.status === "completed";
+  const { handlerCode, retryable, details } = withFittingDetails(outcome, maxBytes);
+  return {
+    kind: "error.command",
+    seq: 0,
+    commandId,
+    status: STATUSES.indexOf(isTooLarge ? "failed" : outcome.status),
+    code: isTooLarge ? "RESULT_NOT_SENDABLE" : outcome.code,
+    message: isTooLarge ? "the result is too large to be passed on" : outcome.message,
+    handlerCode,
+    retryable,
+    details,
+    direct,
+  };
+}

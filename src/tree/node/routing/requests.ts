@@ -1,0 +1,345 @@
+/**
+ * What goes up: requests, answered by the nearest ancestor that serves the name, and calls for nodes elsewhere, which turn
+ * at the nearest ancestor that both have. Each parent writes who called: a child can name nobody but itself and those below.
+ */
+import { CANCELLED, type OutgoingCall, timeLeftMs } from "../../calls/call-entry.js";
+import { idWithin } from "../../calls/call-ids.js";
+import { CallTable } from "../../calls/call-table.js";
+import {
+  type Call,
+  type CallSink,
+  isOfItsSession,
+  type Outcome,
+  outcomeIn,
+  refused,
+  uncompleted,
+  withFittingDetails,
+  withRouteOffer,
+} from "../../calls/call.js";
+import { Registry } from "../../calls/registry.js";
+import { RelayMemory } from "../../calls/relay-memory.js";
+import { isAmongClients } from "../../protocol/client-path.js";
+import { estimateBytes } from "../../protocol/codec.js";
+import { TICKET_REQUEST } from "../../protocol/direct.js";
+import {
+  type CommandReply,
+  type Origin,
+  type StatusCall,
+  STATUSES,
+  type StatusRequest,
+  VERSION_WITH_ORIGINS,
+  VERSION_WITH_ROUTES,
+} from "../../protocol/messages.js";
+import { isPath, pathBelow } from "../../protocol/path.js";
+import { randomId } from "../../../base/time/clock.js";
+import { reserveMs } from "../../../base/time/reserve.js";
+import type { ChildLink } from "../children/child-link.js";
+import type { NodeCore, Phase } from "../core/core.js";
+import type { Executor } from "../handlers/executor.js";
+import { refusalBy } from "./authorization.js";
+import { onlyLooks } from "./built-in-lane.js";
+import { checkTicketRequest, refuseOldRelease } from "./ticket-requests.js";
+import type { Destination, Way } from "./way.js";
+import type { Uplink } from "../parent/uplink.js";
+
+export interface RequestsPort {
+  readonly core: NodeCore;
+  readonly uplink: Uplink | null;
+  readonly phase: Phase;
+  readonly work: { readonly requesting: Executor; wayTo(path: string, name: string): Destination };
+}
+
+interface Relayed {
+  /** Of the call that goes on. */
+  readonly id: string;
+  readonly to: Destination;
+  readonly sink: CallSink;
+  /** The links that wait for it: an older and a newer process of the child's path may give the same key. */
+  readonly askers: Map<ChildLink, CallSink>;
+  /** In which it last arrived. */
+  session: string;
+}
+
+export class Requests implements Way {
+  /** Requests under way to the parent: our own and those passed on. */
+  readonly calls: CallTable;
+  readonly #port: RequestsPort;
+  /** Requests of children passed on, by child and id. */
+  readonly #relayed = new Registry<Relayed>();
+  readonly #memory: RelayMemory;
+  /** Of those, questions of views: nobody waits for them, and their answers are not worth keeping. */
+  #looks = 0;
+
+  constructor(port: RequestsPort) {
+    this.#port = port;
+    this.#memory = new RelayMemory(port.core.options.outcomesMax, port.core.options.outcomesMaxBytes);
+    this.calls = new CallTable({
+      clock: port.core.options.clock,
+      queueMax: port.core.options.linkQueueMax,
+      // A parent that only broadcasts grants nothing: the first request makes it answer, and the answer grants the rest.
+      firstCredit: 1,
+      get absence() {
+        return port.core.outage || (port.uplink?.absence ?? "");
+      },
+      hasHadOthers: false,
+      get takesUrgent() {
+        return (port.uplink?.channel?.version ?? 0) >= VERSION_WITH_ORIGINS;
+      },
+      transmit: (call) => this.#transmit(call),
+      transmitCancel: (requestId) => port.uplink?.send({ kind: "status.cancelRequest", seq: 0, requestId }),
+    });
+  }
+
+  /** Asks upward: the nearest ancestor that serves the name if `target` is empty, else the node at that path from the root. */
+  submit(call: OutgoingCall, target: string): void {
+    if (this.#port.uplink === null) return call.sink.settle(this.#unreachable(call, target), call.id);
+    call.target = target;
+    this.calls.submit(call);
+  }
+
+  #unreachable({ content }: OutgoingCall, target: string): Outcome {
+    if (target === "") return refused("UNKNOWN_COMMAND", `no ancestor serves ${JSON.stringify(content.name)}`);
+    return refused(
+      "OUTSIDE_TREE",
+      `${target} is not in the tree of ${this.#port.core.path}: paths begin with its root`,
+    );
+  }
+
+  /** A child asks: answered here if served here, else passed on. */
+  receive(link: ChildLink, message: StatusRequest): void {
+    link.requestsTaken++;
+    const sink = this.#replyDown(link, message.requestId);
+    const executor = this.#port.work.requesting;
+    const hasUplink = this.#port.uplink !== null;
+    const { requestId, name } = message;
+    const key = requestKey(link, requestId);
+    // Wherever it is: what is served here may have changed since it came first.
+    if (this.#isKnown(link, requestId, sink) || executor.rejoin(key, sink)) return;
+    // No rule on the way of a request has seen what it would be a ticket for.
+    if (name === TICKET_REQUEST) return sink.settle(NO_TICKET, requestId);
+    const refusal = hasUplink ? null : this.#refusalOfClient(link, name);
+    if (refusal !== null) return sink.settle(refusal, requestId);
+    // One without a name was too large to be sent again.
+    const isOurs = name === "" || !hasUplink || executor.serves(name);
+    if (isOurs) return executor.acceptNew(key, asCall(link, message), sink, message.deadlineMs);
+    // Siblings may use one id: upward each gets one of its own.
+    const id = randomId(this.#port.core.options.random, 16);
+    this.#passOn(link, message, sink, { id, to: { way: this, target: "", isElsewhere: true } });
+  }
+
+  #refusalOfClient({ path: caller }: ChildLink, name: string): Outcome | null {
+    const { core } = this.#port;
+    if (core.options.authorize === null || name === "" || !isAmongClients(caller)) return null;
+    return refusalBy(core, { caller, path: core.path, name }); // CD2
+  }
+
+  /** A child calls a node that is not below it: this one, one below, or one elsewhere. */
+  receiveCall(link: ChildLink, message: StatusCall): void {
+    link.requestsTaken++;
+    const { requestId, path, name } = message;
+    const sink = this.#replyDown(link, requestId);
+    if (this.#isKnown(link, requestId, sink)) return;
+    if (name === TICKET_REQUEST) return this.#receiveTicketRequest(link, message, sink);
+    const { core } = this.#port;
+    const refusal = name === "" ? TOO_LARGE : refusalBy(core, { caller: originOf(link, message).caller, path, name });
+    if (refusal !== null) return sink.settle(refusal, requestId);
+    this.#passOnCall(link, message, sink);
+  }
+
+  #receiveTicketRequest(link: ChildLink, message: StatusCall, sink: CallSink): void {
+    const checked = checkTicketRequest(this.#port.core, {
+      caller: originOf(link, message).caller,
+      path: message.path,
+      meta: message.meta,
+      peer: link.path,
+      version: link.channel?.version ?? 0,
+      isSubjectToRule: true,
+    });
+    if ("refusal" in checked) sink.settle(checked.refusal, message.requestId);
+    else this.#passOnCall(link, { ...message, meta: checked.meta }, sink);
+  }
+
+  /** A child of an older release drops the offer of a direct route. */
+  #noteLostOffer(link: ChildLink, message: FromBelow): void {
+    if (message.kind !== "status.call" || (link.channel?.version ?? Infinity) >= VERSION_WITH_ROUTES) return;
+    const route = { target: message.path, caller: originOf(link, message).caller ?? "", name: message.name };
+    refuseOldRelease(this.#port.core, route, link.path);
+  }
+
+  #passOnCall(link: ChildLink, message: StatusCall, sink: CallSink): void {
+    const { requestId, path, name } = message;
+    const to = this.#port.work.wayTo(path, name);
+    this.#passOn(link, message, sink, { id: idWithin(to.isElsewhere ? link.id : link.path, requestId), to });
+  }
+
+  #passOn(link: ChildLink, message: FromBelow, sink: CallSink, on: Pick<Relayed, "id" | "to">): void {
+    if (this.#port.phase !== "leaving") this.#relay(link, message, sink, on);
+    else sink.settle(refused("DRAINING", `${this.#port.core.path} is stopping`), message.requestId);
+  }
+
+  /** Requests of children that were passed on are under way. */
+  get isRelaying(): boolean {
+    return this.#relayed.size > this.#looks;
+  }
+
+  /** Sent again over a new session: it is answered, or will be. */
+  #isKnown(link: ChildLink, requestId: string, sink: CallSink): boolean {
+    const key = requestKey(link, requestId);
+    const relayed = this.#relayed.get(key);
+    if (relayed !== undefined) {
+      relayed.session = sessionOf(link);
+      relayed.askers.set(link, sink);
+      return true;
+    }
+    const lost = this.#port.core.lostAnswers?.recall(link.id, requestId, sessionOf(link));
+    const outcome = this.#memory.recall(key, sessionOf(link)) ?? lost;
+    if (outcome !== undefined) sink.settle(outcome, requestId);
+    return outcome !== undefined;
+  }
+
+  #relay(link: ChildLink, message: FromBelow, sink: CallSink, { id, to }: Pick<Relayed, "id" | "to">): void {
+    const { core } = this.#port;
+    const { requestId } = message;
+    const call = asCall(link, message);
+    const key = requestKey(link, requestId);
+    if (estimateBytes({ ...message, origin: call.origin }) > core.maxBodyBytes()) {
+      const why = `${core.path} cannot pass on a message of this size`;
+      return sink.settle(refused("TOO_LARGE_FOR_HOP", why), requestId);
+    }
+    const isLook = onlyLooks(call.name);
+    if (isLook) this.#looks++;
+    const askers = new Map([[link, sink]]);
+    const relayed: CallSink = {
+      progress: () => {},
+      settle: (outcome) => {
+        if (isLook) this.#looks--;
+        else this.#memory.note(key, outcome, this.#relayed.get(key)?.session ?? sessionOf(link));
+        this.#relayed.delete(key);
+        if (outcome.direct === true) this.#noteLostOffer(link, message);
+        for (const asker of askers.values()) asker.settle(outcome, requestId);
+      },
+    };
+    this.#relayed.add(key, { id, to, sink: relayed, askers, session: sessionOf(link) });
+    const deadlineAtMs = core.now() + call.deadlineMs;
+    const sendUntilMs = deadlineAtMs - reserveMs(call.deadlineMs);
+    const { name, input, meta, origin, urgent } = call;
+    const idempotent = message.kind === "status.call" && message.idempotent;
+    const content = { name, input, deadlineAtMs, sendUntilMs, idempotent, minSyncVersion: 0, meta, origin, urgent };
+    to.way.submit({ id, target: "", content, sink: relayed }, to.target);
+  }
+
+  /** This node gives up a call of its own, or one that it passed on. */
+  cancel(id: string, _target: string, sink: CallSink): void {
+    this.calls.cancel(id, sink);
+  }
+
+  /** A child gives up what it asked for. */
+  receiveCancel(link: ChildLink, requestId: string): void {
+    const key = requestKey(link, requestId);
+    const relayed = this.#relayed.get(key);
+    if (relayed !== undefined) return this.#cancelRelayed(relayed, link, requestId);
+    const outcome = this.#memory.recall(key, sessionOf(link)) ?? this.#port.work.requesting.cancel(key);
+    if (outcome !== undefined) this.#replyDown(link, requestId).settle(outcome, requestId);
+  }
+
+  /** As long as another process of the child waits for the same call, it goes on. */
+  #cancelRelayed({ id, to, sink, askers }: Relayed, link: ChildLink, requestId: string): void {
+    const isShared = Array.from(askers.keys()).some((asker) => asker !== link && asker.isOpen);
+    if (!isShared) return to.way.cancel(id, to.target, sink);
+    askers.delete(link);
+    this.#replyDown(link, requestId).settle(CANCELLED, requestId);
+  }
+
+  /** The parent's answer. */
+  replied(message: CommandReply): void {
+    const outcome = outcomeIn(message);
+    if (outcome === null) return;
+    this.calls.answered(message.requestId, message.direct === true ? withRouteOffer(outcome) : outcome);
+  }
+
+  #transmit(outgoing: OutgoingCall): void {
+    const port = this.#port;
+    const { core } = port;
+    const { id, target, content } = outgoing;
+    const { name, input, meta, idempotent, urgent } = content;
+    const origin = originAbove(core.path, content.origin);
+    const msLeft = (): number => timeLeftMs(outgoing, core.now());
+    const call = { seq: 0, requestId: id, name, input, meta, origin, urgent };
+    if (target === "") port.uplink?.send(withTimeLeft({ kind: "status.request", ...call }, msLeft));
+    else if ((port.uplink?.channel?.version ?? 0) < VERSION_WITH_ORIGINS) this.calls.answered(id, OLD_PARENT);
+    else port.uplink?.send(withTimeLeft({ kind: "status.call", ...call, path: target, idempotent }, msLeft));
+  }
+
+  #replyDown(link: ChildLink, requestId: string): CallSink {
+    const session = sessionOf(link);
+    return {
+      progress: () => {},
+      settle: (outcome) => {
+        if (isOfItsSession(outcome) && session !== sessionOf(link)) return;
+        if (session !== sessionOf(link)) this.#port.core.needLostAnswers().note(link.id, requestId, outcome);
+        const { status, code, message, handlerCode, output, retryable, details } = this.#sendable(outcome);
+        const answer = { status: STATUSES.indexOf(status), code, message, handlerCode, output, retryable, details };
+        link.send({ kind: "command.reply", seq: 0, requestId, ...answer, direct: outcome.direct === true });
+      },
+    };
+  }
+
+  /** An outcome that came over a larger transport may not fit into ours. */
+  #sendable(outcome: Outcome): Outcome {
+    const maxBytes = this.#port.core.maxBodyBytes();
+    if (outcome.output.length <= maxBytes) return withFittingDetails(outcome, maxBytes);
+    return uncompleted("failed", "RESULT_NOT_SENDABLE", "the result is too large to be passed on");
+  }
+}
+
+function sessionOf(link: ChildLink): string {
+  return link.channel?.session ?? "";
+}
+
+/** Requests of different children may bear the same id. */
+function requestKey(link: ChildLink, requestId: string): string {
+  return `${link.id}/${requestId}`;
+}
+
+type FromBelow = StatusRequest | StatusCall;
+
+/** The time left is read when the message is written, also when it is written again. */
+function withTimeLeft<Message extends object>(
+  message: Message,
+  msLeft: () => number,
+): Message & { deadlineMs: number } {
+  return Object.defineProperty(message, "deadlineMs", { get: msLeft, enumerable: true }) as Message & {
+    deadlineMs: number;
+  };
+}
+
+/** What a child asks for, with the caller's path from the root. */
+function asCall(link: ChildLink, message: FromBelow): Call & { readonly deadlineMs: number } {
+  const { name, input, meta, deadlineMs, urgent } = message;
+  return { name, input, meta, deadlineMs, urgent, origin: originOf(link, message) };
+}
+
+function originOf(link: ChildLink, { requestId, origin }: FromBelow): Origin {
+  if (origin === null) {
+    const isKnown = (link.channel?.version ?? 0) >= VERSION_WITH_ORIGINS;
+    return { caller: isKnown ? link.path : null, correlationId: requestId, hops: 0 };
+  }
+  const { caller } = origin;
+  if (caller === null) return origin;
+  const path = caller === "" ? link.path : `${link.path}.${caller}`;
+  // Nobody is so deep that others refuse his path, and with it all that comes in the same frame.
+  return { ...origin, caller: isPath(path) ? path : null };
+}
+
+/** As the parent is told: it knows where we are. */
+function originAbove(path: string, origin: Origin | null): Origin | null {
+  if (origin === null || origin.caller === null) return origin;
+  return { ...origin, caller: pathBelow(path, origin.caller) };
+}
+
+const NO_TICKET = refused("UNKNOWN_COMMAND", "a ticket is asked for by a call to a path, not by a request");
+const TOO_LARGE = refused("TOO_LARGE_FOR_HOP", "the call is larger than what the transport carries by now");
+const OLD_PARENT = refused(
+  "UNAVAILABLE",
+  "the parent speaks an older version of the protocol, without calls for nodes elsewhere: update it first",
+);

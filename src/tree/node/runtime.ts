@@ -1,0 +1,361 @@
+/**
+ * One running node: makes its parts, starts and ends them, and answers what only the whole knows.
+ *
+ * N1. A node without an epoch runs nothing and opens no session.
+ * N2. Nothing that arrives throws into the runtime: what does not fit is counted and dropped.
+ * N3. After the end no timer, subscription or unsettled promise of the node is left.
+ */
+import type { SupervisionDecision } from "../../../machines/supervision/supervision.js";
+import { type Outcome, refused } from "../calls/call.js";
+import { TICKET_REQUEST } from "../protocol/direct.js";
+import { noteBoots } from "../supervision/boots.js";
+import type { Subscription } from "../transport/transport.js";
+import { BUILT_INS } from "./built-ins.js";
+import { Caller } from "./caller/caller.js";
+import { tellExit } from "./caller/exits.js";
+import { ScopedCalls } from "./caller/scoped-calls.js";
+import { ChildInbox } from "./child-inbox.js";
+import type { ChildLink } from "./children/child-link.js";
+import { Children } from "./children/children.js";
+import { RivalRoots } from "./children/rival-roots.js";
+import { Rivalry } from "./children/rivalry.js";
+import { storedEpoch } from "./children/root-epoch.js";
+import { ClientDesk } from "./clients/client-desk.js";
+import { followTransport } from "./connection.js";
+import { Coordinator, type CoordinatorPort } from "./coordination/coordinator.js";
+import { type CoreOwner, NodeCore, type Phase } from "./core/core.js";
+import type { Fault, StateChange } from "./core/events.js";
+import { Hooks } from "./core/hooks.js";
+import { NO_EVENTS } from "./core/last-events.js";
+import { directoryHandler } from "./directory/host-directory.js";
+import { DirectRoutes } from "./direct/direct-routes.js";
+import { Ending } from "./ending/ending.js";
+import type { Handlers, Invocation, PreparedHandler } from "./handlers/executor.js";
+import { describeHandlers } from "./handlers/prepared-handlers.js";
+import { Lease } from "./heartbeat/lease.js";
+import { Pulse } from "./heartbeat/pulse.js";
+import { Reporter } from "./heartbeat/reporter.js";
+import { missingOf } from "./obstacles.js";
+import { Incidents } from "./operating/incidents.js";
+import { witnessDecision, witnessRootState } from "./operating/witness.js";
+import type { ContextCalls } from "./options/commands.js";
+import { DESCRIBE } from "./options/contract.js";
+import type { ResolvedNodeOptions } from "./options/options.js";
+import { ChildOperations } from "./owned-children/child-operations.js";
+import { OwnedChildren } from "./owned-children/owned-children.js";
+import { ParentInbox } from "./parent-inbox.js";
+import { Uplink } from "./parent/uplink.js";
+import { Rest } from "./rest.js";
+import type { BuiltInContext } from "./routing/built-in-lane.js";
+import { Work } from "./work.js";
+import type { Starter } from "../supervision/starter.js";
+import type { ChildCounts } from "../../../machines/node/thresholds.js";
+
+/** The starter of a pool, whose node works hand in hand with its parent. */
+export interface InnerStarter extends Starter {
+  within(parent: NodeRuntime, link: ChildLink): Starter;
+}
+
+export class NodeRuntime implements CoordinatorPort, CoreOwner {
+  readonly core: NodeCore;
+  phase: Phase = "created";
+  /** The state is one in which the node can work. Asked for each command: the coordinator is a place more that no cache holds. */
+  #isAvailable = false;
+  /** After FAILED, until it tries again: its children go on with what they do, and get nothing new. */
+  isWithdrawn = false;
+  readonly uplink: Uplink | null;
+  readonly work: Work;
+  readonly coordinator: Coordinator;
+  readonly lease: Lease;
+  readonly pulse: Pulse;
+  readonly children: Children;
+  /** Null unless it is a root. */
+  readonly clients: ClientDesk | null;
+  readonly owned: OwnedChildren;
+  readonly reporter: Reporter;
+  /** What its user has it do at its start and end; null for nothing. */
+  hooks: Hooks | null = null;
+  incidents: Incidents | null = null;
+  /** Null until the node calls a direct group, or is a member of one. */
+  direct: DirectRoutes | null = null;
+  #operations: ChildOperations | null = null;
+  #caller: Caller | null = null;
+  #ending: Ending | null = null;
+  #rivalry: Rivalry | null = null;
+  #rivalRoots: RivalRoots | null = null;
+  #connection: Subscription | null = null;
+  #isCountScheduled = false;
+
+  constructor(path: string, options: ResolvedNodeOptions) {
+    this.core = new NodeCore(path, options);
+    noteBoots([this.core.boot]);
+    this.core.ownedBy(this);
+    const { core } = this;
+    const parent = core.parentPath;
+    const inbox = new ChildInbox(this);
+    this.children = new Children(core, inbox);
+    this.clients = parent === null ? new ClientDesk(core, inbox) : null;
+    this.owned = new OwnedChildren(this);
+    this.uplink = parent === null ? null : new Uplink(core, parent, new ParentInbox(this));
+    this.work = new Work(this);
+    this.coordinator = new Coordinator(core, parent !== null, this);
+    this.reporter = new Reporter(this);
+    this.lease = new Lease(this);
+    this.pulse = new Pulse(this);
+  }
+
+  // Parts that are made when they are needed first: ten thousand idle leaves hold none of them.
+
+  get operations(): ChildOperations {
+    return (this.#operations ??= new ChildOperations(this));
+  }
+
+  /** The calls of the node's user, and of its handlers. */
+  get caller(): Caller {
+    return (this.#caller ??= new Caller(this));
+  }
+
+  callsWithin(invocation: Invocation): ContextCalls {
+    return new ScopedCalls(this.caller, invocation);
+  }
+
+  get ending(): Ending {
+    return (this.#ending ??= new Ending(this));
+  }
+
+  needHooks(): Hooks {
+    return (this.hooks ??= new Hooks(this.core));
+  }
+
+  needIncidents(): Incidents {
+    return (this.incidents ??= new Incidents(this));
+  }
+
+  needDirect(): DirectRoutes {
+    return (this.direct ??= new DirectRoutes(this));
+  }
+
+  get rest(): Rest {
+    return new Rest(this);
+  }
+
+  get rivalry(): Rivalry {
+    return (this.#rivalry ??= new Rivalry(this));
+  }
+
+  // What only the whole knows
+
+  /** The node runs, is not stopping, and has sessions with its children or seeks them. */
+  get isRunning(): boolean {
+    return this.phase === "running" && this.coordinator.isCoordinating;
+  }
+
+  get isStarted(): boolean {
+    return this.phase !== "created";
+  }
+
+  get isRoot(): boolean {
+    return this.uplink === null;
+  }
+
+  /** Null when the node can work; otherwise why not. */
+  refusal(): Outcome | null {
+    if (this.phase !== "running") return refused("DRAINING", `${this.core.path} is stopping`);
+    return this.#isAvailable ? null : this.notReady();
+  }
+
+  notReady(): Outcome {
+    return refused("NOT_READY", `${this.core.path} is ${this.coordinator.state}`);
+  }
+
+  /** Whether a handler may start, of which the parent is to hear. */
+  mayStart(nowMs: number): boolean {
+    // A parent in our thread stood still with us.
+    const isValid = this.uplink?.isLocal === true || this.lease.isValid(this.pulse.latenessMs(nowMs));
+    if (this.core.isCalm) this.pulse.enliven();
+    return isValid;
+  }
+
+  ownHandler(name: string, handlers: Handlers): PreparedHandler | undefined {
+    if (name === TICKET_REQUEST && this.core.directOffers !== null) return (_, call) => this.needDirect().grant(call);
+    if (name === DESCRIBE) return () => describeHandlers(handlers);
+    return this.isRoot ? directoryHandler(this, name) : undefined;
+  }
+
+  builtIn(name: string): ((input: unknown, context: BuiltInContext) => unknown) | undefined {
+    return BUILT_INS[name]?.bind(null, this);
+  }
+
+  /** Work was done, for a parent that requires progress. */
+  progressed(): void {
+    this.core.progress++;
+    if (this.core.isCalm) this.pulse.enliven();
+  }
+
+  // The beginning
+
+  /** May be called again when the epoch store made it fail. */
+  async start(): Promise<void> {
+    if (this.hooks !== null) await this.#callHooks(this.hooks);
+    if (this.phase !== "created") return;
+    if (this.uplink === null) this.core.epoch = Object.freeze([await this.#rootEpoch()]); // N1
+    if (this.phase === "created") this.begin();
+  }
+
+  /** All of the start that need not be waited for. */
+  begin(): void {
+    const { transport } = this.core.options;
+    this.phase = "running";
+    transport.locals?.add(this.core.boot);
+    this.#connection = followTransport(this);
+    if (!this.core.isClient) this.children.listen();
+    this.clients?.links.listen();
+    this.uplink?.listen();
+    this.coordinator.start();
+    this.pulse.quicken();
+    if (this.uplink === null) {
+      this.needIncidents().note("root", this.core.path, "a process has begun as the root");
+      this.#rivalRoots = new RivalRoots(this);
+      return this.requestCoordination();
+    }
+    this.uplink.seek();
+  }
+
+  /** What they open may take long: only then the node claims its place. */
+  async #callHooks(hooks: Hooks): Promise<void> {
+    try {
+      await hooks.start();
+    } catch (error) {
+      await this.ending.notStarted(error);
+      throw error;
+    }
+  }
+
+  async #rootEpoch(): Promise<number> {
+    const { epochStore, clock } = this.core.options;
+    return epochStore === null ? Math.floor(clock.wallNow()) : await storedEpoch(epochStore, this.core.path, 1);
+  }
+
+  // Coordination
+
+  /** The census by which the node's state is decided. */
+  get counts(): ChildCounts {
+    return this.children.counts;
+  }
+
+  requestCoordination(budgetMs?: number): void {
+    const budget = budgetMs === undefined ? {} : { budgetMs };
+    this.children.expectAnew();
+    this.coordinator.send({ type: "coordination.requested", counts: this.counts, ...budget });
+  }
+
+  /** One event for the machine a turn, however many children changed. */
+  scheduleCounts(): void {
+    if (this.#isCountScheduled) return;
+    this.#isCountScheduled = true;
+    this.core.options.clock.defer(() => this.settleCounts());
+  }
+
+  /** Users who ask for the state within that turn get it as it is: a call may have just told them that its child is lost. */
+  settleCounts(): void {
+    if (!this.#isCountScheduled) return;
+    this.#isCountScheduled = false;
+    // Children that leave because we shut them down are not missed.
+    if (this.phase !== "running") return;
+    this.coordinator.send({ type: "children.changed", counts: this.counts });
+    this.reporter.schedule();
+  }
+
+  retry(): void {
+    if (this.phase !== "running") return;
+    if (this.uplink === null) this.requestCoordination();
+    else this.uplink.seek();
+  }
+
+  entered(change: StateChange): void {
+    const { atMs, path, from, state, reasons, failure } = change;
+    this.#isAvailable = this.coordinator.isAvailable;
+    this.isWithdrawn = !this.coordinator.isCoordinating;
+    this.core.log.info({ event: "state.changed", atMs, path, from, state, reasons, failure }, `${from} → ${state}`);
+    if (this.#isAvailable) this.core.lastEvents ??= NO_EVENTS;
+    if (this.isRoot) witnessRootState(this, change);
+    const { code, details } = (failure === null ? null : this.#ending?.fault) ?? {};
+    this.core.emitter.emit("state.changed", code === undefined ? change : { ...change, code, details });
+    if (this.phase !== "running") return;
+    if (state === "CONNECTING") this.owned.start();
+    this.pulse.quicken();
+  }
+
+  // The children that the node starts
+
+  starterFor(id: string, declared: Starter | InnerStarter): Starter {
+    return "within" in declared ? declared.within(this, this.children.get(id) as ChildLink) : declared;
+  }
+
+  decided(link: ChildLink | undefined, decision: SupervisionDecision): void {
+    if (link !== undefined) witnessDecision(this, link, decision);
+    this.ending.notices.decided(link, decision);
+  }
+
+  exited(link: ChildLink | undefined, boots: readonly string[]): void {
+    tellExit(this, link, boots);
+  }
+
+  // The end
+
+  missing(): string {
+    return missingOf(this.children);
+  }
+
+  /** Declares the node failed. */
+  fail(reason: string, fault: Fault): void {
+    // Elsewhere it changes nothing, and must not excuse the next failure.
+    if (!this.coordinator.isCoordinating) return;
+    this.ending.fault = fault;
+    this.coordinator.send({ type: "fault.raised", reason });
+  }
+
+  /** The parent wants the end of the tree from here down, or its work is done. */
+  shutDown(timeoutMs: number, why: string): void {
+    void this.ending.departure.begin({ reason: "shutdown", why, timeoutMs, isTree: true });
+  }
+
+  stopAccepting(): () => boolean {
+    if (this.phase === "running") this.phase = "stopping";
+    this.coordinator.stopRetrying();
+    return this.rest.beginLeaving();
+  }
+
+  refuseRequests(): () => boolean {
+    this.phase = "leaving";
+    return this.rest.refuseRequests();
+  }
+
+  endCalls(why: string): void {
+    this.work.endCalls(why);
+    this.children.endCalls(why);
+    this.clients?.links.endCalls(why);
+  }
+
+  /** Ends every part; returns false if that was done before. */
+  close(): boolean {
+    if (this.phase === "ended") return false;
+    if (this.phase !== "created") this.coordinator.send({ type: "shutdown.requested" });
+    this.phase = "ended";
+    this.core.end(); // N3
+    this.owned.halt();
+    this.pulse.stop();
+    this.reporter.close();
+    this.work.close("the node has ended");
+    this.direct?.close("the node has ended");
+    this.children.endCalls("the node has ended");
+    this.children.close();
+    this.clients?.close("the root has ended");
+    this.uplink?.close();
+    this.#rivalRoots?.close();
+    this.coordinator.stop();
+    this.#connection?.unsubscribe();
+    this.core.options.transport.locals?.delete(this.core.boot);
+    return true;
+  }
+}

@@ -1,0 +1,87 @@
+/** SIGTERM and the like: the service leaves in order instead of looking like a crash. */
+import { constants } from "node:os";
+import { withDeadline } from "../../base/async/deadline.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { callable, delay, known, list, record, withMethods } from "../../base/option-checks.js";
+import { SharedListeners } from "../../base/shared-listeners.js";
+import { realClock } from "../../base/time/real-clock.js";
+import type { Node, StopOptions } from "./node.js";
+
+/** Such as SIGTERM; a type of our own, since `NodeJS.Signals` is there only with `@types/node`. */
+export type SignalName = `SIG${string}`;
+
+export interface StopOnSignalsOptions extends Omit<StopOptions, "signal"> {
+  /** The process signals that start the stop. @default ["SIGTERM", "SIGINT"] */
+  readonly signals?: readonly SignalName[];
+  /**
+   * Runs before the node stops, for example to close a server that still needs the node. The node stops when the
+   * returned promise resolves or rejects. @default nothing
+   */
+  readonly before?: () => unknown;
+  /** How long `before` may take before the node stops all the same, in milliseconds. @default no limit; 10_000 for an application */
+  readonly beforeTimeoutMs?: number;
+}
+
+/** Of this process. */
+const signalListeners = new SharedListeners<NodeJS.Signals>(new Map(), (signal, listener) => {
+  process.once(signal, listener);
+  return () => void process.removeListener(signal, listener);
+});
+
+const OPTIONS = ["signals", "before", "beforeTimeoutMs", "timeoutMs", "reason"] as const;
+
+/**
+ * Stops the node or client at the first of these signals. The process then ends by itself once nothing else keeps it alive; close
+ * the transport and your servers after `await node.ended`.
+ *
+ * @returns a function that stops listening
+ * @throws InvalidOptionError
+ */
+export function stopOnSignals(
+  node: Pick<Node, "stop"> & { readonly ended: Promise<string> },
+  options: StopOnSignalsOptions = {},
+): () => void {
+  withMethods("node", node, ["stop"]);
+  const { signals, before, stop } = resolve(options);
+  const off = (): void => forget.forEach((each) => each());
+  const leave = async (signal: NodeJS.Signals): Promise<void> => {
+    off();
+    try {
+      await before();
+    } catch (error) {
+      process.emitWarning(error instanceof Error ? error : String(error));
+    }
+    await node.stop({ reason: signal, ...stop });
+  };
+  const forget = signals.map((signal) => signalListeners.once(signal, () => void leave(signal)));
+  void node.ended.then(off);
+  return off;
+}
+
+/** A mistake is to show when the service starts, not when it is to end. */
+function resolve(options: StopOnSignalsOptions): {
+  readonly signals: readonly NodeJS.Signals[];
+  readonly before: () => unknown;
+  readonly stop: StopOptions;
+} {
+  known("options", record("options", options), OPTIONS);
+  const { signals: names = ["SIGTERM", "SIGINT"], before: given = () => {}, beforeTimeoutMs, ...stop } = options;
+  callable("before", given);
+  const wait = beforeTimeoutMs === undefined ? {} : { timeoutMs: delay("beforeTimeoutMs", beforeTimeoutMs) };
+  const before = (): Promise<unknown> =>
+    withDeadline(wait, { clock: realClock, what: "the end of before, in stopOnSignals" }, async () => given());
+  const signals = list("signals", names).map((name, place) => toSignal(`signals[${place}]`, name));
+  if (stop.timeoutMs !== undefined) delay("timeoutMs", stop.timeoutMs);
+  if (stop.reason !== undefined && typeof stop.reason !== "string") {
+    throw new InvalidOptionError("reason", stop.reason, "a text");
+  }
+  return { signals, before, stop };
+}
+
+/** Those that no process can handle. */
+const DEADLY: ReadonlySet<string> = new Set(["SIGKILL", "SIGSTOP"]);
+
+function toSignal(option: string, name: SignalName): NodeJS.Signals {
+  if (Object.hasOwn(constants.signals, name) && !DEADLY.has(name)) return name as NodeJS.Signals;
+  throw new InvalidOptionError(option, name, "the name of a signal that can be handled, such as SIGTERM");
+}

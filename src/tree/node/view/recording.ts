@@ -1,0 +1,184 @@
+/**
+ * The latest messages of a node and the steps of its machine, for sequence diagrams.
+ *
+ * TP1. It exists only while somebody asks for it.
+ * TP2. It takes a bounded number of events each second, and keeps a bounded number. Calls, heartbeats and the rest each have
+ *      their own allowance, so that load hides no session; a change of state is always taken.
+ * TP3. An answer is taken if its call was. Built-in operations, by which people look, never are.
+ * TP4. Payloads leave the node only if its own options say so.
+ */
+import type { CoordinationEvent } from "../../../../machines/node/coordination.js";
+import { InvalidOptionError } from "../../../base/errors.js";
+import { sendableText } from "../../protocol/fields.js";
+import type { Message, UnknownMessage } from "../../protocol/messages.js";
+import { encodePayload } from "../../protocol/payload.js";
+import {
+  EVENTS_MAX,
+  isSequenceQuestion,
+  type MachineSnapshot,
+  type RecordedEvent,
+  type SequencePage,
+} from "../../protocol/sequence.js";
+import { Alarm } from "../../../base/time/alarm.js";
+import { type Clock, randomId } from "../../../base/time/clock.js";
+import type { Coordinator } from "../coordination/coordinator.js";
+import type { NodeCore, Tap } from "../core/core.js";
+import { isBuiltIn } from "../routing/built-in-lane.js";
+import { callIdOf, detailOf, isHeartbeat, smallPayloadOf } from "./message-summary.js";
+
+interface RecordingPort {
+  readonly core: NodeCore;
+  readonly coordinator: Coordinator;
+}
+
+/** It goes on so long without a question: a node that was cut off can then tell what it did meanwhile. */
+const KEPT_MS = 30_000;
+const CALLS_MAX = 1_000;
+const EACH_SECOND = { calls: 20, answers: 100, heartbeats: 20, others: 50 } as const;
+
+type Allowance = keyof typeof EACH_SECOND;
+
+export function recordingOf(node: RecordingPort): Recording {
+  const { core } = node;
+  return core.tap instanceof Recording ? core.tap : (core.tap = new Recording(node));
+}
+
+class Recording implements Tap {
+  readonly #node: RecordingPort;
+  readonly #id: string;
+  readonly #events: { readonly event: RecordedEvent; readonly bytes: number }[] = [];
+  /** The names of the calls that were taken, by id. */
+  readonly #calls = new Map<string, string>();
+  readonly #alarm = new Alarm(this);
+  readonly #undo: () => void;
+  #left: Record<Allowance, number> = { ...EACH_SECOND };
+  #count = 0;
+  #skipped = 0;
+  #state: string;
+  #wantedUntilMs = 0;
+  #heartbeatsUntilMs = -Infinity;
+
+  constructor(node: RecordingPort) {
+    this.#node = node;
+    this.#id = randomId(node.core.options.random, 12);
+    this.#state = node.coordinator.state;
+    this.#undo = node.core.emitter.on("node.ended", () => this.#close());
+  }
+
+  get clock(): Clock {
+    return this.#node.core.options.clock;
+  }
+
+  /** @throws InvalidOptionError */
+  answer(question: unknown): SequencePage {
+    const nowMs = this.clock.now();
+    this.#alarm.coverUntil(nowMs + 1_000);
+    if (!isSequenceQuestion(question))
+      throw new InvalidOptionError("input", question, "{ recording, after, heartbeats }");
+    this.#wantedUntilMs = nowMs + KEPT_MS;
+    if (question.heartbeats) this.#heartbeatsUntilMs = this.#wantedUntilMs;
+    const events = this.#latest(question.recording === this.#id ? question.after : 0, question.heartbeats);
+    return { recording: this.#id, events, skipped: this.#skipped, snapshot: this.#snapshot() };
+  }
+
+  wake(nowMs: number): number {
+    this.#left = { ...EACH_SECOND };
+    if (nowMs < this.#wantedUntilMs) return nowMs + 1_000;
+    this.#close(); // TP1
+    return Infinity;
+  }
+
+  carried(from: string, to: string, messages: readonly (Message | UnknownMessage)[]): void {
+    for (const message of messages) {
+      if (message.kind !== "unknown" && this.#takes(message)) this.#noteMessage(from, to, message);
+    }
+  }
+
+  stepped(event: CoordinationEvent): void {
+    const { core, coordinator } = this.#node;
+    const isChange = coordinator.state !== this.#state;
+    // The timer of a recovery without a limit rings at once, to no effect.
+    if (!isChange && (event.type.startsWith("xstate.") || !this.#allows("others"))) return;
+    const detail = isChange ? `${this.#state} → ${coordinator.state}` : "";
+    this.#state = coordinator.state;
+    this.#note({
+      from: core.path,
+      to: core.path,
+      kind: event.type,
+      ...(isChange && { detail }),
+      snapshot: this.#snapshot(),
+    });
+  }
+
+  #takes(message: Message): boolean {
+    if ("name" in message) return !isBuiltIn(message.name) && this.#allows("calls");
+    const callId = callIdOf(message);
+    const isProgress = message.kind === "status.progress";
+    if (callId !== undefined) return this.#calls.has(callId) && this.#allows(isProgress ? "calls" : "answers"); // TP3
+    if (!isHeartbeat(message.kind)) return this.#allows("others");
+    return this.clock.now() < this.#heartbeatsUntilMs && this.#left.heartbeats-- > 0;
+  }
+
+  #allows(allowance: Allowance): boolean {
+    if (this.#left[allowance]-- > 0) return true; // TP2
+    this.#skipped++;
+    return false;
+  }
+
+  #noteMessage(from: string, to: string, message: Message): void {
+    const { kind, seq } = message;
+    const detail = this.#isRepeated(from, to, message) ? "(again)" : sendableText(detailOf(message));
+    const payload = this.#node.core.options.revealPayloads ? smallPayloadOf(message) : undefined; // TP4
+    this.#note({
+      from,
+      to,
+      kind,
+      seq,
+      ...this.#callOf(message),
+      ...(detail !== "" && { detail }),
+      ...(payload && { payload }),
+    });
+  }
+
+  /** A session repeats what is not acknowledged in time, which must not look like a second call. */
+  #isRepeated(from: string, to: string, message: Message): boolean {
+    const callId = callIdOf(message);
+    if (callId === undefined || message.seq === 0) return false;
+    return this.#events.some(
+      ({ event }) => event.callId === callId && event.seq === message.seq && event.from === from && event.to === to,
+    );
+  }
+
+  #callOf(message: Message): Pick<RecordedEvent, "callId" | "name"> {
+    const callId = callIdOf(message);
+    if (callId === undefined) return {};
+    if ("name" in message) this.#calls.set(callId, message.name);
+    if (this.#calls.size > CALLS_MAX) this.#calls.delete(this.#calls.keys().next().value as string);
+    return { callId: sendableText(callId), name: sendableText(this.#calls.get(callId) ?? "") };
+  }
+
+  #note(facts: Omit<RecordedEvent, "number" | "atMs">): void {
+    const event = { number: ++this.#count, atMs: this.clock.wallNow(), ...facts };
+    this.#events.push({ event, bytes: encodePayload(event, "event").length });
+    if (this.#events.length > EVENTS_MAX) this.#events.shift();
+  }
+
+  /** As many as fill half a message. */
+  #latest(after: number, heartbeats: boolean): readonly RecordedEvent[] {
+    const wanted = this.#events.filter(({ event }) => event.number > after && (heartbeats || !isHeartbeat(event.kind)));
+    let roomBytes = this.#node.core.maxBodyBytes() / 2;
+    return wanted.slice(wanted.findLastIndex(({ bytes }) => (roomBytes -= bytes) < 0) + 1).map(({ event }) => event);
+  }
+
+  #snapshot(): MachineSnapshot {
+    const { state, context, failure } = this.#node.coordinator;
+    const { counts, uplinkOpen, retryInMs } = context;
+    return { value: state, context: { counts, uplinkOpen, retryInMs, failure: failure && sendableText(failure) } };
+  }
+
+  #close(): void {
+    this.#node.core.tap = null;
+    this.#alarm.stop();
+    this.#undo();
+  }
+}

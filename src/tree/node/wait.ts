@@ -1,0 +1,45 @@
+/** Waiting for a node's state. */
+import type { CoordinationState } from "../../../machines/node/coordination.js";
+import type { WaitOptions } from "../../base/async/deadline.js";
+import { InvalidOptionError, NodeEndedError, WaitTimeoutError } from "../../base/errors.js";
+import { abortSignal, delay } from "../../base/option-checks.js";
+import { STATES } from "../protocol/messages.js";
+import { onAbort } from "../../base/shared-listeners.js";
+import { obstaclesOf } from "./obstacles.js";
+import type { NodeRuntime } from "./runtime.js";
+
+export type { WaitOptions };
+
+/** @throws WaitTimeoutError, NodeEndedError, the signal's reason, all by rejection; InvalidOptionError */
+export async function untilState(
+  runtime: NodeRuntime,
+  state: CoordinationState,
+  { signal, timeoutMs }: WaitOptions,
+): Promise<void> {
+  const { core, coordinator } = runtime;
+  const { path, emitter } = core;
+  const { clock } = core.options;
+  if (!STATES.includes(state)) throw new InvalidOptionError("state", state, `one of ${STATES.join(", ")}`);
+  if (signal !== undefined) abortSignal("signal", signal);
+  const limitMs = timeoutMs === undefined ? null : delay("timeoutMs", timeoutMs);
+  return new Promise((resolve, reject) => {
+    if (signal?.aborted === true) return reject(signal.reason as Error);
+    runtime.settleCounts();
+    if (coordinator.state === state) return resolve();
+    if (runtime.phase === "ended") return reject(new NodeEndedError(path, "it cannot reach a state"));
+    const settle = (act: () => void): void => {
+      for (const undo of undos) undo();
+      act();
+    };
+    const abort = (): void => settle(() => reject(signal?.reason as Error));
+    const expire = (): void =>
+      settle(() => reject(new WaitTimeoutError(`${path} ${state}`, limitMs ?? 0, obstaclesOf(runtime))));
+    const timer = limitMs === null ? null : clock.setTimeout(expire, limitMs);
+    const undos = [
+      emitter.on("state.changed", (change) => change.state === state && settle(resolve)),
+      emitter.on("node.ended", ({ reason }) => settle(() => reject(new NodeEndedError(path, reason)))),
+      signal === undefined ? () => {} : onAbort(signal, abort),
+      () => timer !== null && clock.clearTimeout(timer),
+    ];
+  });
+}

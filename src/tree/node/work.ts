@@ -1,0 +1,244 @@
+/**
+ * What a node does for others: handlers, commands and requests on their way, the shared document.
+ *
+ * Each part is made when it is needed first: ten thousand idle leaves hold none of them.
+ */
+import { InvalidOptionError } from "../../base/errors.js";
+import { pathBelow } from "../protocol/path.js";
+import { type Profile, profileNumber } from "../protocol/view.js";
+import type { ChildLink } from "./children/child-link.js";
+import type { Phase } from "./core/core.js";
+import { Executor, type ExecutorPort } from "./handlers/executor.js";
+import { handlersOf, serviceOf } from "./handlers/prepared-handlers.js";
+import type { Workload } from "./heartbeat/reporter.js";
+import type { Commands } from "./options/commands.js";
+import { type Contract, contractsOf, type ServiceHandlers } from "./options/contract.js";
+import { BuiltInLane, type BuiltInLanePort, isBuiltIn } from "./routing/built-in-lane.js";
+import { CallsHere } from "./routing/calls-here.js";
+import { CommandRouter, type CommandRouterPort } from "./routing/command-router.js";
+import { Requests } from "./routing/requests.js";
+import { type SyncedDocument, Synchronizer } from "./routing/synchronizer.js";
+import type { Destination, Way } from "./routing/way.js";
+
+export interface WorkPort extends ExecutorPort, CommandRouterPort, BuiltInLanePort {
+  readonly pulse: { enliven(): void };
+  readonly phase: Phase;
+  readonly work: Work;
+  /** Of the node of a pool: it takes the calls for the node's own path. */
+  readonly pool?: Way;
+}
+
+export class Work implements Workload {
+  readonly #port: WorkPort;
+  #executor: Executor | null = null;
+  #requestExecutor: Executor | null = null;
+  #router: CommandRouter | null = null;
+  #here: CallsHere | null = null;
+  #requests: Requests | null = null;
+  #synchronizer: Synchronizer | null = null;
+  /** Null until a built-in operation comes by. */
+  lane: BuiltInLane | null = null;
+  #profileNumber: number | null = null;
+
+  constructor(port: WorkPort) {
+    this.#port = port;
+  }
+
+  /** Runs the handlers of commands. */
+  get executor(): Executor {
+    return (this.#executor ??= this.#newExecutor(this.#port.core.options.commands));
+  }
+
+  /** Runs the handlers of requests from below. */
+  get requesting(): Executor {
+    return (this.#requestExecutor ??= this.#newExecutor(this.#port.core.options.requests));
+  }
+
+  get synchronizer(): Synchronizer {
+    return (this.#synchronizer ??= new Synchronizer(this.#port.core, this.#port.children));
+  }
+
+  get router(): CommandRouter {
+    return this.#router ?? this.#newRouter();
+  }
+
+  /** Calls for this node's own handlers that come from no parent. */
+  get here(): CallsHere {
+    return (this.#here ??= new CallsHere(this.#port, this.executor));
+  }
+
+  needLane(): BuiltInLane {
+    return (this.lane ??= new BuiltInLane(this.#port));
+  }
+
+  get profile(): Profile {
+    const { version, commands } = this.#port.core.options;
+    return { version, serves: contractsOf(this.#executor?.handlers.keys() ?? Object.keys(commands)) };
+  }
+
+  get profileNumber(): number {
+    return (this.#profileNumber ??= profileNumber(this.profile));
+  }
+
+  /** The parent learns it with the next beat. */
+  #profileChanged(): void {
+    this.#profileNumber = null;
+    if (this.#port.core.isCalm) this.#port.pulse.enliven();
+  }
+
+  /** The way of a call of this name from here to a path from the root. */
+  wayTo(path: string, name: string): Destination {
+    const target = pathBelow(this.#port.core.path, path);
+    if (target === null) return { way: this.requests, target: path, isElsewhere: true };
+    if (isBuiltIn(name)) return { way: this.needLane(), target, isElsewhere: false };
+    return { way: target === "" ? (this.#port.pool ?? this.here) : this.router, target, isElsewhere: false };
+  }
+
+  get requests(): Requests {
+    return (this.#requests ??= this.#newRequests());
+  }
+
+  get running(): number {
+    return this.#executor?.running ?? 0;
+  }
+
+  get queued(): number {
+    return this.#executor?.queued ?? 0;
+  }
+
+  get isHeld(): boolean {
+    return this.#executor !== null && this.#executor.hold !== null;
+  }
+
+  get isDraining(): boolean {
+    return this.#executor?.isDraining === true;
+  }
+
+  /** The parent's document that is here; null for none. */
+  get received(): SyncedDocument | null {
+    return this.#synchronizer?.received ?? null;
+  }
+
+  get receivedVersion(): number {
+    return this.#synchronizer?.receivedVersion ?? 0;
+  }
+
+  /** The version of our own document that the children are to have; 0 for none. */
+  get version(): number {
+    return this.#synchronizer?.version ?? 0;
+  }
+
+  /** Commands of the parent are under way, or several requests to it. */
+  get isBusy(): boolean {
+    return this.#router?.isBusy === true || (this.#requests?.calls.size ?? 0) > 1;
+  }
+
+  /** Requests from below that can wait for a handler. */
+  get requestSlots(): number {
+    return this.#requestExecutor?.freeSlots ?? this.#port.core.options.queueMax;
+  }
+
+  /** A child says which version of our document it has. */
+  childHas(link: ChildLink, version: number): void {
+    this.#synchronizer?.childHas(link, version);
+  }
+
+  /** A session with the parent was opened; another parent process counts its documents anew. */
+  parentOpened({ sameParent }: { readonly sameParent: boolean }): void {
+    if (!sameParent) {
+      this.#synchronizer?.forgetVersion();
+      this.#router?.closeParking("a new parent has restarted the document versions");
+    }
+    this.#router?.newSession();
+    this.#requests?.calls.opened({ sameExecutor: sameParent });
+  }
+
+  /** The session with the parent is over: requests wait for the next one. */
+  parentClosed(): void {
+    this.#requests?.calls.suspend();
+  }
+
+  /** Requests that the parent takes in all. */
+  granted(credit: number): void {
+    this.#requests?.calls.grant(credit);
+  }
+
+  /** Handlers may start again. */
+  resume(): void {
+    this.#executor?.resume();
+    this.#requestExecutor?.resume();
+  }
+
+  /** Handlers that have not returned, whether or not somebody waits for their answer. */
+  get unfinished(): number {
+    return (this.#executor?.unfinished ?? 0) + (this.#requestExecutor?.unfinished ?? 0);
+  }
+
+  /** Handlers that run, or will. */
+  get handlers(): number {
+    return (this.#executor?.size ?? 0) + (this.#requestExecutor?.size ?? 0);
+  }
+
+  /** Serves a contract to callers above and below. Returns how to take it back. @throws InvalidOptionError */
+  serve<Operations extends Contract>(contract: Operations, handlers: ServiceHandlers<Operations>): () => void {
+    const service = serviceOf(contract, handlers);
+    const executors = [this.executor, this.requesting];
+    for (const name of service.keys()) {
+      if (this.executor.serves(name)) throw new InvalidOptionError("contract", name, "one that is not served yet");
+    }
+    for (const executor of executors) executor.serve(service);
+    this.#profileChanged();
+    return () => {
+      for (const executor of executors) executor.withdraw(service);
+      this.#profileChanged();
+    };
+  }
+
+  /** Commands of the parent that were passed on are under way. */
+  get isRelayingCommands(): boolean {
+    return this.#router?.isRelaying === true;
+  }
+
+  /** Requests from below that were passed on are under way. */
+  get isRelayingRequests(): boolean {
+    return this.#requests?.isRelaying === true;
+  }
+
+  /** Ends the requests to the parent. */
+  endRequests(why: string): void {
+    this.#requests?.calls.close(why);
+  }
+
+  /** Ends what runs and waits here. */
+  endCalls(why: string): void {
+    this.#router?.closeParking(why);
+    this.executor.close(why);
+    this.#here?.close(why);
+    this.lane?.close(why);
+    this.requesting.close(why);
+  }
+
+  close(why: string): void {
+    this.endCalls(why);
+    this.endRequests(why);
+  }
+
+  #newExecutor(commands: Commands): Executor {
+    return new Executor(this.#port, handlersOf(commands));
+  }
+
+  #newRouter(): CommandRouter {
+    this.#router = new CommandRouter(this.#port, this.executor, this.synchronizer);
+    if (this.#port.uplink !== null) this.#port.uplink.commands = this.#router;
+    return this.#router;
+  }
+
+  #newRequests(): Requests {
+    const { uplink } = this.#port;
+    const requests = new Requests(this.#port);
+    // The session may have been opened long before the first request.
+    if (uplink?.channel) requests.calls.opened({ sameExecutor: true });
+    requests.calls.grant(uplink?.channel?.peerCredit ?? 0);
+    return requests;
+  }
+}

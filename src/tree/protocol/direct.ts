@@ -1,0 +1,88 @@
+/** The ticket request of direct routes, its answer, and the member list. `docs/reference/protocol.md` specifies them. */
+import type { Epoch } from "../../../machines/node/epoch.js";
+import type { SpareOptions } from "../../../machines/pools/sparing.js";
+import { isBytes } from "../../base/realms.js";
+import { isEpoch, isId, isUint } from "./fields.js";
+import { isPath } from "./path.js";
+
+/** The call that asks a direct group for a ticket. It is answered with a `TicketGrant`, or null if none is offered. */
+export const TICKET_REQUEST = "ft.pool.route";
+/** The header of a ticket request that names the operation. */
+export const OPERATION_HEADER = "route-for";
+/** The header of a ticket request with the least `authorizeCacheMs` on its way so far. */
+export const LIFETIME_HEADER = "route-ms";
+
+/** A direct route that a node did not let pass, although no `authorize` denied it. */
+export interface RouteRefusal {
+  /** The path of the direct pool. */
+  readonly target: string;
+  /** The latest caller that was affected; empty if it is not known. */
+  readonly caller: string;
+  readonly name: string;
+  /** It travels to the caller as `handlerCode`. */
+  readonly reason: "oldRelease" | "authorizeNotCached";
+  readonly message: string;
+  /** When it happened last, milliseconds since 1970. */
+  readonly atMs: number;
+}
+
+/** The package's own operations: no user's handler answers them, and a pool issues no tickets for them. */
+export function isReservedName(name: string): boolean {
+  return name.startsWith("ft.") || name.startsWith("ft-");
+}
+
+export interface ListedMember {
+  readonly id: string;
+  readonly boot: string;
+  /** False for a member of an older release, which is called through the tree. */
+  readonly direct: boolean;
+}
+
+/** The ready members of a direct group. Lists are ordered by `epoch`, then by `counter`. */
+export interface MemberList {
+  /** Identifies the key that these members hold. */
+  readonly issuer: string;
+  readonly epoch: Epoch;
+  readonly counter: number;
+  readonly members: readonly ListedMember[];
+}
+
+export interface TicketGrant {
+  readonly expiresAtMs: number;
+  readonly signature: Uint8Array;
+  readonly lifetimeMs: number;
+  readonly list: MemberList;
+  /** Whether changes of the list are published. A group of one publishes none. */
+  readonly published: boolean;
+  readonly spare: SpareOptions | null;
+}
+
+function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null ? { ...value } : {};
+}
+
+function isToken(value: unknown): boolean {
+  return isPath(value) && !value.includes(".");
+}
+
+function isListedMember(value: unknown): boolean {
+  const { id, boot, direct } = fieldsOf(value);
+  // Both become subject tokens.
+  return isToken(id) && (direct === true ? isToken(boot) : direct === false && isId(boot));
+}
+
+export function isMemberList(value: unknown): value is MemberList {
+  const { issuer, epoch, counter, members } = fieldsOf(value);
+  return isId(issuer) && isEpoch(epoch) && isUint(counter) && Array.isArray(members) && members.every(isListedMember);
+}
+
+function isSpare(value: unknown): boolean {
+  const { afterFailures, forMs } = fieldsOf(value);
+  return value === null || (isUint(afterFailures) && typeof forMs === "number" && forMs > 0);
+}
+
+export function isTicketGrant(value: unknown): value is TicketGrant {
+  const { expiresAtMs, signature, lifetimeMs, list, published, spare } = fieldsOf(value);
+  const isTicket = isUint(expiresAtMs) && isBytes(signature) && isUint(lifetimeMs);
+  return isTicket && isMemberList(list) && typeof published === "boolean" && isSpare(spare);
+}

@@ -1,0 +1,71 @@
+/** The built-in operation by which a node tells what it sends, receives and decides: see "Sequences" in `docs/reference/protocol.md`. */
+import type { CoordinationContext, CoordinationState } from "../../../machines/node/coordination.js";
+import { propertyOf } from "../../base/mishaps.js";
+import { isUint } from "./fields.js";
+
+export const SEQUENCE = "ft.node.sequence";
+
+/** Of one recording. */
+export const EVENTS_MAX = 200;
+
+export interface SequenceQuestion {
+  /** The id of the recording that `after` counts in; empty at first. */
+  readonly recording: string;
+  /** The number of the last event that the reader has. */
+  readonly after: number;
+  /** Beats, reports and acknowledgements are wanted, too. */
+  readonly heartbeats: boolean;
+}
+
+/** Of the coordination machine. */
+export interface MachineSnapshot {
+  readonly value: CoordinationState;
+  readonly context: Pick<CoordinationContext, "counts" | "uplinkOpen" | "retryInMs" | "failure">;
+}
+
+/** A message between two nodes, or an event that a node's machine has handled. */
+export interface RecordedEvent {
+  /** Counts from 1 in each recording. */
+  readonly number: number;
+  /** By the clock of the node that recorded it, milliseconds since 1970. */
+  readonly atMs: number;
+  readonly from: string;
+  /** `<from>.*` for a broadcast; the same as `from` for an event of the machine. */
+  readonly to: string;
+  /** The message's kind, or the type of the machine's event. */
+  readonly kind: string;
+  /** The message's place in its session: a repetition has the same one. */
+  readonly seq?: number;
+  /** Of the call that the message belongs to. */
+  readonly callId?: string;
+  readonly name?: string;
+  /** What else it says: a reason, a state, a target, the code of an error. */
+  readonly detail?: string;
+  /** Encoded; only from nodes with `revealPayloads`. */
+  readonly payload?: Uint8Array;
+  /** The machine after its event. */
+  readonly snapshot?: MachineSnapshot;
+}
+
+export interface SequencePage {
+  readonly recording: string;
+  /** The oldest first. */
+  readonly events: readonly RecordedEvent[];
+  /** How many events this recording has left out because they came too fast. */
+  readonly skipped: number;
+  /** The machine now. */
+  readonly snapshot: MachineSnapshot;
+}
+
+export function isSequenceQuestion(value: unknown): value is SequenceQuestion {
+  return (
+    typeof propertyOf(value, "recording") === "string" &&
+    isUint(propertyOf(value, "after")) &&
+    typeof propertyOf(value, "heartbeats") === "boolean"
+  );
+}
+
+/** The receiver of a node's broadcasts. */
+export function allBelow(path: string): string {
+  return `${path}.*`;
+}

@@ -1,0 +1,150 @@
+/** Converts what a task handler or a workflow step threw into the form that is stored. */
+import { types } from "node:util";
+import type { StoredError } from "../../../machines/state/stored-error.js";
+import { codeOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
+import { DURATION_MAX_MS } from "../../base/option-checks.js";
+import { isDate } from "../../base/realms.js";
+
+/** Characters of one message, stack or string field. */
+const TEXT_MAX = 1_000;
+const NESTED_STACK_MAX = 300;
+const NAME_MAX = 100;
+/** Characters of the details, and again of all causes and parts together. */
+const BUDGET = 3_000;
+/** What each error or field is charged in addition to its strings. */
+const ITEM_COST = 16;
+const ERROR_DEPTH_MAX = 6;
+const PARTS_MAX = 8;
+const OMITTED = "…";
+const SECRET_FIELD = /passw(or)?d|secret|authorization|cookie|credential|(api|private).?key|token$/i;
+
+interface Budget {
+  left: number;
+}
+
+/**
+ * Returns the name, message, code and stack of a thrown value, with its `cause`, the parts of an `AggregateError`, and
+ * `details`. The result is JSON of at most about 10,000 characters. Never throws.
+ *
+ * Other properties of an `Error` are left out, because HTTP and database clients attach credentials to theirs. In
+ * `details`, fields with names such as `password` or `authorization` are redacted.
+ */
+export function toStoredError(thrown: unknown): StoredError {
+  return convert(thrown, { left: BUDGET }, []);
+}
+
+export interface RetryHints {
+  /** No further attempt is to follow. */
+  readonly isFinal?: true;
+  /** The delay before the next attempt, in place of the policy's. */
+  readonly retryAfterMs?: number;
+}
+
+/** Reads what a thrown value says about retries. A `retryAfterMs` that is no number >= 0 is ignored. */
+export function retryHintsOf(thrown: unknown): RetryHints {
+  const afterMs = propertyOf(thrown, "retryAfterMs");
+  return {
+    ...(propertyOf(thrown, "isFinal") === true && { isFinal: true }),
+    ...(typeof afterMs === "number" && afterMs >= 0 && { retryAfterMs: Math.min(Math.ceil(afterMs), DURATION_MAX_MS) }),
+  };
+}
+
+function convert(thrown: unknown, nested: Budget, outer: readonly unknown[]): StoredError {
+  const isNested = outer.length > 0;
+  const own = describe(thrown, isNested ? nested : { left: BUDGET }, isNested ? NESTED_STACK_MAX : TEXT_MAX);
+  if (isNested) nested.left -= ITEM_COST + own.message.length + (own.stack?.length ?? 0);
+  const path = [...outer, thrown];
+  const fits = (inner: unknown): boolean =>
+    inner !== undefined && inner !== null && nested.left > 0 && path.length < ERROR_DEPTH_MAX && !path.includes(inner);
+  const inner = propertyOf(thrown, "cause");
+  const cause = fits(inner) ? convert(inner, nested, path) : undefined;
+  const errors = partsOf(thrown).flatMap((part) => (fits(part) ? [convert(part, nested, path)] : []));
+  return { ...own, ...(cause !== undefined && { cause }), ...(errors.length > 0 && { errors }) };
+}
+
+function describe(thrown: unknown, budget: Budget, stackMax: number): StoredError {
+  const [name, stack, code] = [propertyOf(thrown, "name"), propertyOf(thrown, "stack"), codeOf(thrown)];
+  const isRecord = typeof thrown === "object" && thrown !== null && !isError(thrown);
+  const source = isRecord ? thrown : isMeantForCallers(thrown) ? propertyOf(thrown, "details") : undefined;
+  const details = copyOf(source, budget, 0);
+  const message = textOf(thrown);
+  const hasNoMessage = isRecord && details !== undefined && message.includes("[object Object]");
+  return {
+    ...(typeof name === "string" && { name: shortened(name, NAME_MAX) }),
+    message: shortened(hasNoMessage || (isRecord && message === "unknown error") ? jsonOf(details) : message, TEXT_MAX),
+    ...(code !== "" && { code: shortened(code, NAME_MAX) }),
+    ...(typeof stack === "string" && { stack: cutStack(stack, message, stackMax) }),
+    ...(details !== undefined && { details }),
+  };
+}
+
+function jsonOf(details: unknown): string {
+  return details === undefined ? "unknown error" : JSON.stringify(details);
+}
+
+/** The same rule as for calls: an error's `details` are public if it also says whether it is `retryable`. */
+function isMeantForCallers(thrown: unknown): boolean {
+  return typeof propertyOf(thrown, "retryable") === "boolean";
+}
+
+function isError(value: unknown): boolean {
+  return unlessItThrows(() => types.isNativeError(value) || value instanceof Error) ?? false;
+}
+
+function partsOf(thrown: unknown): readonly unknown[] {
+  const parts = isError(thrown) ? propertyOf(thrown, "errors") : undefined;
+  return unlessItThrows(() => (Array.isArray(parts) ? (parts as readonly unknown[]).slice(0, PARTS_MAX) : [])) ?? [];
+}
+
+/** A JSON copy within the budget. Returns undefined for what JSON leaves out. */
+function copyOf(value: unknown, budget: Budget, depth: number): unknown {
+  if (value === undefined || typeof value === "function" || typeof value === "symbol") return undefined;
+  budget.left -= ITEM_COST;
+  if (value === null || typeof value === "boolean" || Number.isFinite(value)) return value;
+  if (typeof value !== "object" || isError(value)) {
+    const text = shortened(textOf(value), TEXT_MAX);
+    budget.left -= text.length;
+    return text;
+  }
+  if (depth >= ERROR_DEPTH_MAX || ArrayBuffer.isView(value)) return OMITTED;
+  if (isDate(value)) return value.toJSON();
+  return unlessItThrows(() => (Array.isArray(value) ? copyList : copyFields)(value as never, budget, depth + 1));
+}
+
+function copyList(list: readonly unknown[], budget: Budget, depth: number): readonly unknown[] {
+  const copy: unknown[] = [];
+  for (const item of list) {
+    if (budget.left <= 0) return [...copy, OMITTED];
+    copy.push(copyOf(item ?? null, budget, depth) ?? null);
+    budget.left -= 1;
+  }
+  return copy;
+}
+
+function copyFields(record: object, budget: Budget, depth: number): object {
+  const copy: Record<string, unknown> = {};
+  for (const key of Object.keys(record)) {
+    if (budget.left <= 0) return { ...copy, [OMITTED]: OMITTED };
+    const name = shortened(key, NAME_MAX);
+    budget.left -= name.length;
+    const field = SECRET_FIELD.test(name) ? "[redacted]" : copyOf(propertyOf(record, key), budget, depth);
+    if (field !== undefined && name !== "__proto__") copy[name] = field;
+  }
+  return copy;
+}
+
+/** A stack starts with the message. A long one must not crowd out the frames. */
+function cutStack(stack: string, message: string, lengthMax: number): string {
+  const short =
+    message.length > lengthMax / 2 ? stack.replace(message, () => shortened(message, lengthMax / 4)) : stack;
+  return shortened(short, lengthMax);
+}
+
+/** Getters and proxies of a thrown value may throw. */
+function unlessItThrows<Value>(read: () => Value): Value | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

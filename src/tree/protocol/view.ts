@@ -1,0 +1,100 @@
+/** What travels when somebody looks at the tree: the payloads of two built-in operations. Whoever reads them checks them. */
+import type { Epoch } from "../../../machines/node/epoch.js";
+import { type LinkState, linkTable } from "../../../machines/node/link.js";
+import { isEpoch, isId, isText, isUint } from "./fields.js";
+
+/** Takes a `ViewQuestion`, gives a `ViewPage`. */
+export const VIEW = "ft.node.view";
+/** Takes nothing, gives a `Profile`. */
+export const PROFILE = "ft.node.profile";
+
+/** One child, or with an empty id the node that answers. Numbers are as in `status.report`. */
+export type ViewEntry = readonly [
+  id: string,
+  link: LinkState,
+  epoch: Epoch,
+  problem: string,
+  profile: number,
+  children: number,
+  state: number,
+  reasons: number,
+  restarts: number,
+  running: number,
+  queued: number,
+  pending: number,
+  progress: number,
+  lagMs: number,
+  localHealth: number,
+  nodes: number,
+  available: number,
+];
+
+const FIRST_NUMBER = 4;
+const ENTRY_LENGTH = 17;
+
+/** How far somebody has read. With another `census` than the node's he gets everything. */
+export interface ViewCursor {
+  readonly census: string;
+  readonly revision: number;
+}
+
+export interface ViewQuestion extends ViewCursor {
+  /** How long the answer may wait for something new, milliseconds. */
+  readonly waitMs: number;
+}
+
+export interface ViewPage extends ViewCursor {
+  readonly entries: readonly ViewEntry[];
+  /** Ids of children that were forgotten. */
+  readonly removed: readonly string[];
+  /** Not everything had room. */
+  readonly more: boolean;
+}
+
+/** What rarely changes of a node, and many have in common. */
+export interface Profile {
+  readonly version: string;
+  readonly serves: readonly string[];
+}
+
+/** Stands for a profile in each report: 30 bits of FNV-1a, and 0 for an empty one. */
+export function profileNumber({ version, serves }: Profile): number {
+  const text = [version, ...serves].join("\n");
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+  return text === "" ? 0 : hash >>> 2 || 1;
+}
+
+export function isViewQuestion(value: unknown): value is ViewQuestion {
+  const { census, revision, waitMs } = fieldsOf(value);
+  return isId(census) && isUint(revision) && isUint(waitMs);
+}
+
+export function isViewPage(value: unknown): value is ViewPage {
+  const { census, revision, entries, removed, more } = fieldsOf(value);
+  return (
+    isId(census) && isUint(revision) && areAll(entries, isEntry) && areAll(removed, isId) && typeof more === "boolean"
+  );
+}
+
+export function isProfile(value: unknown): value is Profile {
+  const { version, serves } = fieldsOf(value);
+  return isId(version) && areAll(serves, isId);
+}
+
+function isEntry(value: unknown): boolean {
+  if (!Array.isArray(value)) return false;
+  const { 0: id, 1: link, 2: epoch, 3: problem } = value as readonly unknown[];
+  for (let at = FIRST_NUMBER; at < ENTRY_LENGTH; at++) if (!isUint(value[at])) return false;
+  return (
+    isText(id) && !id.includes(".") && isId(link) && Object.hasOwn(linkTable, link) && isEpoch(epoch) && isText(problem)
+  );
+}
+
+function areAll(value: unknown, isOne: (each: unknown) => boolean): boolean {
+  return Array.isArray(value) && value.every(isOne);
+}
+
+function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+  return (value ?? {}) as Readonly<Record<string, unknown>>;
+}

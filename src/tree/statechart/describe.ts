@@ -1,0 +1,162 @@
+/** Describes a user's machine as plain JSON, so that tools can draw it without importing it. */
+import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
+import { propertyOf } from "../../base/mishaps.js";
+import { statePath } from "./view.js";
+
+/** The states, transitions and events of a machine. */
+export interface MachineChart {
+  readonly id: string;
+  /** The machine's own `version`, or null. */
+  readonly version: string | null;
+  /** Each state after its parent. The first is the machine itself, whose path is empty. */
+  readonly states: readonly StateDescription[];
+  readonly transitions: readonly TransitionDescription[];
+  /** The event types that callers can send, sorted, without wildcards. */
+  readonly events: readonly string[];
+}
+
+/** One state of a `MachineChart`. */
+export interface StateDescription {
+  /** The keys from the root, joined with dots: `paid.shipped`. */
+  readonly path: string;
+  readonly key: string;
+  /** The path of the parent, or null for the machine itself. */
+  readonly parent: string | null;
+  readonly type: "atomic" | "compound" | "parallel" | "final" | "history";
+  /** Whether it is the initial state of its parent. */
+  readonly isInitial: boolean;
+  readonly description: string;
+  readonly tags: readonly string[];
+  /** Names of the entry actions, exit actions and invoked actors. Unnamed ones are listed as `inline`. */
+  readonly entry: readonly string[];
+  readonly exit: readonly string[];
+  readonly invokes: readonly string[];
+}
+
+/** One transition of a `MachineChart`. */
+export interface TransitionDescription {
+  readonly from: string;
+  /** The paths of its targets; empty if it only runs actions. */
+  readonly to: readonly string[];
+  /** XState's event type; empty for `always`. */
+  readonly event: string;
+  /** The trigger for display: `pay`, `after 500 ms`, `done: charge`, `always`. */
+  readonly label: string;
+  readonly guard: string | null;
+  readonly actions: readonly string[];
+}
+
+const charts = new WeakMap<AnyStateMachine, MachineChart>();
+
+/** Whether the value is an XState 5 machine, made by any copy of XState. */
+export function isMachine(value: unknown): value is AnyStateMachine {
+  const hasMethods = ["provide", "transition", "getInitialSnapshot"].every(
+    (name) => typeof propertyOf(value, name) === "function",
+  );
+  return hasMethods && typeof propertyOf(value, "root") === "object";
+}
+
+/** Returns the chart of a machine. It is computed once per machine. */
+export function describeMachine(machine: AnyStateMachine): MachineChart {
+  const chart = charts.get(machine) ?? chartOf(machine);
+  charts.set(machine, chart);
+  return chart;
+}
+
+function chartOf(machine: AnyStateMachine): MachineChart {
+  const nodes = withDescendants(machine.root);
+  const transitions = nodes.flatMap(transitionsOf);
+  const events = transitions.map(({ event }) => event).filter((type) => !/^$|^xstate\.|\*$/.test(type));
+  return {
+    id: machine.id,
+    version: machine.version ?? null,
+    states: nodes.map(describeState),
+    transitions,
+    events: [...new Set(events)].toSorted(),
+  };
+}
+
+/** Lists a state and all states below it, each after its parent. */
+export function withDescendants(node: AnyStateNode): AnyStateNode[] {
+  return [node, ...Object.values<AnyStateNode>(node.states).flatMap(withDescendants)];
+}
+
+function describeState(node: AnyStateNode): StateDescription {
+  const { parent } = node;
+  return {
+    path: statePath(node.path),
+    key: node.key,
+    parent: parent === undefined ? null : statePath(parent.path),
+    type: node.type,
+    isInitial: parent?.type === "compound" && parent.initial.target.includes(node),
+    description: node.description ?? "",
+    tags: [...node.tags],
+    entry: actionNames(node.entry),
+    exit: actionNames(node.exit),
+    invokes: node.invoke.map(({ src }) => sourceName(src)),
+  };
+}
+
+function transitionsOf(node: AnyStateNode): TransitionDescription[] {
+  const all: AnyTransitionDefinition[] = [...[...node.transitions.values()].flat(), ...(node.always ?? [])];
+  return all.map(({ target = [], eventType, guard, actions }) => ({
+    from: statePath(node.path),
+    to: target.map(({ path }) => statePath(path)),
+    event: eventType,
+    label: labelOf(node, eventType),
+    guard: guard === undefined ? null : nameOf(guard, "guard"),
+    actions: actionNames(actions),
+  }));
+}
+
+function labelOf(node: AnyStateNode, eventType: string): string {
+  if (eventType === "") return "always";
+  if (eventType.startsWith("xstate.done.state.")) return "done";
+  const delay = node.after.find((each) => each.eventType === eventType)?.delay;
+  if (delay !== undefined) return `after ${typeof delay === "number" ? durationText(delay) : String(delay)}`;
+  const [, outcome, id] = /^xstate\.(done|error|snapshot)\.(?:actor\.)?(.*)$/s.exec(eventType) ?? [];
+  if (outcome === undefined) return eventType;
+  const name = sourceName(node.invoke.find((each) => each.id === id)?.src ?? id);
+  return name === "inline" ? outcome : `${outcome}: ${name}`;
+}
+
+const UNITS = [
+  ["d", 86_400_000],
+  ["h", 3_600_000],
+  ["min", 60_000],
+  ["s", 1_000],
+] as const;
+
+/** In the largest unit that divides it: `30 d`, `1500 ms`. */
+export function durationText(ms: number): string {
+  const [unit, unitMs] = UNITS.find(([, size]) => ms > 0 && ms % size === 0) ?? ["ms", 1];
+  return `${ms / unitMs} ${unit}`;
+}
+
+/** The name of an invocation's logic in `actors`, or `inline`. */
+export function sourceName(source: unknown): string {
+  return typeof source === "string" && !source.startsWith("xstate.") ? source : "inline";
+}
+
+/** Leaves out `raise` and `cancel`, which XState adds to each state that has an `after`. */
+function actionNames(actions: readonly unknown[]): string[] {
+  const names = actions.map((action) => nameOf(action, "actions"));
+  return names.filter((name) => name !== "raise" && name !== "cancel");
+}
+
+/** An inline function is named after the property that holds it, which says nothing. */
+function nameOf(value: unknown, property: string): string {
+  const name = typeof value === "string" ? value : (propertyOf(value, "type") ?? propertyOf(value, "name"));
+  if (typeof name !== "string" || ["", property, "entry", "exit"].includes(name)) return "inline";
+  return name.replace(/^xstate\./, "");
+}
+
+/** Whether a transition's event, which may end with a wildcard, matches this event type. */
+export function handles(descriptor: string, type: string): boolean {
+  return descriptor === type || (descriptor.endsWith("*") && `${type}.`.startsWith(descriptor.slice(0, -1)));
+}
+
+/** Whether any state of the machine handles this event type. */
+export function hasTransitionFor({ transitions }: MachineChart, type: string): boolean {
+  return transitions.some(({ event }) => handles(event, type));
+}

@@ -1,0 +1,47 @@
+/** Takes the place of XState's scheduler: a table of absolute deadlines, which is stored with the snapshot. */
+import type { AnyActorRef, AnyEventObject } from "xstate";
+import { DURATION_MAX_MS } from "../../base/option-checks.js";
+
+export interface LiveTimer {
+  readonly serial: number;
+  readonly source: AnyActorRef;
+  readonly target: AnyActorRef;
+  readonly event: AnyEventObject;
+  readonly id: string | undefined;
+  readonly dueAtMs: number;
+}
+
+export class TimerTable {
+  /** The time of the current step. */
+  nowMs = 0;
+  /** In the order in which they were set. */
+  timers: readonly LiveTimer[] = [];
+  readonly #nextSerial: () => number;
+
+  constructor(nextSerial: () => number) {
+    this.#nextSerial = nextSerial;
+  }
+
+  schedule(source: AnyActorRef, target: AnyActorRef, event: AnyEventObject, delayMs: number, id?: string): void {
+    const dueAtMs = Math.ceil(this.nowMs + (delayMs > 0 ? Math.min(delayMs, DURATION_MAX_MS) : 0));
+    this.add({ serial: this.#nextSerial(), source, target, event, id, dueAtMs });
+  }
+
+  cancel(source: AnyActorRef, id: string): void {
+    this.timers = this.timers.filter((timer) => timer.source !== source || timer.id !== id);
+  }
+
+  cancelAll(source: AnyActorRef): void {
+    this.timers = this.timers.filter((timer) => timer.source !== source);
+  }
+
+  add(timer: LiveTimer): void {
+    this.timers = [...this.timers, timer];
+  }
+
+  take(serial: number): LiveTimer | undefined {
+    const taken = this.timers.find((timer) => timer.serial === serial);
+    this.timers = this.timers.filter((timer) => timer !== taken);
+    return taken;
+  }
+}

@@ -1,0 +1,27 @@
+/** The XState side of the ready-made actor logic: actors that are given the node that runs their system. */
+import { type CallbackActorLogic, type EventObject, fromCallback, fromPromise, type PromiseActorLogic } from "xstate";
+import { WrongStateError } from "../../base/errors.js";
+import { hostOf } from "./host.js";
+
+/** @throws WrongStateError if the system runs outside any node */
+export function requireHost(system: object): object {
+  const host = hostOf(system);
+  if (host !== undefined) return host;
+  throw new WrongStateError(
+    "this actor does not run in a node; outside one, replace it with machine.provide({ actors })",
+  );
+}
+
+/** Promise logic. The signal aborts when the actor is stopped. */
+export function hostedPromise<Output, Input>(
+  run: (host: object, input: Input, signal: AbortSignal) => Promise<Output>,
+): PromiseActorLogic<Output, Input> {
+  return fromPromise<Output, Input>(async ({ system, input, signal }) => await run(requireHost(system), input, signal));
+}
+
+/** Callback logic. `listen` returns the function that ends it. */
+export function hostedListener(
+  listen: (host: object, sendBack: (event: EventObject) => void) => () => void,
+): CallbackActorLogic<EventObject> {
+  return fromCallback(({ system, sendBack }) => listen(requireHost(system), sendBack));
+}

@@ -1,0 +1,349 @@
+/**
+ * Runs a user's machine as an ordinary XState actor whose state is not stored. Create a `PlainActor`, then call `start`.
+ *
+ * PLA1. Every machine in the actor's system, invoked and spawned ones included, has a bound on its microsteps, and
+ *       the system has a bound on the events that it processes without a pause.
+ * PLA2. All delays run on the given clock, and none outlives the actor.
+ * PLA3. An actor that fails leaves no child running. XState itself does not stop them.
+ * PLA4. An async action that rejects is an unhandled error of the root actor, not of the process.
+ * PLA5. An event that `send` rejects has changed nothing.
+ * PLA6. While the node stops, the error of an invocation is ignored, because the stop may have caused it. After
+ *       `ignoreResults`, so is its result.
+ */
+import { AsyncResource } from "node:async_hooks";
+import {
+  type AnyActor,
+  type AnyActorLogic,
+  type AnyActorRef,
+  type AnyActorScope,
+  type AnyEventObject,
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  createActor,
+  type InspectionEvent,
+  isMachineSnapshot,
+  type Observer,
+  type Snapshot,
+} from "xstate";
+import { propertyOf, textOf } from "../../base/mishaps.js";
+import type { Clock, Timer } from "../../base/time/clock.js";
+import { abortPromise, withAbortReason } from "./abort.js";
+import { isMachine } from "./describe.js";
+import { HeldStep, STOP, STOP_CHILD } from "./held-step.js";
+import { bindHost } from "./host.js";
+import { EndlessLoopError, LoopBounds, type LoopLimits } from "./loop-bounds.js";
+import { holdsLiveObject } from "./plain-context.js";
+import { SystemIds } from "./system-ids.js";
+import type { MachineView } from "./view.js";
+
+export interface PlainActorOptions extends LoopLimits {
+  readonly machine: AnyStateMachine;
+  readonly input: unknown;
+  readonly systemId?: string | undefined;
+  readonly clock: Clock;
+  /** Whether `send` holds the user's actions until it has accepted the step. If null, unless the context has a live object. */
+  readonly deferActions: boolean | null;
+  /** The node that ready-made actor logic uses. */
+  readonly host: object;
+  /** Whether the node is stopping or has ended. */
+  readonly isHostEnding: () => boolean;
+  readonly inspect: Observer<InspectionEvent> | ((event: InspectionEvent) => void) | null;
+  /** Called after each event that the root actor has processed, and when it ends. */
+  readonly onStep: (step: PlainStep) => void;
+  /** Called for a rejected async action after the actor has ended. */
+  readonly onLateError: (error: unknown) => void;
+}
+
+export interface PlainStep {
+  readonly event: AnyEventObject;
+  /** Its context is the machine's own object, which may hold anything. */
+  readonly view: MachineView;
+  /** False if the machine ignored the event, or only ran actions. */
+  readonly isChange: boolean;
+  /** What was thrown, if the status is `error`. */
+  readonly thrown?: unknown;
+}
+
+/** A delayed event that has not been delivered yet. */
+export interface PendingTimer {
+  /** The event's type. For an `after` it is the `event` of the transition in the machine's chart. */
+  readonly event: string;
+  /** Milliseconds since 1970, by the node's clock. */
+  readonly dueAtMs: number;
+}
+
+interface TimerEntry extends PendingTimer {
+  readonly timer: Timer;
+}
+
+/** Returns why the step from one view to the other is rejected, or null to accept it. */
+export type StepCheck = (after: MachineView, before: MachineView) => Error | null;
+
+/** The event that `send` is delivering. */
+interface Attempt {
+  readonly event: AnyEventObject;
+  readonly check: StepCheck;
+  step: HeldStep | null;
+  rejection: Error | null;
+}
+
+type AnySnapshot = Snapshot<unknown>;
+
+/** Timers run in this scope. Otherwise a machine that polls would stay in the trace of one event for ever. */
+const timerScope = new AsyncResource("fractal-tree.machine");
+
+export class PlainActor {
+  readonly #options: PlainActorOptions;
+  readonly #actor: AnyActor;
+  readonly #timers = new Set<TimerEntry>();
+  readonly #bounds: LoopBounds;
+  #ids: SystemIds | undefined;
+  #attempt: Attempt | null = null;
+  /** The event that the root actor processes, or processed last. */
+  #event: AnyEventObject = { type: "xstate.init" };
+  /** The type of the event that XState is scheduling: its clock is given only a callback. */
+  #scheduling = "";
+  #reported: AnyMachineSnapshot | null = null;
+  #isOver = false;
+  #isStopping = false;
+  #ignoresResults = false;
+  /** True after an endless chain of events: the actors then process only their stop. */
+  #isHalted = false;
+
+  constructor(options: PlainActorOptions) {
+    this.#options = options;
+    this.#bounds = new LoopBounds(options);
+    this.#actor = createActor(options.machine, {
+      input: options.input,
+      ...(options.systemId !== undefined && { systemId: options.systemId }),
+      clock: {
+        setTimeout: (callback: () => void, delayMs: number) => this.#setTimer(callback, delayMs),
+        clearTimeout: (entry: TimerEntry) => this.#clearTimer(entry),
+      },
+      inspect: (event) => this.#inspect(event),
+    });
+  }
+
+  /** The pending timers of the actor and its descendants, earliest first. */
+  get timers(): PendingTimer[] {
+    const timers = Array.from(this.#timers, ({ event, dueAtMs }) => ({ event, dueAtMs }));
+    return timers.toSorted((one, other) => one.dueAtMs - other.dueAtMs);
+  }
+
+  start(): void {
+    this.#actor.subscribe({
+      next: () => this.#report(),
+      complete: () => this.#report(),
+      error: (error) => this.#crash(error),
+    });
+    this.#actor.start();
+  }
+
+  /**
+   * Processes the event and returns null, or returns why it was rejected: an `EndlessLoopError`, or the result of `check`.
+   * Once one of the user's actions has run, `check` is skipped and an endless loop is a crash. Do not call this from
+   * one of the machine's own actions.
+   */
+  send(event: AnyEventObject, check: StepCheck): Error | null {
+    const attempt: Attempt = { event, check, step: null, rejection: null };
+    this.#attempt = attempt;
+    try {
+      if (!this.#isOver) this.#actor.send(event);
+    } finally {
+      this.#attempt = null;
+    }
+    return attempt.rejection;
+  }
+
+  /** Call this when a call of the stopping node has failed, which an invocation may have caught. */
+  ignoreResults(): void {
+    this.#ignoresResults = true;
+  }
+
+  stop(): void {
+    this.#isStopping = true;
+    if (!this.#isOver) this.#actor.stop();
+  }
+
+  #report(): void {
+    const snapshot = this.#actor.getSnapshot() as AnyMachineSnapshot;
+    if (this.#isOver || this.#attempt?.rejection) return;
+    const isChange = snapshot !== this.#reported;
+    this.#reported = snapshot;
+    if (snapshot.status !== "active") this.#end();
+    this.#options.onStep({ event: this.#event, view: viewOf(snapshot), isChange });
+  }
+
+  #crash(thrown: unknown): void {
+    if (this.#isOver) return this.#options.onLateError(thrown);
+    this.#isStopping = true;
+    const snapshot = this.#actor.getSnapshot() as AnyMachineSnapshot;
+    const view = { ...viewOf(snapshot), status: "error", error: textOf(thrown) } as const;
+    const event = this.#event;
+    this.#end();
+    if (snapshot.status === "active") this.#actor.stop();
+    this.#options.onStep({ event, view, isChange: true, thrown });
+  }
+
+  #end(): void {
+    this.#isOver = true;
+    for (const entry of this.#timers) this.#clearTimer(entry); // PLA2
+  }
+
+  #inspect(event: InspectionEvent): void {
+    if (event.type === "@xstate.actor") this.#adopt(event.actorRef as AnyActor);
+    const loop = this.#bounds.observe(event);
+    if (loop !== null) {
+      // XState catches the error if the loop is in the first step of a new child.
+      if (this.#attempt?.step?.isHeld === true) this.#attempt.rejection ??= loop;
+      throw loop; // PLA1
+    }
+    const { inspect } = this.#options;
+    if (typeof inspect === "function") inspect(event);
+    else inspect?.next?.(event);
+  }
+
+  /** XState announces each actor before it computes the actor's first snapshot. The user's logic stays as it is. */
+  #adopt(actor: AnyActor): void {
+    const ids = (this.#ids ??= this.#adoptSystem(actor.system));
+    const logic = withAbortReason(actor.logic as AnyActorLogic);
+    const hasActions = isMachine(propertyOf(propertyOf(logic, "root"), "machine")); // Also for `{ ...machine }`.
+    let guarded: AnyActorScope | undefined;
+    const guard = (scope: AnyActorScope): AnyActorScope =>
+      hasActions ? (guarded ??= this.#guardedScope(scope, ids)) : scope;
+    actor.logic = overridden(logic, {
+      getInitialSnapshot: (scope, input) =>
+        this.#bounds.step<unknown>(logic, 1, () => logic.getInitialSnapshot(guard(scope), input)),
+      transition: (snapshot: AnySnapshot, event: AnyEventObject, scope) =>
+        this.#process(logic, snapshot, event, guard(scope)),
+    });
+    if (this.#attempt?.step?.isHeld === true) this.#attempt.step.created(actor);
+    if (hasActions) actor.subscribe({ error: () => stopChildren(actor) }); // PLA3
+  }
+
+  #adoptSystem(system: AnyActor["system"]): SystemIds {
+    const schedule = system.scheduler.schedule.bind(system.scheduler);
+    bindHost(system, this.#options.host);
+    system.scheduler.schedule = (source, target, event, delayMs, id) => {
+      this.#scheduling = event.type;
+      schedule(source, target, event, delayMs, id);
+    };
+    return new SystemIds(system);
+  }
+
+  #guardedScope(scope: AnyActorScope, ids: SystemIds): AnyActorScope {
+    const actionExecutor: AnyActorScope["actionExecutor"] = (action) => {
+      if (action.type === STOP_CHILD) ids.forget(action.params as AnyActorRef | undefined);
+      const run: ((...args: Parameters<NonNullable<typeof action.exec>>) => unknown) | undefined = action.exec;
+      if (run === undefined) return scope.actionExecutor(action);
+      scope.actionExecutor({ ...action, exec: (info, params) => this.#catchRejection(run(info, params)) });
+    };
+    return { ...scope, actionExecutor };
+  }
+
+  #catchRejection(result: unknown): void {
+    if (typeof propertyOf(result, "then") !== "function") return;
+    Promise.resolve(result).catch((error: unknown) => this.#crash(error)); // PLA4
+  }
+
+  #process(logic: AnyActorLogic, snapshot: AnySnapshot, event: AnyEventObject, scope: AnyActorScope): AnySnapshot {
+    const isRoot = scope.self === this.#actor;
+    if (isRoot) this.#event = event;
+    if (event.type !== STOP.type && !this.#admits(scope.self)) return snapshot;
+    if (event.type === STOP.type && snapshot.status === "active") this.#abort(scope.self);
+    const step = (within: AnyActorScope): AnySnapshot =>
+      this.#bounds.step(logic, 0, () => logic.transition(snapshot, event, within) as AnySnapshot);
+    try {
+      const attempt = this.#attempt;
+      if (!isRoot) return this.#unlessInterrupted(snapshot, step(scope));
+      if (attempt?.event !== event || attempt.step !== null) return step(scope);
+      return this.#tryStep(attempt, snapshot as AnyMachineSnapshot, scope, step);
+    } catch (thrown) {
+      this.#bounds.failed(scope.self);
+      throw thrown;
+    }
+  }
+
+  /** After a stop or a crash, the machine starts again in the node's next life. */
+  #abort(actor: AnyActorRef): void {
+    const isInterrupted = this.#isStopping || (this.#actor.getSnapshot() as AnySnapshot).status === "error";
+    abortPromise(actor, isInterrupted ? "ACTOR_MOVED" : "STATE_EXITED");
+  }
+
+  #unlessInterrupted(before: AnySnapshot, after: AnySnapshot): AnySnapshot {
+    if (after.status === "done" && this.#ignoresResults && !isMachineSnapshot(after)) return before;
+    return after.status === "error" && this.#options.isHostEnding() ? before : after; // PLA6
+  }
+
+  /** The earlier events of an endless chain have taken effect, so the chain can only end in a crash (PLA1). */
+  #admits(actor: AnyActorRef): boolean {
+    if (this.#isHalted) return false;
+    const loop = this.#bounds.countEvent(actor);
+    if (loop === null) return true;
+    this.#isHalted = true;
+    this.#crash(loop);
+    return false;
+  }
+
+  #tryStep(
+    attempt: Attempt,
+    before: AnyMachineSnapshot,
+    scope: AnyActorScope,
+    step: (scope: AnyActorScope) => AnySnapshot,
+  ): AnySnapshot {
+    const defersActions = this.#options.deferActions ?? !holdsLiveObject(before.context);
+    const held = new HeldStep(scope, this.#ids as SystemIds, defersActions);
+    attempt.step = held;
+    let after = before;
+    try {
+      after = step(held.scope) as AnyMachineSnapshot;
+    } catch (thrown) {
+      if (!held.isHeld || !(thrown instanceof EndlessLoopError)) {
+        attempt.rejection = null;
+        held.release(); // XState runs the actions that come before an error.
+        throw thrown;
+      }
+    }
+    if (!held.isHeld) attempt.rejection = null;
+    else if (after !== before) attempt.rejection ??= attempt.check(viewOf(after), viewOf(before));
+    if (attempt.rejection === null) held.release();
+    else held.discard(before); // PLA5
+    return attempt.rejection === null ? after : before;
+  }
+
+  #setTimer(callback: () => void, givenMs: number): TimerEntry {
+    const { clock } = this.#options;
+    const delayMs = givenMs > 0 ? Math.min(Math.ceil(givenMs), Number.MAX_SAFE_INTEGER / 2) : 0;
+    const timer = clock.setTimeout(() => {
+      this.#timers.delete(entry);
+      timerScope.runInAsyncScope(callback);
+    }, delayMs);
+    const entry = { event: this.#scheduling, dueAtMs: Math.floor(clock.wallNow() + delayMs), timer };
+    this.#timers.add(entry);
+    if (this.#isOver) this.#clearTimer(entry);
+    return entry;
+  }
+
+  #clearTimer(entry: TimerEntry): void {
+    if (this.#timers.delete(entry)) this.#options.clock.clearTimeout(entry.timer);
+  }
+}
+
+/** The logic may be frozen, or an instance of a class with private fields. */
+function overridden(logic: AnyActorLogic, overrides: Partial<AnyActorLogic>): AnyActorLogic {
+  const start = logic.start?.bind(logic);
+  const own = { start, getPersistedSnapshot: logic.getPersistedSnapshot?.bind(logic), ...overrides };
+  return Object.setPrototypeOf(own, logic) as AnyActorLogic;
+}
+
+function viewOf({ value, context, status, tags, output }: AnyMachineSnapshot): MachineView {
+  return { value, context, status, tags: [...tags].toSorted(), ...(status === "done" && { output }) };
+}
+
+function stopChildren(actor: AnyActor): void {
+  const { children } = actor.getSnapshot() as AnyMachineSnapshot;
+  for (const child of Object.values<AnyActorRef | undefined>(children)) {
+    // `stop()` is only for root actors.
+    if (child !== undefined && propertyOf(child.getSnapshot(), "status") === "active") child.send(STOP);
+  }
+}

@@ -1,0 +1,70 @@
+/** Examines the context of a running machine, and prepares it for sending. */
+import { types } from "node:util";
+import { propertyOf } from "../../base/mishaps.js";
+import { isBytes, isDate, isPlainPrototype } from "../../base/realms.js";
+
+/** Deeper values are left to the payload codec, which rejects them by their path. */
+const NESTING_MAX = 128;
+
+/** Collections of this size are examined only once. Smaller objects are examined again, since an action may change them. */
+const LARGE_SIZE = 64;
+const knownData = new WeakSet<object>();
+
+/** Calls `copyObject` once for each object that it reaches. A cycle stays a cycle, which the payload codec rejects. */
+export function copyWith(root: unknown, copyObject: typeof copyOf): unknown {
+  const copies = new Map<object, unknown>();
+  const visit = (value: unknown, depth: number): unknown => {
+    if (typeof value !== "object" || value === null || depth > NESTING_MAX) return value;
+    if (copies.has(value)) return copies.get(value);
+    copies.set(value, value);
+    const copy = copyObject(value, (part) => visit(part, depth + 1));
+    if (copy !== value) copies.set(value, copy);
+    return copy;
+  };
+  return visit(root, 0);
+}
+
+/** Returns a copy in which each actor is `{ id }` and each error is `{ name, message, code }`, as durable actors send them. */
+export function asPlainData(value: unknown): unknown {
+  return copyWith(value, copyOf);
+}
+
+function copyOf(value: object, copyPart: (part: unknown) => unknown): unknown {
+  if (Array.isArray(value)) return value.map(copyPart);
+  if (isActorRef(value)) return { id: propertyOf(value, "id") };
+  if (isPlainPrototype(Object.getPrototypeOf(value))) {
+    const copy: Record<string, unknown> = { ...value };
+    for (const key of Object.keys(copy)) copy[key] = copyPart(copy[key]);
+    return copy;
+  }
+  if (!isError(value)) return value;
+  const code = propertyOf(value, "code");
+  return {
+    name: value.name,
+    message: value.message,
+    ...((typeof code === "string" || Number.isFinite(code)) && { code }),
+  };
+}
+
+/** Whether the value holds a function or an object with state of its own, such as a socket, a `Map` or a class instance. */
+export function holdsLiveObject(value: unknown, seen = new Set<object>(), depth = 0): boolean {
+  if (typeof value !== "object" || value === null) return typeof value === "function";
+  if (seen.has(value) || knownData.has(value) || isActorRef(value)) return false;
+  if (!Array.isArray(value) && !isPlainPrototype(Object.getPrototypeOf(value))) {
+    return !(isDate(value) || isBytes(value) || isError(value));
+  }
+  seen.add(value);
+  const parts = Object.values(value);
+  if (depth > NESTING_MAX || parts.some((part) => holdsLiveObject(part, seen, depth + 1))) return true;
+  if (parts.length >= LARGE_SIZE) knownData.add(value);
+  return false;
+}
+
+/** A DOMException, such as the reason of an aborted signal, is no native error. */
+export function isError(value: object): value is Error {
+  return types.isNativeError(value) || Object.prototype.toString.call(value) === "[object DOMException]";
+}
+
+function isActorRef(value: object): boolean {
+  return typeof propertyOf(value, "sessionId") === "string" && typeof propertyOf(value, "getSnapshot") === "function";
+}

@@ -1,0 +1,93 @@
+/**
+ * One incarnation of a child: from the call of its starter to its confirmed end.
+ *
+ * I1. `exited` is called exactly once, and nothing of the incarnation lives after it.
+ * I2. What is asked for while the start is under way is done once it is over; the start is aborted meanwhile.
+ */
+import { InvalidOptionError } from "../../base/errors.js";
+import { callUser, type Complain, withCode } from "../../base/mishaps.js";
+import { exitOfStartError, exitOfTold } from "./exit.js";
+import type { ChildExit, StartContext, StartedChild, Starter } from "./starter.js";
+
+export interface IncarnationPort {
+  readonly starter: Starter;
+  readonly context: Omit<StartContext, "signal" | "booted">;
+  readonly exited: (exit: ChildExit) => void;
+  /** Told of what the starter throws where it must not. */
+  readonly complain: Complain;
+}
+
+/** A program that makes nodes without end must not fill its parent's memory. */
+const BOOTS_MAX = 100_000;
+
+export class Incarnation {
+  readonly generation: number;
+  readonly #abort = new AbortController();
+  #started: StartedChild | null = null;
+  /** What it was asked for last; null for nothing. */
+  #wish: { readonly timeoutMs: number } | "kill" | null = null;
+
+  readonly #complain: Complain;
+  readonly #boots: string[] = [];
+
+  constructor({ starter, context, exited, complain }: IncarnationPort) {
+    this.generation = context.generation;
+    this.#complain = complain;
+    const start = async (): Promise<ChildExit> => {
+      const booted = (boots: readonly string[]): void => this.#booted(boots);
+      const started = await starter.start({ ...context, signal: this.#abort.signal, booted });
+      assertStarted(started);
+      this.#started = started;
+      this.#fulfil();
+      return exitOfTold(await started.exited);
+    };
+    start().then(exited, (error: unknown) => exited(exitOfStartError(error))); // I1
+  }
+
+  /** The boot ids of the nodes that came to life with it, the latest ones if there were very many. */
+  get boots(): readonly string[] {
+    return this.#boots;
+  }
+
+  #booted(boots: readonly string[]): void {
+    for (const boot of boots) this.#boots.push(boot);
+    if (this.#boots.length > BOOTS_MAX) this.#boots.splice(0, this.#boots.length - BOOTS_MAX);
+  }
+
+  /** Whether its start is over. Until then a process that is heard at its path may be a former one. */
+  get hasStarted(): boolean {
+    return this.#started !== null;
+  }
+
+  /** Asks it to end in order. */
+  stop(timeoutMs: number): void {
+    if (this.#wish !== "kill") this.#wish = { timeoutMs };
+    this.#fulfil();
+  }
+
+  /** Lets it go on without us; a start that is still under way is aborted. */
+  release(): void {
+    if (this.#started === null) this.kill();
+    else callUser((started) => started.release?.(), this.#started, this.#complain);
+  }
+
+  kill(): void {
+    this.#wish = "kill";
+    this.#fulfil();
+  }
+
+  #fulfil(): void {
+    const wish = this.#wish;
+    if (wish === null) return;
+    if (this.#started === null)
+      this.#abort.abort(withCode(new Error("the start is no longer wanted"), "START_ABORTED")); // I2
+    else if (wish === "kill") callUser((started) => started.kill(), this.#started, this.#complain);
+    else callUser((started) => started.stop(wish.timeoutMs), this.#started, this.#complain);
+  }
+}
+
+/** @throws InvalidOptionError */
+function assertStarted(started: Partial<StartedChild> | null | undefined): void {
+  if (typeof started?.stop === "function" && typeof started.kill === "function" && started.exited !== undefined) return;
+  throw new InvalidOptionError("start", started, "a starter that resolves with { exited, stop, kill }");
+}

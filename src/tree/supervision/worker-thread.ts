@@ -1,0 +1,93 @@
+/** Children in worker threads of this process. */
+import { fileURLToPath } from "node:url";
+import { Worker } from "node:worker_threads";
+import { codeOf, textOf } from "../../base/mishaps.js";
+import { noteBoots } from "./boots.js";
+import { cloneable, environment, known, optionsOf, strings } from "./program-options.js";
+import { programUrl } from "./program-url.js";
+import { type RawExit, type SeparateChild, startSeparate } from "./separate-child.js";
+import { THREAD_MARK } from "./starter-mark.js";
+import type { StartContext, Starter } from "./starter.js";
+
+/** Those of Node's `Worker`, megabytes. */
+export interface WorkerLimits {
+  readonly maxOldGenerationSizeMb?: number;
+  readonly maxYoungGenerationSizeMb?: number;
+  readonly codeRangeSizeMb?: number;
+  readonly stackSizeMb?: number;
+}
+
+export interface WorkerThreadOptions {
+  /** Structured clone handed to the child's `runChild` as `data`. @default undefined */
+  readonly data?: unknown;
+  /** Appended to the worker's `process.argv`. @default [] */
+  readonly argv?: readonly string[];
+  /** Node options of the worker. @default those of this process */
+  readonly execArgv?: readonly string[];
+  /** Added to this process's environment. @default {} */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Limits of the worker's memory; a worker that exceeds them ends. @default Node's */
+  readonly resourceLimits?: WorkerLimits;
+}
+
+/**
+ * Starts children as worker threads that run the module at `url`, which calls `runChild`. Worker threads die with this
+ * process. The module is JavaScript: Node 20 does not give worker threads the loaders of their process, such as tsx.
+ *
+ * @throws InvalidOptionError
+ */
+export function workerThread(url: URL | string, options: WorkerThreadOptions = {}): Starter {
+  const moduleUrl = programUrl("url", url);
+  const program = fileURLToPath(moduleUrl);
+  known(optionsOf("workerThread", options), ["data", "argv", "execArgv", "env", "resourceLimits"]);
+  const { execArgv, env = {}, resourceLimits } = options;
+  const data = cloneable("data", options.data);
+  const argv = strings("argv", options.argv ?? []);
+  environment("env", env);
+  const given = {
+    argv,
+    ...(execArgv === undefined ? {} : { execArgv: strings("execArgv", execArgv) }),
+    ...(resourceLimits === undefined ? {} : { resourceLimits }),
+  };
+  return {
+    start: async (context) => {
+      context.signal.throwIfAborted();
+      const worker = new Worker(moduleUrl, { ...given, env: environment("env", env), workerData: THREAD_MARK });
+      return startSeparate(asSeparate(worker), telling(context), { program, data, outlivesParent: false });
+    },
+  };
+}
+
+/** The nodes of a thread end with this process, too, whose starter is told of them. */
+function telling(context: StartContext): StartContext {
+  const booted = (boots: readonly string[]): void => {
+    noteBoots(boots);
+    context.booted(boots);
+  };
+  return { ...context, booted };
+}
+
+function asSeparate(worker: Worker): SeparateChild {
+  let detail = "";
+  let error: unknown;
+  worker.on("error", (thrown: unknown) => {
+    detail = textOf(thrown);
+    error = thrown;
+  });
+  return {
+    gone: new Promise<RawExit>((resolve) =>
+      worker.once("exit", (code) => resolve({ code, detail, reasonCode: codeOf(error), error })),
+    ),
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, no window
+    post: (message) => worker.postMessage(message),
+    listen: (listener) => {
+      worker.on("message", listener);
+      return () => void worker.off("message", listener);
+    },
+    kill: () => {
+      detail ||= "terminated";
+      void worker.terminate();
+    },
+    release: () => worker.unref(),
+  };
+}

@@ -1,0 +1,111 @@
+/** Opens a NATS connection with the settings that a supervisor needs, and closes it with the transport. */
+import { type Authenticator, connect, type NodeConnectionOptions } from "@nats-io/transport-node";
+import { InvalidOptionError, TransportUnavailableError } from "../../base/errors.js";
+import { propertyOf } from "../../base/mishaps.js";
+import { assertPath } from "../protocol/path.js";
+import { NatsTransport, type NatsTransportSettings, resolveNatsSettings } from "./nats.js";
+import { parseServers } from "./server-list.js";
+import type { Transport } from "./transport.js";
+
+export interface NatsOptions extends NatsTransportSettings {
+  /**
+   * The addresses of one cluster, as an array or separated by commas: "nats://10.0.0.1:4222,nats://10.0.0.2:4222". An address
+   * may hold credentials (`nats://user:pass@host`, `nats://token@host`). The first such address counts for all, unless an
+   * option below gives credentials.
+   */
+  readonly servers: string | readonly string[];
+  /** The user name with which to authenticate, together with `pass`. */
+  readonly user?: string;
+  /** The password of `user`. */
+  readonly pass?: string;
+  /** The token with which to authenticate, in place of `user` and `pass`. */
+  readonly token?: string;
+  /** From `@nats-io/transport-node`: `credsAuthenticator`, `nkeyAuthenticator` … */
+  readonly authenticator?: NonNullable<NodeConnectionOptions["authenticator"]>;
+  /** Certificates, such as `{ caFile }`. With this or an address `tls://…`, a server without TLS is refused. */
+  readonly tls?: NonNullable<NodeConnectionOptions["tls"]>;
+  /** The connection's name in the server's monitoring. @default the tree's name */
+  readonly name?: string;
+  /** Where answers of JetStream come in, see `natsPermissions`; what else a tree does needs none. @default "_INBOX" */
+  readonly inboxPrefix?: string;
+  /** Limit for one attempt to connect, milliseconds. @default 5_000 */
+  readonly connectTimeoutMs?: number;
+}
+
+/**
+ * The client's defaults give up after ten attempts and notice a half-open socket after minutes. These never give up and
+ * notice it after `pingInterval * (maxPingOut + 1)` at most.
+ */
+const SUPERVISION_SETTINGS = {
+  reconnect: true,
+  maxReconnectAttempts: -1,
+  ignoreAuthErrorAbort: true,
+  reconnectTimeWait: 250,
+  reconnectJitter: 250,
+  reconnectJitterTLS: 1_000,
+  pingInterval: 5_000,
+  maxPingOut: 2,
+  noAsyncTraces: true,
+} satisfies NodeConnectionOptions;
+
+/**
+ * Connects to NATS and returns a transport that owns the connection: it reconnects for ever, and `close()` closes it.
+ * Addresses that cannot be reached at this first attempt are forgotten unless the cluster announces them.
+ *
+ * @throws InvalidOptionError, InvalidPathError, TransportUnavailableError
+ */
+export async function connectNats(options: NatsOptions): Promise<Transport> {
+  const settings = resolveNatsSettings(options);
+  const connectionOptions = toConnectionOptions(options);
+  try {
+    const connection = await connect(connectionOptions);
+    return new NatsTransport(connection, settings, () => connection.close());
+  } catch (cause) {
+    noteExpiry(cause, options.authenticator);
+    throw new TransportUnavailableError([connectionOptions.servers].flat().join(", "), cause);
+  }
+}
+
+/** To a new connection the server reports an expired JWT only as "Authorization Violation", so the date is added here. */
+function noteExpiry(cause: unknown, authenticator: NatsOptions["authenticator"]): void {
+  if (!(cause instanceof Error) || cause.name !== "AuthorizationError") return;
+  const expiresAtMs = Math.min(...[authenticator ?? []].flat().map(expiryOf));
+  if (expiresAtMs <= Date.now()) cause.message += ` (the JWT expired at ${new Date(expiresAtMs).toISOString()})`;
+}
+
+/** Milliseconds since 1970; Infinity without a readable JWT that expires. */
+function expiryOf(authenticate: Authenticator): number {
+  try {
+    const [, claims = ""] = String(propertyOf(authenticate(), "jwt")).split(".");
+    return Number(propertyOf(JSON.parse(Buffer.from(claims, "base64url").toString()), "exp")) * 1_000 || Infinity;
+  } catch {
+    return Infinity;
+  }
+}
+
+function toConnectionOptions(options: NatsOptions): NodeConnectionOptions {
+  const { tls, name = options.tree, inboxPrefix = "_INBOX", connectTimeoutMs = 5_000 } = options;
+  const servers = parseServers(options.servers).map(({ address }) => address);
+  assertPath("inboxPrefix", inboxPrefix);
+  if (!(connectTimeoutMs > 0)) throw new InvalidOptionError("connectTimeoutMs", connectTimeoutMs, "> 0");
+  return {
+    ...SUPERVISION_SETTINGS,
+    servers,
+    name,
+    inboxPrefix,
+    timeout: connectTimeoutMs,
+    ...credentials(options),
+    // The client ignores the scheme, and would send credentials in plain text to a server that offers no TLS.
+    ...(servers.some((server) => /^tls:/i.test(server)) && { tls: {} }),
+    ...(tls !== undefined && { tls }),
+  };
+}
+
+type Credentials = Pick<NatsOptions, "user" | "pass" | "token" | "authenticator">;
+
+export function credentials({ servers, user, pass, token, authenticator }: NatsOptions): Credentials {
+  const given = { user, pass, token, authenticator };
+  const present = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
+  if (Object.keys(present).length > 0) return present;
+  return parseServers(servers).find((server) => server.credentials !== null)?.credentials ?? {};
+}

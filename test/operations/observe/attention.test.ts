@@ -1,0 +1,105 @@
+/** The checks of an application's overview. */
+import { expect, test, vi } from "vitest";
+import { createMachine } from "xstate";
+import { actors } from "../../../src/actors.js";
+import { actorKind, type App } from "../../../src/app.js";
+import type { Endpoint } from "../../../src/tree/node/node.js";
+import { LIMIT_MAX } from "../../../src/operations/observe/params.js";
+import { Observer } from "../../../src/operations/observe/observer.js";
+import { schedules } from "../../../src/services.js";
+import { testApp } from "../../../src/testing/index.js";
+import { sequential, storeState, workflows } from "../../../src/workflows.js";
+import { recorder } from "../../app/shop.js";
+import { hostedTree } from "../../coordination/kit.js";
+
+const DAY_MS = 86_400_000;
+const SECRET = "hunter2";
+
+function startShop(refund: () => unknown = () => {}): Promise<App> {
+  const executors = { pay: () => SECRET, ship: () => Promise.reject(new Error(SECRET)), refund };
+  return testApp({ name: "shop", logger: recorder().logger, workflows: { executors } });
+}
+
+const ONCE = { retry: { maxAttempts: 1 } };
+const SHIP = { id: "ship", input: SECRET, ...ONCE };
+const SAGA = sequential({ id: "pay", undo: { type: "refund", ...ONCE } }, SHIP);
+
+async function concernsAt(node: Endpoint): Promise<readonly string[]> {
+  return (await new Observer(node).read("attention", {})).map(({ state, text }) => `${state}: ${text}`);
+}
+
+function skip({ node: { clock } }: App, ms: number): void {
+  const laterMs = clock.wallNow() + ms;
+  vi.spyOn(clock, "wallNow").mockReturnValue(laterMs);
+}
+
+const concernsOf = ({ node }: App): Promise<readonly string[]> => concernsAt(node);
+
+test("a saga that was undone needs no attention", async () => {
+  await using app = await startShop();
+  await expect(app.workflows.run(SAGA)).rejects.toThrow(SECRET);
+  expect(await concernsOf(app)).toEqual([]);
+});
+
+test("a failed run counts once, also with its child, and for a week", async () => {
+  await using app = await startShop();
+  const steps = [{ id: "child", workflow: { name: "ship", steps: [SHIP] } }];
+  await expect(app.workflows.run(steps)).rejects.toThrow(SECRET);
+  skip(app, 6 * DAY_MS);
+  expect(await concernsOf(app)).toEqual(["failed: 1 failed workflow run"]);
+  skip(app, 2 * DAY_MS);
+  expect(await concernsOf(app)).toEqual([]);
+});
+
+test("a failed undo counts until it is retried, however old it is", async () => {
+  await using app = await startShop(vi.fn().mockRejectedValueOnce(new Error(SECRET)));
+  await expect(app.workflows.run(SAGA, { id: "order-1" })).rejects.toThrow(SECRET);
+  expect(await concernsOf(app)).toEqual(["failed: 1 failed undo"]);
+  skip(app, 8 * DAY_MS);
+  expect(await concernsOf(app)).toEqual(["failed: 1 failed undo"]);
+  await app.workflows.retryUndo("order-1");
+  await expect.poll(() => concernsOf(app)).toEqual([]);
+});
+
+test("a held run counts until it is resumed", async () => {
+  await using app = await startShop();
+  const id = await app.workflows.start([{ id: "wait", signal: "go" }]);
+  await app.workflows.pause(id);
+  expect(await concernsOf(app)).toEqual(["paused: 1 held workflow run"]);
+  await app.workflows.resume(id);
+  expect(await concernsOf(app)).toEqual([]);
+});
+
+test("only the runs that lack an executor are loaded from the store", async () => {
+  await using app = await startShop();
+  await app.workflows.start([{ id: "wait", signal: "go" }]);
+  await app.workflows.start([{ id: "pack" }], { id: "stuck" });
+  await expect.poll(() => concernsOf(app)).toEqual([expect.stringContaining("the executor pack")]);
+  const state = storeState(app.node);
+  const load = vi.spyOn(state, "load");
+  await state.list({ step: { status: "unrunnable" } });
+  expect(load.mock.calls.map(([id]) => id)).toEqual(["stuck"]);
+});
+
+test("many schedules, and a tick that waits for its turn, need no attention", async () => {
+  await using app = await testApp({ name: "shop", logger: recorder().logger, workflows: {} });
+  const yearly = { cron: "0 6 1 1 *", task: { type: "report" } };
+  await Promise.all(Array.from({ length: LIMIT_MAX + 1 }, (_, each) => app.schedules.declare(`r-${each}`, yearly)));
+  const workflow = { name: "approval", steps: [{ id: "wait", signal: "go" }] };
+  await app.schedules.declare("approval", { everyMs: 10_000, overlap: "queue", workflow });
+  await app.pass(25_000);
+  expect((await app.schedules.get("approval"))?.problem).toContain("waits for");
+  expect(await concernsOf(app)).toEqual([]);
+});
+
+test("a schedule and a kind that have lost their only node are listed", async () => {
+  const { world, a, b } = await hostedTree();
+  await world.settle(actors(a).host([actorKind("cart", createMachine({}))]));
+  await world.settle(workflows(a).define({ name: "bill", steps: [{ id: "wait", signal: "go" }] }));
+  await world.settle(schedules(a, { workflows: workflows(a) }).declare("bill", { everyMs: DAY_MS, workflow: "bill" }));
+  await world.settle(a.stop());
+  expect(await world.settle(concernsAt(b))).toEqual([
+    "unknown: cart actors: No node hosts this kind now.",
+    "blocked: 1 blocked schedule",
+  ]);
+});

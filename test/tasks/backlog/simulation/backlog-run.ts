@@ -1,0 +1,308 @@
+/**
+ * One seed: tasks are created directly and in transactions that end out of order, and are read and cancelled, while the
+ * root changes and the table's statements are late or fail. Each accepted task must start once, unless it is cancelled.
+ * Tasks under one limit keep their order, and the worker is not left idle while a task is due.
+ */
+import { NO_CREATOR, NOT_CREATED } from "../../../../machines/tasks/backlog/contract.js";
+import type { SweepRest, TaskAnswer, TaskNotice, TaskRequest, TaskWish } from "../../../../machines/tasks/requests.js";
+import { termsOf } from "../../../../machines/tasks/rows.js";
+import { sleep } from "../../../../src/base/async/sleep.js";
+import type { Random } from "../../../../src/index.js";
+import type { Outcome } from "../../../../src/coordination/host/host-contract.js";
+import { seededRandom, SimulatedClock } from "../../../../src/testing/index.js";
+import type { BrokenRule, SeedReport } from "../../../simulation/seed-worker.js";
+import { pick } from "../../../coordination/simulation/stage.js";
+import { comesBefore, type Creation } from "./order.js";
+import { Roots } from "./roots.js";
+import { SimulatedTable } from "./simulated-table.js";
+
+/**
+ * `mail` and `note` have a worker, and share their limits. `held` is paused and its ids repeat, and `bulk` is cancelled in
+ * bulk: both start only at the end.
+ */
+type TaskType = "mail" | "note" | "held" | "bulk";
+
+interface Accepted {
+  readonly type: string;
+  readonly creation: Creation;
+  /** The tasks of one lane that were created directly start in order. */
+  readonly lane: string | null;
+  readonly dueMs: number;
+  starts: number;
+  fate: "runs" | "cancelled" | "either";
+}
+
+const OPERATIONS = 40;
+/** Above what the windows of all lanes and the tasks that were fetched out of turn can hold. */
+const HELD_MAX = 30;
+const REST_MS = 20_000;
+/** How long the worker may be idle beside a due task once the faults are over: a retry and a poll of the feeder. */
+const IDLE_MAX_MS = 1_200;
+/** A quarter of `tasksMax`. */
+const REMINDERS = 12;
+const SERVED = ["mail", "note"];
+
+export class BacklogRun {
+  readonly journal: string[] = [];
+  readonly #seed: number;
+  readonly #random: Random;
+  readonly #clock = new SimulatedClock();
+  readonly #table: SimulatedTable;
+  readonly #roots: Roots;
+  readonly #accepted = new Map<string, Accepted>();
+  readonly #broken: BrokenRule[] = [];
+  #ids = 0;
+  #sweeps = 0;
+  #events = 0;
+  #running = 0;
+  /** Since when no task has run, or the faults are over. */
+  #idleSinceMs = 0;
+
+  constructor(seed: number) {
+    const [clock, random] = [this.#clock, seededRandom(seed)];
+    this.#seed = seed;
+    this.#random = random;
+    this.#table = new SimulatedTable(clock, random);
+    const port = { clock, random, table: this.#table, breaks: (what: string) => this.breaks(what) };
+    this.#roots = new Roots({ ...port, told: (notice) => this.#told(notice) });
+  }
+
+  breaks(what: string): void {
+    this.#note(`BROKEN: ${what}`);
+    this.#broken.push({ invariant: what.replace(/^\S*\d\S* /, "a task "), what, atMs: this.#clock.now() });
+  }
+
+  async run(): Promise<SeedReport> {
+    let isOver = false;
+    void this.#play()
+      .catch((error: unknown) => this.breaks(String(error)))
+      .then(() => (isOver = true));
+    if (!(await this.#clock.runUntil(() => isOver || this.#broken.length > 0, { withinMs: 10 * REST_MS })))
+      this.breaks("a request is never answered");
+    const { terms } = this.#roots;
+    const counts = { steps: this.#clock.steps, nodes: terms, calls: OPERATIONS, handovers: terms - 1, recoveryMs: 0 };
+    return { seed: this.#seed, broken: this.#broken, ...counts };
+  }
+
+  async #play(): Promise<void> {
+    await this.#roots.begin();
+    await this.#roots.send({ type: "type.pause", taskType: "held", reason: "" });
+    await this.#register("w1", ["mail", "note", "held"]);
+    const reminders = await this.#remind(this.#random() < 0.2 ? REMINDERS : 0);
+    const operations: Promise<void>[] = [];
+    for (let count = 0; count < OPERATIONS; count += 1) {
+      operations.push(this.#operate().catch((error: unknown) => this.breaks(String(error))));
+      await sleep(this.#clock, this.#random() ** 3 * 120);
+      if (this.#roots.held > HELD_MAX + reminders.length) this.breaks("the root holds too many tasks");
+      if (this.#random() > 0.12) continue;
+      this.#note("a new root");
+      this.#roots.elect();
+    }
+    await Promise.all(operations);
+    this.#table.isCalm = true;
+    this.#idleSinceMs = this.#clock.now();
+    await this.#drain(SERVED);
+    for (const id of reminders) await this.#roots.send({ type: "task.cancel", id, reason: "" });
+    await this.#roots.send({ type: "type.resume", taskType: "held" });
+    await this.#register("w2", ["bulk"]);
+    await this.#drain([...SERVED, "held", "bulk"]);
+    await this.#until("the backlog is not empty", () => this.#table.rows.length + this.#roots.held === 0);
+    const counted = answerIn<"task.counted">(await this.#roots.send({ type: "task.stats" }));
+    if (counted?.stats.backlog !== 0) this.breaks("the root counts rows that the table lacks");
+  }
+
+  /** Creates tasks that stay at the root and are due tomorrow, and returns their ids. */
+  async #remind(count: number): Promise<readonly string[]> {
+    const ids = Array.from({ length: count }, (_, index) => `r${index}`);
+    for (const id of ids) {
+      const task = { id, type: "mail", delayMs: 86_400_000, replace: { key: id } };
+      await this.#roots.send({ type: "task.create", task });
+    }
+    return ids;
+  }
+
+  #operate(): Promise<void> {
+    const chance = this.#random();
+    if (chance < 0.55) return this.#create();
+    if (chance < 0.8) return this.#transact();
+    if (chance < 0.9) return this.#describe();
+    return chance < 0.97 ? this.#cancel() : this.#sweep();
+  }
+
+  #wish(): TaskWish {
+    const type = pick<TaskType>(this.#random, "mail", "mail", "mail", "note", "held", "bulk");
+    const few = (count: number): number => Math.floor(this.#random() * count);
+    if (type === "held") return { id: `h${few(8)}`, type };
+    const wish = { id: `t${++this.#ids}`, type };
+    if (type === "note" || (type === "mail" && this.#random() < 0.3)) return this.#inSequence(wish, `k${few(2)}`);
+    if (this.#random() < 0.15) return { ...wish, delayMs: 1 + few(1_500) };
+    if (type === "mail" && this.#random() < 0.3) return { ...wish, fairKey: `f${few(2)}` };
+    return type === "mail" && this.#random() < 0.6 ? { ...wish, limit: { key: `k${few(5)}`, max: 1 } } : wish;
+  }
+
+  #inSequence(wish: TaskWish, key: string): TaskWish {
+    const limited = { ...wish, limit: { key, max: 1 }, priority: pick(this.#random, 0, 0, 0, 5) };
+    const chance = this.#random();
+    if (chance < 0.3) return { ...limited, runAtMs: 500 * Math.ceil(this.#clock.wallNow() / 500) };
+    return chance < 0.4 ? { ...limited, delayMs: Math.ceil(this.#random() * 500) } : limited;
+  }
+
+  /** Call the result when the creation counts. */
+  #begin(wish: TaskWish, isTransaction: boolean): () => Creation {
+    const start = { wish, isTransaction, began: ++this.#events, beganMs: this.#clock.wallNow() };
+    return () => ({ ...start, counted: ++this.#events, countedMs: this.#clock.wallNow() });
+  }
+
+  async #create(): Promise<void> {
+    const task = this.#wish();
+    const sentMs = this.#clock.now();
+    const creation = this.#begin(task, false);
+    const isTaken = this.#accepted.has(task.id);
+    await this.#roots.send({ type: "task.create", task }, (outcome) => {
+      if (outcome.status !== "answered") return this.breaks(`${task.id} was rejected: ${outcome.refusal.message}`);
+      if (isTaken && answerIn(outcome)?.type === "task.created")
+        this.breaks(`${task.id} is taken from its first writer`);
+      const isOrdered = task.type === "mail" && task.delayMs === undefined && task.limit === undefined;
+      this.#accept(creation(), isOrdered ? (task.fairKey ?? "") : null, sentMs);
+    });
+  }
+
+  async #transact(): Promise<void> {
+    const wish = this.#wish();
+    const creation = this.#begin(wish, true);
+    const commit = this.#table.insert({
+      id: wish.id,
+      task: [wish.type, termsOf(wish), null, NO_CREATOR, NOT_CREATED, null],
+    });
+    await sleep(this.#clock, this.#random() ** 2 * 800);
+    if (this.#random() < 0.2) return;
+    commit();
+    this.#accept(creation(), null, this.#clock.now());
+  }
+
+  #accept(creation: Creation, lane: string | null, sinceMs: number): void {
+    const { id, type, delayMs = 0, runAtMs = 0 } = creation.wish;
+    this.#note(`${id} is accepted: ${JSON.stringify(creation)}`);
+    const dueMs = Math.max(sinceMs + delayMs, runAtMs - this.#clock.wallNow() + this.#clock.now()) - 1;
+    const fate = type === "bulk" && this.#sweeps > 0 ? "either" : "runs";
+    if (!this.#accepted.has(id)) this.#accepted.set(id, { type, creation, lane, dueMs, starts: 0, fate });
+  }
+
+  #any(types: readonly string[]): readonly [string, Accepted] | undefined {
+    const all = [...this.#accepted].filter(([, { type }]) => types.includes(type));
+    return all[all.length - 1 - Math.floor(this.#random() ** 2 * all.length)];
+  }
+
+  async #describe(): Promise<void> {
+    const [id, task] = this.#any([...SERVED, "held", "bulk"]) ?? [];
+    if (id !== undefined && task !== undefined) await this.#find({ type: "task.describe", id }, id, task);
+  }
+
+  async #cancel(): Promise<void> {
+    const [id, task] = this.#any(SERVED) ?? [];
+    if (id !== undefined && task !== undefined) await this.#find({ type: "task.cancel", id, reason: "" }, id, task);
+  }
+
+  async #find(request: TaskRequest, id: string, task: Accepted): Promise<void> {
+    await this.#roots.send(request, (outcome) => {
+      if (task.starts > 0 || task.fate !== "runs") return;
+      if (outcome.status === "refused") this.breaks(`${id} is not found`);
+      else if (request.type === "task.cancel") task.fate = "cancelled";
+    });
+  }
+
+  async #sweep(): Promise<void> {
+    const targets = [...this.#accepted.values()].filter(({ type }) => type === "bulk");
+    for (const task of targets) if (task.fate === "runs") task.fate = "either";
+    this.#sweeps += 1;
+    const request = { action: "cancel", filter: { state: null, taskType: "bulk" }, reason: "", limit: 2 } as const;
+    let rest: SweepRest | null = null;
+    do {
+      const outcome: Outcome = await this.#roots.send({ type: "task.sweep", ...request, rest });
+      rest = answerIn<"task.swept">(outcome)?.rest ?? null;
+    } while (rest !== null);
+    for (const task of targets) task.fate = "cancelled";
+    this.#sweeps -= 1;
+  }
+
+  #told(notice: TaskNotice): void {
+    if (notice.type !== "task.assigned") return;
+    const { id, token } = notice.assignment;
+    this.#note(`${id} starts`);
+    this.#checkStart(id);
+    this.#running += 1;
+    this.#clock.setTimeout(() => void this.#settle(id, token), this.#random() * (this.#table.isCalm ? 5 : 150));
+  }
+
+  /** Some tasks with a limit are given back, as at a stop. */
+  async #settle(id: string, token: number): Promise<void> {
+    const task = this.#accepted.get(id);
+    const isReleased = task?.creation.wish.limit !== undefined && this.#random() < 0.15;
+    const request: TaskRequest = isReleased
+      ? { type: "task.release", token, isDeclined: false }
+      : { type: "task.complete", token };
+    await this.#roots.send(request, (outcome) => {
+      this.#running -= 1;
+      this.#idleSinceMs = this.#clock.now();
+      if (!isReleased || answerIn(outcome)?.type !== "claim.noted") return;
+      this.#note(`${id} is released`);
+      task.starts -= 1;
+    });
+  }
+
+  #checkStart(id: string): void {
+    const task = this.#accepted.get(id);
+    if (task === undefined) return this.breaks(`${id} starts, but was never accepted`);
+    if (task.fate === "cancelled") this.breaks(`${id} starts after it was cancelled`);
+    if (this.#clock.now() < task.dueMs) this.breaks(`${id} starts before it is due`);
+    const waits = (each: Accepted): boolean => each.lane === task.lane && isWaiting(each);
+    if (++task.starts > 1) return this.breaks(`${id} starts twice`);
+    const all = [...this.#accepted.values()];
+    if (task.lane !== null && all.slice(0, all.indexOf(task)).some(waits)) this.breaks(`${id} overtakes its lane`);
+    const passed = all.find((each) => isWaiting(each) && comesBefore(each.creation, task.creation));
+    if (passed !== undefined) this.breaks(`${id} overtakes an earlier task of its limit`);
+  }
+
+  #checkIdle(): void {
+    const sinceMs = this.#clock.now() - IDLE_MAX_MS;
+    if (this.#running > 0 || this.#idleSinceMs > sinceMs) return;
+    for (const [id, task] of this.#accepted)
+      if (SERVED.includes(task.type) && isWaiting(task) && task.dueMs < sinceMs && isDueKnown(task))
+        return this.breaks(`${id} is due, and its worker is idle`);
+  }
+
+  async #register(worker: string, types: readonly TaskType[]): Promise<void> {
+    await this.#roots.send({ type: "worker.register", worker, types, capabilities: {}, slots: 1, isPulling: false });
+  }
+
+  #drain(types: readonly string[]): Promise<void> {
+    const isDone = ({ type, starts, fate }: Accepted): boolean =>
+      !types.includes(type) || starts > 0 || fate !== "runs";
+    const isDrained = (): boolean => this.#table.inbox.length === 0 && [...this.#accepted.values()].every(isDone);
+    return this.#until(`a task of the types ${types.join()} never starts`, isDrained);
+  }
+
+  async #until(fault: string, holds: () => boolean): Promise<void> {
+    for (const endMs = this.#clock.now() + REST_MS; !holds(); await sleep(this.#clock, 100)) {
+      if (this.#clock.now() > endMs) return this.breaks(fault);
+      this.#checkIdle();
+    }
+  }
+
+  #note(what: string): void {
+    this.journal.push(`${this.#clock.now().toFixed(0)} ${what}`);
+  }
+}
+
+function isWaiting({ starts, fate }: Accepted): boolean {
+  return starts === 0 && fate === "runs";
+}
+
+/** A delay counts from the decision that creates the task, which faults may hold up. */
+function isDueKnown({ creation }: Accepted): boolean {
+  return creation.wish.delayMs === undefined;
+}
+
+function answerIn<Type extends TaskAnswer["type"]>(outcome: Outcome): Extract<TaskAnswer, { type: Type }> | undefined {
+  return outcome.status === "answered" ? (outcome.answer as Extract<TaskAnswer, { type: Type }>) : undefined;
+}

@@ -1,0 +1,94 @@
+/** Known bugs of the backlog. */
+import type { Edit, Mutation } from "../../../simulation/mutations/mutation.js";
+
+const OUTBOX = "machines/tasks/backlog/outbox.ts";
+const WRITER = "src/tasks/backlog/table-writer.ts";
+const FEEDER = "src/tasks/backlog/feeder.ts";
+
+const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
+  {
+    name: "receipts-lost",
+    bug: "a new root forgets the receipts, and admits their rows again",
+    file: "machines/tasks/backlog/feeder-requests.ts",
+    find: "  window.clear();",
+    replace: "  window.clear(); markWritten(board, pendingOf(board).flushed, pendingOf(board).receipts);",
+  },
+  {
+    name: "unconfirmed-write",
+    bug: "rows are deleted before the decision that admits them counts",
+    file: WRITER,
+    find: 'await machine.decide({ type: "backlog.pending" })',
+    replace: 'machine.peek({ type: "backlog.pending" })',
+  },
+  {
+    name: "inbox-by-cursor",
+    bug: "the inbox is read after the last number that was seen",
+    file: FEEDER,
+    find: "const rows = await this.#port.table.readInbox(ROWS_MAX);",
+    replace: `const rows = (await this.#port.table.readInbox(ROWS_MAX)).filter(({ number }) => number > (this.seen ?? 0));
+      this.seen = rows.at(-1)?.number ?? this.seen;`,
+  },
+  {
+    name: "inbox-not-deduplicated",
+    bug: "a row of the inbox is not compared with the backlog",
+    file: FEEDER,
+    find: 'await this.#port.table.find(ids, keys, "backlog");',
+    replace: "[];",
+  },
+  {
+    name: "create-skips-inbox",
+    bug: "a create takes the id of a committed row of the inbox",
+    file: "machines/tasks/backlog/client-requests.ts",
+    find: "    // No task has an id that",
+    replace: "    if (matchingLanes(board, { state: null }).length === 0) return;\n    //",
+  },
+  {
+    name: "lookup-races",
+    bug: "rows are read for a request while the feeder moves them",
+    file: FEEDER,
+    find: "this.#inTurn(() => this.#serve(needs))",
+    replace: "new SerialQueue().run(() => this.#serve(needs))",
+  },
+  {
+    name: "overtakes-backlog",
+    bug: "a new task takes free room at the root although its lane has rows",
+    file: OUTBOX,
+    find: 'if (findLane(board, "due", row) !== undefined) return "due";',
+    replace: "",
+  },
+  {
+    name: "overtakes-inbox",
+    bug: "a task with a limit of 1 is created before the committed rows of the inbox",
+    file: FEEDER,
+    find: "if (need.first.followsInbox)",
+    replace: "if (false)",
+  },
+  {
+    name: "overtakes-other-lane",
+    bug: "a task passes its limit of 1 although another type has an earlier row",
+    file: "machines/tasks/predecessors.ts",
+    find: "return stall === null ?",
+    replace: "return true ?",
+  },
+  {
+    name: "reminders-fill-window",
+    bug: "delayed tasks that never leave the root keep due ones out",
+    file: "machines/tasks/backlog/window.ts",
+    find: "if (isRootBound(row[1])) return;",
+    replace: "",
+  },
+  {
+    name: "sweep-skips-backlog",
+    bug: "a bulk cancellation ends with the first page of the backlog",
+    file: "machines/tasks/backlog/client-requests.ts",
+    find: "(rest === null || rest.isInBacklog === true)",
+    replace: "rest === null",
+  },
+];
+
+export const BACKLOG_MUTATIONS: readonly Mutation[] = BUGS.map(({ name, bug, ...edit }) => ({
+  name,
+  bug,
+  edits: [edit],
+  withinSeeds: 300,
+}));

@@ -1,0 +1,135 @@
+/**
+ * Roots with the real task machine and feeder, on a log that is a list of changes. A replaced root goes on for a while,
+ * but its decisions no longer count.
+ */
+import { LogTables } from "../../../../machines/log/log-tables.js";
+import type { Change } from "../../../../machines/state/log-machine.js";
+import { createStore } from "../../../../machines/store/store.js";
+import type { TaskNotice, TaskRequest } from "../../../../machines/tasks/requests.js";
+import { fullNotice } from "../../../../machines/tasks/short-forms.js";
+import { tasksMachine } from "../../../../machines/tasks/tasks.js";
+import { sleep } from "../../../../src/base/async/sleep.js";
+import { TermOverError } from "../../../../src/base/errors.js";
+import type { Random } from "../../../../src/index.js";
+import type { Decide } from "../../../../src/log/decisions.js";
+import { Feeder } from "../../../../src/tasks/backlog/feeder.js";
+import type { BacklogTable } from "../../../../src/tasks/backlog/table.js";
+import type { Outcome } from "../../../../src/coordination/host/host-contract.js";
+import { HostDecisions, type With } from "../../../../src/coordination/host/host-decisions.js";
+import type { Clock } from "../../../../src/base/time/clock.js";
+
+export interface RootsPort {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly table: BacklogTable;
+  /** Called in the order of the log. */
+  told(notice: TaskNotice): void;
+  breaks(what: string): void;
+}
+
+interface Root {
+  readonly tables: LogTables;
+  readonly decisions: HostDecisions;
+  readonly feeder: Feeder;
+  /** Resolves when its latest decision has come back. */
+  latest: Promise<unknown>;
+}
+
+const LIMITS = { windowSize: 2, windowBytes: 1_000, keysMax: 3 };
+/** Ended tasks are forgotten at once, so that their ids hide no second admission. */
+const TASKS = { endedMax: 1, trailMax: 0, tasksMax: 48 };
+const NO_BYTES = new Uint8Array();
+
+const ignore = (): void => {};
+
+export class Roots {
+  terms = 0;
+  readonly #port: RootsPort;
+  readonly #log: Change[] = [];
+  #root!: Root;
+  #token = 0;
+  #lease = "";
+  #proposals = 0;
+
+  constructor(port: RootsPort) {
+    this.#port = port;
+  }
+
+  /** The unfinished tasks in the root's memory. */
+  get held(): number {
+    return this.#root.tables.size("tasks.tasks") - this.#root.tables.size("tasks.ends");
+  }
+
+  async begin(): Promise<void> {
+    this.elect();
+    const open = this.#root.decisions.open({ boot: "b", attempt: 1, path: null, leaseMs: 1 });
+    this.#lease = (await this.#decide(this.#root, open))?.lease ?? "";
+  }
+
+  elect(): void {
+    const { clock, table } = this.#port;
+    const term = ++this.terms;
+    const tables = new LogTables();
+    for (const change of this.#log) tables.apply(change, 0);
+    const decisions = new HostDecisions([tasksMachine(TASKS, LIMITS), createStore()]);
+    const decide = <Result>(decision: Decide<With<Result>>): Promise<Result> => this.#decide(root, decision);
+    const rebuilt = (): void => this.#port.breaks("a root took the table for one that does not fit the log");
+    const feeder = new Feeder({ clock, decisions, decide, log: "shop", term, table, failed: ignore, rebuilt });
+    const root: Root = { tables, decisions, feeder, latest: Promise.resolve() };
+    this.#root = root;
+    const begin = decisions.begin("shop", { number: term, follows: term - 1 });
+    decide((all, facts) => {
+      const { result, ...rest } = begin(all, facts);
+      return { ...rest, result: { consequences: { ...result.consequences, notices: [] }, result: null } };
+    }).catch(ignore);
+    feeder.open().catch(ignore);
+  }
+
+  /** Repeats a request until a root answers, as a client does. `counted` is called once, in the order of the log. */
+  async send(request: TaskRequest, counted: (outcome: Outcome) => void = ignore): Promise<Outcome> {
+    const proposed = { lease: this.#lease, proposals: [], knownBelow: 0, told: 0, seen: [0, 0] } as const;
+    const proposal = [++this.#proposals, "tasks", NO_BYTES] as const;
+    for (;;) {
+      const root = this.#root;
+      const propose = root.decisions.propose(proposed, proposal, null, request) as Decide<With<Outcome>>;
+      try {
+        return await root.feeder.withRows(request, this.#lease, (withRows) =>
+          this.#decide(root, withRows(propose), counted),
+        );
+      } catch (error) {
+        const { code } = error as { readonly code?: string };
+        if (code !== "TERM_OVER" && code !== "BACKLOG_UNAVAILABLE") throw error;
+        await sleep(this.#port.clock, 20);
+      }
+    }
+  }
+
+  async #decide<Result>(root: Root, decide: Decide<With<Result>>, counted?: (result: Result) => void): Promise<Result> {
+    const { clock, random } = this.#port;
+    const facts = { nowMs: Math.floor(clock.wallNow()), token: () => ++this.#token };
+    const { changes = [], result: step } = decide(root.tables, facts);
+    for (const change of changes) root.tables.apply(change, 0);
+    const storing = Promise.all([root.latest, sleep(clock, random() < 0.02 ? 100 * random() : 5 * random())]);
+    const counting = storing.then(() => {
+      if (root !== this.#root) throw new TermOverError("shop");
+      this.#log.push(...changes);
+      counted?.(step.result);
+      this.#follow(root, step);
+    });
+    root.latest = counting.catch(ignore);
+    await counting;
+    return step.result;
+  }
+
+  #follow(root: Root, { consequences }: With<unknown>): void {
+    for (const { content } of consequences.notices) {
+      const batch = content.content as Extract<TaskNotice, { readonly type: "batch" }>;
+      for (const notice of batch.notices) this.#port.told(fullNotice(notice));
+    }
+    for (const alarm of consequences.alarms) {
+      const ring = (): void => void this.#decide(root, root.decisions.ring(alarm)).catch(ignore);
+      if (alarm.afterMs !== null && alarm.key !== "forget") this.#port.clock.setTimeout(ring, alarm.afterMs);
+    }
+    root.feeder.changed();
+  }
+}

@@ -1,0 +1,133 @@
+/** The backlog's tables in memory. A statement takes time, may arrive very late, and may fail before or after it has run. */
+import {
+  INBOX,
+  type LaneRead,
+  type NewRow,
+  type PageRead,
+  type Pending,
+  type StoredRow,
+} from "../../../../machines/tasks/backlog/contract.js";
+import { serialLimitOf } from "../../../../machines/tasks/sequences.js";
+import { sleep } from "../../../../src/base/async/sleep.js";
+import type { Random } from "../../../../src/index.js";
+import type { BacklogTable, FindScope, Position, TableStatus } from "../../../../src/tasks/backlog/table.js";
+import type { Clock } from "../../../../src/base/time/clock.js";
+
+export class SimulatedTable implements BacklogTable {
+  isCalm = false;
+  rows: NewRow[] = [];
+  /** The committed rows, by number. */
+  inbox: StoredRow[] = [];
+  readonly #clock: Clock;
+  readonly #random: Random;
+  #flushed = 0;
+  #inboxNumber = 0;
+
+  constructor(clock: Clock, random: Random) {
+    this.#clock = clock;
+    this.#random = random;
+  }
+
+  /** Numbers a row now, and returns the function that commits it. */
+  insert({ id, task }: Pick<StoredRow, "id" | "task">): () => void {
+    const row = { lane: INBOX, number: ++this.#inboxNumber, id, task };
+    return () => void (this.inbox = [...this.inbox, row].toSorted(byNumber));
+  }
+
+  nextPoll(signal: AbortSignal): Promise<void> {
+    return sleep(this.#clock, 250, signal);
+  }
+
+  position(): Promise<Position> {
+    return this.#run(() => ({ flushed: this.#flushed, generation: "" }));
+  }
+
+  write(from: Position, { flushed, rows, receipts }: Pending): Promise<boolean> {
+    const stays = (row: StoredRow): boolean =>
+      !receipts.some(([lane, number]) => lane === row.lane && number === row.number);
+    return this.#run(() => {
+      if (from.flushed !== this.#flushed) return false;
+      if (rows.some(({ number }) => this.rows.some((row) => row.number === number))) throw new Error("duplicate key");
+      this.#flushed = flushed;
+      this.rows = [...this.rows.filter(stays), ...rows].toSorted(byNumber);
+      this.inbox = this.inbox.filter(stays);
+      return true;
+    });
+  }
+
+  moveToInbox(at: Position): Promise<number> {
+    return this.#run(() => {
+      const moved = at.flushed === this.#flushed ? this.rows.splice(0, 3) : [];
+      for (const row of moved) this.insert(row)();
+      return moved.length;
+    });
+  }
+
+  status(): Promise<TableStatus> {
+    return this.#run(() => {
+      const times = this.rows.flatMap(({ wakeMs }) => wakeMs ?? []);
+      return { hasInbox: this.inbox.length > 0, wakeMs: times.length === 0 ? null : Math.min(...times) };
+    });
+  }
+
+  find(ids: readonly string[], keys: readonly string[], scope: FindScope = "all"): Promise<readonly StoredRow[]> {
+    const isWanted = ({ id, task }: StoredRow): boolean =>
+      ids.includes(id) || keys.includes(task?.[1]?.idempotencyKey ?? "");
+    return this.#run(() => [...this.rows, ...(scope === "all" ? this.inbox : [])].filter(isWanted));
+  }
+
+  readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]> {
+    return this.#read(() =>
+      reads.flatMap(({ lane, after, limit }) =>
+        this.rows.filter((row) => row.lane === lane && row.number > after).slice(0, limit),
+      ),
+    );
+  }
+
+  readPage({ lanes, offset, limit, order, untilMs }: PageRead): Promise<readonly StoredRow[]> {
+    return this.#read(() => {
+      const rows = this.rows.filter(({ lane, task }) => lanes.includes(lane) && task[4] <= untilMs);
+      return (order === "newest" ? rows.toReversed() : rows).slice(offset, offset + limit);
+    });
+  }
+
+  readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]> {
+    return this.#read(() =>
+      this.rows
+        .filter(({ wakeMs }) => wakeMs !== null && wakeMs <= nowMs)
+        .toSorted((one, other) => Number(one.wakeMs) - Number(other.wakeMs))
+        .slice(0, limit),
+    );
+  }
+
+  readInbox(limit: number): Promise<readonly StoredRow[]> {
+    return this.#read(() => this.inbox.slice(0, limit));
+  }
+
+  lastInInbox(rows: "any" | "serial"): Promise<number | null> {
+    const counts = ({ task }: StoredRow): boolean => rows === "any" || serialLimitOf(task?.[1] ?? null) !== undefined;
+    return this.#run(() => this.inbox.findLast(counts)?.number ?? null);
+  }
+
+  /** Sometimes returns only the first row, as if it were large. */
+  #read(select: () => readonly StoredRow[]): Promise<readonly StoredRow[]> {
+    return this.#run(() => select().slice(0, this.#random() < 0.2 ? 1 : Infinity));
+  }
+
+  async #run<Result>(statement: () => Result): Promise<Result> {
+    await this.#travel();
+    const result = statement();
+    await this.#travel();
+    return result;
+  }
+
+  async #travel(): Promise<void> {
+    const chance = this.isCalm ? 1 : this.#random();
+    await sleep(this.#clock, this.#random() * (chance < 0.03 ? 600 : 4));
+    if (chance > 0.03 && chance < 0.04) throw new Error("the connection was lost");
+  }
+}
+
+function byNumber(one: StoredRow, other: StoredRow): number {
+  return one.number - other.number;
+}

@@ -1,0 +1,34 @@
+/** An id or idempotency key that belongs to a task of another type. */
+import { expect, test } from "vitest";
+import { operation } from "../../src/index.js";
+import { task, tasks } from "../../src/services.js";
+import { logbook } from "../tree/node/kit.js";
+import { hostedTree } from "../coordination/kit.js";
+
+test.for([{ id: "order-7" }, { idempotencyKey: "order-7" }])(
+  "with %j of another type, create deduplicates and warns, and the result rejects",
+  async (same) => {
+    const { world, shop, a } = await hostedTree();
+    const { lines, logger } = logbook();
+    const web = world.node({ path: "shop.web", logger });
+    await world.up(web);
+    await world.settle(tasks(a).work({ ship: () => "parcel" }));
+    const { id, result } = await world.settle(tasks(shop).create({ type: "ship", ...same }));
+    const second = await world.settle(tasks(web).create({ type: "refund", ...same }));
+    expect(second).toMatchObject({ id, isNew: false });
+    const conflict = { code: "ID_CONFLICT", id, existing: "ship", requested: "refund" };
+    expect(await world.failure(second.result)).toMatchObject(conflict);
+    expect(await world.failure(tasks(web).result(task("refund", operation()), id))).toMatchObject(conflict);
+    expect(lines.filter(({ event }) => event === "task.idConflict")).toMatchObject([{ task: id, existing: "ship" }]);
+    expect(await world.settle(result)).toBe("parcel");
+  },
+);
+
+test("versions of one type share an id", async () => {
+  const { world, shop, a } = await hostedTree();
+  await world.settle(tasks(a).work({ ship: () => "parcel" }));
+  await world.settle(tasks(shop).create({ type: "ship", id: "order-7" }));
+  const { result } = await world.settle(tasks(shop).create({ type: "ship@2", id: "order-7" }));
+  expect(await world.settle(result)).toBe("parcel");
+  expect(await world.settle(tasks(shop).result(task("ship@3", operation()), "order-7"))).toBe("parcel");
+});

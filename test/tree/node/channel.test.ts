@@ -1,0 +1,101 @@
+/** One end of a link, and what acknowledges many of them, apart from any node. */
+import { expect, test } from "vitest";
+import { Acknowledger } from "../../../src/tree/session/acknowledger.js";
+import { Channel, type ChannelPort } from "../../../src/tree/session/channel.js";
+import { type FrameLetter, frameApart } from "../../../src/tree/session/frame-letter.js";
+import { decodeFrame, encodeFrame } from "../../../src/tree/protocol/codec.js";
+import { SimulatedClock } from "../../../src/testing/world/simulated-clock.js";
+
+interface Written {
+  readonly frame: FrameLetter;
+  readonly ttlMs: number;
+}
+
+/** A parent's end; what it writes is noted. */
+function parentEnd(session = "s", clock = new SimulatedClock()) {
+  const written: Written[] = [];
+  const port: ChannelPort = {
+    clock,
+    maxPayloadBytes: 1_048_576,
+    isLocal: false,
+    get heardAtMs() {
+      return clock.now();
+    },
+    ackKind: "heartbeat.ack",
+    publish: (frame, ttlMs) => written.push({ frame, ttlMs }) > 0,
+    deliver: () => {},
+    drop: () => {},
+    credit: () => 0,
+    awaitAck: () => {},
+    isBusy: () => false,
+    onHeader: () => {},
+    overrun: () => {},
+  };
+  return { channel: new Channel(port, { version: 1, session, broadcastStart: 0 }), written };
+}
+
+test("a frame with anything in sequence is worth sending late, in whatever order it comes", () => {
+  const { channel, written } = parentEnd();
+  const refill = (): void => channel.forward({ kind: "heartbeat.ack", seq: -3 });
+  const others: Readonly<Record<string, () => void>> = {
+    alone: () => {},
+    "before what is not": () => channel.acknowledge(),
+    "before what is": () => channel.send({ kind: "heartbeat.ack", seq: 0 }, true),
+  };
+  for (const other of Object.values(others)) {
+    refill();
+    other();
+    channel.flush();
+    other();
+    refill();
+    channel.flush();
+  }
+  channel.acknowledge();
+  channel.flush();
+  expect(written.map(({ ttlMs }) => ttlMs)).toEqual([...Array.from({ length: 6 }, () => 10_000), 0]);
+  channel.close();
+});
+
+test("a frame with a call is not worth sending late: it would tell how long its caller still waited then", () => {
+  const { channel, written } = parentEnd();
+  const content = {
+    name: "pay",
+    input: new Uint8Array(),
+    deadlineMs: 1_000,
+    minSyncVersion: 0,
+    meta: null,
+    origin: null,
+    urgent: false,
+  };
+  channel.send({ kind: "command.run", seq: 0, commandId: "one", target: "", idempotent: false, ...content });
+  channel.send({ kind: "command.cancel", seq: 0, commandId: "one" });
+  channel.flush();
+  channel.send({ kind: "command.cancel", seq: 0, commandId: "one" });
+  channel.flush();
+  expect(written.map(({ ttlMs }) => ttlMs)).toEqual([0, 10_000]);
+  channel.close();
+});
+
+test("what is acknowledged along with a broadcast never makes it unreadable, whatever room there is", async () => {
+  const clock = new SimulatedClock();
+  for (const count of [65_536, 65_537]) {
+    const acknowledger = new Acknowledger({ clock, maxPayloadBytes: 2 ** 24, openCount: count, publish: () => {} });
+    for (let n = 0; n < count; n++) {
+      const { channel } = parentEnd(`s${n}`, clock);
+      channel.ackAtMs = clock.now();
+      acknowledger.add(channel, clock.now() + 50);
+    }
+    const along = acknowledger.takeAlong(2 ** 23);
+    expect(along).toHaveLength(count === 65_536 ? 1 : 0);
+    expect(decodeFrame(encodeFrame(frameApart(along, "b")), "down")).toMatchObject({ kind: "frame" });
+    acknowledger.close();
+  }
+});
+
+// With one frame a turn, caller and executor worked by turns, and commands took half as long again.
+test("a busy turn writes frames while it goes on, of half of what is under way, 64 to 256 messages", () => {
+  const { channel, written } = parentEnd();
+  for (let sent = 0; sent < 1_100; sent++) channel.send({ kind: "heartbeat.ack", seq: 0 }, true);
+  channel.flush();
+  expect(written.map(({ frame }) => frame.messages.length)).toEqual([64, 64, 127, 254, 256, 256, 79]);
+});

@@ -1,0 +1,87 @@
+/** Behaviour that programs written for earlier releases rely on, and that no listing of names can see. */
+import { expect, test } from "vitest";
+import { isComplete } from "../../../machines/index.js";
+import { createNode, type HandlerContext } from "../../../src/index.js";
+import type { StartableNode } from "../../../src/tree/supervision/in-process.js";
+import { World } from "./kit.js";
+
+test("one options object serves command, request and fanOut", async () => {
+  const world = new World();
+  let asked = 0;
+  const shop = world.node({ path: "shop", children: [{ id: "a" }], requests: { count: () => ++asked } });
+  const a = world.node({ path: "shop.a", commands: { ping: () => "pong" } });
+  await world.up(shop, a);
+  const options = {
+    idempotent: true,
+    retry: { attemptsMax: 2 },
+    commandId: "order-1",
+    minSyncVersion: shop.synchronize({}),
+    until: "first",
+  } as const;
+
+  expect(await world.settle(shop.command("a", "ping", null, options))).toBe("pong");
+  const outcomes = await world.settle(shop.fanOut("*", "ping", null, options).outcomes);
+  expect(outcomes).toMatchObject([{ value: "pong", commandId: expect.not.stringContaining("order-1") }]);
+  // Requests have no `commandId`, so the second one is not taken for a duplicate.
+  expect(await world.settle(a.request("count", null, options))).toBe(1);
+  expect(await world.settle(a.request("count", null, options))).toBe(2);
+  await expect(a.request("count", null, { timeout: 5 } as never)).rejects.toMatchObject({ code: "INVALID_OPTION" });
+});
+
+test.for([
+  [1, false],
+  [2, true],
+] as const)("isComplete needs no joinedMissing: %i of 2 children ready is %s", ([ready, expected]) => {
+  const counts = { expected: 2, ready, failed: 0, criticalFailed: 0, criticalUnavailable: 0 };
+  expect(isComplete(counts, { degraded: { count: 1 }, failed: { fraction: 1 } })).toBe(expected);
+});
+
+test.for([
+  ["spread", (context: HandlerContext) => ({ ...context, user: "ada" })],
+  ["assigned", (context: HandlerContext) => Object.assign({}, context)],
+  ["frozen and spread", (context: HandlerContext) => ({ ...Object.freeze(context) })],
+] as const)("a handler's context keeps every field when it is %s", async ([, copyOf]) => {
+  const world = new World();
+  let copy!: HandlerContext;
+  const work = (_: unknown, context: HandlerContext): Promise<number> => {
+    copy = copyOf(context);
+    expect(copy.signal).toBe(context.signal);
+    copy.progress(copy.remainingMs() > 0);
+    return copy.request("quota");
+  };
+  const shop = world.node({ path: "shop", children: [{ id: "a" }], requests: { quota: () => 7 } });
+  const a = world.node({ path: "shop.a", commands: { work } });
+  await world.up(shop, a);
+  const progress: unknown[] = [];
+  const options = { meta: { tenant: "eu" }, onProgress: (value: unknown) => progress.push(value) };
+
+  expect(await world.settle(shop.command("a", "work", null, options))).toBe(7);
+  expect(progress).toEqual([true]);
+  expect(copy).toMatchObject({ path: "shop.a", name: "work", caller: "shop", epoch: a.epoch, meta: options.meta });
+  expect(copy.correlationId).toBe(copy.commandId);
+  for (const call of [copy.call, copy.command, copy.tryCommand, copy.fanOut]) expect(call).toBeTypeOf("function");
+});
+
+test("a child's node may be a wrapper without a boot id", async () => {
+  const world = new World();
+  const shop = world.node({ path: "shop" });
+  await world.up(shop);
+  const wrap = (node: StartableNode): StartableNode => ({
+    path: node.path,
+    ended: node.ended,
+    on: (name, listener) => node.on(name, listener),
+    start: () => node.start(),
+    stop: (options) => node.stop(options),
+    shutdownTree: (options) => node.shutdownTree(options),
+  });
+  const started = shop.startChild({
+    id: "a",
+    start: ({ path, transport, clock }) => wrap(createNode({ path, transport, clock, commands: { one: () => 1 } })),
+  });
+  await world.settle(started);
+
+  expect(await world.settle(shop.command("a", "one"))).toBe(1);
+  await world.settle(shop.terminateChild("a"));
+  expect(await world.settle(shop.restartChild("a"))).toMatchObject({ state: "running", generation: 2 });
+  await world.end(shop);
+});
