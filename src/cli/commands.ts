@@ -83,7 +83,7 @@ const TREES: Commands = {
   },
   raft: {
     summary: "operates a Raft cluster: status, add, remove, replace, transfer, init, recover",
-    load: async () => (await import("./demos/consensus/command.js")).consensus,
+    load: async () => (await import("./raft/command.js")).raft,
   },
   machines: {
     summary: "exports the statecharts as JSON, Mermaid or SVG",
@@ -110,7 +110,7 @@ const DEMOS: Commands = {
   },
   consensus: {
     summary: "Raft: an election, replication, a crash and a barrier",
-    load: async () => (await import("./demos/consensus/command.js")).consensus,
+    load: async () => (await import("./raft/command.js")).raft,
   },
   workflow: {
     summary: "a workflow whose orchestrator is killed",

@@ -1,40 +1,18 @@
-/** `fractal-tree consensus`, also called `raft`: the demo, or with a verb an operator's tool. */
+/** The demo of `fractal-tree consensus`. */
 import { once } from "node:events";
 import { Story } from "../agreement/story.js";
-import { FOLDER_HELP, FOLDER_USAGE, init, recover } from "../../raft/raft-folder.js";
 import { interruptible } from "../../interruption.js";
 import { DEMO_TREE, startNatsServer, temporaryFolder } from "../nats-server.js";
-import { parseOptions, showHelp } from "../../usage.js";
+import { parseOptions } from "../../usage.js";
 import { inProcesses, inThisProcess } from "./cast.js";
-import { operate, OPERATOR_HELP, OPERATOR_USAGE } from "../../raft/operate.js";
 import { Play, type PlayResult } from "./play.js";
 
-const USAGE = "usage: fractal-tree consensus [--processes] [--json] [--help]";
-
-const HELP = `${USAGE}
-${OPERATOR_USAGE}
-${FOLDER_USAGE}
-
-Without a verb, a demo: three members of Raft elect a leader and replicate writes. The leader is killed while it has a lock, which
-goes to another one. It comes back from its folder, and all meet at a barrier.
-
-  --processes       each member as a process over a real nats-server, which must be installed. Default: one process
-  --json            prints the result as one JSON line, and nothing else on stdout
-
-${FOLDER_HELP}
-
-${OPERATOR_HELP}
-
-Exit codes: 0 done, 1 failed, refused or no leader, 2 bad arguments.`;
+export const USAGE = "usage: fractal-tree consensus [--processes] [--json] [--help]";
 
 const OPTIONS = { processes: { type: "boolean", default: false }, json: { type: "boolean", default: false } } as const;
 
 /** Resolves to the exit code. @throws UsageError, Error */
-export async function consensus(args: readonly string[]): Promise<number> {
-  if (args.includes("--help") || args.includes("-h")) return showHelp(HELP);
-  if (args[0] === "init") return init(args.slice(1));
-  if (args[0] === "recover") return recover(args.slice(1));
-  if (args[0]?.startsWith("-") === false) return operate(args);
+export async function consensusDemo(args: readonly string[]): Promise<number> {
   const { processes, json } = parseOptions(args, OPTIONS, USAGE);
   const { signal, exitCode, end } = interruptible();
   const story = new Story((text) => (json ? process.stderr : process.stdout).write(text));
