@@ -6,7 +6,8 @@ import { parseArgs } from "node:util";
 import { type Bench, type Length, takeReadings } from "./harness/bench.js";
 import { BENCHES } from "./benches.js";
 import { type Environment, nodeWarning, readEnvironment, REFERENCE_NODE, toHeader } from "./harness/environment.js";
-import { readResults, type Result, saveResult, writeReport } from "./harness/results.js";
+import type { Result } from "./harness/result.js";
+import { readResults, saveResult, writeReport } from "./harness/results.js";
 import { missing, type Row, toRows } from "./harness/rows.js";
 import { toTable } from "./harness/table.js";
 

@@ -1,7 +1,7 @@
 /** Renders the performance page from saved results. `report-topics.ts` selects the figures and describes the methods. */
 import { REFERENCE_NODE } from "./environment.js";
 import { type Figure, type Summary, type Topic, TOPICS } from "./report-topics.js";
-import type { Result } from "./results.js";
+import type { Result } from "./result.js";
 import type { Row } from "./rows.js";
 import { markdownTable, readable } from "./table.js";
 

@@ -1,22 +1,10 @@
 /** Saves the latest readings in `results/`, and generates the performance page and `charts/` from them. */
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
-import type { Bench, Length } from "./bench.js";
 import { toChart } from "./chart.js";
-import type { Environment } from "./environment.js";
 import { isReliable, toReport } from "./report.js";
-import type { Row } from "./rows.js";
+import type { Result } from "./result.js";
 
 const FOLDER = new URL("../", import.meta.url);
-
-export interface Result extends Pick<Bench, "name" | "question" | "chart"> {
-  readonly notes: readonly string[];
-  readonly environment: Environment;
-  readonly length: Length;
-  /** What else was given on the command line: "--operations 200". */
-  readonly options: string;
-  readonly tookSeconds: number;
-  readonly rows: readonly Row[];
-}
 
 export async function saveResult(result: Result, folder = FOLDER): Promise<void> {
   await mkdir(new URL("results/", folder), { recursive: true });

@@ -6,7 +6,8 @@ import { describe, expect, it } from "vitest";
 import { toChart } from "../../benchmarks/harness/chart.js";
 import { isReliable, toReport } from "../../benchmarks/harness/report.js";
 import { TOPICS } from "../../benchmarks/harness/report-topics.js";
-import { readResults, type Result, saveResult, writeReport } from "../../benchmarks/harness/results.js";
+import type { Result } from "../../benchmarks/harness/result.js";
+import { readResults, saveResult, writeReport } from "../../benchmarks/harness/results.js";
 import { type Row, toRows } from "../../benchmarks/harness/rows.js";
 
 const BENCHMARKS = new URL("../../benchmarks/", import.meta.url);
