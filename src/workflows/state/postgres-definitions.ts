@@ -19,7 +19,7 @@ export class PostgresDefinitions {
     this.#rows = rows;
   }
 
-  async define(definition: DefinedWorkflow, format = 1): Promise<boolean> {
+  async define(definition: DefinedWorkflow, format: number): Promise<boolean> {
     const { name, version } = definition;
     const table = `${this.#s}.workflow_definitions`;
     const rows = await this.#rows(

@@ -2,6 +2,7 @@
  * Runs in PostgreSQL. A commit without writes of the user is one statement, shared with those of other runs.
  * A run's cursor is the generation of the server in which its writer has read or written it (WM2).
  */
+import type { WorkflowName } from "../../../machines/workflows/definition.js";
 import { HELD_PREFIX, type Plan, type RunChange, type RunSummary } from "../../../machines/workflows/records.js";
 import { atLeast, delay, knownOptions } from "../../base/option-checks.js";
 import { Database, type DatabaseOptions } from "../../base/postgres/database.js";
@@ -31,6 +32,7 @@ import { checkWrite, CREATION_NEEDS, transactionState } from "./postgres-transac
 import {
   type Commit,
   type CommitOutcome,
+  type DefinedWorkflow,
   type EndedChild,
   FREE_MAX,
   HELD_PAGE_MAX,
@@ -92,13 +94,14 @@ const CREATION_LOCK_MS = 25;
 
 const isCreation = ({ change }: Commit): boolean => change.version === 1;
 
-class StateInPostgres extends PostgresDefinitions implements PostgresState {
+class StateInPostgres implements PostgresState {
   readonly retention = {};
   readonly leaseMs: number;
   readonly signals: PostgresSignals;
   readonly #database: Database;
   readonly #s: string;
   readonly #writeTimeoutMs: number;
+  readonly #definitions: PostgresDefinitions;
   readonly #heldIds: HeldIds;
   readonly #group = new GroupCommit<Commit, CommitOutcome>({
     lanes: 3,
@@ -108,13 +111,13 @@ class StateInPostgres extends PostgresDefinitions implements PostgresState {
   readonly #withWrites: GroupCommit<Commit, CommitOutcome>;
 
   constructor(database: Database, { leaseMs, writeTimeoutMs }: { leaseMs: number; writeTimeoutMs: number }) {
-    super(database.schema, (statement, values) => database.rows(statement, values));
     this.#writeTimeoutMs = writeTimeoutMs;
     this.#database = database;
     this.#s = database.schema;
     this.leaseMs = leaseMs;
     this.signals = new PostgresSignals(database);
     this.#heldIds = new HeldIds(database);
+    this.#definitions = new PostgresDefinitions(this.#s, (statement, values) => database.rows(statement, values));
     this.#withWrites = new GroupCommit({
       // Users' slow writes must leave connections for other runs.
       lanes: Math.min(5, Math.ceil(database.connectionsMax / 2)),
@@ -210,6 +213,22 @@ class StateInPostgres extends PostgresDefinitions implements PostgresState {
          where ${AT_VERSIONS} and not exists (select from ${table} c where c.parent_id = w.workflow_id) for update skip locked))`,
       versionsOf(runs),
     );
+  }
+
+  define(definition: DefinedWorkflow, format = 1): Promise<boolean> {
+    return this.#definitions.define(definition, format);
+  }
+
+  definitions(name: string, which: number | "latest" | "all"): Promise<readonly DefinedWorkflow[]> {
+    return this.#definitions.definitions(name, which);
+  }
+
+  deployed(name: string): Promise<DefinedWorkflow | undefined> {
+    return this.#definitions.deployed(name);
+  }
+
+  markDeployed(workflow: Required<WorkflowName>): Promise<void> {
+    return this.#definitions.markDeployed(workflow);
   }
 
   async survey(peer: Peer, nowMs: number): Promise<Survey> {

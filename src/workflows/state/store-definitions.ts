@@ -16,16 +16,14 @@ const deployedKey = (name: string): string => `${PREFIX}deployed/${name}`;
 const versionOf = ({ key }: StoreVersion): number => Number(key.slice(key.indexOf("\n") + 1));
 const parse = ({ value }: StoreVersion): DefinedWorkflow => JSON.parse(expand(value)) as DefinedWorkflow;
 
-export abstract class StoreDefinitions {
+export class StoreDefinitions {
   readonly #store: Store;
 
   constructor(store: Store) {
     this.#store = store;
   }
 
-  abstract peers(): Promise<readonly Peer[]>;
-
-  async define(definition: DefinedWorkflow, format = 1): Promise<boolean> {
+  async define(definition: DefinedWorkflow, format: number): Promise<boolean> {
     const keyOf = (each: number): string => prefixOf(definition.name, each) + padded(definition.version);
     const { succeeded } = await this.#store.transaction({
       compare: FORMATS.map((each) => ({ key: keyOf(each), exists: false })),
@@ -39,8 +37,7 @@ export abstract class StoreDefinitions {
     return entries.slice(0, which === "all" ? Infinity : 1).map(parse);
   }
 
-  async deployed(name: string): Promise<DefinedWorkflow | undefined> {
-    const peers = this.peers();
+  async deployed(name: string, peers: Promise<readonly Peer[]>): Promise<DefinedWorkflow | undefined> {
     const [alive, mark, entries] = await Promise.all([peers, this.#store.get(deployedKey(name)), this.#entries(name)]);
     const find = (version: unknown): StoreVersion | undefined => entries.find((entry) => versionOf(entry) === version);
     const newer = entries.find(({ revision }) => revision > (mark?.revision ?? 0));

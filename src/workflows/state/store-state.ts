@@ -1,5 +1,6 @@
 /** Runs in the store of the tree: nothing to install, and as durable as the root's log. */
 import type { StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
+import type { WorkflowName } from "../../../machines/workflows/definition.js";
 import { UNDO_PREFIX, undoMarkOf } from "../../../machines/workflows/given-up.js";
 import { type RunChange, type RunSummary, snapshotOf } from "../../../machines/workflows/records.js";
 import { InvalidOptionError, StateManagerError } from "../../base/errors.js";
@@ -15,6 +16,7 @@ import {
   childPrefix,
   type Commit,
   type CommitOutcome,
+  type DefinedWorkflow,
   type EndedChild,
   HELD_PAGE_MAX,
   type HeldPage,
@@ -74,10 +76,11 @@ export function storeState(node: Endpoint): StateManager {
   return state;
 }
 
-class StoreState extends StoreDefinitions implements StateManager {
+class StoreState implements StateManager {
   readonly retention = { endedMax: 1_000 };
   readonly #store: Store;
   readonly #clock: Clock;
+  readonly #definitions: StoreDefinitions;
   readonly #survey: StoreSurvey;
   readonly #unique: () => string;
   #sweepAtMs: number;
@@ -88,11 +91,11 @@ class StoreState extends StoreDefinitions implements StateManager {
   });
 
   constructor(node: Endpoint) {
-    super(stores(node));
     let count = 0;
     this.#store = stores(node);
     this.#clock = node.clock;
     this.#sweepAtMs = node.clock.now() + SWEEP_MS;
+    this.#definitions = new StoreDefinitions(this.#store);
     this.#survey = new StoreSurvey(this.#store, node.clock);
     this.#unique = () => `${node.boot}.${++count}`;
   }
@@ -166,6 +169,22 @@ class StoreState extends StoreDefinitions implements StateManager {
     });
     if (succeeded) await this.#deleteKeys(keys);
     return succeeded;
+  }
+
+  define(definition: DefinedWorkflow, format = 1): Promise<boolean> {
+    return this.#definitions.define(definition, format);
+  }
+
+  definitions(name: string, which: number | "latest" | "all"): Promise<readonly DefinedWorkflow[]> {
+    return this.#definitions.definitions(name, which);
+  }
+
+  deployed(name: string): Promise<DefinedWorkflow | undefined> {
+    return this.#definitions.deployed(name, this.peers());
+  }
+
+  markDeployed(workflow: Required<WorkflowName>): Promise<void> {
+    return this.#definitions.markDeployed(workflow);
   }
 
   survey(peer: Peer, nowMs: number): Promise<Survey> {

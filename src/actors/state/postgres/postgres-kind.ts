@@ -5,7 +5,19 @@ import { StateManagerError } from "../../../base/errors.js";
 import { GroupCommit } from "../../../base/async/group-commit.js";
 import type { Clock } from "../../../base/time/clock.js";
 import { assertShard } from "../names.js";
-import type { CommitOutcome, KindStore, PresenceRecord, ShardStore } from "../state.js";
+import type {
+  ActorCounts,
+  ActorFilter,
+  ActorSummary,
+  CommitOutcome,
+  DeadLetter,
+  DeadLetterQuery,
+  KindStore,
+  PageQuery,
+  PresenceRecord,
+  ShardStore,
+  StoredActor,
+} from "../state.js";
 import { writeGroup } from "./commit-group.js";
 import { type KindConnection, PostgresShard, type QueuedCommit } from "./postgres-shard.js";
 import type { Announcement } from "./presence.js";
@@ -35,7 +47,8 @@ export interface PostgresKindOptions {
 /** The ids and keys that one statement looks up. */
 const READ_ROWS = 1_000;
 
-export class PostgresKind extends KindQueries implements KindStore {
+export class PostgresKind implements KindStore {
+  readonly kind: string;
   readonly shards: number;
   readonly identity: string;
   readonly isVolatile = false;
@@ -45,10 +58,12 @@ export class PostgresKind extends KindQueries implements KindStore {
   readonly #claiming: ShardClaims;
   readonly #latest = new Map<number, PostgresShard>();
   /** That of the latest claim. */
+  readonly #queries: KindQueries;
   #connection: KindConnection | undefined;
 
   constructor(options: PostgresKindOptions) {
-    super(options.sql, options.kind);
+    this.kind = options.kind;
+    this.#queries = new KindQueries(options.sql, options.kind);
     this.shards = options.shards;
     this.identity = options.identity;
     this.#options = options;
@@ -79,6 +94,22 @@ export class PostgresKind extends KindQueries implements KindStore {
 
   prepareHistory(): Promise<void> {
     return this.#options.prepareHistory();
+  }
+
+  list(query: PageQuery, wait?: WaitOptions): Promise<readonly ActorSummary[]> {
+    return this.#queries.list(query, wait);
+  }
+
+  scan(query: PageQuery): Promise<readonly StoredActor[]> {
+    return this.#queries.scan(query);
+  }
+
+  count(filter?: ActorFilter, wait?: WaitOptions): Promise<ActorCounts> {
+    return this.#queries.count(filter, wait);
+  }
+
+  deadLetters(query: DeadLetterQuery, wait?: WaitOptions): Promise<readonly DeadLetter[]> {
+    return this.#queries.deadLetters(query, wait);
   }
 
   #connect(generation: string): KindConnection {

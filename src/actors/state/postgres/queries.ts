@@ -27,11 +27,11 @@ import {
 import type { Statements } from "./statements.js";
 
 export class KindQueries {
-  readonly kind: string;
+  readonly #kind: string;
   readonly #sql: Statements;
 
   constructor(sql: Statements, kind: string) {
-    this.kind = kind;
+    this.#kind = kind;
     this.#sql = sql;
   }
 
@@ -44,7 +44,7 @@ export class KindQueries {
   }
 
   async count(filter: ActorFilter = {}, wait: WaitOptions = {}): Promise<ActorCounts> {
-    const where = new Conditions(this.kind, filter);
+    const where = new Conditions(this.#kind, filter);
     const groups = await this.#sql.query<readonly [ActorStatus, string, readonly string[], number]>(
       `select json_build_array(status, version, states, count(*))::text as json from ${this.#sql.schema}.actors
      where ${where.text} group by status, version, states`,
@@ -58,7 +58,7 @@ export class KindQueries {
   }
 
   async deadLetters(query: DeadLetterQuery, wait: WaitOptions = {}): Promise<DeadLetter[]> {
-    const where = new Conditions(this.kind, query);
+    const where = new Conditions(this.#kind, query);
     const rows = await this.#sql.query<readonly [string, string, string, string, number, number]>(
       `select json_build_array(key, id, reason, encode(data, 'base64'), at_ms, expires_at_ms)::text as json
      from (
@@ -81,7 +81,7 @@ export class KindQueries {
   }
 
   #page<Row>(query: PageQuery, columns: string, wait: WaitOptions = {}): Promise<Row[]> {
-    const where = new Conditions(this.kind, query);
+    const where = new Conditions(this.#kind, query);
     if (query.format !== undefined) where.add("format = ?", toText(query.format));
     if (query.after !== undefined) where.add("id > ?", toText(query.after));
     return this.#sql.query<Row>(
