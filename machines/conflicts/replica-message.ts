@@ -1,4 +1,5 @@
 /** What replicas tell each other, and keep for their next start: plain data. */
+import type { HybridTime } from "./hybrid-clock.js";
 import type { Version } from "./strategies.js";
 import type { VectorClock } from "./vector-clock.js";
 
@@ -27,4 +28,7 @@ export interface SavedReplica extends ReplicaLegacy {
   readonly met: readonly string[];
 }
 
-export type WaitingWrite = Pick<Version, "value" | "time">;
+export interface WaitingWrite {
+  readonly value?: unknown;
+  readonly time: HybridTime;
+}

@@ -40,15 +40,23 @@ export interface WriteRecord {
 }
 
 /** Claims the log for its writer. */
-export interface LeadRecord extends Omit<WriteRecord, "kind"> {
+export interface LeadRecord {
   readonly kind: "lead";
+  readonly by: string;
+  readonly term: number;
+  readonly after: number;
   /** The term that it follows. */
   readonly over: number;
+  readonly token: number;
+  readonly wallMs: number;
 }
 
 /** Gives the log back. */
-export interface ResignRecord extends Pick<WriteRecord, "by" | "term" | "after"> {
+export interface ResignRecord {
   readonly kind: "resign";
+  readonly by: string;
+  readonly term: number;
+  readonly after: number;
   readonly heir: string;
 }
 

@@ -59,7 +59,11 @@ export function placeOf(tables: Tables, table: "keys" | "deleted", key: string):
   return (tables.get(table, key) as number | undefined) ?? null;
 }
 
-type Written = Pick<StoreVersion, "value" | "lease" | "token">;
+interface Written {
+  readonly value?: unknown;
+  readonly lease: string | null;
+  readonly token: number;
+}
 
 /** One decision: all that it writes has the same revision (SV1). */
 export class Ledger extends Draft<StoreNotice> {

@@ -16,6 +16,7 @@ import type { BacklogFacts, BacklogLimits, LoadedRows } from "./backlog/contract
 import { Window } from "./backlog/window.js";
 import { Counters } from "./counters.js";
 import type { TaskFailure } from "./descriptions.js";
+import type { Capabilities } from "./fitting.js";
 import { type NoteDetails, type NotedOperation, Notes } from "./notes.js";
 import type { TaskEnd, TaskNotice, TasksOptions, WorkerWish } from "./requests.js";
 import {
@@ -42,7 +43,11 @@ import { joinSequence, leaveSequence } from "./sequences.js";
 import { type TaskEvent, taskTable } from "./task.js";
 
 /** What workers can do that can do the same. */
-export type Kind = Pick<WorkerWish, "types" | "capabilities" | "slots">;
+export interface Kind {
+  readonly types: readonly string[];
+  readonly capabilities: Capabilities;
+  readonly slots: number;
+}
 
 export interface Worker extends WorkerWish {
   readonly lease: string;

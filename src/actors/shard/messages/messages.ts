@@ -41,7 +41,10 @@ export interface EncodedMessage extends ActorAddress {
 }
 
 /** A dead letter before its commit. */
-export interface Undeliverable extends Pick<DeadLetter, "id" | "data" | "reason"> {
+export interface Undeliverable {
+  readonly id: string;
+  readonly data: Uint8Array;
+  readonly reason: string;
   /** Given if the same message may be given up again after a crash. */
   readonly key?: string;
 }

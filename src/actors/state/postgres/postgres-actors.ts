@@ -33,7 +33,10 @@ export interface PostgresActorState extends ActorState {
   migrate(): Promise<void>;
 }
 
-type KindRow = Pick<KindStore, "shards" | "identity">;
+interface KindRow {
+  readonly shards: number;
+  readonly identity: string;
+}
 
 const OPTIONS = ["connectionString", "pool", "schema", "autoMigrate", "shards", "concurrency", "statementTimeoutMs"];
 /** Of one statement. */
