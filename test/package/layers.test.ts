@@ -1,7 +1,4 @@
-/**
- * The house: `machines/` decides and knows nothing else; the rooms of `src/` import in one direction only. Read from
- * the import statements of the files, so that a new file is held to the rule without being listed.
- */
+/** Imports run in one direction. They are read from the files, so a new file is held to the rule without being listed. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -9,115 +6,85 @@ import { describe, expect, it } from "vitest";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/**
- * The rooms and what each may import directly; what is reached over several arrows is allowed, too. A room is a folder of
- * `src/` with what lies below it, unless that is a room of its own. `ground` are the files on which all stand, `entries` the
- * public subpaths. Rooms that are planned are listed, too.
- */
-const ARROWS: Readonly<Record<string, readonly string[]>> = {
-  cli: ["entries"],
-  entries: ["telemetry", "raft", "dashboard", "workflows", "testing", "app", "gateway"],
-  gateway: ["app", "browser"],
-  browser: ["base/brand.ts"],
-  "base/brand.ts": [],
-  app: ["workflows", "actors/cluster", "raft", "log/postgres", "transport/postgres"],
-  "log/postgres": ["log", "postgres"],
-  "transport/postgres": ["transport", "postgres"],
-  testing: ["testing/simulation", "app"],
-  "testing/simulation": ["testing/world"],
-  "testing/world": ["services"],
-  "dashboard/ui": ["dashboard"],
-  dashboard: ["observe"],
-  observe: ["workflows", "actors/cluster"],
-  "actors/cluster": ["actors/handoffs", "node"],
-  "actors/handoffs": ["actors", "workflows"],
-  actors: ["actors/state", "statechart", "node/options"],
-  "actors/state": ["log", "postgres"],
-  workflows: ["workflows/orchestration"],
-  "workflows/orchestration": ["workflows/execution"],
-  "workflows/execution": ["workflows/handoff"],
-  "workflows/handoff": ["workflows/definition"],
-  "workflows/definition": ["workflows/state"],
-  "workflows/state": ["services", "postgres"],
-  postgres: ["async"],
-  services: [
-    "services/locks",
-    "services/barriers",
-    "services/elections",
-    "services/store",
-    "services/replicas",
-    "services/tasks",
-    "services/schedules",
-    "postgres",
-  ],
-  "services/schedules": ["services/tasks"],
-  "services/locks": ["services/client"],
-  "services/barriers": ["services/client"],
-  "services/elections": ["services/client"],
-  "services/store": ["services/client"],
-  "services/replicas": ["services/client"],
-  "services/tasks": ["services/client", "postgres"],
-  "services/client": ["services/host"],
-  "services/host": ["log", "node", "timetable"],
-  timetable: ["ground"],
-  raft: ["log"],
-  telemetry: ["services"],
-  log: ["transport"],
-  "node/clients": ["node/heartbeat"],
-  "node/view": ["node/heartbeat", "node/caller"],
-  "node/operating": ["node/view"],
-  "node/directory": ["node/caller"],
-  node: [
-    "node/operating",
-    "node/directory",
-    "node/clients",
-    "node/view",
-    "node/ending",
-    "node/heartbeat",
-    "node/caller",
-    "node/pools",
-    "watch",
-    "statechart",
-  ],
-  "node/ending": ["node/owned-children", "node/parent"],
-  "node/heartbeat": ["node/owned-children", "node/parent", "node/coordination"],
-  "node/caller": ["node/direct"],
-  "node/direct": ["node/routing", "node/pools"],
-  "node/routing": ["node/children", "node/parent", "node/handlers"],
-  "node/pools": ["node/children"],
-  "node/owned-children": ["node/children"],
-  "node/children": ["node/core", "calls"],
-  "node/parent": ["node/core"],
-  "node/handlers": ["node/core", "calls"],
-  "node/coordination": ["node/core"],
-  "node/core": ["node/options", "session", "calls"],
-  "node/options": ["supervision"],
-  watch: ["transport"],
-  statechart: ["protocol", "async"],
-  supervision: ["transport"],
-  calls: ["protocol", "time"],
-  session: ["transport"],
-  transport: ["protocol", "async"],
-  async: ["time"],
-  protocol: ["ground"],
-  time: ["ground"],
-  ground: ["machines", "base/brand.ts"],
-  machines: [],
-};
+/** The folders of `src`, from the top. A folder may import those on later lines, and `machines`. */
+const LAYERS = [
+  ["cli"],
+  ["entry points"],
+  ["testing"],
+  ["web"],
+  ["operations"],
+  ["app"],
+  ["actors"],
+  ["workflows"],
+  ["root"],
+  ["workstreams", "schedules"],
+  ["tasks"],
+  ["coordination"],
+  ["log"],
+  ["tree"],
+  ["base"],
+  ["machines"],
+];
 
-const GROUND: ReadonlySet<string> = new Set([
-  "errors.ts",
-  "mishaps.ts",
-  "guarded-signal.ts",
-  "option-checks.ts",
-  "event-stream.ts",
-  "http-requests.ts",
-  "realms.ts",
-  "user-context.ts",
-  "text-input.ts",
-  "yaml-input.ts",
-  "shared-listeners.ts",
-]);
+/**
+ * The rules inside a folder: what each module may import from that folder, directly or through others. A module is a
+ * subfolder that is listed here, with what lies below it. "." is the rest of the folder.
+ */
+const MODULES: Record<string, Record<string, string[]>> = {
+  testing: { ".": ["simulation"], simulation: ["world"], world: [] },
+  web: { gateway: ["browser"], browser: [] },
+  operations: { "dashboard/ui": ["dashboard"], dashboard: ["observe"], observe: [], telemetry: [] },
+  actors: { cluster: ["handoffs"], handoffs: ["."], ".": ["state"], state: [] },
+  workflows: {
+    ".": ["orchestration"],
+    orchestration: ["execution"],
+    execution: ["handoff"],
+    handoff: ["definition"],
+    definition: ["state"],
+    state: [],
+  },
+  schedules: { ".": ["timetable"], timetable: [] },
+  coordination: {
+    ".": ["locks", "barriers", "elections", "store", "replicas"],
+    locks: ["client"],
+    barriers: ["client"],
+    elections: ["client"],
+    store: ["client"],
+    replicas: ["client"],
+    client: ["host"],
+    host: [],
+  },
+  log: { postgres: ["."], raft: ["."], ".": [] },
+  tree: {
+    node: ["node/operating", "node/directory", "node/clients", "node/ending", "watch", "statechart"],
+    "node/operating": ["node/view"],
+    "node/directory": ["node/caller"],
+    "node/clients": ["node/heartbeat"],
+    "node/view": ["node/heartbeat", "node/caller"],
+    "node/ending": ["node/owned-children", "node/parent"],
+    "node/heartbeat": ["node/owned-children", "node/parent", "node/coordination"],
+    "node/caller": ["node/direct"],
+    "node/direct": ["node/routing", "node/pools"],
+    "node/routing": ["node/children", "node/parent", "node/handlers"],
+    "node/pools": ["node/children"],
+    "node/owned-children": ["node/children"],
+    "node/children": ["node/core"],
+    "node/parent": ["node/core"],
+    "node/handlers": ["node/core"],
+    "node/coordination": ["node/core"],
+    "node/core": ["node/options", "session", "calls"],
+    "node/options": ["supervision"],
+    watch: ["transport"],
+    statechart: ["protocol"],
+    supervision: ["transport"],
+    calls: ["protocol"],
+    session: ["transport"],
+    "transport/postgres": ["transport"],
+    transport: ["protocol"],
+    protocol: [],
+  },
+  base: { postgres: ["async"], async: ["time"], time: ["."], ".": [] },
+};
 
 interface Import {
   readonly file: string;
@@ -161,27 +128,41 @@ function filesBelow(folder: string): readonly string[] {
     .toSorted();
 }
 
-/** `src/tree/node/core/core.ts` belongs to node/core, `src/cli/demos/demo/play.ts` to cli, `src/base/errors.ts` to the ground. */
-function roomOf(file: string): string {
-  const [top = "", ...inside] = file.split("/");
+function folderOf(file: string): string {
+  const [top = "", first = "", ...rest] = file.split("/");
   if (top !== "src") return top;
-  const [first = ""] = inside;
-  if (inside.length === 1) return GROUND.has(first) ? "ground" : "entries";
-  const nested = inside.slice(0, 2).join("/");
-  return nested in ARROWS ? nested : first;
+  return rest.length === 0 ? "entry points" : first;
 }
 
-function reachable(room: string, seen = new Set<string>()): ReadonlySet<string> {
-  if (seen.has(room)) return seen;
-  seen.add(room);
-  for (const next of ARROWS[room] ?? []) reachable(next, seen);
+function depthOf(file: string): number {
+  return LAYERS.findIndex((folders) => folders.includes(folderOf(file)));
+}
+
+/** `src/tree/node/core/core.ts` belongs to `node/core`, and `src/base/errors.ts` to `.`. */
+function moduleOf(file: string): string {
+  const [, folder = "", first = "", second = ""] = file.split("/");
+  return [`${first}/${second}`, first].find((name) => name in (MODULES[folder] ?? {})) ?? ".";
+}
+
+function reachable(folder: string, module: string, seen = new Set<string>()): ReadonlySet<string> {
+  if (seen.has(module)) return seen;
+  seen.add(module);
+  for (const next of MODULES[folder]?.[module] ?? []) reachable(folder, next, seen);
   return seen;
+}
+
+function mayImport(file: string, target: string): boolean {
+  const folder = folderOf(file);
+  // The browser's client must stay small, and load no module of Node.js.
+  if (file.startsWith("src/web/browser/")) return /^src\/(?:web\/browser\/|base\/brand\.ts)/.test(target);
+  if (folder !== folderOf(target)) return depthOf(file) < depthOf(target);
+  return reachable(folder, moduleOf(file)).has(moduleOf(target));
 }
 
 const FILES = [...filesBelow("machines"), ...filesBelow("src")];
 const IMPORTS = FILES.flatMap(importsOf);
 
-describe("rooms", () => {
+describe("layers", () => {
   it("are read at all", () => {
     const errors = IMPORTS.find(
       (each) => each.file === "src/tree/protocol/path.ts" && each.target === "src/base/errors.ts",
@@ -192,17 +173,19 @@ describe("rooms", () => {
   });
 
   it("include every folder", () => {
-    expect([...new Set(FILES.map(roomOf))].filter((room) => ARROWS[room] === undefined)).toEqual([]);
+    expect(FILES.filter((file) => depthOf(file) === -1)).toEqual([]);
   });
 
   it("import downwards only", () => {
-    const wrong = IMPORTS.filter(({ file, target }) => target !== null && !reachable(roomOf(file)).has(roomOf(target)));
+    const wrong = IMPORTS.filter(({ file, target }) => target !== null && !mayImport(file, target));
     expect(wrong.map(({ file, specifier }) => `${file} imports ${specifier}`)).toEqual([]);
   });
 
   it("have no circle", () => {
-    const edges = new Map(Object.entries(ARROWS));
-    expect([...edges.keys()].flatMap((room) => circleThrough(room, edges))).toEqual([]);
+    for (const modules of Object.values(MODULES)) {
+      const edges = new Map(Object.entries(modules));
+      expect([...edges.keys()].flatMap((module) => circleThrough(module, edges))).toEqual([]);
+    }
   });
 
   it("know no test, example or benchmark", () => {
@@ -213,7 +196,7 @@ describe("rooms", () => {
 
 describe("machines/", () => {
   it("imports xstate and machines/ only", () => {
-    const own = IMPORTS.filter(({ file }) => roomOf(file) === "machines");
+    const own = IMPORTS.filter(({ file }) => folderOf(file) === "machines");
     const foreign = own.filter(({ specifier, target }) => specifier !== "xstate" && target === null);
     expect(foreign.map(({ file, specifier }) => `${file} imports ${specifier}`)).toEqual([]);
     expect(own.length).toBeGreaterThan(0);
