@@ -11,7 +11,7 @@ const REAL = [
   "test/{benchmarks,cli,compat,nats,operations/dashboard,postgres,web}/**/*.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/package/{pino,required-programs,site}.test.ts",
-  "test/supervision/separate-*.test.ts",
+  "test/tree/supervision/separate-*.test.ts",
   "test/operations/telemetry/traces.test.ts",
   "test/tasks/late-result.test.ts",
   "test/base/time/{batch,long-timers,timing-wheel}.test.ts",
