@@ -4,6 +4,7 @@
  */
 import { constants } from "node:os";
 import { surface } from "../base/mishaps.js";
+import { afterRepeats } from "../base/repeated-signals.js";
 
 interface ExitSteps {
   /** Called at the signal. */
@@ -24,13 +25,18 @@ export function beforeExit(steps: ExitSteps): void {
 
 function listen(): ExitSteps[] {
   const all: ExitSteps[] = [];
+  const listeners = new Map<NodeJS.Signals, () => void>();
+  const stopListening = (): void => listeners.forEach((listener, signal) => process.off(signal, listener));
   let isLeaving = false;
-  // The listeners stay, because a terminal and a package manager may both pass on one signal.
   for (const signal of SIGNALS) {
-    process.prependListener(signal, () => {
-      if (!isLeaving) void leave(signal, all);
+    const receive = (): void => {
+      if (isLeaving) return;
       isLeaving = true;
-    });
+      afterRepeats(stopListening);
+      void leave(signal, all);
+    };
+    listeners.set(signal, receive);
+    process.prependListener(signal, receive);
   }
   return all;
 }

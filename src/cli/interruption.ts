@@ -1,3 +1,5 @@
+import { afterRepeats, ignoreRepeats } from "../base/repeated-signals.js";
+
 /** What a demo does when it is interrupted. */
 export interface Interruption {
   readonly signal: AbortSignal;
@@ -9,12 +11,17 @@ export interface Interruption {
 
 const EXIT_CODES = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
-/** Signals end a demo in order; a second one ends it at once. */
+/** Signals end a demo in order; one that comes over a second later ends it at once. */
 export function interruptible(): Interruption {
   const controller = new AbortController();
   let exitCode = 1;
+  let isRepeatOver = false;
   const interrupt = (signal: keyof typeof EXIT_CODES): void => {
-    if (controller.signal.aborted) process.exit(exitCode);
+    if (isRepeatOver) process.exit(exitCode);
+    if (controller.signal.aborted) return;
+    // The repeat may also arrive after `end`.
+    ignoreRepeats(signal);
+    afterRepeats(() => (isRepeatOver = true));
     exitCode = EXIT_CODES[signal];
     controller.abort(new Error(`interrupted by ${signal}`));
   };

@@ -3,6 +3,7 @@ import { constants } from "node:os";
 import { withDeadline } from "../../base/async/deadline.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { callable, delay, known, list, record, withMethods } from "../../base/option-checks.js";
+import { onceSignal } from "../../base/repeated-signals.js";
 import { SharedListeners } from "../../base/shared-listeners.js";
 import { realClock } from "../../base/time/real-clock.js";
 import type { Node, StopOptions } from "./node.js";
@@ -23,16 +24,14 @@ export interface StopOnSignalsOptions extends Omit<StopOptions, "signal"> {
 }
 
 /** Of this process. */
-const signalListeners = new SharedListeners<NodeJS.Signals>(new Map(), (signal, listener) => {
-  process.once(signal, listener);
-  return () => void process.removeListener(signal, listener);
-});
+const signalListeners = new SharedListeners<NodeJS.Signals>(new Map(), onceSignal);
 
 const OPTIONS = ["signals", "before", "beforeTimeoutMs", "timeoutMs", "reason"] as const;
 
 /**
  * Stops the node or client at the first of these signals. The process then ends by itself once nothing else keeps it alive; close
- * the transport and your servers after `await node.ended`.
+ * the transport and your servers after `await node.ended`. A signal that repeats within a second is ignored; a later
+ * one ends the process at once.
  *
  * @returns a function that stops listening
  * @throws InvalidOptionError

@@ -181,8 +181,8 @@ describe("stopOnSignals", () => {
     stopOnSignals(child, { signals: ["SIGUSR2"], timeoutMs: 1_000 });
     expect(process.listenerCount("SIGUSR2")).toBe(before + 1);
     process.emit("SIGUSR2", "SIGUSR2");
-    expect(process.listenerCount("SIGUSR2")).toBe(before);
     expect(await world.settle(child.ended, 1_000)).toBe("stopped");
+    await expect.poll(() => process.listenerCount("SIGUSR2")).toBe(before);
     expect(shop.child("a")?.link).toBe("left");
   });
 

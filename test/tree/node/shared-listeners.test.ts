@@ -91,7 +91,7 @@ describe("the process", () => {
     for (const node of nodes) stopOnSignals(node, { signals: ["SIGUSR2"] });
     expect(process.listenerCount("SIGUSR2")).toBe(before + 1);
     process.emit("SIGUSR2", "SIGUSR2");
-    expect(process.listenerCount("SIGUSR2")).toBe(before);
     expect(new Set(await world.settle(Promise.all(nodes.map(({ ended }) => ended))))).toEqual(new Set(["stopped"]));
+    await expect.poll(() => process.listenerCount("SIGUSR2")).toBe(before);
   });
 });
