@@ -4,6 +4,7 @@
  */
 import { formatEpoch } from "../../../../machines/node/epoch.js";
 import type { LinkState } from "../../../../machines/node/link.js";
+import { isFailure } from "../../../../machines/supervision/supervised-child.js";
 import type {
   FailureDirective,
   SupervisedExit,
@@ -279,8 +280,11 @@ export class OwnedChildren {
     const epoch = formatEpoch(link?.epoch ?? []);
     const event: SupervisionEvent = { atMs: core.now(), epoch, ...decision };
     const fields = { event: `supervision.${decision.decision}`, path: core.path, ...event };
-    const text = `child ${decision.id} ${decision.decision}${decision.reason === "" ? "" : `: ${decision.reason}`}`;
-    if (LOUD.has(decision.decision)) core.log.warn(fields, text);
+    const { exit, reason } = decision;
+    const isLeftDown = decision.decision === "finished" && exit !== null && isFailure({ kind: exit, reason });
+    const outcome = isLeftDown ? "failed and is not restarted" : decision.decision;
+    const text = `child ${decision.id} ${outcome}${reason === "" ? "" : `: ${reason}`}`;
+    if (isLeftDown || LOUD.has(decision.decision)) core.log.warn(fields, text);
     else core.log.info(fields, text);
     if (link !== undefined && decision.exit !== null) link.endedWhy = decision.reason;
     this.#port.decided(link, decision);
