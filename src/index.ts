@@ -83,6 +83,7 @@ export {
 export { stopOnSignals } from "./tree/node/signals.js";
 export { watchNode } from "./tree/watch/watch.js";
 export { childProcess } from "./tree/supervision/child-process.js";
+export { executable } from "./tree/node/executable.js";
 export { inProcess } from "./tree/supervision/in-process.js";
 export { runChild } from "./tree/supervision/run-child.js";
 export { workerThread } from "./tree/supervision/worker-thread.js";
@@ -185,6 +186,8 @@ export type { NodeWatch, WatchNodeOptions, WatchOptions } from "./tree/watch/wat
 export type { NodeEnd } from "./tree/watch/watched-node.js";
 export type { Meta } from "./tree/protocol/messages.js";
 export type { ChildProcessOptions } from "./tree/supervision/child-process.js";
+export type { ExecutableOptions } from "./tree/node/executable.js";
+export type { ExecutableReady } from "./tree/supervision/program-readiness.js";
 export type { ChildContext, RunChildOptions } from "./tree/supervision/run-child.js";
 export type { WorkerLimits, WorkerThreadOptions } from "./tree/supervision/worker-thread.js";
 export type { NodeFactory, StartableNode } from "./tree/supervision/in-process.js";

@@ -136,7 +136,9 @@ export function causeOf(child: SupervisedChild, exit: SupervisedExit): Supervise
   if (ending === null || exit.kind === "dependencyDown") return exit;
   // A farewell does not say who wanted the end, and a child that took leave in order may still crash.
   if (!isFailure(ending) && !killed) return exit;
-  const isCrash = exit.kind === "failed" && !killed && ending.kind !== "dependencyDown";
+  // The kill came too late for a child that exits with the failure that it has announced.
+  const isOwnExit = !killed || exit.reason === ending.reason;
+  const isCrash = exit.kind === "failed" && isOwnExit && ending.kind !== "dependencyDown";
   return isCrash ? exit : ending;
 }
 

@@ -42,7 +42,7 @@ export const SLOW = [
   "test/tree/pools/simulation/simulation.test.ts",
   "test/tree/protocol/payload.test.ts",
   "test/tree/supervision/{random-lives,scale,separate-children,separate-exits,separate-load-errors}.test.ts",
-  "test/tree/supervision/separate-processes.test.ts",
+  "test/tree/supervision/{executable,orphans,repeated-signals,separate-processes}.test.ts",
   "test/web/gateway/{current-pages,frameworks}.test.ts",
   "test/workflows/features/saga-simulation.test.ts",
   "test/workflows/{places,store}.test.ts",

@@ -5,6 +5,7 @@ import { withCrashReporter } from "./crash-reporter.js";
 import { cloneable, environment, known, optionsOf, strings } from "./program-options.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
+import { HAS_GROUPS, ProcessGroup } from "./process-group.js";
 import { programUrl } from "./program-url.js";
 import { type RawExit, type SeparateChild, startSeparate } from "./separate-child.js";
 import { processMark } from "./starter-mark.js";
@@ -32,7 +33,7 @@ type StdioStream = "inherit" | "ignore" | number;
 
 /**
  * Starts children as forked processes that run the module at `url`, which calls `runChild`. Over NATS, give each a
- * connection of its own there.
+ * connection of its own there. The processes that a child spawns end with it.
  *
  * @throws InvalidOptionError
  */
@@ -47,7 +48,7 @@ export function childProcess(url: URL | string, options: ChildProcessOptions = {
   environment("env", env);
   const given = {
     serialization: "advanced",
-    detached: outlivesParent,
+    detached: HAS_GROUPS || outlivesParent,
     stdio: toStdio(options.stdio ?? (outlivesParent ? "ignore" : "inherit")),
   } as const;
   const nodeOptions = execArgv === undefined ? undefined : strings("execArgv", execArgv);
@@ -58,7 +59,7 @@ export function childProcess(url: URL | string, options: ChildProcessOptions = {
       const variables = { ...environment("env", env), ...processMark() };
       const flags = withCrashReporter(program, nodeOptions ?? inheritedOptions(), variables);
       const child = fork(program, argv, { ...given, execArgv: flags, env: variables });
-      return startSeparate(asSeparate(child), context, { program, data, outlivesParent });
+      return startSeparate(asSeparate(child, outlivesParent), context, { program, data, outlivesParent });
     },
   };
 }
@@ -107,9 +108,10 @@ function goneOf(child: ChildProcess): Promise<RawExit> {
   });
 }
 
-function asSeparate(child: ChildProcess): SeparateChild {
+function asSeparate(child: ChildProcess, outlivesParent: boolean): SeparateChild {
+  const group = new ProcessGroup(child, outlivesParent ? null : "wait");
   return {
-    gone: goneOf(child),
+    gone: Promise.all([goneOf(child), group.gone]).then(([exit]) => exit),
     post: (message) => {
       // Without a callback a failed send would be an uncaught error.
       if (child.connected) child.send(message as object, () => {});
@@ -118,7 +120,7 @@ function asSeparate(child: ChildProcess): SeparateChild {
       child.on("message", listener);
       return () => void child.off("message", listener);
     },
-    kill: () => void child.kill("SIGKILL"),
+    kill: () => group.kill(),
     release: () => {
       child.unref();
       if (child.connected) child.disconnect();

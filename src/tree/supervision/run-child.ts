@@ -13,8 +13,10 @@ import type { Clock, Random } from "../../base/time/clock.js";
 import type { Transport } from "../transport/transport.js";
 import { InvalidOptionError, WrongStateError } from "../../base/errors.js";
 import { codeOf, propertyOf, textOf, toError, withCode } from "../../base/mishaps.js";
+import { onceSignal } from "../../base/repeated-signals.js";
 import { encodePayload } from "../protocol/payload.js";
 import { known, optionsOf } from "./program-options.js";
+import { watchOwnGroup } from "./process-group.js";
 import { tellBootsTo } from "./boots.js";
 import { hasStarterMark } from "./starter-mark.js";
 import { asToChild, EXIT_DEPENDENCY_DOWN, fromChild, type StartOrder } from "./child-channel.js";
@@ -157,7 +159,7 @@ function hello(channel: ParentChannel): Promise<StartOrder> {
 /** Whose parent is gone before it said what is to run has nothing to run, whatever else the program has open. */
 function exitWhenForsaken(): () => void {
   process.once("disconnect", giveUp);
-  // Ctrl-C reaches the whole group: the parent shuts its children down in order.
+  // On Windows, Ctrl-C reaches every process of the console: the parent shuts its children down in order.
   process.on("SIGINT", () => {}); // RC3
   if (!process.connected) giveUp();
   return () => void process.off("disconnect", giveUp);
@@ -236,7 +238,8 @@ function watchProcess({ channel, transport, life, order }: Watched): () => void 
     life.shutDown(ORPHAN_TIMEOUT_MS, "the parent's process is gone");
   };
   process.once("disconnect", orphaned); // RC2
-  process.once("SIGTERM", () => {
+  if (order.outlivesParent) watchOwnGroup();
+  onceSignal("SIGTERM", () => {
     exitWithin(TERMINATION_EXIT_MS, life);
     life.stop(TERMINATION_TIMEOUT_MS, "SIGTERM");
   });

@@ -98,7 +98,6 @@ test("a child that outlives its parent goes on, in a process group of its own", 
   const usual = await runParent();
   await Promise.all([lasting.ready, usual.ready]);
   expect(() => process.kill(-lasting.pid, 0)).not.toThrow();
-  expect(() => process.kill(-usual.pid, 0)).toThrow("ESRCH");
   await Promise.all([kill(lasting.parent), kill(usual.parent)]);
   await expect.poll(() => isAlive(usual.pid)).toBe(false);
   expect(isAlive(lasting.pid)).toBe(true);

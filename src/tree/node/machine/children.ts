@@ -63,7 +63,7 @@ export function withStarter(
 }
 
 /** Such a child has no options of its own, so it is observed and timed like its parent. */
-function inherited({ core }: NodeRuntime): Omit<AllNodeOptions, "path"> {
+export function inherited({ core }: NodeRuntime): Omit<AllNodeOptions, "path"> {
   const { transport, clock, random, treeId, version, heartbeat, failureDetector, commandTimeoutMs } = core.options;
   const { logger, telemetry, inspect, revealPayloads } = core.options;
   return {

@@ -1,0 +1,139 @@
+/**
+ * Supervises a program that knows nothing of this library. Once the program is ready, a node without handlers holds its
+ * path in the supervisor's process, so the tree treats it like any other child. Each of the two ends with the other.
+ */
+import { fileURLToPath } from "node:url";
+import { InvalidOptionError } from "../../base/errors.js";
+import { withCode } from "../../base/mishaps.js";
+import { codeOfStart, exitOfEnd, gaveWay } from "../supervision/exit.js";
+import { environment, known, optionsOf, strings } from "../supervision/program-options.js";
+import { type ExecutableReady, type Readiness, resolveReadiness } from "../supervision/program-readiness.js";
+import { Program } from "../supervision/program.js";
+import type { ChildExit, StartContext, StartedChild, Starter } from "../supervision/starter.js";
+import { createNode } from "./create-node.js";
+import { inherited } from "./machine/children.js";
+import type { Node } from "./node.js";
+import type { InnerStarter } from "./runtime.js";
+
+export interface ExecutableOptions {
+  /** Added to this process's environment. @default {} */
+  readonly env?: Readonly<Record<string, string>>;
+  /** The program's working directory. @default this process's */
+  readonly cwd?: string | URL;
+  /** When the program is ready. It must be so within the child's `startTimeoutMs`. @default once it is spawned */
+  readonly ready?: ExecutableReady;
+}
+
+/** The options that the node takes from its parent. */
+type SharedOptions = Partial<ReturnType<typeof inherited>>;
+
+/** How long the node may take to tell its parent of its start or its end, in milliseconds. */
+const REPORT_MS = 250;
+
+/**
+ * Starts any program as a supervised child, without a shell. Its output is copied to this process's. A stop sends
+ * SIGTERM, and SIGKILL after the child's `shutdown`. The processes that the program spawns end with it.
+ *
+ * @throws InvalidOptionError
+ *
+ * @example
+ * ```ts
+ * const pdf = { id: "pdf", start: executable("python3", ["server.py"], { ready: { port: 8001 } }) };
+ * ```
+ */
+export function executable(command: string, args: readonly string[] = [], options: ExecutableOptions = {}): Starter {
+  if (typeof command !== "string" || command === "") {
+    throw new InvalidOptionError("command", command, "the name or path of a program");
+  }
+  known(optionsOf("executable", options), ["env", "cwd", "ready"]);
+  const { env = {} } = options;
+  environment("env", env);
+  const given = { file: command, args: strings("args", args), cwd: resolveCwd(options.cwd) };
+  const readiness = resolveReadiness(options.ready);
+  const starterWith = (shared: SharedOptions): Starter => ({
+    start: async (context) => {
+      await readiness.prepare?.(context.signal);
+      context.signal.throwIfAborted();
+      const program = await Program.spawn({ ...given, env: environment("env", env) });
+      try {
+        await untilReady(command, program, readiness, context.signal);
+        return bind(program, await startNode(context, shared));
+      } catch (error) {
+        program.kill();
+        await program.exited;
+        throw error;
+      }
+    },
+  });
+  const starter: InnerStarter = {
+    ...starterWith({}),
+    within: (parent) => {
+      // The supervisor logs all that there is to say about the program.
+      const { logger: _logger, ...shared } = inherited(parent);
+      return starterWith(shared);
+    },
+  };
+  return starter;
+}
+
+function resolveCwd(cwd: string | URL | undefined): string | undefined {
+  if (cwd === undefined || (typeof cwd === "string" && cwd !== "")) return cwd;
+  if (cwd instanceof URL && cwd.protocol === "file:") return fileURLToPath(cwd);
+  throw new InvalidOptionError("cwd", cwd, "a path or a file URL");
+}
+
+/** Rejects if the program exits first, or the start is aborted. */
+function untilReady(command: string, program: Program, readiness: Readiness, signal: AbortSignal): Promise<void> {
+  const over = new AbortController();
+  return new Promise<void>((resolve, reject) => {
+    let obstacle = "";
+    const abort = (): void => {
+      reject(withCode(new Error(program.withStderr(`${command} was not ready (${obstacle})`)), "START_ABORTED"));
+    };
+    signal.addEventListener("abort", abort, { signal: over.signal });
+    readiness.wait(program, over.signal, (latest) => (obstacle = latest)).then(resolve, reject);
+    void program.exited.then((exit) => reject(toStartError(command, exit)));
+    if (signal.aborted) abort();
+  }).finally(() => over.abort());
+}
+
+function toStartError(command: string, { kind, reason, code = "0", details }: ChildExit): Error {
+  const error = new Error(`${command} ended before it was ready: ${reason}`);
+  return Object.assign(error, { code: codeOfStart(kind === "dependencyDown", code), details });
+}
+
+async function startNode(context: StartContext, shared: SharedOptions): Promise<Node> {
+  const { path, transport, clock, random, booted } = context;
+  const rules = { acceptJoining: false, onFailed: "end", shutdownTimeoutMs: REPORT_MS } as const;
+  const node = createNode({ ...shared, path, transport, clock, random, ...rules });
+  booted([node.boot]);
+  await node.start();
+  return node;
+}
+
+function bind(program: Program, node: Node): StartedChild {
+  let nodeExit: ChildExit | null = null;
+  const nodeEnded = node.ended.then((reason) => {
+    nodeExit = exitOfEnd(reason, { failure: null });
+    // After any other end of the node, the supervisor's deadline applies.
+    return gaveWay(nodeExit) ? program.kill() : program.stop();
+  });
+  const exited = program.exited.then(async (exit) => {
+    // The node ended first, and the program only followed it.
+    if (nodeExit !== null) return exit.kind === "shutdown" || gaveWay(nodeExit) ? nodeExit : exit;
+    await endNode(node, exit);
+    await nodeEnded;
+    return exit;
+  });
+  return { exited, stop: () => program.stop(), kill: () => program.kill() };
+}
+
+/** Ends the node as the program has ended, so that watchers of its path learn the cause. */
+async function endNode(node: Node, { kind, reason, code = "0", details }: ChildExit): Promise<void> {
+  if (kind === "shutdown") return node.shutdownTree({ reason });
+  // A short program may exit before the parent has heard that it was ready.
+  await node.until("SYNCHRONIZED", { timeoutMs: REPORT_MS }).catch(() => {});
+  if (kind !== "normal") node.fail(reason, { dependencyDown: kind === "dependencyDown", code, details });
+  // A node that has not reached its parent yet cannot fail.
+  if (node.state !== "FAILED") await node.stop({ reason });
+}
