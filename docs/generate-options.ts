@@ -34,13 +34,13 @@ interface Topic {
 /** Types that the options of several topics include. */
 const SHARED: Topic = {
   title: "Shared options",
-  files: /^src\/(async|postgres)\//,
+  files: /^src\/base\//,
   explained: "RetryPolicy",
   linked: "DatabaseOptions WaitOptions HostWaitOptions StopOptions",
 };
 
 const TOPICS: readonly Topic[] = [
-  { title: "Applications", files: /^src\/(app\/|node\/signals)/, explained: "AppOptions AppParts" },
+  { title: "Applications", files: /^src\/(app\/|tree\/node\/signals)/, explained: "AppOptions AppParts" },
   {
     title: "Durable actors",
     files: /^src\/actors\//,
@@ -62,14 +62,14 @@ const TOPICS: readonly Topic[] = [
   { title: "Schedules", files: /\/schedules\//, explained: "ScheduleOptions SchedulePolicies" },
   {
     title: "Gateway and browser",
-    files: /^src\/(gateway|browser)\//,
+    files: /^src\/web\//,
     explained: "ActorGatewayOptions ExposeOptions",
     linked: "ActorClientOptions",
   },
   SHARED,
   {
     title: "Dashboard and telemetry",
-    files: /^src\/(dashboard|telemetry)\//,
+    files: /^src\/operations\//,
     linked: "DashboardOptions InspectorOptions MetricsOptions",
   },
   { title: "Testing", files: /^src\/testing\//, linked: "TestAppOptions ActorTestOptions ShakeOptions" },
@@ -81,10 +81,10 @@ const TOPICS: readonly Topic[] = [
   { title: "Workstreams", files: /\/workstreams\// },
   {
     title: "Coordination",
-    files: /\/(services|barriers|elections|locks|store)\//,
+    files: /\/(coordination|root|barriers|elections|locks|store)\//,
     linked: "HostingOptions StoreOptions GuardTableOptions",
   },
-  { title: "Transports", files: /^src\/transport\//, linked: "PostgresTransportOptions" },
+  { title: "Transports", files: /^src\/tree\/transport\//, linked: "PostgresTransportOptions" },
   {
     title: "Logs and backups",
     files: /\/(log|raft)\//,

@@ -132,7 +132,7 @@ afterAll(async () => {
 describe("the tarball", () => {
   it("holds the built code, the docs and the examples, and nothing else", () => {
     const code = /^dist\/(?:dashboard\/|(?:src|machines)\/.*\.(?:js|js\.map|d\.ts)$)|^examples\/|^package\.json$/;
-    const texts = /^(?:docs\/.*\.(?:md|svg|png|schema\.json)|test\/scenarios\/.*\.txt|[A-Z]+\.md|LICENSE)$/;
+    const texts = /^(?:docs\/.*\.(?:md|svg|png|schema\.json)|test\/tree\/scenarios\/.*\.txt|[A-Z]+\.md|LICENSE)$/;
     const strangers = packed.filter((path) => !code.test(path) && !texts.test(path));
     expect(strangers).toEqual([]);
     expect(packed).toEqual(expect.arrayContaining(["LICENSE", "README.md", "CHANGELOG.md", "dist/src/index.d.ts"]));
