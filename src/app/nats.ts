@@ -1,5 +1,5 @@
 /** Connects an application to NATS. */
-import { codeOf, propertyOf } from "../base/mishaps.js";
+import { isUnreachable } from "../tree/transport/first-connection.js";
 import type { Transport } from "../tree/transport/transport.js";
 import type { Closers } from "./closers.js";
 import type { ResolvedAppOptions } from "./options.js";
@@ -11,11 +11,8 @@ export async function openNats(options: ResolvedAppOptions, closers: Closers, si
   const { connectNats } = await import("../tree/transport/connect-nats.js");
   const onError = transportErrorLogger(options);
   const given = typeof nats === "string" ? { servers: nats } : nats;
-  const connect = async (): Promise<Transport> => closers.add(await connectNats({ onError, ...given, tree: name }));
+  // An application always waits, within the limits of its start.
+  const settings = { onError, ...given, tree: name, waitOnFirstConnect: false };
+  const connect = async (): Promise<Transport> => closers.add(await connectNats(settings));
   return untilReachable(connect, isUnreachable, options, signal);
-}
-
-function isUnreachable(error: unknown): boolean {
-  const cause = propertyOf(propertyOf(error, "cause"), "name");
-  return codeOf(error) === "TRANSPORT_UNAVAILABLE" && (cause === "ConnectionError" || cause === "TimeoutError");
 }

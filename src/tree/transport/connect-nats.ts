@@ -2,8 +2,10 @@
 import { type Authenticator, connect, type NodeConnectionOptions } from "@nats-io/transport-node";
 import { InvalidOptionError, TransportUnavailableError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
+import { abortSignal, flag } from "../../base/option-checks.js";
 import { assertPath } from "../protocol/path.js";
-import { NatsTransport, type NatsTransportSettings, resolveNatsSettings } from "./nats.js";
+import { connectFirst } from "./first-connection.js";
+import { NatsTransport, type NatsTransportSettings, type ResolvedNatsSettings, resolveNatsSettings } from "./nats.js";
 import { parseServers } from "./server-list.js";
 import type { Transport } from "./transport.js";
 
@@ -30,6 +32,13 @@ export interface NatsOptions extends NatsTransportSettings {
   readonly inboxPrefix?: string;
   /** Limit for one attempt to connect, milliseconds. @default 5_000 */
   readonly connectTimeoutMs?: number;
+  /**
+   * While no server can be reached, tries again instead of rejecting. It says so through `onError` or a process warning, at once
+   * and then every minute. Rejected credentials and TLS errors still reject. @default false
+   */
+  readonly waitOnFirstConnect?: boolean;
+  /** Ends the wait for the first connection: `connectNats` rejects with the signal's reason. It has no effect afterwards. */
+  readonly signal?: AbortSignal;
 }
 
 /**
@@ -50,18 +59,32 @@ const SUPERVISION_SETTINGS = {
 
 /**
  * Connects to NATS and returns a transport that owns the connection: it reconnects for ever, and `close()` closes it.
- * Addresses that cannot be reached at this first attempt are forgotten unless the cluster announces them.
+ * One of the servers must accept the first connection, unless `waitOnFirstConnect` is set.
  *
  * @throws InvalidOptionError, InvalidPathError, TransportUnavailableError
  */
 export async function connectNats(options: NatsOptions): Promise<Transport> {
   const settings = resolveNatsSettings(options);
   const connectionOptions = toConnectionOptions(options);
+  const { signal } = options;
+  if (signal !== undefined) abortSignal("signal", signal);
+  return connectFirst(() => connectOnce(connectionOptions, settings, options.authenticator), {
+    waits: flag("waitOnFirstConnect", options.waitOnFirstConnect ?? false),
+    signal,
+    onWaiting: options.onError ?? ((error) => process.emitWarning(error)),
+  });
+}
+
+async function connectOnce(
+  connectionOptions: NodeConnectionOptions,
+  settings: ResolvedNatsSettings,
+  authenticator: NatsOptions["authenticator"],
+): Promise<Transport> {
   try {
     const connection = await connect(connectionOptions);
     return new NatsTransport(connection, settings, () => connection.close());
   } catch (cause) {
-    noteExpiry(cause, options.authenticator);
+    noteExpiry(cause, authenticator);
     throw new TransportUnavailableError([connectionOptions.servers].flat().join(", "), cause);
   }
 }

@@ -1,0 +1,78 @@
+/**
+ * Waits for the first connection to NATS. The client's own `waitOnFirstConnect` is not used: it cannot be aborted, reports
+ * nothing, and also waits for ever when the credentials are wrong.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { withDeadline } from "../../base/async/deadline.js";
+import { callUser, codeOf, propertyOf, surface, textOf, toError } from "../../base/mishaps.js";
+import { realClock } from "../../base/time/real-clock.js";
+import type { Transport } from "./transport.js";
+
+export interface FirstConnectionOptions {
+  /** Whether to try again while no server can be reached. */
+  readonly waits: boolean;
+  readonly signal: AbortSignal | undefined;
+  readonly onWaiting: (error: Error) => void;
+}
+
+/** The pause between attempts is one to two times this. */
+const RETRY_MS = 250;
+const REPORT_INTERVAL_MS = 60_000;
+
+/** The client passes these on from the socket or the resolver. A service's name may not resolve until it runs. */
+const NETWORK_CODES: ReadonlySet<unknown> = new Set([
+  "EADDRNOTAVAIL",
+  "EAI_AGAIN",
+  "ECONNREFUSED",
+  "ECONNRESET",
+  "EHOSTUNREACH",
+  "ENETUNREACH",
+  "ENOTFOUND",
+  "EPIPE",
+  "ETIMEDOUT",
+]);
+
+/** Calls `connect` until it succeeds, fails for a reason that waiting does not mend, or the signal aborts. */
+export function connectFirst(connect: () => Promise<Transport>, options: FirstConnectionOptions): Promise<Transport> {
+  const { signal } = options;
+  if (signal === undefined) return keepTrying(connect, options);
+  if (signal.aborted) return Promise.reject(signal.reason as Error);
+  const connecting = keepTrying(connect, options);
+  const wait = { clock: realClock, what: "the first connection" };
+  return withDeadline({ signal }, wait, () => connecting).catch((error: unknown) => {
+    // An attempt that is under way cannot be cancelled, and may still succeed.
+    connecting.then((transport) => transport.close()).catch(() => {});
+    throw error;
+  });
+}
+
+async function keepTrying(connect: () => Promise<Transport>, options: FirstConnectionOptions): Promise<Transport> {
+  const { waits, signal, onWaiting } = options;
+  let reportAtMs = -Infinity;
+  for (;;) {
+    try {
+      return await connect();
+    } catch (error) {
+      if (!waits || signal?.aborted === true || !isUnreachable(error)) throw error;
+      if (realClock.now() >= reportAtMs) {
+        reportAtMs = realClock.now() + REPORT_INTERVAL_MS;
+        reportWaiting(toError(error), onWaiting);
+      }
+    }
+    await sleep(RETRY_MS * (1 + Math.random()), undefined, { signal });
+  }
+}
+
+function reportWaiting(error: Error, onWaiting: (error: Error) => void): void {
+  error.message = `waiting for the first connection: ${error.message}`;
+  callUser(onWaiting, error, (thrown) => surface(thrown, "onError of a NATS transport failed"));
+}
+
+/** Whether `connectNats` failed because no server answered, and not because one rejected the connection. */
+export function isUnreachable(error: unknown): boolean {
+  if (codeOf(error) !== "TRANSPORT_UNAVAILABLE") return false;
+  const cause = propertyOf(error, "cause");
+  if (/certificate|SSL|'tls'/.test(textOf(cause))) return false;
+  const name = propertyOf(cause, "name");
+  return name === "ConnectionError" || name === "TimeoutError" || NETWORK_CODES.has(codeOf(cause));
+}
