@@ -16,7 +16,7 @@ export interface Fault {
 }
 
 export interface FaultSchedule {
-  readonly network: Required<NetworkFaults>;
+  readonly network: Required<Omit<NetworkFaults, "falseHint" | "missedHint">>;
   readonly faults: readonly Fault[];
 }
 

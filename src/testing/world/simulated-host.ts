@@ -2,6 +2,7 @@
 import { PayloadTooLargeError, TransportClosedError } from "../../base/errors.js";
 import type { Clock, Random, Timer } from "../../base/time/clock.js";
 import { Outbox } from "../../tree/transport/outbox.js";
+import { patternsOf } from "../../tree/transport/subscriptions.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "../../tree/transport/transport.js";
 import type { SimulatedClock } from "./simulated-clock.js";
 
@@ -14,7 +15,7 @@ export interface HostOptions {
   readonly wallSkewMs: number;
   /** How fast its clock runs: 1.01 is one percent fast. */
   readonly clockRate: number;
-  readonly send: (subject: string, payload: Uint8Array) => void;
+  readonly send: (subject: string, payload: Uint8Array, hintSubject?: string) => void;
   /** The host begins or ceases to listen to a subject. */
   readonly listens: (subject: string, isListening: boolean) => void;
 }
@@ -38,6 +39,7 @@ export class SimulatedHost {
   readonly #options: HostOptions;
   readonly #listeners = new Map<string, Set<MessageListener>>();
   readonly #connectionListeners = new Set<(connected: boolean) => void>();
+  readonly #hintListeners = new Set<(hintSubject: string) => void>();
   readonly #timers = new Set<Timer>();
   readonly #outbox = new Outbox({ messagesMax: OUTBOX_MAX, bytesMax: Infinity });
   /** Timers that came due while paused, in order. */
@@ -142,6 +144,14 @@ export class SimulatedHost {
     return true;
   }
 
+  /** Tells this process that nobody listened to one of its messages. As on NATS, it needs a subscription that matches. */
+  hint(hintSubject: string): void {
+    if (!this.isReachable || !patternsOf(hintSubject).some((pattern) => this.#listeners.has(pattern))) return;
+    this.#act(this.#heldInput, () => {
+      for (const listener of this.#hintListeners) listener(hintSubject);
+    });
+  }
+
   #spring(direction: Trap["direction"]): void {
     for (const trap of this.#traps) {
       if (trap.direction !== direction || --trap.left > 0) continue;
@@ -154,6 +164,7 @@ export class SimulatedHost {
     for (const subject of this.#listeners.keys()) this.#options.listens(subject, false);
     this.#listeners.clear();
     this.#connectionListeners.clear();
+    this.#hintListeners.clear();
   }
 
   /** Acts now, or when the process continues. */
@@ -222,6 +233,10 @@ export class SimulatedHost {
         this.#connectionListeners.add(listener);
         return { unsubscribe: () => void this.#connectionListeners.delete(listener) };
       },
+      onNoListener: (listener) => {
+        this.#hintListeners.add(listener);
+        return { unsubscribe: () => void this.#hintListeners.delete(listener) };
+      },
       close: async () => {
         this.#isClosed = true;
         this.#forgetListeners();
@@ -229,13 +244,13 @@ export class SimulatedHost {
     };
   }
 
-  #publish(subject: string, payload: Uint8Array, { ttlMs = 0 }: PublishOptions = {}): void {
+  #publish(subject: string, payload: Uint8Array, { ttlMs = 0, hintSubject }: PublishOptions = {}): void {
     if (this.#isClosed) throw new TransportClosedError();
     const { maxPayloadBytes, clock, send } = this.#options;
     if (payload.length > maxPayloadBytes) throw new PayloadTooLargeError(payload.length, maxPayloadBytes);
     this.#spring("sent");
     if (!this.#isAlive) return;
-    if (this.#isConnected) return send(subject, payload);
+    if (this.#isConnected) return send(subject, payload, hintSubject);
     if (ttlMs <= 0) return;
     this.#outbox.add({ subject, payload: new Uint8Array(payload), expiresAtMs: clock.now() + ttlMs });
   }

@@ -3,7 +3,8 @@
  * all from one seed.
  *
  * Each host is one simulated process: its own clock view and its own transport. What happens to one does not touch the
- * others, except through messages.
+ * others, except through messages. As on NATS, a sender that asks for it gets a hint when a message has no subscriber: when
+ * the receiver is dead or disconnected, but not when it is paused or behind a cut.
  */
 import type { Clock, Random } from "../../base/time/clock.js";
 import { InvalidOptionError } from "../../base/errors.js";
@@ -23,6 +24,10 @@ export interface NetworkFaults {
   readonly maxDelayMs?: number;
   /** Whether messages may overtake each other; otherwise those of one pair of hosts keep their order. @default false */
   readonly reorder?: boolean;
+  /** Probability that a sender is told that nobody listens, although its message is on its way. @default 0 */
+  readonly falseHint?: number;
+  /** Probability that a sender is not told that nobody listens. @default 0 */
+  readonly missedHint?: number;
 }
 
 export interface NetworkOptions {
@@ -59,7 +64,15 @@ interface Message {
   readonly payload: Uint8Array;
 }
 
-const NO_FAULTS: Required<NetworkFaults> = { drop: 0, duplicate: 0, minDelayMs: 1, maxDelayMs: 5, reorder: false };
+const NO_FAULTS: Required<NetworkFaults> = {
+  drop: 0,
+  duplicate: 0,
+  minDelayMs: 1,
+  maxDelayMs: 5,
+  reorder: false,
+  falseHint: 0,
+  missedHint: 0,
+};
 
 export class SimulatedNetwork {
   readonly stats: NetworkStats = { sent: 0, delivered: 0, dropped: 0, duplicated: 0 };
@@ -102,7 +115,7 @@ export class SimulatedNetwork {
       maxPayloadBytes,
       wallSkewMs,
       clockRate,
-      send: (subject, payload) => this.#send(host, subject, payload),
+      send: (subject, payload, hintSubject) => this.#send(host, subject, payload, hintSubject),
       listens: (subject, isListening) => this.#listens(host, subject, isListening),
     });
     return host;
@@ -134,13 +147,29 @@ export class SimulatedNetwork {
     this.#cuts.clear();
   }
 
-  #send(from: SimulatedHost, subject: string, payload: Uint8Array): void {
+  #send(from: SimulatedHost, subject: string, payload: Uint8Array, hintSubject: string | undefined): void {
     this.stats.sent++;
+    let hasListener = false;
     for (const pattern of this.#tails > 0 ? patternsOf(subject) : nearPatternsOf(subject)) {
       for (const to of this.#listening.get(pattern) ?? []) {
-        if (to.isReachable) this.#carry(from, to, { pattern, subject, payload });
+        if (!to.isReachable) continue;
+        hasListener = true;
+        this.#carry(from, to, { pattern, subject, payload });
       }
     }
+    if (hintSubject !== undefined && this.#givesHint(hasListener)) this.#hintLater(from, hintSubject);
+  }
+
+  #givesHint(hasListener: boolean): boolean {
+    const { random } = this.#options;
+    const { falseHint, missedHint } = this.#faults;
+    return hasListener ? falseHint > 0 && random() < falseHint : random() >= missedHint;
+  }
+
+  #hintLater(host: SimulatedHost, hintSubject: string): void {
+    const { clock, random } = this.#options;
+    const { minDelayMs, maxDelayMs } = this.#faults;
+    clock.setTimeout(() => host.hint(hintSubject), minDelayMs + random() * (maxDelayMs - minDelayMs));
   }
 
   #listens(host: SimulatedHost, subject: string, isListening: boolean): void {
@@ -193,7 +222,7 @@ function pair(from: string, to: string): string {
 
 function resolveFaults(faults: NetworkFaults): Required<NetworkFaults> {
   const resolved = { ...NO_FAULTS, ...faults };
-  for (const name of ["drop", "duplicate"] as const) {
+  for (const name of ["drop", "duplicate", "falseHint", "missedHint"] as const) {
     const value = resolved[name];
     if (!(value >= 0 && value <= 1)) throw new InvalidOptionError(`faults.${name}`, value, "a probability from 0 to 1");
   }

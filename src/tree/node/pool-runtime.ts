@@ -5,6 +5,7 @@
  * PN2. Its members outlive it, unless its parent shuts the tree down.
  */
 import { type ChildCounts, NO_CHILDREN } from "../../../machines/node/thresholds.js";
+import type { Subscription } from "../transport/transport.js";
 import type { ChildLink } from "./children/child-link.js";
 import { DirectPool } from "./direct/direct-pool.js";
 import type { TicketIssuer } from "./direct/tickets.js";
@@ -23,6 +24,7 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
   readonly #direct: DirectPool | null;
   readonly #parent: NodeRuntime;
   readonly #members: Members;
+  readonly #hints: Subscription | undefined;
   /** Members that were held at the last review. */
   readonly #held = new WeakSet<ChildLink>();
   #isReviewDue = false;
@@ -34,6 +36,7 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
     this.pool = pool;
     this.#parent = parent;
     this.#members = new Members(this, pool.options);
+    this.#hints = this.core.options.transport.onNoListener?.((subject) => this.#members.noListener(subject));
     this.ticketKey = issuer?.key;
     this.#direct = issuer === null ? null : new DirectPool(this.#members, issuer, pool.options);
     pool.members = this.#members;
@@ -83,6 +86,7 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
   }
 
   #withdraw(): void {
+    this.#hints?.unsubscribe();
     this.#direct?.close();
     if (this.pool.members !== this.#members) return;
     this.pool.members = null;

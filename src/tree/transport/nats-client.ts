@@ -3,9 +3,23 @@
  * no such member: then what its comment says takes as long as the client takes.
  */
 
+interface PooledServer {
+  /** Host and port. */
+  readonly listen: string;
+  /** The cluster has announced it. The client forgets such a server when the announcements end. */
+  gossiped: boolean;
+}
+
+/** The servers that the client dials in turn. */
+interface ServerPool {
+  /** Returns the client's own array. */
+  getServers?(): PooledServer[];
+}
+
 interface ClientInternals {
-  readonly options?: { readonly ignoreAuthErrorAbort?: boolean };
+  readonly options?: { readonly ignoreAuthErrorAbort?: boolean; readonly servers?: string | readonly string[] };
   readonly protocol?: {
+    readonly servers?: ServerPool;
     /** There while a handshake is under way. */
     readonly connectError?: (error: Error) => void;
     readonly lastError?: Error;
@@ -30,6 +44,21 @@ export function endDeadHandshake(connection: object): void {
   const { protocol } = connection as ClientInternals;
   // A next attempt may have begun already, on a socket that lives.
   if (protocol?.transport?.isClosed === true) protocol.connectError?.(new Error("the server closed the connection"));
+}
+
+/** Puts back the listed servers that were down at the first connection: the client drops those, and never dials them again. */
+export function restoreListedServers(connection: object): void {
+  const { options, protocol } = connection as ClientInternals;
+  const pool = protocol?.servers;
+  if (pool?.getServers === undefined || options?.servers === undefined) return;
+  const dialled = pool.getServers();
+  // A second pool parses the addresses as the client does.
+  const Pool = pool.constructor as new (addresses: readonly string[]) => Required<ServerPool>;
+  for (const listed of new Pool([options.servers].flat()).getServers()) {
+    const known = dialled.find(({ listen }) => listen === listed.listen);
+    if (known === undefined) dialled.push(listed);
+    else known.gossiped = false;
+  }
 }
 
 /** Sends all subscriptions of the connection again. The server ignores those that it already has. */

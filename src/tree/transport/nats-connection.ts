@@ -5,7 +5,7 @@
 export interface NatsConnectionLike {
   /** Undefined while the client is dialling. */
   readonly info?: { readonly max_payload: number } | undefined;
-  publish(subject: string, payload: Uint8Array): void;
+  publish(subject: string, payload: Uint8Array, options?: { reply?: string }): void;
   subscribe(
     subject: string,
     options: { callback: (error: Error | null, message: NatsMessageLike) => void },
@@ -24,6 +24,8 @@ export interface NatsConnectionLike {
 export interface NatsMessageLike {
   readonly subject: string;
   readonly data: Uint8Array;
+  /** `code` is the status of a message that the server itself sends. */
+  readonly headers?: { readonly code: number; get(name: string): string };
 }
 
 /** Of the union of statuses only what both clients share; version 2 has the error's code in `data`. */

@@ -9,6 +9,7 @@
  * NA5. A server that owes an answer for seconds counts as disconnected until it answers: the client itself notices after 15 s,
  *      and until then its silence would be taken for that of others.
  * NA6. No error of the server is dropped: see `ServerErrors`.
+ * NA7. The status "no responders" arrives on any one matching subscription. It goes to `onNoListener`, never to a subscriber.
  */
 import { withDeadline } from "../../base/async/deadline.js";
 import {
@@ -29,9 +30,10 @@ import {
   givesUpOnCredentials,
   lastErrorOf,
   resendSubscriptions,
+  restoreListedServers,
   stopIteration,
 } from "./nats-client.js";
-import type { NatsConnectionLike, NatsStatusLike } from "./nats-connection.js";
+import type { NatsConnectionLike, NatsMessageLike, NatsStatusLike } from "./nats-connection.js";
 import { Outbox } from "./outbox.js";
 import { isHarmless, refusalIn, Refusals, warnOfRefusal } from "./refusals.js";
 import { ServerCheck } from "./server-check.js";
@@ -56,6 +58,9 @@ const WRITE_AT_ONCE_BYTES = 8_192;
 
 /** What every NATS server allows unless told otherwise; used until the server has said its own. */
 const SERVER_DEFAULT_MAX_PAYLOAD_BYTES = 1_048_576;
+
+/** The status with which the server answers a message that has a reply subject and no subscriber. */
+const NO_RESPONDERS = 503;
 
 export interface NatsTransportSettings {
   /** Name of the tree, second token of every subject. Required: two trees on one server must not meet by accident. */
@@ -115,6 +120,7 @@ export class NatsTransport implements Transport {
   readonly #statuses: AsyncIterable<NatsStatusLike>;
   readonly #outbox: Outbox;
   readonly #connectionListeners = new ConnectionListeners();
+  readonly #hintListeners = new ConnectionListeners<string>();
   /** By subject; a subject with listeners is missing while the server refuses it. */
   readonly #serverSubscriptions = new Map<string, { unsubscribe(): void }>();
   readonly #subscriptions = new SubscriptionTable({
@@ -162,6 +168,7 @@ export class NatsTransport implements Transport {
     this.#outbox = new Outbox({ messagesMax: settings.outboxMax, bytesMax: settings.outboxMaxBytes });
     // The client forgets the server's info when it starts to dial again.
     this.#connected = connection.info !== undefined;
+    restoreListedServers(connection);
     this.#statuses = connection.status();
     void this.#followStatuses();
     void this.#followEnd();
@@ -190,7 +197,7 @@ export class NatsTransport implements Transport {
     const maxPayloadBytes = this.maxPayloadBytes;
     if (payload.length > maxPayloadBytes) throw new PayloadTooLargeError(payload.length, maxPayloadBytes);
     // Copied, because the client reads it at the end of the turn only.
-    if (this.#connected) this.#send(subject, Buffer.from(payload));
+    if (this.#connected) this.#send(subject, Buffer.from(payload), options?.hintSubject);
     else this.#keep(subject, payload, options?.ttlMs ?? 0); // NA1, T2
   }
 
@@ -205,6 +212,10 @@ export class NatsTransport implements Transport {
 
   onRejection(listener: (error: TransportRejectedError) => void): Subscription {
     return this.#serverErrors.listeners.add(listener);
+  }
+
+  onNoListener(listener: (hintSubject: string) => void): Subscription {
+    return this.#hintListeners.add(listener);
   }
 
   check(): void {
@@ -246,9 +257,9 @@ export class NatsTransport implements Transport {
     this.#outbox.add({ subject, payload: Buffer.from(payload), expiresAtMs: realClock.now() + ttlMs });
   }
 
-  #send(subject: string, payload: Uint8Array): void {
+  #send(subject: string, payload: Uint8Array, reply?: string): void {
     try {
-      this.#connection.publish(subject, payload); // NA3
+      this.#connection.publish(subject, payload, reply === undefined ? undefined : { reply }); // NA3
       // The client would write at the end of the job, with all that follows. What becomes of the connection, its statuses tell.
       if (payload.length >= WRITE_AT_ONCE_BYTES) this.#connection.flush().catch(() => {});
     } catch (error) {
@@ -267,12 +278,15 @@ export class NatsTransport implements Transport {
     }
   }
 
-  #receiver(set: ListenerSet): (error: Error | null, message: { data: Uint8Array; subject: string }) => void {
+  #receiver(set: ListenerSet): (error: Error | null, message: NatsMessageLike) => void {
     return (error, message) => {
       this.#delivered++;
       // Refused: the client has dropped it, and reports the error as a status too.
-      if (error !== null) this.#subscriptionRefused(set);
-      else set.deliver(message.data, message.subject, this.#subscriptions.stamp());
+      if (error !== null) return this.#subscriptionRefused(set);
+      const { data, subject } = message;
+      const isHint = data.length === 0 && message.headers?.code === NO_RESPONDERS; // NA7
+      if (isHint) this.#hintListeners.notify(subject);
+      else set.deliver(data, subject, this.#subscriptions.stamp());
     };
   }
 

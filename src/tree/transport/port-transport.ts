@@ -8,7 +8,7 @@
 import { PayloadTooLargeError, TransportClosedError } from "../../base/errors.js";
 import { isBytes } from "../../base/realms.js";
 import { ConnectionListeners } from "./connection-listeners.js";
-import { SubscriptionTable } from "./subscriptions.js";
+import { patternsOf, SubscriptionTable } from "./subscriptions.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "./transport.js";
 
 /** One end of a channel that carries structured clones in order. */
@@ -86,6 +86,7 @@ export class PortTransport implements Transport {
   readonly maxPayloadBytes: number;
   readonly #flow: Flow;
   readonly #connectionListeners = new ConnectionListeners();
+  readonly #hintListeners = new ConnectionListeners<string>();
   readonly #unlisten: () => void;
   readonly #subscriptions = new SubscriptionTable({
     opened: ({ subject }) => this.#flow.control("subscribe", subject),
@@ -109,10 +110,10 @@ export class PortTransport implements Transport {
     return this.#connected && !this.#closed;
   }
 
-  publish(subject: string, payload: Uint8Array, { ttlMs = 0 }: PublishOptions = {}): void {
+  publish(subject: string, payload: Uint8Array, { ttlMs = 0, hintSubject }: PublishOptions = {}): void {
     if (this.#closed) throw new TransportClosedError();
     if (payload.length > this.maxPayloadBytes) throw new PayloadTooLargeError(payload.length, this.maxPayloadBytes);
-    this.#flow.message("publish", subject, payload, ttlMs);
+    this.#flow.message("publish", subject, payload, ttlMs, hintSubject);
   }
 
   subscribe(subject: string, listener: MessageListener): Subscription {
@@ -122,6 +123,10 @@ export class PortTransport implements Transport {
 
   onConnection(listener: (connected: boolean) => void): Subscription {
     return this.#connectionListeners.add(listener);
+  }
+
+  onNoListener(listener: (hintSubject: string) => void): Subscription {
+    return this.#hintListeners.add(listener);
   }
 
   check(): void {
@@ -146,6 +151,7 @@ export class PortTransport implements Transport {
     const [, kind, first, second, third] = message;
     if (kind === "connected" && typeof first === "boolean") this.#setConnected(first);
     else if (kind === "ack") this.#flow.acknowledged(first, second);
+    else if (kind === "noListener" && typeof first === "string") this.#hintListeners.notify(first);
     else if (kind === "message") this.#deliver(first, second, third);
   }
 
@@ -172,11 +178,15 @@ export function lendTransport(port: MessagePort, transport: Transport): () => vo
     if (Object.hasOwn(LENDING, kind)) LENDING[kind]?.({ flow, transport, subscriptions }, args);
   };
   const connection = transport.onConnection((connected) => flow.control("connected", connected));
+  const hints = transport.onNoListener?.((hintSubject) => {
+    if (patternsOf(hintSubject).some((pattern) => subscriptions.has(pattern))) flow.control("noListener", hintSubject);
+  });
   const unlisten = port.listen((message) => {
     if (isPart(message)) lend(message[1], message.slice(2));
   });
   return () => {
     connection.unsubscribe();
+    hints?.unsubscribe();
     unlisten();
     for (const subscription of subscriptions.values()) subscription.unsubscribe();
     subscriptions.clear();
@@ -193,9 +203,11 @@ const LENDING: Readonly<Record<string, (loan: Loan, args: readonly unknown[]) =>
   "connected?": ({ flow, transport }) => flow.control("connected", transport.connected),
   check: ({ transport }) => transport.check?.(),
   ack: ({ flow }, [messages, bytes]) => flow.acknowledged(messages, bytes),
-  publish: ({ transport }, [subject, payload, ttlMs]) => {
+  publish: ({ transport }, [subject, payload, ttlMs, hint]) => {
     if (typeof subject !== "string" || !isBytes(payload)) return;
-    tryTo(() => transport.publish(subject, payload, { ttlMs: typeof ttlMs === "number" ? ttlMs : 0 }));
+    // White space would break the line of NATS's protocol that carries the subject.
+    const hintSubject = typeof hint === "string" && /^\S+$/.test(hint) ? hint : undefined;
+    tryTo(() => transport.publish(subject, payload, { ttlMs: typeof ttlMs === "number" ? ttlMs : 0, hintSubject }));
   },
   subscribe: ({ flow, transport, subscriptions }, [pattern]) => {
     if (typeof pattern !== "string" || subscriptions.has(pattern)) return;

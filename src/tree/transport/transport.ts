@@ -6,6 +6,7 @@
  * T3. A subject is one server subscription for each connection however many nodes listen, so that a broadcast reaches
  *     a process once.
  * T4. Listeners are never called from within `publish` or `subscribe`.
+ * T5. A hint that nobody listens may be false or missing. It is no message, and does not prove that a message was lost.
  */
 import { InvalidOptionError, type TransportRejectedError } from "../../base/errors.js";
 
@@ -52,6 +53,8 @@ export interface Transport {
   readonly rejection?: TransportRejectedError | null;
   /** Calls back when the server sends an error; for the same error again, at most once a minute. */
   onRejection?(listener: (error: TransportRejectedError) => void): Subscription;
+  /** Calls back with the `hintSubject` of a message for which the server knew no subscriber. Absent where the transport cannot tell. */
+  onNoListener?(listener: (hintSubject: string) => void): Subscription;
   /** Ends subscriptions and, where the transport opened it, the connection. Idempotent. */
   close(): Promise<void>;
 }
@@ -76,6 +79,8 @@ export type MessageListener = (payload: Uint8Array, subject: string) => void;
 export interface PublishOptions {
   /** How long the message is worth sending if the transport is disconnected, milliseconds; 0 drops it at once. @default 0 */
   readonly ttlMs?: number;
+  /** Asks for a call of `onNoListener` if nobody listens. The transport must have a subscription that matches this subject. @default none */
+  readonly hintSubject?: string | undefined;
 }
 
 export interface Subscription {

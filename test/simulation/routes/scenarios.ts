@@ -44,7 +44,8 @@ async function injectFaults(stage: Stage): Promise<void> {
   if (dice.chance(0.3)) deployment.denied.add(`${dice.pick(deployment.hops)} refund`);
   if (dice.chance(0.7)) await warmUp(stage);
   const network = { drop: dice.pick([0, 0.05, 0.15]), duplicate: 0.05, maxDelayMs: dice.pick([2, 30]) };
-  world.network.setFaults({ ...network, reorder: dice.chance(0.4) });
+  const hints = { falseHint: dice.pick([0, 0.05]), missedHint: dice.pick([0, 0.5, 1]) };
+  world.network.setFaults({ ...network, ...hints, reorder: dice.chance(0.4) });
   for (let round = 0; round < 5; round++) {
     workload.burst(6, { isCalm: false });
     await world.run(50 * dice.random());

@@ -92,6 +92,10 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   reportAtMs = 0;
   /** Called once the session ends: a shutdown waits for it. */
   onClosed: (() => void) | null = null;
+  /** Called for each frame of its session. Set by a pool that waits to hear from this member again. */
+  onHeard: (() => void) | null = null;
+  /** Set by a pool, to learn from the transport when nobody listens to this link's frames. */
+  hintSubject: string | undefined = undefined;
   /** In this session. */
   hasReported = false;
   /** The process that was last given calls. */
@@ -287,6 +291,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     const { core } = this.#port;
     if (!this.isLocal) heard(this.detector, core.now(), core.options.failureDetector);
     if (this.state === "suspect") this.apply("child.heard");
+    this.onHeard?.();
   }
 
   noteReport(report: StatusReport): void {
@@ -345,7 +350,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
 
   publish(frame: FrameLetter, ttlMs: number): boolean {
     this.#port.core.tap?.carried(this.#port.core.path, this.path, frame.messages);
-    return this.#port.core.publish(this.#outlet, frame, ttlMs);
+    return this.#port.core.publish(this.#outlet, frame, ttlMs, this.hintSubject);
   }
 
   deliver(message: Message | UnknownMessage): void {

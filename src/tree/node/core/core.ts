@@ -175,9 +175,10 @@ export class NodeCore {
    * Publishes a frame; false when the transport carries none of its size by now. A transport that its owner closed under a
    * running node ends the node; it never throws into a timer.
    */
-  publish(outlet: Outlet, frame: FrameLetter, ttlMs = 0): boolean {
+  publish(outlet: Outlet, frame: FrameLetter, ttlMs = 0, hintSubject?: string): boolean {
     try {
-      if (typeof outlet === "string") this.options.transport.publish(outlet, encodeFrame(frame), { ttlMs });
+      if (typeof outlet === "string")
+        this.options.transport.publish(outlet, encodeFrame(frame), { ttlMs, hintSubject });
       else outlet.post(frame);
       return true;
     } catch (error) {

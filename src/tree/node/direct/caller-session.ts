@@ -4,6 +4,7 @@
  * DC1. No call is sent before the member has chosen the session's id, and none is sent again in another session.
  * DC2. A call that was sent ends as not started only if the member says so: by a rejection, or by STATUS.leaving.
  * DC3. The member is probed only while it owes something. Our own stalls and outages do not count as its silence.
+ * DC4. A hint that nobody listens makes the member silent at once. It ends neither the session nor a call that was sent.
  */
 import type { OutgoingCall } from "../../calls/call-entry.js";
 import { CallTable, type CallTablePort } from "../../calls/call-table.js";
@@ -33,6 +34,8 @@ export interface CallerSessionPort {
   readonly core: NodeCore;
   readonly path: string;
   readonly outlet: Outlet;
+  /** Names this process in the transport's hints; undefined if none are wanted. */
+  readonly hintSubject: string | undefined;
   readonly isSilent: boolean;
   setSilent(isSilent: boolean): void;
   sessionEnded(session: CallerSession, end: SessionEnd): void;
@@ -128,6 +131,15 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
     this.calls.close(why); // DC1
   }
 
+  /** Takes the transport's hint that nobody listened to a frame, which may be one of another session. */
+  noListener(hintSubject: string): void {
+    if (hintSubject !== this.#port.hintSubject || this.#port.isSilent || this.#isEnded) return;
+    if (this.#checkAtMs === null) this.#watch();
+    this.#port.setSilent(true); // DC4
+    this.channel?.probe();
+    this.calls.recall(`${this.#port.path} is unreachable`);
+  }
+
   connectionChanged(connected: boolean): void {
     this.#silentSinceMs = this.#core.now(); // DC3
     if (connected) this.channel?.reconnected();
@@ -161,7 +173,7 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
 
   publish(frame: FrameLetter, ttlMs: number): boolean {
     this.#core.tap?.carried(this.#core.path, this.#port.path, frame.messages);
-    return this.#core.publish(this.#port.outlet, frame, ttlMs);
+    return this.#core.publish(this.#port.outlet, frame, ttlMs, this.#port.hintSubject);
   }
 
   transmit(call: OutgoingCall): void {

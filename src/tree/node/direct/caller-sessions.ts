@@ -22,6 +22,7 @@ export class CallerSessions {
   readonly #port: CallerSessionsPort;
   readonly #group: string;
   readonly #subscription: Subscription;
+  readonly #hints: Subscription | undefined;
   readonly #byAttempt = new Map<number, CallerSession>();
   readonly #byId = new Map<string, CallerSession>();
   /** Where to repeat that a session has ended. Other unknown sessions may belong to another process with our path. */
@@ -33,6 +34,9 @@ export class CallerSessions {
     this.#group = group;
     const subject = directAnswerSubject(core.options.transport, group, core.path, "*");
     this.#subscription = core.listen(subject, (carried) => this.#receive(carried));
+    this.#hints = core.options.transport.onNoListener?.((hintSubject) => {
+      for (const session of this.all()) session.noListener(hintSubject);
+    });
   }
 
   all(): readonly CallerSession[] {
@@ -55,6 +59,7 @@ export class CallerSessions {
   close(why: string): void {
     for (const session of this.all()) session.end("closed", why);
     this.#subscription.unsubscribe();
+    this.#hints?.unsubscribe();
   }
 
   #receive(carried: Carried): void {

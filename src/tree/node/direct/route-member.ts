@@ -3,7 +3,7 @@ import { type Choosable, hashOf } from "../../../../machines/pools/choice.js";
 import type { Sparable } from "../../../../machines/pools/sparing.js";
 import type { ListedMember } from "../../protocol/direct.js";
 import type { Ticket } from "../../protocol/messages.js";
-import { directCallSubject, SELF_ID } from "../../protocol/subjects.js";
+import { directAnswerSubject, directCallSubject, SELF_ID } from "../../protocol/subjects.js";
 import { NEVER_MS } from "../../../base/time/clock.js";
 import type { NodeCore, Outlet } from "../core/core.js";
 import type { CallerSession, CallerSessionPort, SessionEnd } from "./caller-session.js";
@@ -44,6 +44,7 @@ export class RouteMember implements Choosable, Sparable, CallerSessionPort {
   readonly hash: number;
   readonly isDirect: boolean;
   readonly outlet: Outlet;
+  readonly hintSubject: string | undefined;
   readonly #port: RouteMemberPort;
 
   constructor(port: RouteMemberPort, listed: ListedMember) {
@@ -54,6 +55,9 @@ export class RouteMember implements Choosable, Sparable, CallerSessionPort {
     this.hash = hashOf(listed.id);
     this.isDirect = listed.direct;
     this.outlet = listed.direct ? core.outlet(directCallSubject(core.options.transport, group, listed, core.path)) : "";
+    // By boot, because a restarted member may have the same id. A group of one has no other member to turn to.
+    this.hintSubject =
+      listed.id === SELF_ID ? undefined : directAnswerSubject(core.options.transport, group, core.path, listed.boot);
     this.#port = port;
   }
 

@@ -194,7 +194,7 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
 
   #placeAgain(entry: PoolCall, member: Member, refusal: Outcome): void {
     // A link ends its calls before it tells that it has closed.
-    if (member.link.isOpen && member.isReady) {
+    if (member.link.isOpen && member.isReady && !member.isUnreachable) {
       (entry.refusers ??= new Set()).add(member);
       entry.refusal = refusal;
     } else this.members?.changed();
@@ -208,11 +208,12 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
   }
 
   /** To a call that no member can have now; null if it is to wait. */
-  #ownAnswer({ call, refusal }: PoolCall): Outcome | null {
+  #ownAnswer({ call, refusal, refusers }: PoolCall): Outcome | null {
     const { isLeaving, isOver, path } = this.#core;
     const stopping =
       isLeaving || isOver ? refused("UNAVAILABLE", `${path} is stopping, and ${this.#obstacle()}`) : null;
     if (call.content.name === POOL_READY) return this.readyCount >= this.options.membersMin ? this.#status() : stopping;
+    if (this.members?.awaitsUnreachable(refusers) === true) return null;
     if (this.readyCount > 0) return this.members?.candidates(null).length === 0 ? null : refusal;
     return this.options.whenEmpty === "refuse" ? refused("NO_MEMBERS", this.#obstacle()) : stopping;
   }

@@ -12,6 +12,8 @@ export class Member implements Choosable, Sparable {
   isSpared = false;
   /** It has refused a call because it drains; its report of that may be lost. */
   hasRefused = false;
+  /** The transport has hinted that nobody listens at its path, and it has not been heard since. */
+  isUnreachable = false;
   readonly link: ChildLink;
   /** A link passes to the next process that comes under the same id. */
   readonly boot: string;

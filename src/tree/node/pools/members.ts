@@ -4,11 +4,14 @@
  * PM1. A member that is starting, suspect, held or draining gets nothing new.
  * PM2. A member that is spared gets only what no other one takes.
  * PM3. In a pool of one, the next member serves only when the last one has no unanswered call, and not for a mere suspicion.
+ * PM4. A member that is unreachable gets nothing new until it is heard again. It may only be reconnecting, so it still counts
+ *      as ready, and keeps its session and the calls that were sent to it.
  */
 import { leastLoaded, ownerOf } from "../../../../machines/pools/choice.js";
 import { isToSpare } from "../../../../machines/pools/sparing.js";
 import type { Outcome } from "../../calls/call.js";
 import type { CallContent } from "../../calls/call-entry.js";
+import { senderId, upSubject } from "../../protocol/subjects.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
 import type { NodeCore } from "../core/core.js";
@@ -44,7 +47,7 @@ export class Members {
   get ready(): readonly Member[] {
     if (this.#ready !== null) return this.#ready;
     this.#ready = this.#all().filter(({ isReady }) => isReady); // PM1
-    this.#unspared = withoutSpared(this.#ready);
+    this.#unspared = withoutSpared(this.#ready.filter(({ isUnreachable }) => !isUnreachable)); // PM4
     return this.#ready;
   }
 
@@ -58,7 +61,28 @@ export class Members {
     const { ready } = this;
     const isOne = this.#options.serving === "one";
     if (!isOne && refusers === null) return this.#unspared;
-    return withoutSpared((isOne ? this.#serving() : ready).filter((member) => refusers?.has(member) !== true));
+    const members = isOne ? this.#serving() : ready;
+    return withoutSpared(members.filter((member) => !member.isUnreachable && refusers?.has(member) !== true));
+  }
+
+  /** Whether a call that these members have refused is to wait for one that is unreachable. */
+  awaitsUnreachable(refusers: ReadonlySet<Member> | null): boolean {
+    if (this.#options.serving === "one") return false;
+    return this.ready.some((member) => member.isUnreachable && refusers?.has(member) !== true);
+  }
+
+  /** Takes the transport's hint that nobody listened to a frame, which may be one of another node. */
+  noListener(hintSubject: string): void {
+    const link = this.#port.children.get(senderId(hintSubject));
+    if (link?.hintSubject !== hintSubject || !link.isOpen) return;
+    const member = this.#memberAt(link);
+    if (member.isUnreachable) return;
+    member.isUnreachable = true; // PM4
+    link.onHeard = () => this.#heardAgain(member);
+    this.#port.membersChanged();
+    // After a false hint the member might have nothing to say until its next heartbeat.
+    link.channel?.probe();
+    link.calls.recall(`${link.path} is unreachable`);
   }
 
   /** Undefined while all candidates have as many calls as they may have. */
@@ -99,7 +123,14 @@ export class Members {
     if (known?.boot === link.boot) return known;
     const member = new Member(link);
     this.#byLink.set(link, member);
+    link.hintSubject = upSubject(this.core.options.transport, link.path);
     return member;
+  }
+
+  #heardAgain(member: Member): void {
+    member.link.onHeard = null;
+    member.isUnreachable = false;
+    this.#port.membersChanged();
   }
 
   /** The one who serves; nobody while that passes from one to the next. */
@@ -107,6 +138,7 @@ export class Members {
     const last = this.#one;
     if (last !== undefined && this.#unspared.includes(last)) return [last];
     if (last !== undefined && (last.load > 0 || last.link.state === "suspect")) return []; // PM3
+    if (last?.isUnreachable === true && this.ready.includes(last)) return []; // PM3
     const [next] = this.#unspared;
     this.#one = next;
     if (next === undefined) return [];
@@ -148,10 +180,11 @@ function withoutSpared(members: readonly Member[]): readonly Member[] {
   return unspared.length > 0 ? unspared : members; // PM2
 }
 
-function stateOfIdle({ link, isDraining, isSpared }: Member): PoolMember["state"] {
+function stateOfIdle({ link, isDraining, isSpared, isUnreachable }: Member): PoolMember["state"] {
   if (link.state === "suspect") return "suspect";
   if (isDraining) return "draining";
   if (link.isHeld) return "held";
   if (link.state !== "alive") return "starting";
+  if (isUnreachable) return "suspect";
   return isSpared ? "spared" : "standby";
 }

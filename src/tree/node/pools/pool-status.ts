@@ -19,7 +19,7 @@ export interface PoolStatus {
 export interface PoolMember {
   readonly id: string;
   readonly path: string;
-  /** `starting`: its subtree is not ready yet. `standby`: another one serves a pool of one. `suspect`: it has fallen silent. */
+  /** `starting`: its subtree is not ready yet. `standby`: another one serves a pool of one. `suspect`: it is silent or unreachable. */
   readonly state: "starting" | "serving" | "standby" | "spared" | "draining" | "held" | "suspect";
   /** Calls that the pool gave it, and that it has not answered. */
   readonly pending: number;

@@ -59,7 +59,12 @@ export class PoolRun {
     while (this.#members.length < 3) this.#startMember();
     await world.run(300);
     const network = { drop: this.#pick([0, 0, 0.05]), duplicate: 0.02, maxDelayMs: this.#pick([2, 20]) };
-    world.network.setFaults({ ...network, reorder: this.#chance(0.3) });
+    world.network.setFaults({
+      ...network,
+      falseHint: this.#pick([0, 0.05]),
+      missedHint: this.#pick([0, 0.5, 1]),
+      reorder: this.#chance(0.3),
+    });
     for (let round = 0; round < ROUNDS; round++) await this.#round();
     await world.run(Math.max(0, this.#quietAtMs - world.clock.now()));
     world.heal();
