@@ -4,6 +4,7 @@ import { startNatsServer } from "../../test/support/nats-server.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { compiledFolder, forkProgram, type Program } from "../harness/child-process.js";
+import { killReadings } from "./kill.js";
 import type { Question } from "./pools-process.js";
 import { viewSubjects } from "./view.js";
 
@@ -12,6 +13,7 @@ const EIGHT = "8 children in turn";
 const POOL = "pool of 8";
 const SLOW = "pool with a slow member";
 const DEPLOYS = "rolling deploys";
+const KILL = "kill -9 of a member";
 const TARGETS = { [ONE]: ["c0"], [EIGHT]: Array.from({ length: 8 }, (_, n) => `c${n}`), [POOL]: ["orders"] };
 
 const LITTLE_MORE: Goal = { of: "ratio", is: "<=", limit: 1.1 };
@@ -31,6 +33,7 @@ export const pools: Bench = {
     [`${POOL}, NATS, 128 in flight, p50`]: LITTLE_MORE,
     [`${POOL}, busiest member above idlest`]: atMost(10),
     [`${SLOW}, calls of the other seven, p50`]: LITTLE_MORE,
+    [`${KILL}, lost beyond a queue group`]: atMost(2),
     [`${DEPLOYS}, calls lost`]: atMost(0),
     [`${DEPLOYS}, calls unknown`]: atMost(0),
     [`${DEPLOYS}, calls run twice`]: atMost(0),
@@ -40,6 +43,7 @@ export const pools: Bench = {
   notes: [
     "All nodes that answer share one process. Calls to eight of them need eight frames where calls to one share a frame: `8 children in turn` shows that cost without a pool.",
     "The slow member takes 50 ms for each call. Each deploy replaces four processes on this machine under 1,000 calls a second from a client, each of which waits 5 ms in a worker below the member.",
+    "One of two members is killed under 50 calls a second, each with a key of its own. A plain NATS queue group gets the same load.",
   ],
   stage,
 };
@@ -53,6 +57,7 @@ const DEPLOY_PLANS = {
 async function stage({ length, operations }: BenchOptions, measure: Measure): Promise<void> {
   await measureCalls(operations, measure);
   await measure(await viewSubjects(length));
+  await measure([{ variant: KILL, measure: () => killReadings(length) }]);
   const plan = DEPLOY_PLANS[length];
   const result = await runDeploys({ programs: compiledFolder(), ...plan });
   const readings = [{ case: "deploys", unit: "", value: plan.deploys }, ...readingsOf(result)];
