@@ -19,9 +19,9 @@ it.each([
   const connection = await connect({ servers, noRandomize: true, maxReconnectAttempts: -1, reconnectTimeWait: 20 });
   onTestFinished(() => connection.close());
   const transport = natsTransport({ connection, tree });
-  await using _late = await startNatsServer({ port });
+  await using late = await startNatsServer({ port });
   await early.kill();
-  await eventually(() => transport.connected && connection.info?.port === port, "a connection to the late server");
+  await expect.poll(() => transport.connected && connection.info?.port).toBe(late.port);
 });
 
 it("waitOnFirstConnect says once that it waits, and connects when the server starts", async () => {
@@ -35,12 +35,12 @@ it("waitOnFirstConnect says once that it waits, and connects when the server sta
     onError,
   });
   await eventually(() => messages.length > 0, "a report");
-  await using _server = await startNatsServer({ port });
+  await using server = await startNatsServer({ port });
   const transport = await connecting;
   expect(transport.connected).toBe(true);
   await transport.close();
   expect(messages).toEqual([
-    expect.stringContaining(`waiting for the first connection: cannot reach NATS at nats://127.0.0.1:${port}`),
+    expect.stringContaining(`waiting for the first connection: cannot reach NATS at ${server.url}`),
   ]);
 });
 
