@@ -285,7 +285,7 @@ export class NatsTransport implements Transport {
       if (error !== null) return this.#subscriptionRefused(set);
       const { data, subject } = message;
       const isHint = data.length === 0 && message.headers?.code === NO_RESPONDERS; // NA7
-      if (isHint) this.#hintListeners.notify(subject);
+      if (isHint) this.#hintListeners.notify(subject); // T5
       else set.deliver(data, subject, this.#subscriptions.stamp());
     };
   }
