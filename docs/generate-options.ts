@@ -72,7 +72,11 @@ const TOPICS: readonly Topic[] = [
     files: /^src\/operations\//,
     linked: "DashboardOptions InspectorOptions MetricsOptions",
   },
-  { title: "Testing", files: /^src\/testing\//, linked: "TestAppOptions ActorTestOptions ShakeOptions" },
+  {
+    title: "Testing",
+    files: /^src\/testing\//,
+    linked: "TestAppOptions ActorTestOptions NodeTestOptions ShakeOptions",
+  },
   {
     title: "Nodes, calls and supervision",
     files: /\/(node|pools|supervision|watch)\//,

@@ -1,5 +1,6 @@
 /**
  * Teaches: watching a running tree in Stately's inspector. Every node runs an XState machine, so `inspect` is all it takes.
+ * See docs/guides/inspector.md.
  *
  *   npm install --save-dev @statelyai/inspect
  *   npm run build && npx tsx examples/inspector.ts --watch     # opens the browser and goes on until Ctrl-C
@@ -24,11 +25,17 @@ function printTransitions(): void {
   const names = new Map<string, string>();
   const states = new Map<string, string>();
   createWebSocketReceiver({ server: `ws://localhost:${port}` }).subscribe((event) => {
-    if (event.type === "@xstate.actor") names.set(event.sessionId, event.name);
+    if (event.type === "@xstate.actor") {
+      names.set(event.sessionId, event.name);
+      if (event.parentId !== undefined) console.log(`${event.name} is a child of ${names.get(event.parentId)}`);
+    }
+    if (event.type === "@xstate.event" && event.sourceId !== undefined && event.sourceId !== event.sessionId) {
+      console.log(`${names.get(event.sourceId)} sends ${event.event.type} to ${names.get(event.sessionId)}`);
+    }
     if (event.type !== "@xstate.snapshot") return;
     const { value } = event.snapshot as { readonly value?: string };
     const from = states.get(event.sessionId);
-    if (value === undefined || value === from) return;
+    if (typeof value !== "string" || value === from) return;
     states.set(event.sessionId, value);
     console.log(
       `${names.get(event.sessionId) ?? event.sessionId}: ${from ?? "created"} → ${value} by ${event.event.type}`,

@@ -54,6 +54,7 @@ export type ErrorCode =
   | "TASK_REVOKED"
   | "ID_CONFLICT"
   | "ACTOR_TEST_FAILED"
+  | "NODE_TEST_FAILED"
   | ActorErrorCode
   | MachineErrorCode
   | OrchestrationErrorCode
@@ -908,6 +909,26 @@ export class ActorTestError extends FractalTreeError {
   }
 }
 
+/** A path of `nodePaths` has failed: the node differs from the model, or a check has thrown. */
+export class NodeTestError extends FractalTreeError {
+  override readonly name = "NodeTestError";
+  declare readonly code: "NODE_TEST_FAILED";
+  /** The node's path in the tree. */
+  readonly node: string;
+  /** The steps up to the failure, each with the state that the model expects. */
+  readonly path: readonly string[];
+  readonly reason: string;
+
+  constructor(details: Pick<NodeTestError, "node" | "path" | "reason">, options?: ErrorOptions) {
+    const { node, path, reason } = details;
+    const steps = path.map((step, place) => `  ${place + 1}. ${step}\n`).join("");
+    super("NODE_TEST_FAILED", `node ${node} fails on this path:\n${steps}${reason}`, options);
+    this.node = node;
+    this.path = path;
+    this.reason = reason;
+  }
+}
+
 brandClasses({
   FractalTreeError,
   InvalidOptionError,
@@ -956,6 +977,7 @@ brandClasses({
   HandoffValidationError,
   ActorError,
   ActorTestError,
+  NodeTestError,
 });
 
 function describe(value: unknown): string {

@@ -1,7 +1,8 @@
 /** What the runtime is tested with, for users' tests too: virtual time, seeded randomness, a network full of faults. */
-export { ActorTestError } from "../base/errors.js";
+export { ActorTestError, NodeTestError } from "../base/errors.js";
 export { actorPaths, testActor } from "./actors/test-actor.js";
 export { testApp } from "./app/test-app.js";
+export { nodePaths } from "./nodes/node-paths.js";
 export { seededRandom } from "./world/prng.js";
 export { SimulatedClock } from "./world/simulated-clock.js";
 export { SkippingClock } from "./skipping-clock.js";
@@ -15,6 +16,8 @@ export type { InvocationOutcome } from "../tree/statechart/model/stand-ins.js";
 export type { ActorFault, ActorTestOptions, ActorUnderTest, ModelState } from "./actors/options.js";
 export type { ActorTestPath, ActorTestReport } from "./actors/test-actor.js";
 export type { TestApp, TestAppOptions } from "./app/test-app.js";
+export type { NodeTestPath } from "./nodes/node-paths.js";
+export type { NodeCheck, NodeTestOptions, NodeUnderTest } from "./nodes/options.js";
 export type { RunOptions, SimulatedClockOptions } from "./world/simulated-clock.js";
 export type { SimulatedHost } from "./world/simulated-host.js";
 export type { NetworkFaults, NetworkOptions, NetworkStats, SimulatedHostOptions } from "./world/simulated-network.js";

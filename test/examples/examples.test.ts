@@ -222,13 +222,16 @@ describe("the inspector", () => {
     expect(stdout).toContain("shop: CONNECTING → SYNCHRONIZED by children.changed");
     expect(stdout).toContain("shop.orders: DISCONNECTED → SYNCHRONIZED by coordination.requested");
     expect(stdout).toContain("shop: SYNCHRONIZED → DEGRADED by children.changed");
+    expect(stdout).toContain("shop.orders is a child of shop");
+    expect(stdout).toContain("shop sends COORD_INIT to shop.orders");
+    expect(stdout).not.toContain("recoveryTimeout");
   });
 });
 
 describe("the model-based test", () => {
   it("drives a real node through generated paths, recovery from failure included", async () => {
     const stdout = await run("model-based-test");
-    expect(stdout).toContain("cleanup.done → DISCONNECTED, coordination.requested → CONNECTING\n");
+    expect(stdout).toContain("clean up → DISCONNECTED, retry → CONNECTING");
     expect(stdout).toMatch(/^\d+ paths driven through a real node, 5 of 5 states reached, no difference$/m);
   });
 });

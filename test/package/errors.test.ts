@@ -84,6 +84,7 @@ const EXAMPLES: Readonly<Record<string, () => FractalTreeError>> = {
   StateManagerError: () => new errors.StateManagerError("PostgreSQL 11 is too old", "use version 12 or newer"),
   HandoffValidationError: () => new errors.HandoffValidationError([{ field: "message", rule: "must be object" }]),
   ActorTestError: () => new errors.ActorTestError({ kind: "order", seed: 1, path: ["create"], reason: "it differs" }),
+  NodeTestError: () => new errors.NodeTestError({ node: "shop", path: ["create"], reason: "it differs" }),
   ActorError: () => new errors.ActorError({ code: "ACTOR_DONE", kind: "order", id: "o-17", reason: "it has finished" }),
   CommandError: () => new errors.CommandError(COMMAND_ERROR),
 };

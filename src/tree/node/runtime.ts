@@ -43,10 +43,12 @@ import { DESCRIBE } from "./options/contract.js";
 import type { ResolvedNodeOptions } from "./options/options.js";
 import { ChildOperations } from "./owned-children/child-operations.js";
 import { OwnedChildren } from "./owned-children/owned-children.js";
+import { replacedStarters } from "./owned-children/replaced-starters.js";
 import { ParentInbox } from "./parent-inbox.js";
 import { Uplink } from "./parent/uplink.js";
 import { Rest } from "./rest.js";
 import type { BuiltInContext } from "./routing/built-in-lane.js";
+import { inspectNode } from "./view/inspected-tree.js";
 import { Work } from "./work.js";
 import type { Starter } from "../supervision/starter.js";
 import type { ChildCounts } from "../../../machines/node/thresholds.js";
@@ -98,7 +100,8 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.owned = new OwnedChildren(this);
     this.uplink = parent === null ? null : new Uplink(core, parent, new ParentInbox(this));
     this.work = new Work(this);
-    this.coordinator = new Coordinator(core, parent !== null, this);
+    const inspect = options.inspect && inspectNode(core, options.inspect);
+    this.coordinator = new Coordinator(core, parent !== null, this, inspect);
     this.reporter = new Reporter(this);
     this.lease = new Lease(this);
     this.pulse = new Pulse(this);
@@ -289,6 +292,8 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   // The children that the node starts
 
   starterFor(id: string, declared: Starter | InnerStarter): Starter {
+    const replaced = replacedStarters.get(this.core.options.transport);
+    if (replaced !== undefined && this.core.options.children.some((child) => child.id === id)) return replaced;
     return "within" in declared ? declared.within(this, this.children.get(id) as ChildLink) : declared;
   }
 

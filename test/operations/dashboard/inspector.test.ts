@@ -64,10 +64,10 @@ test("the command shows the nodes of another process, their messages and a resta
   stage.node(sessionId).fail("no key");
   const story = [
     { type: "@xstate.actor", sessionId, parentId: "shop.billing", rootId: "shop" },
-    { type: "@xstate.event", sourceId: "shop.billing", sessionId, event: like({ type: "command.run echo" }) },
-    { sourceId: sessionId, event: like({ type: "error.node", detail: "no key" }) },
+    { type: "@xstate.event", sourceId: "shop.billing", sessionId, event: like({ type: "COORD_COMMAND echo" }) },
+    { sourceId: sessionId, event: like({ type: "COORD_ERROR", detail: "no key" }) },
     { sessionId: "shop.billing", event: like({ type: "children.changed" }), snapshot: like({ value: "DEGRADED" }) },
-    { sessionId, event: like({ type: "init.open" }) },
+    { sessionId, event: like({ type: "COORD_INIT", kind: "init.open" }) },
   ];
   for (const each of story) await gets(page, each);
   const late = await open(url);

@@ -133,12 +133,12 @@ describe("an inspection", () => {
     await world.settle(web.call("shop.a.x", "echo"));
     const news = await round();
     expect(arrows(news)).toEqual([
-      "shop._clients.web > shop: status.call echo",
-      "shop > shop.a: command.run echo",
-      "shop.a > shop.a.x: command.run echo",
-      "shop.a.x > shop.a: complete.command echo",
-      "shop.a > shop: complete.command echo",
-      "shop > shop._clients.web: command.reply echo",
+      "shop._clients.web > shop: COORD_STATUS echo",
+      "shop > shop.a: COORD_COMMAND echo",
+      "shop.a > shop.a.x: COORD_COMMAND echo",
+      "shop.a.x > shop.a: COORD_COMPLETE echo",
+      "shop.a > shop: COORD_COMPLETE echo",
+      "shop > shop._clients.web: COORD_COMMAND echo",
     ]);
     expect((await round()).events).toEqual([]);
     expect(arrows(inspection.replay())).toEqual(arrows(news));
@@ -150,8 +150,8 @@ describe("an inspection", () => {
     await world.settle(shop.fanOut("*", "echo", 1).outcomes);
     expect(world.sent("command.run", { subject: "all.shop" })).toHaveLength(1);
     expect(arrows(await round()).slice(0, 2)).toEqual([
-      "shop > shop.a: command.run echo",
-      "shop > shop.b: command.run echo",
+      "shop > shop.a: COORD_COMMAND echo",
+      "shop > shop.b: COORD_COMMAND echo",
     ]);
   });
 
@@ -173,10 +173,10 @@ describe("an inspection", () => {
     await world.up(c);
     await world.settle(inspection.round());
     await round();
-    expect(arrows(inspection.replay())).toContain("shop.b.c > shop.b: ready.announce");
+    expect(arrows(inspection.replay())).toContain("shop.b.c > shop.b: COORD_READY");
     await world.end(c);
     const last = await round();
-    expect(arrows(last)).toContain("shop.b.c > shop.b: status.leaving");
+    expect(arrows(last)).toContain("shop.b.c > shop.b: COORD_STATUS");
     expect(last.events.at(-1)).toMatchObject({ sessionId: "shop.b.c", snapshot: { status: "stopped" } });
   });
 

@@ -2,8 +2,8 @@
 import { coordinationMachine } from "../../../../machines/node/coordination.js";
 import type { TreeRow } from "../../../tree/node/view/tree-view.js";
 import type { SequenceEvent } from "../../observe/sequence.js";
-import { clientName, clientsPath } from "../../../tree/protocol/client-path.js";
-import { parentPath, rootOf } from "../../../tree/protocol/path.js";
+import { actorOf, labelOf } from "../../../tree/node/view/message-summary.js";
+import { parentPath } from "../../../tree/protocol/path.js";
 import { allBelow, type MachineSnapshot } from "../../../tree/protocol/sequence.js";
 import type { Witnessed } from "./interleave.js";
 
@@ -124,15 +124,9 @@ export class Actors {
     };
   }
 
-  #event(target: string, { kind, name, callId, detail, payload, atMs }: SequenceEvent): InspectionEvent {
-    const type = name === undefined ? kind : `${kind} ${name}`;
-    const event = { type, callId, detail, ...(payload?.kind === "shown" && { payload: payload.value }) };
+  #event(target: string, { kind, name, callId, detail, payload, atMs, snapshot }: SequenceEvent): InspectionEvent {
+    const names = snapshot === undefined ? { type: labelOf(kind, name), kind } : { type: kind };
+    const event = { ...names, callId, detail, ...(payload?.kind === "shown" && { payload: payload.value }) };
     return { ...this.head("@xstate.event", target, atMs), event };
   }
-}
-
-/** All clients of one name are one actor. */
-function actorOf(path: string): string {
-  const name = clientName(path);
-  return name === null || name === "*" ? path : `${clientsPath(rootOf(path))}.${name}`;
 }

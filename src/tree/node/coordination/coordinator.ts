@@ -10,6 +10,7 @@ import {
 } from "../../../../machines/node/coordination.js";
 import type { NodeCore } from "../core/core.js";
 import type { StateChange } from "../core/events.js";
+import type { Inspect } from "../options/options.js";
 import { type CoordinationRun, coordinationRun } from "./coordination-run.js";
 
 export interface CoordinatorPort {
@@ -38,10 +39,11 @@ export class Coordinator {
   /** What it was told to fail for, or found out itself. */
   #failure = "";
 
-  constructor(core: NodeCore, hasUplink: boolean, port: CoordinatorPort) {
+  constructor(core: NodeCore, hasUplink: boolean, port: CoordinatorPort, inspect: Inspect | null = null) {
     this.#core = core;
     this.#port = port;
-    this.#run = coordinationRun(core.path, core.options, hasUplink, this);
+    const options = inspect === null ? core.options : { ...core.options, inspect };
+    this.#run = coordinationRun(core.path, options, hasUplink, this);
   }
 
   get context(): CoordinationContext {

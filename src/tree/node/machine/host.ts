@@ -8,6 +8,7 @@
  * MHO5. The node waits up to a second for a watcher that is between two requests, so that it gets the last view.
  */
 import type { AnyEventObject } from "xstate";
+import { inspectMachine } from "../view/inspected-tree.js";
 import { codeOf, textOf, toError } from "../../../base/mishaps.js";
 import { sendableText } from "../../protocol/fields.js";
 import type { Meta } from "../../protocol/messages.js";
@@ -77,7 +78,7 @@ export class MachineHost {
       clock: core.options.clock,
       host: this.#node,
       isHostEnding: () => core.isLeaving || core.isOver,
-      inspect: core.options.inspect,
+      inspect: core.options.inspect && inspectMachine(core.path, core.options.inspect),
       onStep: (step) => this.#stepped(step),
       onLateError: (error) => core.complain("an action of the machine", error),
     });

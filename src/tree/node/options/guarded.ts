@@ -16,11 +16,20 @@ export function guardedLogger(logger: Logger): Logger {
   return { debug: guarded("debug"), info: guarded("info"), warn: guarded("warn"), error: guarded("error") };
 }
 
+const guardedInspectors = new WeakMap<Inspect, (event: InspectionEvent) => void>();
+
+/** Returns the same function for the same inspector, by which the nodes that share one find each other. */
 export function guardedInspect(inspect: Inspect): (event: InspectionEvent) => void {
+  const known = guardedInspectors.get(inspect);
+  if (known !== undefined) return known;
   const tell = (event: InspectionEvent): unknown =>
     typeof inspect === "function" ? inspect(event) : inspect.next?.(event);
   const complain = surfaceOnce("a node's inspector fails");
-  return (event) => callUser(tell, event, complain);
+  const guarded = (event: InspectionEvent): void => callUser(tell, event, complain);
+  guardedInspectors.set(guarded, guarded);
+  // A value such as `true` is no inspector, and no key either.
+  if (Object(inspect) === inspect) guardedInspectors.set(inspect, guarded);
+  return guarded;
 }
 
 /** Whatever it gives, ids and delays are made of numbers from 0 to 1. */

@@ -160,7 +160,10 @@ export interface NodeOptions {
    * stack, as `err`. One that throws is told of in a warning of the process, and harms nobody. @default silent
    */
   readonly logger?: Logger;
-  /** Passed to XState: `inspect` of @statelyai/inspect shows the node in Stately's inspector. */
+  /**
+   * An XState inspector, such as `inspect` of @statelyai/inspect. It receives the node's transitions and messages. Nodes
+   * that share one appear as a tree. @default none
+   */
   readonly inspect?: Inspect;
   /**
    * A user who may view this node in the dashboard or the inspector may also read the small inputs and results that pass it,

@@ -1,11 +1,25 @@
-/** What a recording keeps of a message. */
+/** What recordings and inspectors show of a message. */
+import { clientName, clientsPath } from "../../protocol/client-path.js";
 import { type Message, STATES } from "../../protocol/messages.js";
+import { rootOf } from "../../protocol/path.js";
 import { type Payload, payloadBytes } from "../../protocol/payload.js";
 
 const PAYLOAD_MAX_BYTES = 2_048;
 
 export function isHeartbeat(kind: string): boolean {
   return kind === "status.report" || kind === "ack.frame" || kind.startsWith("heartbeat.");
+}
+
+/** The protocol's name for a message and the name of its call: `COORD_COMMAND echo` for the kind `command.run`. */
+export function labelOf(kind: string, name: string | undefined): string {
+  const type = `COORD_${kind.replace(/\..*/s, "").toUpperCase()}`;
+  return name === undefined ? type : `${type} ${name}`;
+}
+
+/** The actor that stands for a path in an inspector. All clients of one name are one actor. */
+export function actorOf(path: string): string {
+  const name = clientName(path);
+  return name === null || name === "*" ? path : `${clientsPath(rootOf(path))}.${name}`;
 }
 
 export function callIdOf(message: Message): string | undefined {

@@ -51,6 +51,8 @@ class Recording implements Tap {
   readonly #calls = new Map<string, string>();
   readonly #alarm = new Alarm(this);
   readonly #undo: () => void;
+  /** The tap of the option `inspect`, which goes on during the recording and after it. */
+  readonly #inspector: Tap | null;
   #left: Record<Allowance, number> = { ...EACH_SECOND };
   #count = 0;
   #skipped = 0;
@@ -60,6 +62,7 @@ class Recording implements Tap {
 
   constructor(node: RecordingPort) {
     this.#node = node;
+    this.#inspector = node.core.tap;
     this.#id = randomId(node.core.options.random, 12);
     this.#state = node.coordinator.state;
     this.#undo = node.core.emitter.on("node.ended", () => this.#close());
@@ -89,6 +92,7 @@ class Recording implements Tap {
   }
 
   carried(from: string, to: string, messages: readonly (Message | UnknownMessage)[]): void {
+    this.#inspector?.carried(from, to, messages);
     for (const message of messages) {
       if (message.kind !== "unknown" && this.#takes(message)) this.#noteMessage(from, to, message);
     }
@@ -177,7 +181,7 @@ class Recording implements Tap {
   }
 
   #close(): void {
-    this.#node.core.tap = null;
+    this.#node.core.tap = this.#inspector;
     this.#alarm.stop();
     this.#undo();
   }

@@ -1,0 +1,121 @@
+/** Model-based tests of nodes: paths through the coordination machine, each run against the user's node. */
+import { InvalidOptionError, NodeTestError } from "../../base/errors.js";
+import { textOf } from "../../base/mishaps.js";
+import type { Node } from "../../tree/node/node.js";
+import { describeStep, NodeModel, pathTo, type Visit } from "./model.js";
+import { checkOptions, type ModelChild, modelChildren, type NodeTestOptions, type NodeUnderTest } from "./options.js";
+import { TestTree } from "./test-tree.js";
+
+/** One generated test. */
+export interface NodeTestPath {
+  /** The steps and states in one line, as a name for the test. */
+  readonly description: string;
+  /** Drives a new node along the path, in virtual time. @throws NodeTestError */
+  run(this: void): Promise<void>;
+}
+
+interface Plan {
+  readonly create: NodeUnderTest;
+  readonly options: NodeTestOptions;
+  readonly children: readonly ModelChild[];
+}
+
+/**
+ * Generates paths that take a node through its five states, with stand-ins for its children and its parent. Make each
+ * path a test of your test runner. `create` is called once to read the node's options, and then for each run.
+ *
+ * @throws InvalidOptionError, also for a check of a state in which this node never rests
+ */
+export function nodePaths<Tested extends Node>(
+  create: NodeUnderTest<Tested>,
+  options: NodeTestOptions<Tested> = {},
+): readonly NodeTestPath[] {
+  const untyped = options as NodeTestOptions;
+  checkOptions(untyped);
+  const sample = new TestTree(create, untyped);
+  const { core } = sample;
+  void sample.close().catch(() => {});
+  const children = modelChildren(core, untyped);
+  const targets = new NodeModel(core.options, children, core.parentPath !== null).explore();
+  // A path that another one continues needs no run of its own.
+  const continued = new Set(targets.flatMap((target) => pathTo(target).slice(0, -1)));
+  const paths = targets.filter((target) => !continued.has(target)).map(pathTo);
+  assertReached(untyped, paths.flat());
+  return paths.map((path) => ({
+    description: path.slice(1).map(describeVisit).join(", "),
+    run: () => runPath({ create, options: untyped, children }, path),
+  }));
+}
+
+/** A check that never runs would pass in silence. */
+function assertReached({ states = {} }: NodeTestOptions, visits: readonly Visit[]): void {
+  for (const [state, check] of Object.entries(states)) {
+    if (check === undefined || visits.some(({ snapshot }) => snapshot.value === state)) continue;
+    const rule = `left out, because a node with these children and thresholds never rests in ${state}`;
+    throw new InvalidOptionError(`states.${state}`, check, rule);
+  }
+}
+
+function describeVisit({ step, previous, snapshot }: Visit): string {
+  return `${describeStep(step, previous?.snapshot.value)} → ${snapshot.value}`;
+}
+
+async function runPath(plan: Plan, path: readonly Visit[]): Promise<void> {
+  let tree = new TestTree(plan.create, plan.options);
+  let place = 0;
+  try {
+    for (const visit of path) {
+      await take(tree, visit, plan);
+      const beforeMs = tree.clock.now();
+      await runCheck(tree, visit, plan);
+      place++;
+      if (tree.clock.now() === beforeMs || place === path.length) continue;
+      // The check has let timers fire that the model knows nothing of, so a new node takes the same steps.
+      await tree.close();
+      tree = new TestTree(plan.create, plan.options);
+      for (const taken of path.slice(0, place)) await take(tree, taken, plan);
+    }
+  } catch (error) {
+    const steps = path.slice(0, place + 1).map(describeVisit);
+    const cause = error instanceof CheckFailure ? error.cause : error;
+    throw new NodeTestError({ node: tree.node.path, path: steps, reason: textOf(error) }, { cause });
+  } finally {
+    await tree.close();
+  }
+}
+
+/** Takes one step, and compares the states that the node has entered with the model's. */
+async function take(tree: TestTree, visit: Visit, { children }: Plan): Promise<void> {
+  const { node, clock, entered } = tree;
+  const expected = pathTo(visit).flatMap((each) => each.entered);
+  const state = visit.snapshot.value;
+  const isResting = state !== "FAILED" && state !== "DISCONNECTED";
+  const strayChild = (): ModelChild | undefined =>
+    children.find(({ id }, place) => (node.child(id)?.link === "alive") !== (visit.statuses[place] === "ready"));
+  const hasArrived = (): boolean =>
+    entered.length > expected.length || (entered.length === expected.length && !(isResting && strayChild()));
+  await tree.begin(visit.step);
+  await clock.runUntil(hasArrived, { withinMs: tree.stepMs });
+  // The node would leave FAILED within this instant, before the check has seen it.
+  if (state !== "FAILED") await clock.advance(0);
+  if (entered.join() !== expected.join()) {
+    const since = (states: readonly string[]): string =>
+      states.slice(expected.length - visit.entered.length).join(" → ") || "no state";
+    const why = node.health.why === "" ? "" : ` (${node.health.why})`;
+    throw new Error(`the model enters ${since(expected)}, but the node entered ${since(entered)}${why}`);
+  }
+  const stray = isResting ? strayChild() : undefined;
+  if (stray !== undefined)
+    throw new Error(`unlike in the model, child ${stray.id} is ${node.child(stray.id)?.link ?? "gone"}`);
+}
+
+class CheckFailure extends Error {}
+
+async function runCheck(tree: TestTree, { snapshot, statuses }: Visit, { options, children }: Plan): Promise<void> {
+  const ready = children.filter((_, place) => statuses[place] === "ready").map(({ id }) => id);
+  try {
+    await tree.finish(options.states?.[snapshot.value]?.(tree.node, { ready }));
+  } catch (cause) {
+    throw new CheckFailure(`the check of ${snapshot.value} has failed: ${textOf(cause)}`, { cause });
+  }
+}

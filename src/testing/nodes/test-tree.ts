@@ -1,0 +1,170 @@
+/** The node under test among stand-ins for its children and ancestors, on a network without delays, in virtual time. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { CoordinationState } from "../../../machines/node/coordination.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
+import { createNode } from "../../tree/node/create-node.js";
+import type { Node } from "../../tree/node/node.js";
+import { replacedStarters } from "../../tree/node/owned-children/replaced-starters.js";
+import { parentPath } from "../../tree/protocol/path.js";
+import { inProcess } from "../../tree/supervision/in-process.js";
+import { seededRandom } from "../world/prng.js";
+import { SimulatedClock } from "../world/simulated-clock.js";
+import type { SimulatedHost } from "../world/simulated-host.js";
+import { SimulatedNetwork } from "../world/simulated-network.js";
+import type { Step } from "./model.js";
+import { createTested, type ModelChild, type NodeTestOptions, type NodeUnderTest } from "./options.js";
+
+interface StandIn {
+  readonly node: Node;
+  readonly host: SimulatedHost;
+}
+
+/** User code may wait for real I/O. Virtual time stands still for so many real milliseconds, and then runs. */
+const STILL_MS = 100;
+/** The virtual milliseconds that then pass in each real one. */
+const STRIDE_MS = 200;
+/** The real milliseconds after which user code is taken to hang. */
+const HANG_MS = 3_000;
+
+export class TestTree {
+  readonly clock = new SimulatedClock();
+  readonly node: Node;
+  readonly core: NodeCore;
+  /** Every state that the node has entered. */
+  readonly entered: CoordinationState[] = [];
+  readonly #network = new SimulatedNetwork({
+    clock: this.clock,
+    random: seededRandom(1),
+    faults: { minDelayMs: 0, maxDelayMs: 0 },
+  });
+  readonly #options: NodeTestOptions;
+  readonly #hosts: SimulatedHost[] = [];
+  readonly #remote = new Map<string, StandIn>();
+  readonly #supervised = new Map<string, Node>();
+  /** The starts of supervised children that wait for their step. Calling one lets it continue. */
+  readonly #heldStarts = new Map<string, () => void>();
+  #parent: Node | null = null;
+
+  /** @throws InvalidOptionError, and what `create` throws */
+  constructor(create: NodeUnderTest, options: NodeTestOptions) {
+    this.#options = options;
+    const host = this.#newHost();
+    const starter = inProcess(async ({ path, signal }) => {
+      const id = path.slice(this.node.path.length + 1);
+      await new Promise<void>((resolve) => {
+        this.#heldStarts.set(id, resolve);
+        signal.addEventListener("abort", () => this.#heldStarts.delete(id));
+      });
+      const node = this.#standIn(path, host, id);
+      this.#supervised.set(id, node);
+      return node;
+    });
+    replacedStarters.set(host.transport, starter);
+    [this.node, this.core] = createTested(create, host);
+    this.node.on("state.changed", ({ state }) => this.entered.push(state));
+  }
+
+  /** The longest virtual time that the node may need for a step. */
+  get stepMs(): number {
+    const { initTimeoutMs, recoveryTimeoutMs, cleanupTimeoutMs, backoff, supervision } = this.core.options;
+    return initTimeoutMs + (recoveryTimeoutMs ?? 0) + cleanupTimeoutMs + backoff.maxMs + supervision.backoff.maxMs;
+  }
+
+  /** Causes a step. The caller then lets the time pass in which the node reacts. */
+  async begin(step: Step): Promise<void> {
+    switch (step.type) {
+      case "start":
+        await this.#startAncestors(this.node.path);
+        return this.finish(this.node.start());
+      case "join":
+        return this.#join(step.child);
+      case "leave":
+        return void this.#remote.get(step.child.id)?.node.stop();
+      case "crash":
+        return this.#crash(step.child);
+      case "fail":
+        return this.node.fail("nodePaths has called fail()");
+      case "cleanUp":
+        return this.#removeRemoteChildren();
+      case "loseParent":
+        return void this.#parent?.stop();
+      case "stop":
+        return this.finish(this.node.stop());
+      default:
+    }
+  }
+
+  /** Runs the tree until the work has ended. Virtual time passes only if the work does not end without it. */
+  async finish(work: unknown): Promise<void> {
+    let hasEnded = false;
+    const ended = Promise.allSettled([work]).then(() => (hasEnded = true));
+    const isOver = (): boolean => hasEnded;
+    for (let waitedMs = 0; waitedMs < HANG_MS; waitedMs++) {
+      const withinMs = waitedMs < STILL_MS ? 0 : STRIDE_MS;
+      // The clock moves only from one timer to the next.
+      this.clock.setTimeout(() => {}, withinMs);
+      if (await this.clock.runUntil(isOver, { withinMs })) return void (await work);
+      await Promise.race([ended, sleep(1)]);
+    }
+    throw new Error("a check or a hook of the node never ends");
+  }
+
+  /** Stops the node, so that its `onStop` hooks run, and then everything else. */
+  async close(): Promise<void> {
+    try {
+      await this.finish(this.node.stop());
+    } finally {
+      for (const host of this.#hosts) host.kill();
+    }
+  }
+
+  async #startAncestors(path: string): Promise<void> {
+    const above = parentPath(path);
+    if (above === null) return;
+    await this.#startAncestors(above);
+    const parent = this.#standIn(above, this.#newHost());
+    await this.finish(parent.start().then(() => parent.until("SYNCHRONIZED")));
+    this.#parent = parent;
+  }
+
+  async #join({ id, isSupervised }: ModelChild): Promise<void> {
+    if (isSupervised) {
+      await this.clock.runUntil(() => this.#heldStarts.has(id), { withinMs: this.stepMs });
+      this.#heldStarts.get(id)?.();
+      this.#heldStarts.delete(id);
+      return;
+    }
+    const host = this.#newHost();
+    const node = this.#standIn(`${this.node.path}.${id}`, host, id);
+    this.#remote.set(id, { node, host });
+    await node.start();
+  }
+
+  /** A remote stand-in reports its failure before it dies. The detection of a silent death would race with timeouts. */
+  async #crash({ id, isSupervised }: ModelChild): Promise<void> {
+    if (isSupervised) return this.#supervised.get(id)?.fail("the stand-in has crashed");
+    const standIn = this.#remote.get(id);
+    this.#remote.delete(id);
+    standIn?.node.fail("the stand-in has crashed");
+    await this.clock.runUntil(() => this.node.child(id)?.link === "failed", { withinMs: this.stepMs });
+    standIn?.host.kill();
+  }
+
+  /** The next attempt begins without remote children, so that the node rests in DISCONNECTED and in CONNECTING. */
+  #removeRemoteChildren(): void {
+    for (const { node } of this.#remote.values()) void node.stop();
+    this.#remote.clear();
+  }
+
+  #standIn(path: string, { transport, clock, random }: SimulatedHost, id?: string): Node {
+    const { treeId, heartbeat, failureDetector, initTimeoutMs } = this.core.options;
+    const served = id === undefined ? {} : this.#options.standIns?.[id];
+    return createNode({ path, transport, clock, random, treeId, heartbeat, failureDetector, initTimeoutMs, ...served });
+  }
+
+  #newHost(): SimulatedHost {
+    const host = this.#network.host(`host-${this.#hosts.length}`);
+    this.#hosts.push(host);
+    return host;
+  }
+}

@@ -1,0 +1,113 @@
+/** `nodePaths` drives real nodes of many shapes along the model's paths, and reports those that differ. */
+import { expect, test } from "vitest";
+import { createMachine } from "xstate";
+import { childProcess, createNode, memoryTransport, type Node, pool } from "../../src/index.js";
+import { type Here, nodePaths, NodeTestError, type NodeTestPath } from "../../src/testing/index.js";
+
+type Options = Partial<Parameters<typeof createNode>[0]>;
+
+const STATES = ["DISCONNECTED", "CONNECTING", "SYNCHRONIZED", "DEGRADED", "FAILED"];
+const children = [{ id: "stock", critical: true }, { id: "mail" }];
+const start = childProcess(new URL("file:///never-started.js"));
+const supervised = [
+  { id: "a", start, critical: true },
+  { id: "b", start },
+];
+const shop = (options: Options) => (here: Here) => createNode({ path: "shop", ...options, ...here });
+
+async function runAll(paths: readonly NodeTestPath[]): Promise<void> {
+  for (const path of paths) await path.run();
+}
+
+test.for<[string, Options]>([
+  ["remote children", { children }],
+  ["one child", { children: [{ id: "mail", remote: true }] }],
+  ["supervised children", { children: supervised }],
+  ["one_for_all", { children: supervised, supervision: { strategy: "one_for_all" } }],
+  ["rest_for_one", { children: supervised, supervision: { strategy: "rest_for_one" } }],
+  ["a temporary child", { children: [{ id: "once", start, restart: "temporary" }, ...children] }],
+  ["a pool and a machine", { children: [pool("orders"), { id: "pump", machine: createMachine({}) }, ...children] }],
+  ["a parent", { path: "acme.eu.shop", children }],
+  [
+    "thresholds",
+    { children: [...children, { id: "ads" }], thresholds: { degraded: { count: 2 }, failed: { count: 2 } } },
+  ],
+  ["timeouts", { children, initTimeoutMs: 300, recoveryTimeoutMs: 500, detection: "fast", treeId: "eu" }],
+  ["no recovery", { children: [...supervised, { id: "mail" }], onFailed: "end" }],
+])("a node with %s is checked in all five states", async ([, options]) => {
+  const seen = new Set<string>();
+  const checkOf = (state: string) => (node: Node) => {
+    expect(node.state).toBe(state);
+    seen.add(state);
+  };
+  const states = Object.fromEntries(STATES.map((state) => [state, checkOf(state)]));
+  const paths = nodePaths(shop(options), { children: options.children ?? [], states });
+  await runAll(paths);
+  expect(seen).toEqual(new Set(STATES));
+  expect(new Set(paths.map(({ description }) => description)).size).toBe(paths.length);
+});
+
+test("a leaf is DEGRADED when its parent leaves", async () => {
+  const reasons: string[] = [];
+  const states = { DEGRADED: (node: Node) => reasons.push(...node.status.reasons) };
+  await runAll(nodePaths(shop({ path: "shop.mail" }), { states }));
+  expect(reasons).toEqual(["uplink"]);
+});
+
+test("checks can call the stand-ins that are ready, and wait in virtual time", async () => {
+  let answers = 0;
+  const paths = nodePaths(shop({ children }), {
+    standIns: { mail: { commands: { send: () => "sent" } } },
+    states: {
+      SYNCHRONIZED: async (node) => {
+        expect(await node.command("mail", "send")).toBe("sent");
+        answers++;
+      },
+      DEGRADED: (node, { ready }) => expect(node.child("mail")?.link === "alive").toBe(ready.includes("mail")),
+    },
+  });
+  await runAll(paths);
+  expect(answers).toBeGreaterThan(0);
+  const wait = (node: Node) => new Promise<void>((resolve) => void node.clock.setTimeout(resolve, 20_000));
+  await nodePaths(shop({ children }), { states: { CONNECTING: wait } })
+    .at(-1)
+    ?.run();
+});
+
+test("a failed check is reported with its steps and its cause", async () => {
+  const cause = new Error("no fallback");
+  const paths = nodePaths(shop({ children }), { states: { DEGRADED: () => Promise.reject(cause) } });
+  const error: unknown = await runAll(paths).catch((thrown: unknown) => thrown);
+  expect(error).toBeInstanceOf(NodeTestError);
+  expect(error).toMatchObject({
+    code: "NODE_TEST_FAILED",
+    cause,
+    reason: "the check of DEGRADED has failed: no fallback",
+  });
+  expect((error as NodeTestError).path.at(-1)).toMatch(/→ DEGRADED$/);
+});
+
+test("a node that differs from the model fails, and its hooks still run", async () => {
+  let open = 0;
+  const create = (here: Here) => {
+    const node = shop({ children })(here);
+    open++;
+    node.onStop("count", () => void open--);
+    node.on("state.changed", ({ state }) => state === "DEGRADED" && node.fail("too strict"));
+    return node;
+  };
+  await expect(runAll(nodePaths(create))).rejects.toThrow("enters DEGRADED, but the node entered DEGRADED → FAILED");
+  expect(open).toBe(0);
+  const lenient = shop({ children: [{ id: "stock" }, { id: "mail" }] });
+  await expect(runAll(nodePaths(lenient, { children }))).rejects.toThrow("the model enters FAILED");
+});
+
+test("mistakes in the arguments are named", () => {
+  const create = shop({ children });
+  expect(() => nodePaths(() => createNode({ path: "shop", transport: memoryTransport() }))).toThrow("...here");
+  expect(() => nodePaths((async (here: Here) => create(here)) as never)).toThrow("not a promise");
+  expect(() => nodePaths(create, { children: [{ id: "stock" }] })).toThrow("declares (stock, mail)");
+  expect(() => nodePaths(create, { states: { READY: () => {} } as never })).toThrow("READY");
+  expect(() => nodePaths(create, { standIns: { post: {} } })).toThrow("post");
+  expect(() => nodePaths(shop({}), { states: { DEGRADED: () => {} } })).toThrow("never rests in DEGRADED");
+});

@@ -1,0 +1,74 @@
+/** What the option `inspect` shows, as Stately's own converter reads it. */
+import { createInspector } from "@statelyai/inspect";
+import { expect, test, vi } from "vitest";
+import { createMachine, type InspectionEvent } from "xstate";
+import { SEQUENCE } from "../../../src/tree/protocol/sequence.js";
+import { World } from "./kit.js";
+
+function stately() {
+  const names = new Map<string | undefined, string>();
+  const actors: string[] = [];
+  const arrows: string[] = [];
+  const { inspect } = createInspector({
+    send: (event) => {
+      if (event.type === "@xstate.actor") {
+        names.set(event.sessionId, event.name);
+        actors.push(event.parentId === undefined ? event.name : `${event.name} in ${names.get(event.parentId)}`);
+      } else if (event.type === "@xstate.event" && event.event.type.startsWith("COORD_")) {
+        arrows.push(`${names.get(event.sourceId)} > ${names.get(event.sessionId)}: ${event.event.type}`);
+      }
+    },
+  });
+  return { inspect, actors, arrows };
+}
+
+const commands = { echo: (input: unknown) => input };
+const CALL = ["shop > shop.a: COORD_COMMAND echo", "shop.a > shop: COORD_COMPLETE echo"];
+
+test.for(["both", "parent", "child"])("shows a tree and each message once, with inspect at %s", async (where) => {
+  const world = new World();
+  const { inspect, actors, arrows } = stately();
+  const shop = world.node({ path: "shop", children: [{ id: "a" }], ...(where !== "child" && { inspect }) });
+  const a = world.node({ path: "shop.a", commands, ...(where !== "parent" && { inspect }) });
+  await world.up(shop, a);
+  // A recording for the dashboard runs beside the option, and ends before it.
+  await world.settle(shop.call("shop.a", SEQUENCE, { recording: "", after: 0, heartbeats: false }));
+  await world.settle(shop.command("a", "echo", 1));
+  await world.run(40_000);
+  await world.settle(shop.command("a", "echo", 2));
+  await vi.waitFor(() => expect(arrows.slice(-4)).toEqual([...CALL, ...CALL]));
+  expect(actors).toEqual(["shop", "shop.a in shop"]);
+  expect(arrows).toEqual(expect.arrayContaining(["shop > shop.a: COORD_INIT", "shop.a > shop: COORD_READY"]));
+});
+
+test("shows a machine below its node", async () => {
+  const world = new World();
+  const { inspect, actors } = stately();
+  const children = [{ id: "a", machine: createMachine({ id: "pump" }) }];
+  await world.up(world.node({ path: "shop", inspect, children }));
+  await vi.waitFor(() => expect(actors).toEqual(["shop", "shop.a in shop", "pump in shop.a"]));
+});
+
+test.for([null, 500])(
+  "shows the recovery timeout only if there is one: %s, and no payload",
+  async (recoveryTimeoutMs) => {
+    const world = new World();
+    const seen: string[] = [];
+    const inspect = (event: InspectionEvent) =>
+      void seen.push(JSON.stringify("event" in event ? event.event : "action" in event && event.action));
+    const shop = world.node({
+      path: "shop",
+      children: [{ id: "a" }],
+      inspect,
+      recoveryTimeoutMs,
+      revealPayloads: true,
+    });
+    const a = world.node({ path: "shop.a", commands });
+    await world.up(shop, a);
+    await world.settle(shop.command("a", "echo", "hunter2"));
+    await world.settle(a.stop());
+    await world.run(1_000);
+    expect(seen.join().includes("after.recoveryTimeout")).toBe(recoveryTimeoutMs !== null);
+    expect(seen.join()).not.toContain("hunter2");
+  },
+);
