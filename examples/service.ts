@@ -1,5 +1,6 @@
 /**
  * Teaches: a service as it is deployed. It tells its load balancer how it is, and leaves in order on SIGTERM.
+ * docs/guides/embedding.md has a shorter version.
  *
  *   npm run build && npx tsx examples/service.ts
  *   curl -i http://127.0.0.1:8080/health

@@ -1,0 +1,68 @@
+/** Runs the programs of the guides to embedding and to model-based tests, as they are printed. */
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { expect, onTestFinished, test } from "vitest";
+import { codeBlocksIn } from "../../docs/site/code-blocks.js";
+import { startNatsServer } from "../support/nats-server.js";
+import { freePort } from "../support/ports.js";
+
+const ROOT = join(import.meta.dirname, "../..");
+const PATIENTLY = { timeout: 60_000 };
+
+/** Writes the page's named blocks into a folder inside the package, where they can import it by its name. */
+function filesOf(page: string): string {
+  mkdirSync(join(ROOT, ".vitest-cache"), { recursive: true });
+  const folder = mkdtempSync(join(ROOT, ".vitest-cache/guide-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const { file, code } of codeBlocksIn(readFileSync(join(ROOT, "docs/guides", page), "utf8"))) {
+    if (file) writeFileSync(join(folder, file), code);
+  }
+  return folder;
+}
+
+test(
+  "the embedded services call each other, report their health and stop gracefully",
+  { timeout: 180_000 },
+  async () => {
+    await using server = await startNatsServer();
+    const cwd = filesOf("embedding.md");
+    const start = async (file: string) => {
+      const port = await freePort();
+      const env = { ...process.env, NATS_URL: server.url, PORT: String(port), HOST: "127.0.0.1" };
+      const child = spawn(process.execPath, ["--import", "tsx", file], { cwd, env, stdio: "inherit" });
+      onTestFinished(() => void child.kill("SIGKILL"));
+      const exited = once(child, "exit");
+      const get = async (path: string): Promise<string> => {
+        const response = await fetch(`http://127.0.0.1:${port}${path}`);
+        return `${response.status} ${await response.text()}`;
+      };
+      const stop = () => {
+        child.kill("SIGTERM");
+        return exited;
+      };
+      return { get, stop };
+    };
+
+    const shop = await start("shop.mts");
+    await expect.poll(() => shop.get("/livez"), PATIENTLY).toMatch(/^200/);
+    expect(await shop.get("/readyz")).toMatch(/^503 .*orders/);
+    const orders = await start("orders.mts");
+    await expect.poll(() => shop.get("/readyz"), PATIENTLY).toBe('200 {"live":true,"ready":true,"why":""}\n');
+    expect(await shop.get("/")).toBe('200 {"order":1}');
+    await expect.poll(() => orders.get("/"), PATIENTLY).toBe("200 1 orders\n");
+
+    expect(await orders.stop()).toEqual([0, null]);
+    expect(await shop.get("/")).toBe("503 orders is not available\n");
+    expect(await shop.get("/readyz")).toMatch(/^200/);
+    expect(await shop.stop()).toEqual([0, null]);
+  },
+);
+
+test.for(["shop.test.mts", "pump.test.mts"])("the generated tests of %s pass", { timeout: 120_000 }, async (file) => {
+  const args = ["--import", "tsx", "--test-reporter=tap", file];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("model-based-tests.md") });
+  expect(stdout).toMatch(/^# pass [1-9]\d*\n# fail 0$/m);
+});
