@@ -123,7 +123,8 @@ export class TestTree {
     if (above === null) return;
     await this.#startAncestors(above);
     const parent = this.#standIn(above, this.#newHost());
-    await this.finish(parent.start().then(() => parent.until("SYNCHRONIZED")));
+    await parent.start();
+    await this.clock.runUntil(() => parent.state === "SYNCHRONIZED", { withinMs: this.stepMs });
     this.#parent = parent;
   }
 
