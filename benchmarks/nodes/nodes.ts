@@ -7,6 +7,7 @@ import type { Bench, BenchOptions, Goal, Length, Measure, Reading, Subject } fro
 import { forkProgram } from "../harness/child-process.js";
 
 const SIZES = [1_000, 10_000, 100_000] as const;
+const SUPERVISED_SIZES = [500, 2_000] as const;
 const FLOOR = "floor";
 /** The one that is watched while it idles. */
 const IDLE_LEAVES = 10_000;
@@ -35,24 +36,40 @@ export const nodes: Bench = {
 function goals(): Readonly<Record<string, Goal | readonly Goal[]>> {
   const linear: Goal = { of: "ratio", is: "<=", limit: 1.2, against: nameOf(10_000) };
   const large = nameOf(100_000);
-  return { [`${large}, heap per leaf`]: linear, [`${large}, creation to SYNCHRONIZED, per leaf`]: linear };
+  return {
+    [`${large}, heap per leaf`]: linear,
+    [`${large}, creation to SYNCHRONIZED, per leaf`]: linear,
+    [`${supervisedName(2_000)}, CPU to stop a child`]: [
+      { of: "value", is: "<=", limit: 300 },
+      { ...linear, against: supervisedName(500) },
+    ],
+  };
 }
 
 function nameOf(leaves: number): string {
   return `${leaves.toLocaleString("en")} leaves`;
 }
 
+function supervisedName(children: number): string {
+  return `${children.toLocaleString("en")} supervised children`;
+}
+
 async function stage({ length, operations }: BenchOptions, measure: Measure): Promise<void> {
   const sizes = operations === null ? SIZES : [operations];
-  await measure(
-    sizes.flatMap((leaves): Subject[] => [
+  const supervised = (operations === null ? SUPERVISED_SIZES : [operations]).map((children): Subject => ({
+    variant: supervisedName(children),
+    measure: () => measureIn(new URL("nodes-stop.ts", import.meta.url), children, length),
+  }));
+  await measure([
+    ...sizes.flatMap((leaves): Subject[] => [
       { variant: nameOf(leaves), measure: () => measureIn(new URL("nodes-tree.ts", import.meta.url), leaves, length) },
       {
         variant: `${FLOOR}, ${nameOf(leaves)}`,
         measure: () => measureIn(new URL("nodes-floor.ts", import.meta.url), leaves, length),
       },
     ]),
-  );
+    ...supervised,
+  ]);
 }
 
 async function measureIn(module: URL, leaves: number, length: Length): Promise<readonly Reading[]> {

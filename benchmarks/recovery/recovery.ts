@@ -31,6 +31,8 @@ interface Worker extends AsyncDisposable {
 
 type Spawn = () => Worker;
 
+const RETURN = "only child's return to the first answer";
+
 export const recovery: Bench = {
   name: "recovery",
   question: "How long does a crash go unnoticed, and how long does recovery take?",
@@ -38,7 +40,9 @@ export const recovery: Bench = {
   warmUps: 0,
   long: { runs: 5 },
   baseline: null,
-  goals: {},
+  goals: Object.fromEntries(
+    ["memory", "NATS"].map((variant) => [`${variant}, ${RETURN}`, { of: "value", is: "<=", limit: 1_000 }]),
+  ),
   chart: [
     "crash to DEGRADED, young link",
     "crash to DEGRADED, settled link",
@@ -60,7 +64,29 @@ async function stage({ length }: BenchOptions, measure: Measure): Promise<void> 
 }
 
 function toSubject(variant: string, transport: Transport, spawn: Spawn, ages: Ages): Subject {
-  return { variant, measure: () => measureCrashes(transport, spawn, ages) };
+  return {
+    variant,
+    measure: async () => [await measureReturn(transport), ...(await measureCrashes(transport, spawn, ages))],
+  };
+}
+
+/** The parent has failed for lack of its only child, and its backoff has grown to the default's maximum. */
+async function measureReturn(transport: Transport): Promise<Reading> {
+  const backoff = { baseMs: 30_000, maxMs: 30_000 };
+  await using parent = createNode({
+    path: "lone",
+    transport,
+    children: [{ id: "worker" }],
+    initTimeoutMs: 50,
+    backoff,
+  });
+  await parent.start();
+  await parent.until("DISCONNECTED", { timeoutMs: PATIENCE_MS });
+  await using worker = createNode({ path: "lone.worker", transport, commands: { ping: () => "pong" } });
+  const returnedAtMs = performance.now();
+  await worker.start();
+  while ((await parent.tryCommand("worker", "ping")).status !== "completed") await sleep(5);
+  return toReading(RETURN, performance.now() - returnedAtMs);
 }
 
 async function measureCrashes(transport: Transport, spawn: Spawn, ages: Ages): Promise<readonly Reading[]> {

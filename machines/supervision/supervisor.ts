@@ -57,6 +57,11 @@ export class Supervisor {
     return this.#order.isHalted;
   }
 
+  /** Whether an incarnation of any child may live. */
+  get hasActive(): boolean {
+    return this.#order.hasActive;
+  }
+
   get(id: string): SupervisedChild | undefined {
     return this.#order.get(id);
   }
@@ -74,7 +79,7 @@ export class Supervisor {
   declare(plan: ChildPlan, nowMs: number, { isTrial = false } = {}): readonly SupervisorAction[] {
     const child = newChild(plan, { isTrial });
     this.#order.add(child);
-    return this.#settle(nowMs);
+    return this.#settle(nowMs, child);
   }
 
   /** Starts the children that are to run, those whose living processes may still announce themselves not before `adoptUntilMs`. */
@@ -120,7 +125,7 @@ export class Supervisor {
     this.#order.apply(child, "restart.withdrawn");
     if (child.state === "stopped") this.#gone(child, { kind: "shutdown", reason: "terminated" }, "terminated", nowMs);
     this.#order.sort(child);
-    return this.#settle(nowMs);
+    return this.#settle(nowMs, child);
   }
 
   /** A user wants a child that does not run to run again. */
@@ -130,7 +135,7 @@ export class Supervisor {
     Object.assign(child, { terminated: false, trial: "again", notBeforeMs: 0, attempt: 0, delayMs: 0, history: [] });
     this.#want(child, true);
     this.#order.sort(child);
-    return this.#settle(nowMs);
+    return this.#settle(nowMs, child);
   }
 
   /** An operator wants a new incarnation now, without a backoff. That is no failure: it is not counted, and no sibling follows. */

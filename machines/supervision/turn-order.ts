@@ -11,6 +11,7 @@ export class TurnOrder {
   /** Alive, but to end. */
   readonly #toStop = new Set<SupervisedChild>();
   #stopping = 0;
+  #active = 0;
   /** Nothing is started. */
   isHalted = true;
 
@@ -20,6 +21,10 @@ export class TurnOrder {
 
   get size(): number {
     return this.#children.size;
+  }
+
+  get hasActive(): boolean {
+    return this.#active > 0;
   }
 
   get(id: string): SupervisedChild | undefined {
@@ -51,7 +56,9 @@ export class TurnOrder {
     const next = supervisedChildTable[child.state][event];
     if (next === undefined) return;
     this.#stopping += Number(next === "stopping") - Number(child.state === "stopping");
+    this.#active -= Number(isActive(child));
     child.state = next;
+    this.#active += Number(isActive(child));
     this.sort(child);
   }
 

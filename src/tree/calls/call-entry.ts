@@ -53,6 +53,10 @@ export class CallEntry {
   mayHaveBegun = false;
   /** It was sent in an earlier session to the executor that we have: an answer may be lost. */
   wasSentBefore = false;
+  /** The latest executor was sent it, and has neither rejected it nor been stopped. If that executor is gone, it has crashed. */
+  isInHand = false;
+  /** Executors of this link that have crashed with it in hand. */
+  crashes = 0;
   /** Who waits for it, when the same key was given several times at the same time; null for whoever gave it first. */
   #callers: OutgoingCall[] | null = null;
 

@@ -4,12 +4,15 @@
  * K1. Every submitted call's sink is settled exactly once.
  * K2. No call is sent beyond the peer's credit and `firstCredit`, but for a few urgent ones; what waits for credit is bounded.
  * K3. After the peer lost its state, only calls declared idempotent are sent again; the others end as unknown.
+ * K4. A call that two executors have crashed with is not sent to a third: its caller decides. An idempotent call counts a
+ *     crash only once another executor has come, because a silent one may only be cut off.
  */
 import { type CommandEventType, type CommandState, commandTable } from "../../../machines/node/command.js";
 import type { Clock } from "../../base/time/clock.js";
 import { Alarm, type AlarmPort } from "../../base/time/alarm.js";
-import { type CallSink, type Outcome, refused, uncompleted, URGENT_CALLS_MAX, withoutCertainty } from "./call.js";
+import { type CallSink, type Outcome, refused, URGENT_CALLS_MAX, withoutCertainty } from "./call.js";
 import { CallEntry, CANCELLED, CANCELLED_UNSENT, EXPIRED, type OutgoingCall } from "./call-entry.js";
+import { CRASHES_MAX, crashesIn, executorLost } from "./crashes.js";
 import { Registry } from "./registry.js";
 
 export interface CallTablePort {
@@ -107,6 +110,7 @@ export class CallTable implements AlarmPort {
       const entry = this.#entries.get(id) as CallEntry;
       // Our executor has it, and answers it as long as it is there.
       if (this.#open && entry.state === "waiting") continue;
+      if (this.#endsByCrashes(entry)) continue;
       this.#leave(id);
       this.#entries.delete(id);
       follower.#adopt(entry);
@@ -192,7 +196,8 @@ export class CallTable implements AlarmPort {
     const known = entry.mayHaveBegun ? withoutCertainty(outcome) : outcome;
     if (entry.state === "sent" && known.status === "completed") entry.state = COMPLETED;
     else this.#advance(entry, EVENT_BY_STATUS[known.status]);
-    this.#settle(entry, known);
+    const isLostAgain = entry.crashes > 0 && known.code === "EXECUTOR_LOST";
+    this.#settle(entry, isLostAgain ? executorLost(known.message, entry.crashes + crashesIn(known)) : known);
   }
 
   /** It was not run because our executor ends, and another one runs it. */
@@ -203,6 +208,7 @@ export class CallTable implements AlarmPort {
   }
 
   #return(entry: CallEntry): void {
+    entry.isInHand = false;
     this.#requeue(entry);
     this.#isHeld = this.#follower === null;
     this.#passOn();
@@ -264,6 +270,7 @@ export class CallTable implements AlarmPort {
    * The executor has left in order: in this session it has answered whatever it began, so that the rest did not begin.
    */
   left(why: string): void {
+    this.excuse();
     const hasFollower = this.#follower?.() !== undefined || this.#port.keepsCalls?.() === true;
     for (const entry of this.#shut().values()) {
       if (entry.mayHaveBegun || entry.wasSentBefore) this.#lose(entry, why);
@@ -272,6 +279,11 @@ export class CallTable implements AlarmPort {
       else this.#refuse(entry, why);
     }
     this.#passOn();
+  }
+
+  /** The executor is being stopped: its end is no crash with the calls that it has. */
+  excuse(): void {
+    for (const entry of this.#entries.values()) entry.isInHand = false;
   }
 
   /** Ends everything, whether idempotent or not. What comes later, as from a hook of the node's end, gets the answer that it gets. */
@@ -338,7 +350,22 @@ export class CallTable implements AlarmPort {
     if (wasSent && !sameExecutor && !entry.call.content.idempotent)
       return this.#lose(entry, "the executor was restarted");
     if (wasSent) this.#postpone(entry, sameExecutor);
+    if (!sameExecutor && this.#endsByCrashes(entry)) return;
     this.#wait(entry.call);
+  }
+
+  #countCrash(entry: CallEntry): void {
+    if (entry.isInHand) entry.crashes++;
+    entry.isInHand = false;
+  }
+
+  /** Another executor is to get the call. Ends the call instead, and returns true, if too many have crashed with it. */
+  #endsByCrashes(entry: CallEntry): boolean {
+    this.#countCrash(entry);
+    if (entry.crashes < CRASHES_MAX) return false;
+    this.#advance(entry, "command.lost");
+    this.#settle(entry, executorLost("the executor was restarted after the call may have begun", entry.crashes)); // K4
+    return true;
   }
 
   #lose(entry: CallEntry, why: string): void {
@@ -351,7 +378,8 @@ export class CallTable implements AlarmPort {
       this.#refuse(entry, why);
     } else {
       this.#advance(entry, "command.lost");
-      this.#settle(entry, uncompleted("unknown", "EXECUTOR_LOST", `${why} after the call may have begun`));
+      this.#countCrash(entry);
+      this.#settle(entry, executorLost(`${why} after the call may have begun`, entry.crashes));
     }
   }
 
@@ -375,7 +403,7 @@ export class CallTable implements AlarmPort {
   #end(entry: CallEntry, why: string): void {
     const began = entry.state !== "queued";
     this.#advance(entry, began ? "command.lost" : "command.refused");
-    this.#settle(entry, began ? uncompleted("unknown", "EXECUTOR_LOST", why) : refused("UNAVAILABLE", why));
+    this.#settle(entry, began ? executorLost(why, entry.crashes) : refused("UNAVAILABLE", why));
   }
 
   #pump(): void {
@@ -414,6 +442,7 @@ export class CallTable implements AlarmPort {
     if (entry.state === "queued") entry.state = SENT;
     else this.#advance(entry, "command.sent");
     this.#sent++;
+    entry.isInHand = true;
     entry.sent();
   }
 

@@ -40,11 +40,11 @@ function tell(node: NodeParts, connected: boolean): void {
 }
 
 /** Repeats what may have been lost in the outage. */
-function catchUp({ owned, children, coordinator, uplink, pulse }: NodeParts): void {
+function catchUp({ core, owned, children, uplink, pulse }: NodeParts): void {
   owned.reconnected();
   for (const link of children.open()) link.channel?.reconnected();
-  // A child that gave us up meanwhile would wait for its next announcement otherwise.
-  if (coordinator.isCoordinating) children.voice.probe();
+  // A child that gave us up meanwhile would wait for its next announcement otherwise. A failed node admits children too.
+  if (core.epoch.length > 0) children.voice.probe();
   uplink?.reconnected();
   pulse.quicken();
 }

@@ -127,6 +127,7 @@ export class ParentInbox implements UplinkPort {
   #left(reason: string): void {
     const { core, uplink } = this.#port;
     core.log.info({ event: "parent.left", path: core.path, reason }, "the parent is stopping");
+    this.#port.work.parentLeft();
     uplink?.lose();
   }
 

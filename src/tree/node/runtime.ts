@@ -286,7 +286,13 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.core.emitter.emit("state.changed", code === undefined ? change : { ...change, code, details });
     if (this.phase !== "running") return;
     if (state === "CONNECTING") this.owned.start();
+    if (state === "CONNECTING") this.#resendCalls();
     this.pulse.quicken();
+  }
+
+  /** Calls that the node rejected while it was failed do not wait out their own backoff. */
+  #resendCalls(): void {
+    for (const link of this.children.all()) if (link.isAttached) this.core.onReady?.(link.id);
   }
 
   // The children that the node starts

@@ -153,6 +153,11 @@ export class Work implements Workload {
     this.#requests?.calls.opened({ sameExecutor: sameParent });
   }
 
+  /** The parent stops in order: the requests that it has did not crash it. */
+  parentLeft(): void {
+    this.#requests?.calls.excuse();
+  }
+
   /** The session with the parent is over: requests wait for the next one. */
   parentClosed(): void {
     this.#requests?.calls.suspend();

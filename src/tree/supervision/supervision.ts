@@ -5,7 +5,7 @@
  * `endAll`.
  */
 import type { ChildPlan } from "../../../machines/supervision/child-spec.js";
-import { isActive } from "../../../machines/supervision/supervised-child.js";
+import { isActive, isEndingAsTold } from "../../../machines/supervision/supervised-child.js";
 import type {
   FailureDirective,
   SupervisedExit,
@@ -18,6 +18,7 @@ import { Supervisor } from "../../../machines/supervision/supervisor.js";
 import type { Clock, Random, Timer } from "../../base/time/clock.js";
 import type { Transport } from "../transport/transport.js";
 import { Adoption } from "./adoption.js";
+import { DecisionWaits } from "./decision-waits.js";
 import { gaveWay } from "./exit.js";
 import { Incarnation } from "./incarnation.js";
 import type { ChildExit, Starter } from "./starter.js";
@@ -36,6 +37,8 @@ export interface SupervisionPort {
   readonly transport: Transport;
   /** The child's process is gone: its session ends. */
   gone(id: string, reason: string): void;
+  /** The child's process has ended because it was told to, so its end is no crash. Called before `gone`. */
+  stopped(id: string): void;
   /** Whether somebody has a session at the child's path. */
   isLinked(id: string): boolean;
   /** Asks the process that has the session to shut down. */
@@ -66,8 +69,7 @@ export class Supervision {
   readonly #adoptionMs: number;
   readonly #specs = new Map<string, OwnedSpec>();
   readonly #incarnations = new Map<string, Incarnation | Adoption>();
-  /** Called after every change, until they return true. */
-  readonly #waiting = new Set<(decision: SupervisionDecision | null) => boolean>();
+  readonly #waits = new DecisionWaits();
   #timer: Timer | null = null;
   #timerAtMs = Infinity;
   #isClosed = false;
@@ -117,8 +119,7 @@ export class Supervision {
   }
 
   get hasActive(): boolean {
-    for (const child of this.#machine.all()) if (isActive(child)) return true;
-    return false;
+    return this.#machine.hasActive;
   }
 
   declare(spec: OwnedSpec, options?: { readonly isTrial: boolean }): void {
@@ -142,7 +143,7 @@ export class Supervision {
   /** Ends one child; resolves when it is certainly gone. */
   end(id: string): Promise<void> {
     this.#do(this.#machine.end(id, this.#nowMs));
-    return this.#until(() => !this.isActive(id));
+    return this.#untilGone(id);
   }
 
   /**
@@ -166,8 +167,10 @@ export class Supervision {
   }
 
   /** Resolves when no child lives. */
-  idle(): Promise<void> {
-    return this.#until(() => !this.hasActive);
+  async idle(): Promise<void> {
+    while (this.hasActive && !this.#isClosed) {
+      await Promise.all(Array.from(this.#machine.all(), ({ plan }) => this.#untilGone(plan.id)));
+    }
   }
 
   killAll(reason: string): void {
@@ -181,7 +184,7 @@ export class Supervision {
 
   terminate(id: string): Promise<void> {
     this.#do(this.#machine.terminate(id, this.#nowMs));
-    return this.#until(() => !this.isActive(id));
+    return this.#untilGone(id);
   }
 
   restart(id: string): void {
@@ -198,14 +201,7 @@ export class Supervision {
 
   /** Resolves with what becomes of a start: its readiness, or why there is none. */
   started(id: string): Promise<SupervisionDecision | null> {
-    return new Promise((resolve) => {
-      this.#waiting.add((decision) => {
-        if (this.#isClosed) resolve(null);
-        const isOutcome = decision?.id === id && OUTCOMES.has(decision.decision);
-        if (isOutcome) resolve(decision);
-        return isOutcome || this.#isClosed;
-      });
-    });
+    return this.#waits.until(id, ({ decision }) => OUTCOMES.has(decision));
   }
 
   // What the links tell
@@ -254,7 +250,7 @@ export class Supervision {
   /** The node is over. Resolves the waits that are left. */
   close(): void {
     this.#isClosed = true;
-    this.#wakeWaiting(null);
+    this.#waits.close();
     this.#setTimer(Infinity);
   }
 
@@ -262,24 +258,13 @@ export class Supervision {
     return this.#port.clock.now();
   }
 
-  #until(condition: () => boolean): Promise<void> {
-    if (condition() || this.#isClosed) return Promise.resolve();
-    return new Promise((resolve) => {
-      this.#waiting.add(() => {
-        const isOver = condition() || this.#isClosed;
-        if (isOver) resolve();
-        return isOver;
-      });
-    });
-  }
-
-  #wakeWaiting(decision: SupervisionDecision | null): void {
-    for (const wait of this.#waiting) if (wait(decision)) this.#waiting.delete(wait);
+  #untilGone(id: string): Promise<void> {
+    if (!this.isActive(id) || this.#isClosed) return Promise.resolve();
+    return this.#waits.until(id, () => !this.isActive(id)).then(() => {});
   }
 
   #do(actions: readonly SupervisorAction[]): void {
     for (const action of actions) this.#act(action);
-    if (this.#waiting.size > 0) this.#wakeWaiting(null);
     this.#setTimer(this.#isClosed ? Infinity : this.#machine.wakeAtMs);
   }
 
@@ -306,7 +291,7 @@ export class Supervision {
         return port.shutdown(action.reason);
       case "supervision.decided":
         port.decided(action.decision);
-        return this.#wakeWaiting(action.decision);
+        return this.#waits.decided(action.decision);
     }
   }
 
@@ -339,6 +324,8 @@ export class Supervision {
     const hasRival = gaveWay(exit) && this.#port.isLinked(id);
     const directive = hasRival ? "restart" : this.#directive(id, generation, attributed);
     const facts = { nowMs: this.#nowMs, random: this.#port.random(), directive };
+    const child = this.#machine.get(id);
+    if (!hasRival && child !== undefined && isEndingAsTold(child)) this.#port.stopped(id);
     const actions = this.#machine.exited(id, generation, attributed, facts);
     if (!hasRival) this.#port.gone(id, exit.reason);
     this.#do(actions);

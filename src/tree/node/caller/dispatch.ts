@@ -4,6 +4,7 @@
 import { nextBackoffMs } from "../../../../machines/supervision/backoff.js";
 import { CANCELLED, CANCELLED_UNSENT, type OutgoingCall } from "../../calls/call-entry.js";
 import { type CallSink, type Outcome, refused, uncompleted, withoutCertainty } from "../../calls/call.js";
+import { crashesIn } from "../../calls/crashes.js";
 import { CommandError, type CommandErrorCode } from "../../../base/errors.js";
 import { callUser } from "../../../base/mishaps.js";
 import { decodePayload } from "../../protocol/payload.js";
@@ -50,6 +51,11 @@ function looping(hopsMax: number): Outcome {
   return refused("LOOP", `${hopsMax} ${why}`);
 }
 
+function crashing(crashes: number, { message }: Outcome): Outcome {
+  const why = `${crashes} targets crashed while they had this call, so it is not sent again (retry.maxAttempts allows more)`;
+  return uncompleted("unknown", "EXECUTOR_LOST", `${why}: ${message}`);
+}
+
 /** One prepared call to one target, until its taker gets the outcome: exactly once, possibly before `start` returns. */
 export class Dispatch implements RoutableCall, CallSink, Waiting {
   readonly content: PreparedCall;
@@ -68,6 +74,8 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   attempts = 0;
   /** An earlier attempt was lost after it may have begun. */
   #mayHaveBegun = false;
+  /** Targets that have crashed with it in hand. */
+  #crashes = 0;
   #isStarted = false;
   /** It was sent and not answered. */
   #isUnderWay = false;
@@ -164,7 +172,9 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
     this.#isUnderWay = false;
     if (outcome.direct === true && this.#mayGoDirect) this.#port.needDirect().offered(this.#address, this);
     if (outcome.status === "unknown") this.#mayHaveBegun = true;
-    if (this.#isToWait(outcome)) this.#waitForRoom(outcome);
+    this.#crashes += crashesIn(outcome);
+    if (this.#crashes >= this.content.crashesMax) this.#finish(crashing(this.#crashes, outcome));
+    else if (this.#isToWait(outcome)) this.#waitForRoom(outcome);
     else if (this.#mayRetry(outcome)) this.#retryLater(outcome);
     else this.#finish(this.#mayHaveBegun ? withoutCertainty(outcome) : outcome);
   }
@@ -233,7 +243,8 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
     const { core } = this.#port;
     const refusal = this.#refusal ?? BEHIND_OTHERS;
     this.#refusal = null;
-    if (core.isOver) return this.settle(refusal);
+    // The rejection was counted when it came.
+    if (core.isOver) return this.#finish(this.#mayHaveBegun ? withoutCertainty(refusal) : refusal);
     if (core.now() < this.deadlineAtMs) return this.#submit();
     this.settle(refused("DEADLINE_EXCEEDED", `the deadline passed; before that: ${refusal.message}`));
   }
@@ -274,7 +285,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
       path: this.#address,
       name: this.content.name,
       commandId: this.content.key ?? this.id,
-      handlerCode,
+      handlerCode: code === "EXECUTOR_LOST" ? "" : handlerCode,
       retryable,
       details: this.#decodeDetails(details),
     });

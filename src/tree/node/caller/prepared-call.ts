@@ -1,6 +1,7 @@
 /** A call of the node's user, checked and encoded. */
 import type { CommandStatus } from "../../../../machines/node/command.js";
 import type { CallContent } from "../../calls/call-entry.js";
+import { CRASHES_MAX } from "../../calls/crashes.js";
 import { InvalidOptionError, PayloadTooLargeError } from "../../../base/errors.js";
 import {
   abortSignal,
@@ -32,6 +33,8 @@ export interface PreparedCall extends CallContent {
   readonly key: string | null;
   readonly startedAtMs: number;
   readonly retry: RetryOptions;
+  /** The call ends once this many targets have crashed with it in hand. */
+  readonly crashesMax: number;
   /** Rather than being refused. */
   readonly waitsForRoom: boolean;
   readonly onProgress: ((value: unknown) => void) | null;
@@ -97,6 +100,7 @@ export function prepareCall(
     deadlineAtMs: nowMs + timeoutMs,
     idempotent: flag("idempotent", idempotent),
     retry: resolveRetry(options, idempotent),
+    crashesMax: (options.retry?.maxAttempts ?? options.retry?.attemptsMax) === undefined ? CRASHES_MAX : Infinity,
     minSyncVersion,
     meta,
     origin,

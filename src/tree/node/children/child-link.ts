@@ -307,6 +307,11 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     }
   }
 
+  /** Its supervisor has ended its process: the calls that it had did not crash it. */
+  stoppedAsTold(): void {
+    this.#calls?.excuse();
+  }
+
   /** Its process is certainly gone. */
   callsLost(why: string): void {
     this.#calls?.lost(why);

@@ -8,16 +8,19 @@ import {
   type DegradedReason,
   degradedReasons,
 } from "../../../../machines/node/coordination.js";
+import type { ChildCounts } from "../../../../machines/node/thresholds.js";
 import type { NodeCore } from "../core/core.js";
 import type { StateChange } from "../core/events.js";
 import type { Inspect } from "../options/options.js";
 import { type CoordinationRun, coordinationRun } from "./coordination-run.js";
+import { EarlyRecovery } from "./early-recovery.js";
 
 export interface CoordinatorPort {
   readonly children: { call(): void };
   readonly reporter: { announceState(): void };
   /** `failed` ends what is open; the coordinator schedules the next attempt when that is done: at once, or later. */
   readonly ending: { failed(failure: string): Promise<void> | null };
+  readonly counts: ChildCounts;
   retry(): void;
   /** Children that are not there, each with why, for people; empty when there are none. */
   missing(): string;
@@ -38,6 +41,10 @@ export class Coordinator {
   #isStopping = false;
   /** What it was told to fail for, or found out itself. */
   #failure = "";
+  /** The reason of the last fault that was raised. */
+  #raised: string | null = null;
+  /** Null unless the node is recovering from the loss of children or of its parent. */
+  #early: EarlyRecovery | null = null;
 
   constructor(core: NodeCore, hasUplink: boolean, port: CoordinatorPort, inspect: Inspect | null = null) {
     this.#core = core;
@@ -89,7 +96,7 @@ export class Coordinator {
   }
 
   send(event: CoordinationEvent): void {
-    if (event.type === "fault.raised") this.#failure = event.reason;
+    if (event.type === "fault.raised") this.#failure = this.#raised = event.reason;
     this.#run.send(event);
   }
 
@@ -130,6 +137,7 @@ export class Coordinator {
 
   stepped(event: CoordinationEvent): void {
     this.#core.tap?.stepped(event);
+    this.#early?.check();
   }
 
   #entered({ state, reasons, failure }: Extract<CoordinationEffect, { type: "state.entered" }>): void {
@@ -139,6 +147,10 @@ export class Coordinator {
     if (from === state) return;
     if (from === "SYNCHRONIZED" && atMs - this.#enteredAtMs >= this.#stableMs()) this.#retryDelayMs = 0;
     this.state = state;
+    this.#early?.cancel();
+    if (this.isAvailable || failure !== null) this.#early = null;
+    if (failure !== null && failure !== this.#raised)
+      this.#early = new EarlyRecovery(this.#core, this, () => this.#port.counts);
     this.#enteredAtMs = atMs;
     this.#enteredReasons = reasons;
     if (failure !== null && failure !== this.#failure) this.#failure = this.#explained(failure);

@@ -6,6 +6,7 @@
  */
 import type { CallContent, OutgoingCall } from "../../calls/call-entry.js";
 import type { CallSink, Outcome } from "../../calls/call.js";
+import { executorLost } from "../../calls/crashes.js";
 import type { Ticket } from "../../protocol/messages.js";
 import type { NodeCore } from "../core/core.js";
 import type { FallbackReason } from "../options/activity.js";
@@ -103,7 +104,13 @@ export class DirectCall implements OutgoingCall, CallSink {
     if (member === null || this.#session === null) return this.#finish(outcome);
     this.#port.members.answered(member, outcome);
     if (outcome.status === "notStarted" && FOR_ANOTHER.has(outcome.code)) this.#rejected(member, outcome); // DD1
+    else if (this.#isLostWith(member, outcome)) this.#finish(executorLost(outcome.message, 1));
     else this.#finish(outcome);
+  }
+
+  /** A member that stops answers its calls. If the session ended with the call unanswered, the member has crashed. */
+  #isLostWith(member: RouteMember, { code }: Outcome): boolean {
+    return code === "EXECUTOR_LOST" && member.session !== this.#session;
   }
 
   #send(member: RouteMember, ticket: Ticket, nowMs: number): void {

@@ -175,7 +175,8 @@ export class Departure {
     const { core, children, owned } = this.#port;
     const isConcerned = (link: ChildLink): boolean => owned.isActive(link.id) || isReachable(link, core);
     const links = Array.from(children.everyone()).filter((link) => isConcerned(link) && concerns(link));
-    await shutdownChildren(core, links, { patience: this.#workPatience(), reason: why, ...owned.shutdownOrder() });
+    if (links.length > 0)
+      await shutdownChildren(core, links, { patience: this.#workPatience(), reason: why, ...owned.shutdownOrder() });
     if (!owned.hasActive) return;
     const { supervision } = owned;
     supervision.killAll("the node's time to end is over");

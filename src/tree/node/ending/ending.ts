@@ -4,6 +4,7 @@
  */
 import { type Epoch, formatEpoch } from "../../../../machines/node/epoch.js";
 import { DuplicatePathError, NodeFencedError } from "../../../base/errors.js";
+import { NODE_FAILED } from "../../calls/crashes.js";
 import { isDependencyDown } from "../../supervision/exit.js";
 import type { EndReason, Fault } from "../core/events.js";
 import { HOOKS_MIN_MS } from "../core/hooks.js";
@@ -97,7 +98,7 @@ export class Ending implements End {
     if (uplink !== null) await untilHeard(core, uplink, patience);
     if (core.isOver) return;
     // The parent keeps what it has given to a node that FAILED, which comes back otherwise.
-    this.#port.endCalls("the node has failed");
+    this.#port.endCalls(NODE_FAILED);
     this.#leaveFailed(reason, fault);
     this.hasGivenUp = true;
     owned.halt();

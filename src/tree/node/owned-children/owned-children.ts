@@ -205,6 +205,7 @@ export class OwnedChildren {
       random,
       transport,
       gone: (id, reason) => this.#withLink(id, (link) => children.gone(link, reason)),
+      stopped: (id) => this.#withLink(id, (link) => link.stoppedAsTold()),
       isLinked: (id) => !core.isOver && children.get(id)?.isOpen === true,
       tellStop: (id, timeoutMs) => this.#tellStop(id, timeoutMs),
       // The node goes on without a child that its user left down, but not without a critical one.

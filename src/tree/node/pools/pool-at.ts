@@ -1,4 +1,5 @@
 /** A pool as a whole, from anywhere in the tree or from a client. */
+import { RETRY_DEFAULTS } from "../options/defaults.js";
 import { CommandError } from "../../../base/errors.js";
 import { known, record, withMethods } from "../../../base/option-checks.js";
 import { assertPath } from "../../protocol/path.js";
@@ -48,8 +49,9 @@ export interface Pool {
 export function poolAt(caller: Pick<Calls, "call">, path: string): Pool {
   withMethods("caller", caller, ["call"]);
   assertPath("path", path);
+  // A question crashes no pool: with explicit attempts, it outlasts several crashes of the pool's parent.
   const ask = (name: string, options: Patience = {}): Promise<PoolStatus> =>
-    caller.call(path, name, undefined, { ...options, idempotent: true });
+    caller.call(path, name, undefined, { ...options, idempotent: true, retry: RETRY_DEFAULTS });
   return {
     status: (options) => ask(POOL_STATUS, options),
     untilReady: (options) => ask(POOL_READY, options),
