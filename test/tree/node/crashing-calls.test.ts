@@ -105,7 +105,7 @@ it("does not count a child that was only cut off", async () => {
     world.processOf(child).disconnect();
     await world.until(() => shop.state !== "SYNCHRONIZED");
     await world.run(15_000);
-    expect(["dead", "absent"]).toContain(shop.child("a")?.state);
+    expect(["dead", "absent"]).toContain(shop.child("a")?.link);
     world.processOf(child).reconnect();
     await world.until(() => shop.state === "SYNCHRONIZED");
   }
