@@ -258,9 +258,8 @@ export class Supervision {
     return this.#port.clock.now();
   }
 
-  #untilGone(id: string): Promise<void> {
-    if (!this.isActive(id) || this.#isClosed) return Promise.resolve();
-    return this.#waits.until(id, () => !this.isActive(id)).then(() => {});
+  async #untilGone(id: string): Promise<void> {
+    if (this.isActive(id)) await this.#waits.until(id, () => !this.isActive(id));
   }
 
   #do(actions: readonly SupervisorAction[]): void {

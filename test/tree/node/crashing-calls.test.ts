@@ -1,7 +1,7 @@
 /** An idempotent call that crashes its targets is not resent until none is left. */
 import { describe, expect, it } from "vitest";
 import { type CommandOptions, type Node, pool } from "../../../src/index.js";
-import { forever, World, type WorldNodeOptions } from "./kit.js";
+import { forever, gate, World, type WorldNodeOptions } from "./kit.js";
 
 const IDEMPOTENT = { idempotent: true, timeoutMs: 100_000 } as const;
 const BOUNDED = { code: "EXECUTOR_LOST", status: "unknown", message: expect.stringContaining("2 targets crashed") };
@@ -94,8 +94,8 @@ describe.each(Object.entries(ROUTES))("an idempotent call to %s", (_, route) => 
 
 it("does not count a child that was only cut off", async () => {
   const world = new World();
-  let finish = (_: string): void => {};
-  const work = (): Promise<string> => new Promise((resolve) => (finish = resolve));
+  const { opened, open: finish } = gate<string>();
+  const work = (): Promise<string> => opened;
   const shop = world.node({ path: "shop", children: [{ id: "a" }] });
   const child = world.node({ path: "shop.a", commands: { work } });
   await world.up(shop, child);

@@ -9,9 +9,9 @@ const SEEDS = [1, 2, 3, 4, 5, 6];
 /** How long it takes until a call is answered, in milliseconds. */
 async function untilServedMs(world: World, caller: Node, path: string, idempotent = false): Promise<number> {
   const startMs = world.nowMs;
-  let isServed = false;
-  const served = (): void => void (isServed = true);
-  while (!isServed && world.nowMs - startMs < 60_000) {
+  const answers: unknown[] = [];
+  const served = (answer: unknown): number => answers.push(answer);
+  while (answers.length === 0 && world.nowMs - startMs < 60_000) {
     caller.call(path, "count", null, { timeoutMs: 20_000, idempotent }).then(served, () => {});
     await world.run(50);
   }
