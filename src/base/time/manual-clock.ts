@@ -36,6 +36,11 @@ export function intervalNow(clock: Clock): number {
   return isManual(clock) ? clock.wallNow() : clock.now();
 }
 
+/** Sets a timer for a delay of the user's, in the time of `intervalNow`. */
+export function setDelay(clock: Clock, callback: () => void, delayMs: number): Timer {
+  return isManual(clock) ? clock.setAt(callback, clock.wallNow() + delayMs) : clock.setTimeout(callback, delayMs);
+}
+
 /** Sets a timer that limits how long users' code runs. */
 export function setLimit(clock: Clock, callback: () => void, delayMs: number): Timer {
   return isManual(clock) ? clock.setLimit(callback, delayMs) : clock.setTimeout(callback, delayMs);

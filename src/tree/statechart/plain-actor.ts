@@ -3,7 +3,7 @@
  *
  * PLA1. Every machine in the actor's system, invoked and spawned ones included, has a bound on its microsteps, and
  *       the system has a bound on the events that it processes without a pause.
- * PLA2. All delays run on the given clock, and none outlives the actor.
+ * PLA2. All delays run on the given clock, and none outlives the actor. Under `testApp` they follow its date.
  * PLA3. An actor that fails leaves no child running. XState itself does not stop them.
  * PLA4. An async action that rejects is an unhandled error of the root actor, not of the process.
  * PLA5. An event that `send` rejects has changed nothing.
@@ -27,6 +27,7 @@ import {
 } from "xstate";
 import { propertyOf, textOf } from "../../base/mishaps.js";
 import type { Clock, Timer } from "../../base/time/clock.js";
+import { setDelay } from "../../base/time/manual-clock.js";
 import { abortPromise, withAbortReason } from "./abort.js";
 import { isMachine } from "./describe.js";
 import { HeldStep, STOP, STOP_CHILD } from "./held-step.js";
@@ -314,10 +315,11 @@ export class PlainActor {
   #setTimer(callback: () => void, givenMs: number): TimerEntry {
     const { clock } = this.#options;
     const delayMs = givenMs > 0 ? Math.min(Math.ceil(givenMs), Number.MAX_SAFE_INTEGER / 2) : 0;
-    const timer = clock.setTimeout(() => {
+    const fire = (): void => {
       this.#timers.delete(entry);
       timerScope.runInAsyncScope(callback);
-    }, delayMs);
+    };
+    const timer = setDelay(clock, fire, delayMs);
     const entry = { event: this.#scheduling, dueAtMs: Math.floor(clock.wallNow() + delayMs), timer };
     this.#timers.add(entry);
     if (this.#isOver) this.#clearTimer(entry);
