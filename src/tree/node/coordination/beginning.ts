@@ -4,7 +4,7 @@
  * Fast because: thousands of leaves that are made alike begin alike, so that the machine, which never acts and knows no time,
  * is asked once for all of them (decision 31).
  */
-import { initialTransition, type SnapshotFrom, transition } from "xstate";
+import { type ActorLogic, type AnyActorScope, initialTransition, type SnapshotFrom, transition } from "xstate";
 import {
   type CoordinationEffect,
   type CoordinationEvent,
@@ -63,8 +63,14 @@ export class Beginning {
   }
 }
 
+/** `transition` first creates an actor of the logic, and the machine's own initial step would double the cost. */
 function stepOf(present: Snapshot, event: CoordinationEvent): Step {
-  const [snapshot, actions] = transition(coordinationMachine, present, event);
+  const resumed: ActorLogic<Snapshot, CoordinationEvent> = {
+    getInitialSnapshot: () => present,
+    getPersistedSnapshot: (snapshot) => snapshot,
+    transition: (snapshot, next, scope) => coordinationMachine.transition(snapshot, next, scope as AnyActorScope),
+  };
+  const [snapshot, actions] = transition(resumed, present, event);
   return { snapshot, actions: actions as readonly object[] as readonly Action[] };
 }
 
