@@ -3,7 +3,7 @@ import { constants } from "node:os";
 import { withDeadline } from "../../base/async/deadline.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { callable, delay, known, list, record, withMethods } from "../../base/option-checks.js";
-import { onceSignal } from "../../base/repeated-signals.js";
+import { ignoreRepeats, onceSignal } from "../../base/repeated-signals.js";
 import { SharedListeners } from "../../base/shared-listeners.js";
 import { realClock } from "../../base/time/real-clock.js";
 import type { Node, StopOptions } from "./node.js";
@@ -30,7 +30,7 @@ const OPTIONS = ["signals", "before", "beforeTimeoutMs", "timeoutMs", "reason"] 
 
 /**
  * Stops the node or client at the first of these signals. The process then ends by itself once nothing else keeps it alive; close
- * the transport and your servers after `await node.ended`. A signal that repeats within a second is ignored; a later
+ * the transport and your servers after `await node.ended`. A further signal within a second is ignored; a later
  * one ends the process at once.
  *
  * @returns a function that stops listening
@@ -44,6 +44,8 @@ export function stopOnSignals(
   const { signals, before, stop } = resolve(options);
   const off = (): void => forget.forEach((each) => each());
   const leave = async (signal: NodeJS.Signals): Promise<void> => {
+    // A wrapper may pass on a terminal's SIGINT as SIGTERM.
+    for (const each of signals) ignoreRepeats(each);
     off();
     try {
       await before();

@@ -2,8 +2,8 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { interruptible } from "../../../src/cli/interruption.js";
 import { runProgram } from "./processes.js";
 
-test("stopOnSignals survives a repeat of the signal, and a later signal ends the process", async () => {
-  const { child, output } = runProgram("slow-stop.mjs");
+test.each(["SIGTERM", "SIGINT"])("stopOnSignals survives %s just after SIGTERM, but no later signal", async (next) => {
+  const { child, output } = runProgram("slow-stop.mjs", next);
   await expect.poll(output).toContain("ready");
   child.kill("SIGTERM");
   await expect.poll(output).toContain("survived");
