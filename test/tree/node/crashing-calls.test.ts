@@ -131,3 +131,37 @@ it("does not make a supervisor escalate", async () => {
   await world.until(() => shop.state === "SYNCHRONIZED");
   expect(runs).toBe(2);
 });
+
+describe.each([
+  { direct: false, ids: ["a"] },
+  { direct: false, ids: ["a", "b", "c"] },
+  { direct: true, ids: ["a"] },
+  { direct: true, ids: ["a", "b", "c"] },
+])("a pool's member that was declared dead and has returned: %o", ({ direct, ids }) => {
+  it("does not count as crashed", async () => {
+    const world = new World();
+    const { opened, open: finish } = gate<string>();
+    const holders: Node[] = [];
+    const members = ids.map((id) => {
+      const work = (): Promise<string> => (holders.push(member), opened);
+      const member: Node = world.node({ path: `shop.images.${id}`, commands: { work, ping: () => null } });
+      return member;
+    });
+    const web = await startAll(world, { path: "shop.web" }, { path: "shop", children: [pool("images", { direct })] });
+    for (const member of members) await member.start();
+    await world.run(3_000);
+    await world.settle(web.call("shop.images", "ping", null));
+    await world.run(1_000);
+    const result = web.call("shop.images", "work", null, { ...IDEMPOTENT, timeoutMs: 300_000 });
+    result.catch(() => {});
+    for (let cuts = 0; cuts < 3; cuts++) {
+      await world.run(8_000);
+      const holder = world.processOf(holders.at(-1) as Node);
+      holder.disconnect();
+      await world.run(14_000);
+      holder.reconnect();
+    }
+    finish("done");
+    expect(await world.settle(result)).toBe("done");
+  });
+});

@@ -14,6 +14,7 @@ import type { NodeCore } from "../core/core.js";
 import type { OwnCalls } from "../core/own-calls.js";
 import type { DirectCall, RoutableCall } from "../direct/direct-call.js";
 import type { DirectRoutes } from "../direct/direct-routes.js";
+import type { MemberLoss } from "../direct/route-member.js";
 import type { Measured } from "../options/instruments.js";
 import { beginCall, endCall, withHeaders } from "./measured-calls.js";
 import { isLoop, type PreparedCall, type Uncompleted } from "./prepared-call.js";
@@ -76,6 +77,8 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   #mayHaveBegun = false;
   /** Targets that have crashed with it in hand. */
   #crashes = 0;
+  /** The last of those on a direct route. */
+  #loss: MemberLoss | null = null;
   #isStarted = false;
   /** It was sent and not answered. */
   #isUnderWay = false;
@@ -172,11 +175,24 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
     this.#isUnderWay = false;
     if (outcome.direct === true && this.#mayGoDirect) this.#port.needDirect().offered(this.#address, this);
     if (outcome.status === "unknown") this.#mayHaveBegun = true;
+    this.#discountReturned();
     this.#crashes += crashesIn(outcome);
     if (this.#crashes >= this.content.crashesMax) this.#finish(crashing(this.#crashes, outcome));
     else if (this.#isToWait(outcome)) this.#waitForRoom(outcome);
     else if (this.#mayRetry(outcome)) this.#retryLater(outcome);
     else this.#finish(this.#mayHaveBegun ? withoutCertainty(outcome) : outcome);
+  }
+
+  lostWith(loss: MemberLoss): void {
+    this.#discountReturned();
+    this.#loss = loss;
+  }
+
+  /** A member that has returned was only cut off. */
+  #discountReturned(): void {
+    if (this.#loss?.hasReturned !== true) return;
+    this.#crashes--;
+    this.#loss = null;
   }
 
   #listen(signal: AbortSignal): void {

@@ -14,7 +14,7 @@ import { KEY_HEADER } from "../options/pool-options.js";
 import { FOR_ANOTHER } from "../pools/balancer.js";
 import type { Destination } from "../routing/way.js";
 import type { CallerSession } from "./caller-session.js";
-import type { RouteMember } from "./route-member.js";
+import type { MemberLoss, RouteMember } from "./route-member.js";
 import type { RouteMembers } from "./route-members.js";
 import type { RouteTickets } from "./route-tickets.js";
 
@@ -24,6 +24,8 @@ export interface RoutableCall extends OutgoingCall {
   route: "direct" | FallbackReason | null;
   /** Set while the route has the call; cancel it there. */
   directCall: DirectCall | null;
+  /** Called before an outcome that reports this loss as a crash. */
+  lostWith(loss: MemberLoss): void;
 }
 
 export interface DirectCallPort {
@@ -104,13 +106,18 @@ export class DirectCall implements OutgoingCall, CallSink {
     if (member === null || this.#session === null) return this.#finish(outcome);
     this.#port.members.answered(member, outcome);
     if (outcome.status === "notStarted" && FOR_ANOTHER.has(outcome.code)) this.#rejected(member, outcome); // DD1
-    else if (this.#isLostWith(member, outcome)) this.#finish(executorLost(outcome.message, 1));
+    else if (this.#isLostWith(member, outcome)) this.#finishLost(member, outcome);
     else this.#finish(outcome);
   }
 
   /** A member that stops answers its calls. If the session ended with the call unanswered, the member has crashed. */
   #isLostWith(member: RouteMember, { code }: Outcome): boolean {
     return code === "EXECUTOR_LOST" && member.session !== this.#session;
+  }
+
+  #finishLost(member: RouteMember, { message }: Outcome): void {
+    this.#call.lostWith(this.#port.members.lossOf(member));
+    this.#finish(executorLost(message, 1));
   }
 
   #send(member: RouteMember, ticket: Ticket, nowMs: number): void {

@@ -15,12 +15,19 @@ export interface RouteMemberPort {
   readonly sessions: CallerSessions;
   /** Whether a member may have calls has changed. */
   changed(): void;
+  /** A member that was silent has been heard. */
+  returned(member: RouteMember): void;
   /** A silent member needs a new session, in which it can show that it is back. */
   reconnectSoon(): void;
 }
 
 /** After this time a caller closes an unused session, and forgets an unused operation. */
 export const IDLE_MS = 300_000;
+
+/** The loss of a member with calls in hand. One that returns was only cut off. */
+export interface MemberLoss {
+  hasReturned: boolean;
+}
 
 export class RouteMember implements Choosable, Sparable, CallerSessionPort {
   load = 0;
@@ -40,6 +47,7 @@ export class RouteMember implements Choosable, Sparable, CallerSessionPort {
   session: CallerSession | null = null;
   readonly core: NodeCore;
   readonly id: string;
+  readonly boot: string;
   readonly path: string;
   readonly hash: number;
   readonly isDirect: boolean;
@@ -51,6 +59,7 @@ export class RouteMember implements Choosable, Sparable, CallerSessionPort {
     const { core, group } = port;
     this.core = core;
     this.id = listed.id;
+    this.boot = listed.boot;
     this.path = listed.id === SELF_ID ? group : `${group}.${listed.id}`;
     this.hash = hashOf(listed.id);
     this.isDirect = listed.direct;
@@ -90,6 +99,7 @@ export class RouteMember implements Choosable, Sparable, CallerSessionPort {
 
   setSilent(isSilent: boolean): void {
     this.isSilent = isSilent;
+    if (!isSilent && this.session !== null) this.#port.returned(this);
     this.#port.changed();
   }
 

@@ -8,12 +8,15 @@
 import { compareEpochs } from "../../../../machines/node/epoch.js";
 import { leastLoaded, ownerOf } from "../../../../machines/pools/choice.js";
 import { isToSpare, type SpareOptions } from "../../../../machines/pools/sparing.js";
+import { rememberLatest } from "../../../base/remember-latest.js";
 import type { Outcome } from "../../calls/call.js";
 import type { ListedMember, MemberList } from "../../protocol/direct.js";
 import type { NodeCore } from "../core/core.js";
 import { isMembersFault } from "../pools/member.js";
 import type { CallerSessions } from "./caller-sessions.js";
-import { RouteMember, type RouteMemberPort } from "./route-member.js";
+import { type MemberLoss, RouteMember, type RouteMemberPort } from "./route-member.js";
+
+const LOSSES_MAX = 1_000;
 
 export class RouteMembers implements RouteMemberPort {
   spare: SpareOptions | null = null;
@@ -22,6 +25,8 @@ export class RouteMembers implements RouteMemberPort {
   readonly sessions: CallerSessions;
   /** By `keyOf`. */
   readonly #members = new Map<string, RouteMember>();
+  /** Of members that have not returned, by boot id. */
+  readonly #losses = new Map<string, MemberLoss>();
   #list: MemberList | null = null;
   #usable: readonly RouteMember[] = [];
   #preferred: readonly RouteMember[] = [];
@@ -45,6 +50,18 @@ export class RouteMembers implements RouteMemberPort {
 
   changed(): void {
     this.#reviewAtMs = -Infinity;
+  }
+
+  lossOf({ boot }: RouteMember): MemberLoss {
+    const loss = this.#losses.get(boot) ?? { hasReturned: false };
+    rememberLatest(this.#losses, boot, loss, LOSSES_MAX);
+    return loss;
+  }
+
+  returned({ boot }: Pick<RouteMember, "boot">): void {
+    const loss = this.#losses.get(boot);
+    if (loss !== undefined) loss.hasReturned = true;
+    this.#losses.delete(boot);
   }
 
   /** Takes a list unless a newer one is known. One that came with a ticket names the current issuer, whatever its epoch. */
@@ -104,7 +121,9 @@ export class RouteMembers implements RouteMemberPort {
   }
 
   #memberOf(listed: ListedMember): RouteMember {
-    const member = this.#members.get(keyOf(listed)) ?? new RouteMember(this, listed);
+    const known = this.#members.get(keyOf(listed));
+    if (known?.unlistedAtMs !== null) this.returned(listed);
+    const member = known ?? new RouteMember(this, listed);
     this.#members.set(keyOf(listed), member);
     return member;
   }

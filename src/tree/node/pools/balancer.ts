@@ -18,11 +18,13 @@ import {
   withRouteOffer,
 } from "../../calls/call.js";
 import { type CallContent, CANCELLED, CANCELLED_UNSENT, EXPIRED, type OutgoingCall } from "../../calls/call-entry.js";
+import { crashesIn, executorLost } from "../../calls/crashes.js";
 import { OutcomeCache } from "../../calls/outcome-cache.js";
 import { Registry } from "../../calls/registry.js";
 import { isReservedName, TICKET_REQUEST } from "../../protocol/direct.js";
 import { pathBelow, splitTarget } from "../../protocol/path.js";
 import { encodePayload } from "../../protocol/payload.js";
+import { rememberLatest } from "../../../base/remember-latest.js";
 import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { Children } from "../children/children.js";
@@ -66,6 +68,8 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
   /** Of those, what no member has, oldest first. */
   readonly #waiting = new Set<PoolCall>();
   readonly #outcomes: OutcomeCache;
+  /** By the id of an idempotent call, the boot id of the last member that was lost with it. */
+  readonly #lostBoots = new Map<string, string>();
   readonly #alarm = new Alarm(this);
   #isPumping = false;
 
@@ -126,6 +130,7 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
     entry.attempt = null;
     const isForAnother = outcome.status === "notStarted" && FOR_ANOTHER.has(outcome.code); // PB1
     if (isForAnother && !entry.isCancelled) this.#placeAgain(entry, member, outcome);
+    else if (crashesIn(outcome) > 0) this.#finishLost(entry, member, outcome);
     else this.#finish(entry, outcome);
     if (this.#waiting.size > 0) this.#pump();
   }
@@ -199,6 +204,16 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
       entry.refusal = refusal;
     } else this.members?.changed();
     if (!this.#place(entry)) this.#wait(entry);
+  }
+
+  /** The caller adds up crashes. If the member that was lost before has returned, this loss takes the place of that one. */
+  #finishLost(entry: PoolCall, { boot }: Member, outcome: Outcome): void {
+    const { id, content } = entry.call;
+    if (!content.idempotent) return this.#finish(entry, outcome);
+    const earlier = this.#lostBoots.get(id);
+    rememberLatest(this.#lostBoots, id, boot, this.#core.options.outcomesMax);
+    const hasReturned = earlier !== undefined && (earlier === boot || this.members?.has(earlier) === true);
+    this.#finish(entry, hasReturned ? executorLost(outcome.message, 0) : outcome);
   }
 
   #answerItself(entry: PoolCall): boolean {

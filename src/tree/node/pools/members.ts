@@ -65,6 +65,11 @@ export class Members {
     return withoutSpared(members.filter((member) => !member.isUnreachable && refusers?.has(member) !== true));
   }
 
+  /** Whether the process with this boot id has a session. */
+  has(boot: string): boolean {
+    return this.#all().some((member) => member.boot === boot);
+  }
+
   /** Whether a call that these members have refused is to wait for one that is unreachable. */
   awaitsUnreachable(refusers: ReadonlySet<Member> | null): boolean {
     if (this.#options.serving === "one") return false;
