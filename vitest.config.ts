@@ -9,6 +9,7 @@ import { COMPATIBILITY, FEW_SEEDS, ON_THE_BUNDLE, RELEASE, SEEDED, SLOW } from "
 /** Tests that run processes, servers or connections, or replace the process's timers. They wait for events, so that they bear all others beside them. */
 const REAL = [
   "test/{benchmarks,cli,compat,nats,operations/dashboard,postgres,web}/**/*.test.ts",
+  "test/app/children-outage.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/package/{pino,required-programs,site}.test.ts",
   "test/tree/supervision/{executable,orphans,repeated-signals}.test.ts",

@@ -48,6 +48,8 @@ export interface ChildPlan {
   readonly startTimeoutMs: number;
   /** Made from the template: it is forgotten once it is stopped for good. */
   readonly isDynamic: boolean;
+  /** Its supervisor cannot do without it. @default false */
+  readonly isCritical?: boolean;
 }
 
 /** Whether a child that ended so is started again. */

@@ -32,9 +32,16 @@ export class RestartBudget {
   /** Counts a restart; returns whose intensity it exceeds. */
   count(child: SupervisedChild, nowMs: number): "child" | "supervisor" | null {
     const isTooManyOfChild = noteRestart(child.history, nowMs, this.child);
-    const isTooMany = noteRestart(this.#history, nowMs, this.supervisor);
+    const isShared = this.#options.intensity !== null || !this.#isIsolated(child);
+    const isTooMany = isShared && noteRestart(this.#history, nowMs, this.supervisor);
     if (isTooManyOfChild) return "child";
     return isTooMany ? "supervisor" : null;
+  }
+
+  /** How long a child rests that has exceeded an intensity; null if the supervisor fails instead. */
+  cooldownMs(child: SupervisedChild): number | null {
+    const { cooldownMs, nonCriticalCooldownMs = null } = this.#options;
+    return this.#isIsolated(child) ? nonCriticalCooldownMs : cooldownMs;
   }
 
   left(child: SupervisedChild, nowMs: number): SupervisionDecision["budgetLeft"] {
@@ -47,5 +54,9 @@ export class RestartBudget {
   /** Forgets the supervisor's restarts: a new attempt begins. */
   reset(): void {
     this.#history = [];
+  }
+
+  #isIsolated({ plan }: SupervisedChild): boolean {
+    return this.#options.nonCriticalCooldownMs !== undefined && plan.isCritical !== true;
   }
 }

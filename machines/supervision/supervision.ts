@@ -14,6 +14,11 @@ export interface SupervisorOptions {
   readonly stableMs: number;
   /** Rest of a child that was restarted too often, milliseconds; null to fail instead. */
   readonly cooldownMs: number | null;
+  /**
+   * Replaces `cooldownMs` for children that are not critical. Their restarts then count for the supervisor only if
+   * `intensity` is given. @default none
+   */
+  readonly nonCriticalCooldownMs?: number;
   readonly autoShutdown: AutoShutdown;
 }
 

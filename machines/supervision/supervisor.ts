@@ -417,9 +417,10 @@ export class Supervisor {
     child.attempt++;
     child.lacksDependency = exit.kind === "dependencyDown";
     const excess = child.lacksDependency ? null : this.#budget.count(child, nowMs); // S4
+    const cooldownMs = this.#budget.cooldownMs(child);
     if (excess === null) this.#again(child, exit, nextBackoffMs(this.#options.backoff, child.delayMs, random), nowMs);
-    else if (this.#options.cooldownMs === null) this.#exceeded(child, exit, excess, nowMs);
-    else this.#cool(child, exit, this.#options.cooldownMs, nowMs);
+    else if (cooldownMs === null) this.#exceeded(child, exit, excess, nowMs);
+    else this.#cool(child, exit, cooldownMs, nowMs);
   }
 
   /** It has run for so long that its failure is the first one again. */

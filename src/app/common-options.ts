@@ -2,6 +2,7 @@
 import type { WorkflowDefinition } from "../../machines/workflows/definition.js";
 import type { ActorHostOptions } from "../actors/cluster/hosting/host.js";
 import type { ActorKind } from "../actors/kind/actor-kind.js";
+import type { MachineNodeOptions } from "../tree/node/machine/options.js";
 import type { NodeExtension } from "../tree/node/node.js";
 import type { Logger, NodeOptions } from "../tree/node/options/options.js";
 import type { SqlPool } from "../base/postgres/session.js";
@@ -30,6 +31,11 @@ export interface CommonAppOptions<Inputs> {
   readonly workflows?: AppWorkflows;
   /** The schedules to declare, by name. Stored schedules that are not listed go on, and are reported. @default none */
   readonly schedules?: { readonly [Name in keyof Inputs]: ScheduleOptions<Inputs[Name]> };
+  /**
+   * The children that this replica starts and supervises: machines, nodes, `executable` and `childProcess`. They stop in
+   * reverse order. One that keeps crashing cools down, and fails the replica only if it is `critical`. @default none
+   */
+  readonly children?: MachineNodeOptions["children"];
   /** Whether this process may become the root. Use false for a process that only calls, such as a script. @default true */
   readonly canBeRoot?: boolean;
   /**

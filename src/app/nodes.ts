@@ -1,12 +1,14 @@
 /** The two nodes of a replica: a candidate for the root, and a member of the root's one pool, which runs all user code. */
-import { propertyOf } from "../base/mishaps.js";
 import { createNode } from "../tree/node/create-node.js";
 import type { DeathHints } from "../tree/node/directory/death-hints.js";
 import type { Node, NodeExtension } from "../tree/node/node.js";
-import type { Logger, NodeOptions } from "../tree/node/options/options.js";
+import type { NodeOptions } from "../tree/node/options/options.js";
 import { pool } from "../tree/node/pool.js";
+import { subtreeTransport } from "../tree/transport/subtree-transport.js";
 import { hostingIn, type HostingReplica } from "../root/hosting.js";
 import type { SettingsSource } from "../root/root-settings.js";
+import { childOptionsOf } from "./children.js";
+import { nodeLogger } from "./node-logger.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
 import { RootCandidate } from "./root-candidate.js";
 import type { AppStorage } from "./app-storage.js";
@@ -15,8 +17,15 @@ import { timeoutsOf } from "./timeouts.js";
 type Parts = Pick<AppStorage, "transport" | "log" | "backlog">;
 
 export function createMember(options: ResolvedAppOptions, { transport }: Parts): Node {
-  const { path, shutdownTimeoutMs, parts } = options;
-  return createNode({ ...sharedOptions(options), shutdownTimeoutMs, ...parts.node, path, transport });
+  const { path, shutdownTimeoutMs, parts, clock } = options;
+  return createNode({
+    ...sharedOptions(options),
+    shutdownTimeoutMs,
+    ...parts.node,
+    ...childOptionsOf(options),
+    path,
+    transport: subtreeTransport(transport, path, clock),
+  });
 }
 
 export function createRoot(
@@ -69,22 +78,4 @@ function sharedOptions(options: ResolvedAppOptions): Partial<NodeOptions> & Node
   const { clock, telemetry } = options;
   const logger = nodeLogger(options);
   return { ...timeoutsOf(options).node, logger, clock, ...(telemetry !== undefined && { telemetry }) };
-}
-
-/**
- * Two warnings of the nodes are routine in a replica, and become information: the pool is empty while the last replica
- * stops, and the member waits for an election while it starts. A start that finds no root fails with the reason.
- */
-function nodeLogger({ name, logger }: ResolvedAppOptions): Logger {
-  const isRoutine = (event: unknown, path: unknown): boolean =>
-    event === "pool.short"
-      ? path === `${name}.${REPLICAS}`
-      : event === "parent.missing" && String(path).startsWith(`${name}.${REPLICAS}.`);
-  const at =
-    (level: keyof Logger): Logger[keyof Logger] =>
-    (fields, message) => {
-      const isDemoted = level === "warn" && isRoutine(propertyOf(fields, "event"), propertyOf(fields, "path"));
-      logger[isDemoted ? "info" : level](fields, message);
-    };
-  return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }

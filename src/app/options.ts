@@ -45,7 +45,7 @@ export interface ResolvedAppOptions extends Omit<AppOptions, Defaulted>, Require
 /** The id of the root's one pool. */
 export const REPLICAS = "replicas";
 
-const HOSTED = ["actors", "tasks", "workflows", "schedules"];
+const HOSTED = ["actors", "tasks", "workflows", "schedules", "children"];
 const STORAGE = ["storage", "nats", "schema", "autoMigrate", "listenUrl"];
 const TIMES = ["failoverMs", "shutdownTimeoutMs", "startTimeoutMs"];
 const OPTIONS = [

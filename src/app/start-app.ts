@@ -3,6 +3,7 @@ import { deadlineOf } from "../base/async/deadline.js";
 import { textOf, toError } from "../base/mishaps.js";
 import type { App } from "./api.js";
 import { checkParts } from "./check-parts.js";
+import { untilChildrenStarted } from "./children.js";
 import { Closers } from "./closers.js";
 import { type AppOptions, resolveAppOptions, type ResolvedAppOptions } from "./options.js";
 import { Replica } from "./replica.js";
@@ -41,6 +42,7 @@ export async function startReplica(options: AppOptions, open: typeof openStorage
   try {
     replica = new Replica(resolved, await open(resolved, closers, deadline.signal), closers);
     await replica.start(deadline.signal);
+    await untilChildrenStarted(replica.node, deadline.signal);
     return replica;
   } catch (error) {
     await (replica?.stop({ timeoutMs: ABANDON_MS }) ?? closers.closeAll(ABANDON_MS));
@@ -53,7 +55,7 @@ function whyNotStarted({ address, canBeRoot }: ResolvedAppOptions, replica: Repl
     return "its folder has not been read yet; raise startTimeoutMs if the folder is large or its disk is slow";
   if (replica === undefined) return "its storage does not answer; check that it runs, and the option storage";
   if (replica.node.state === "SYNCHRONIZED")
-    return "it has reached the root, but its actors, workflows or task handlers have not started yet";
+    return "it has reached the root, but its actors, workflows, task handlers or children have not started yet";
   return canBeRoot
     ? `it reaches no root: ${replica.health.why}`
     : "no replica that can be the root is running; start one, or leave out canBeRoot: false";

@@ -6,7 +6,7 @@ export const SLOW = [
   "test/actors/handoffs/{given-up,in-time,nobody-waits}.test.ts",
   "test/actors/shard/overload.test.ts",
   "test/actors/simulation/simulation.test.ts",
-  "test/app/{erasure,failover,slow-folder}.test.ts",
+  "test/app/{children-outage,erasure,failover,slow-folder}.test.ts",
   "test/benchmarks/harness.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/cli/{actor-backup,actor-commands,compose,consensus,doctor*,folder-backup,runbook,serve,terminal}.test.ts",

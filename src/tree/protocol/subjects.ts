@@ -82,6 +82,14 @@ export function membersSubject(names: Names, pool: string): string {
   return `${names.namespace}.${names.tree}.members.${groupToken(pool)}`;
 }
 
+/** How the subjects begin on which the nodes below `path` talk with their parents, their children and their direct callers. */
+export function sessionPrefixesBelow(names: Names, path: string): string[] {
+  const parent = path.replaceAll(".", "=");
+  const ofTree = ["up", "down", "all"].map((kind) => `${kind}.${path}.`);
+  const ofGroups = ["to", "from", "members"].flatMap((kind) => [`${kind}.${parent}.`, `${kind}.${parent}=`]);
+  return [...ofTree, ...ofGroups].map((prefix) => `${names.namespace}.${names.tree}.${prefix}`);
+}
+
 /** That a replica has stored work for which the others poll. Only the transport over PostgreSQL carries it. */
 export function workSubject(names: Names): string {
   return `${names.namespace}.${names.tree}.work`;

@@ -27,13 +27,14 @@ import {
 } from "xstate";
 import { propertyOf, textOf } from "../../base/mishaps.js";
 import type { Clock, Timer } from "../../base/time/clock.js";
-import { setDelay } from "../../base/time/manual-clock.js";
-import { abortPromise, withAbortReason } from "./abort.js";
+import { isManual, setDelay } from "../../base/time/manual-clock.js";
+import { abortPromise, isPromiseLogic, withAbortReason } from "./abort.js";
 import { isMachine } from "./describe.js";
 import { HeldStep, STOP, STOP_CHILD } from "./held-step.js";
 import { bindHost } from "./host.js";
 import { EndlessLoopError, LoopBounds, type LoopLimits } from "./loop-bounds.js";
 import { holdsLiveObject } from "./plain-context.js";
+import { startAsWork } from "./promise-work.js";
 import { SystemIds } from "./system-ids.js";
 import type { MachineView } from "./view.js";
 
@@ -212,7 +213,10 @@ export class PlainActor {
     let guarded: AnyActorScope | undefined;
     const guard = (scope: AnyActorScope): AnyActorScope =>
       hasActions ? (guarded ??= this.#guardedScope(scope, ids)) : scope;
+    const { clock } = this.#options;
+    const holdsDate = isManual(clock) && isPromiseLogic(actor.logic as AnyActorLogic);
     actor.logic = overridden(logic, {
+      ...(holdsDate && { start: startAsWork(clock, actor, logic) }),
       getInitialSnapshot: (scope, input) =>
         this.#bounds.step<unknown>(logic, 1, () => logic.getInitialSnapshot(guard(scope), input)),
       transition: (snapshot: AnySnapshot, event: AnyEventObject, scope) =>
@@ -317,7 +321,9 @@ export class PlainActor {
     const delayMs = givenMs > 0 ? Math.min(Math.ceil(givenMs), Number.MAX_SAFE_INTEGER / 2) : 0;
     const fire = (): void => {
       this.#timers.delete(entry);
-      timerScope.runInAsyncScope(callback);
+      // A test's clock gives its timers a scope in which `stepTimeMs` is the test's date.
+      if (isManual(clock)) callback();
+      else timerScope.runInAsyncScope(callback);
     };
     const timer = setDelay(clock, fire, delayMs);
     const entry = { event: this.#scheduling, dueAtMs: Math.floor(clock.wallNow() + delayMs), timer };

@@ -16,6 +16,7 @@ import type {
 } from "../../../machines/supervision/supervision.js";
 import { Supervisor } from "../../../machines/supervision/supervisor.js";
 import type { Clock, Random, Timer } from "../../base/time/clock.js";
+import { isManual, setLimit, type UserWork } from "../../base/time/manual-clock.js";
 import type { Transport } from "../transport/transport.js";
 import { Adoption } from "./adoption.js";
 import { DecisionWaits } from "./decision-waits.js";
@@ -72,6 +73,7 @@ export class Supervision {
   readonly #waits = new DecisionWaits();
   #timer: Timer | null = null;
   #timerAtMs = Infinity;
+  #work: UserWork | null = null;
   #isClosed = false;
 
   constructor(port: SupervisionPort, options: SupervisorOptions & { readonly adoptionMs: number }) {
@@ -114,7 +116,7 @@ export class Supervision {
       if ((starter.outlivesParent !== true && !isMute) || !this.isActive(plan.id)) continue;
       incarnation?.release();
       this.#incarnations.delete(plan.id);
-      this.#do(this.#machine.release(plan.id, this.#nowMs));
+      this.#do(this.#machine.release(plan.id, this.nowMs));
     }
   }
 
@@ -124,25 +126,25 @@ export class Supervision {
 
   declare(spec: OwnedSpec, options?: { readonly isTrial: boolean }): void {
     this.#specs.set(spec.plan.id, spec);
-    this.#do(this.#machine.declare(spec.plan, this.#nowMs, options));
+    this.#do(this.#machine.declare(spec.plan, this.nowMs, options));
   }
 
   /** Starts the children that are to run. */
   start(): void {
-    const adoptUntilMs = this.#nowMs + this.#adoptionMs;
+    const adoptUntilMs = this.nowMs + this.#adoptionMs;
     const outlives = (id: string): boolean => this.#specs.get(id)?.starter.outlivesParent === true;
-    this.#do(this.#machine.start(this.#nowMs, (id) => (outlives(id) ? adoptUntilMs : 0)));
+    this.#do(this.#machine.start(this.nowMs, (id) => (outlives(id) ? adoptUntilMs : 0)));
     for (const id of this.#specs.keys()) if (this.#port.isLinked(id)) this.linkOpened(id);
   }
 
   /** Starts nothing any more, whatever is scheduled. */
   halt(): void {
-    this.#do(this.#machine.halt(this.#nowMs));
+    this.#do(this.#machine.halt(this.nowMs));
   }
 
   /** Ends one child; resolves when it is certainly gone. */
   end(id: string): Promise<void> {
-    this.#do(this.#machine.end(id, this.#nowMs));
+    this.#do(this.#machine.end(id, this.nowMs));
     return this.#untilGone(id);
   }
 
@@ -175,7 +177,7 @@ export class Supervision {
 
   killAll(reason: string): void {
     this.halt();
-    this.#do(this.#machine.killAll(reason, this.#nowMs));
+    this.#do(this.#machine.killAll(reason, this.nowMs));
     // Nobody waits for those any longer of whom there is only a session.
     for (const incarnation of this.#incarnations.values()) {
       if (incarnation instanceof Adoption) incarnation.ended({ kind: "failed", reason });
@@ -183,16 +185,16 @@ export class Supervision {
   }
 
   terminate(id: string): Promise<void> {
-    this.#do(this.#machine.terminate(id, this.#nowMs));
+    this.#do(this.#machine.terminate(id, this.nowMs));
     return this.#untilGone(id);
   }
 
   restart(id: string): void {
-    this.#do(this.#machine.restart(id, this.#nowMs));
+    this.#do(this.#machine.restart(id, this.nowMs));
   }
 
   renew(id: string, reason: string): void {
-    this.#do(this.#machine.renew(id, reason, this.#nowMs));
+    this.#do(this.#machine.renew(id, reason, this.nowMs));
   }
 
   remove(id: string): void {
@@ -209,7 +211,7 @@ export class Supervision {
   /** Somebody uses a session at the child's path. */
   linkOpened(id: string): void {
     if (this.#incarnations.has(id)) return;
-    const actions = this.#machine.adopt(id, this.#nowMs);
+    const actions = this.#machine.adopt(id, this.nowMs);
     if (actions === null) return;
     const adoption: Adoption = new Adoption({
       clock: this.#port.clock,
@@ -222,29 +224,29 @@ export class Supervision {
   }
 
   linkReady(id: string): void {
-    this.#do(this.#machine.ready(id, this.#nowMs));
+    this.#do(this.#machine.ready(id, this.nowMs));
   }
 
   /** The child left, failed or died; one that cannot be trusted to end by itself is killed. Of a start that is under way its exit tells. */
   linkEnded(id: string, exit: SupervisedExit, { kill }: { readonly kill: boolean }): void {
     const incarnation = this.#incarnations.get(id);
     if (incarnation instanceof Adoption) incarnation.ended(exit);
-    else if (incarnation?.hasStarted === true) this.#do(this.#machine.ending(id, exit, this.#nowMs, { kill }));
+    else if (incarnation?.hasStarted === true) this.#do(this.#machine.ending(id, exit, this.nowMs, { kill }));
   }
 
   /** Ends a child that lives but cannot go on, and starts it again by its restart type. */
   condemn(id: string, reason: string): void {
-    this.#do(this.#machine.ending(id, { kind: "failed", reason }, this.#nowMs, { kill: true }));
+    this.#do(this.#machine.ending(id, { kind: "failed", reason }, this.nowMs, { kill: true }));
   }
 
   /** Without a connection nobody can become ready: that time is not held against those that start. */
   forgive(): void {
-    this.#machine.excuse(this.#nowMs);
+    this.#machine.excuse(this.nowMs);
   }
 
   /** The connection is back: children that did not start without it are not to sit out a long delay. */
   reconnected(): void {
-    this.#do(this.#machine.dependencyBack(this.#nowMs, this.#port.random));
+    this.#do(this.#machine.dependencyBack(this.nowMs, this.#port.random));
   }
 
   /** The node is over. Resolves the waits that are left. */
@@ -252,10 +254,27 @@ export class Supervision {
     this.#isClosed = true;
     this.#waits.close();
     this.#setTimer(Infinity);
+    this.#holdDate();
   }
 
-  get #nowMs(): number {
-    return this.#port.clock.now();
+  /** The supervisor's time. Under `testApp` it also moves with the date, so that `pass` ends backoffs and cool-downs. */
+  get nowMs(): number {
+    const { clock } = this.#port;
+    return isManual(clock) ? clock.now() + clock.wallNow() : clock.now();
+  }
+
+  /** Under `testApp`, the date waits for a child that starts or stops, which would otherwise miss its deadline. */
+  #holdDate(): void {
+    const { clock, path } = this.#port;
+    if (!isManual(clock)) return;
+    const isChanging =
+      !this.#isClosed &&
+      Array.from(this.#machine.all()).some(({ state }) => state === "starting" || state === "stopping");
+    if (isChanging) this.#work ??= clock.beginWork(`the start or stop of a child of ${path}`);
+    else {
+      this.#work?.end();
+      this.#work = null;
+    }
   }
 
   async #untilGone(id: string): Promise<void> {
@@ -265,6 +284,7 @@ export class Supervision {
   #do(actions: readonly SupervisorAction[]): void {
     for (const action of actions) this.#act(action);
     this.#setTimer(this.#isClosed ? Infinity : this.#machine.wakeAtMs);
+    this.#holdDate();
   }
 
   #act(action: SupervisorAction): void {
@@ -322,7 +342,7 @@ export class Supervision {
     if (incarnation instanceof Incarnation) this.#port.exited(id, attributed, incarnation.boots);
     const hasRival = gaveWay(exit) && this.#port.isLinked(id);
     const directive = hasRival ? "restart" : this.#directive(id, generation, attributed);
-    const facts = { nowMs: this.#nowMs, random: this.#port.random(), directive };
+    const facts = { nowMs: this.nowMs, random: this.#port.random(), directive };
     const child = this.#machine.get(id);
     if (!hasRival && child !== undefined && isEndingAsTold(child)) this.#port.stopped(id);
     const actions = this.#machine.exited(id, generation, attributed, facts);
@@ -333,7 +353,7 @@ export class Supervision {
 
   /** A user's, who may do anything meanwhile: what the end calls for is seen anew afterwards. */
   #directive(id: string, generation: number, exit: SupervisedExit): FailureDirective {
-    const failure = this.#machine.failureBy(id, generation, exit, this.#nowMs);
+    const failure = this.#machine.failureBy(id, generation, exit, this.nowMs);
     return failure === null ? "restart" : this.#port.directive(id, failure);
   }
 
@@ -351,16 +371,16 @@ export class Supervision {
     this.#timer = null;
     this.#timerAtMs = atMs;
     if (atMs === Infinity) return;
-    this.#timer = clock.setTimeout(() => this.#tick(), Math.max(0, Math.ceil(atMs - this.#nowMs)));
+    this.#timer = setLimit(clock, () => this.#tick(), Math.max(0, Math.ceil(atMs - this.nowMs)));
   }
 
   #tick(): void {
-    const latenessMs = this.#nowMs - this.#timerAtMs;
+    const latenessMs = this.nowMs - this.#timerAtMs;
     this.#timer = null;
     this.#timerAtMs = Infinity;
     // A process that stood still meanwhile has not heard what the children said.
     if (!this.#port.transport.connected || latenessMs >= STALL_MS) this.forgive();
-    this.#do(this.#machine.tick(this.#nowMs));
+    this.#do(this.#machine.tick(this.nowMs));
   }
 }
 

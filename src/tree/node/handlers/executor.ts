@@ -244,7 +244,10 @@ export class Executor implements AlarmPort {
     if (this.#hold !== null && !passesHold(call.name)) return this.#acceptHeld(this.#hold, entry, nowMs);
     if ((this.#queue.size === 0 || call.urgent) && this.#mayRun(nowMs, call)) this.#run(entry);
     else if (call.isDirect === true && !this.#port.mayStart(nowMs)) sink.settle(AWAITS_PARENT, id);
-    else this.#enqueue(entry, nowMs);
+    else {
+      this.#enqueue(entry, nowMs);
+      if (this.#needsNoLease(call)) this.#pump();
+    }
   }
 
   /** Answers a call that is known already: now, or when it ends. Returns whether it is. */
@@ -424,7 +427,17 @@ export class Executor implements AlarmPort {
   }
 
   #mayRun(nowMs: number, call: Call): boolean {
-    return this.#hasRoom(call) && this.#port.mayStart(nowMs);
+    return this.#hasRoom(call) && (this.#port.mayStart(nowMs) || this.#needsNoLease(call));
+  }
+
+  /**
+   * No other process can take a replica's path or its children, so their calls of the user's handlers need no word from the
+   * root. The runtime's own operations, such as those of durable actors, still do.
+   */
+  #needsNoLease({ name, origin }: Call): boolean {
+    const { options, path } = this.#core;
+    if (!options.supervision.isOfReplica || name.startsWith("ft.")) return false;
+    return origin?.caller === path || origin?.caller?.startsWith(`${path}.`) === true;
   }
 
   #hasRoom({ urgent }: Call): boolean {
@@ -441,7 +454,13 @@ export class Executor implements AlarmPort {
         const nowMs = this.clock.now();
         if (entry.deadlineAtMs <= nowMs) this.#finish(entry, EXPIRED);
         else if (this.#hasRoom(entry.call)) {
-          if (!this.#port.mayStart(nowMs)) return this.#refuseDirect(this.#queue.values(), AWAITS_PARENT);
+          if (!this.#mayRun(nowMs, entry.call)) {
+            if (!this.#core.options.supervision.isOfReplica)
+              return this.#refuseDirect(this.#queue.values(), AWAITS_PARENT);
+            this.#refuseDirect([entry], AWAITS_PARENT);
+            isUrgentLeft ||= entry.call.urgent;
+            continue;
+          }
           this.#queue.delete(entry.id);
           this.#run(entry);
         } else if (this.#hasUrgent) isUrgentLeft ||= entry.call.urgent;

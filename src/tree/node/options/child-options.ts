@@ -146,7 +146,14 @@ export interface ResolvedOwnership extends OwnedSpec {
 export interface ResolvedSupervision extends SupervisorOptions {
   readonly adoptionMs: number;
   readonly template: ChildTemplate | null;
+  readonly isOfReplica: boolean;
 }
+
+/** Marks the option `supervision` of a replica's node, whose defaults keep a child's crashes from its neighbours. */
+export const OF_REPLICA = Symbol("of a replica");
+
+/** How long a replica's child that is not critical cools down, in milliseconds. */
+const REPLICA_COOLDOWN_MS = 30_000;
 
 const CHILD_OPTIONS = ["id", "critical", "remote"];
 export const TEMPLATE_OPTIONS = [
@@ -232,7 +239,15 @@ function resolveOwnership(
   assertSignificance(option, { significant, restart, autoShutdown });
   delay(`${option}.startTimeoutMs`, startTimeoutMs);
   if (template.onFailure !== undefined) callable(`${option}.onFailure`, template.onFailure);
-  const plan = { id, restart, shutdown, significant, startTimeoutMs, isDynamic };
+  const plan = {
+    id,
+    restart,
+    shutdown,
+    significant,
+    startTimeoutMs,
+    isDynamic,
+    isCritical: template.critical === true,
+  };
   const starter = toStarter(`${option}.start`, start);
   return { spec: { ...template, id, args }, starter, plan, args, progress: resolveProgress(option, template) };
 }
@@ -277,6 +292,7 @@ export function resolveSupervision(options: SupervisionOptions): ResolvedSupervi
   const usual = SUPERVISION_DEFAULTS;
   const { strategy = usual.strategy, autoShutdown = usual.autoShutdown, template = null } = options;
   const { cooldownMs = usual.cooldownMs } = options;
+  const isOfReplica = OF_REPLICA in options;
   const { baseMs = usual.backoff.baseMs, maxMs = usual.backoff.maxMs } = knownBackoff(options.backoff ?? {});
   atLeast(
     "supervision.backoff.maxMs",
@@ -296,6 +312,8 @@ export function resolveSupervision(options: SupervisionOptions): ResolvedSupervi
     cooldownMs: cooldownMs === null ? null : delay("supervision.cooldownMs", cooldownMs),
     adoptionMs: delay("supervision.adoptionMs", options.adoptionMs ?? usual.adoptionMs),
     template,
+    isOfReplica,
+    ...(isOfReplica && options.cooldownMs === undefined && { nonCriticalCooldownMs: REPLICA_COOLDOWN_MS }),
   };
   // What is wrong with the template is told now, not at the first child.
   if (template !== null) resolveDynamicChild(template, { id: "1", args: undefined }, resolved.autoShutdown);

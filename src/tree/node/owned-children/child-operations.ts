@@ -196,7 +196,7 @@ export class ChildOperations {
   }
 
   info(id: string): ChildInfo {
-    const { children, owned, core } = this.#port;
+    const { children, owned } = this.#port;
     const child = owned.supervision.machine.get(id);
     const remoteState = children.get(id)?.isOpen === true ? "running" : "stopped";
     return {
@@ -206,7 +206,7 @@ export class ChildOperations {
       remote: child === undefined,
       restart: child?.plan.restart ?? null,
       generation: child?.generation ?? 0,
-      restartsLeft: child === undefined ? null : owned.supervision.machine.restartsLeft(child, core.now()),
+      restartsLeft: child === undefined ? null : owned.supervision.machine.restartsLeft(child, owned.supervision.nowMs),
     };
   }
 }

@@ -128,6 +128,7 @@ export class OwnedChildren {
   /** Adds a child at run time, whose first start its user waits for. */
   add({ id, critical, owned }: ResolvedChildSpec): void {
     this.#port.children.declare(id, critical);
+    if (owned !== null && this.#isOfReplica) this.#withLink(id, (link) => this.#port.children.want(link, false));
     if (owned !== null) this.declare(id, owned, { isTrial: true });
   }
 
@@ -210,7 +211,9 @@ export class OwnedChildren {
       tellStop: (id, timeoutMs) => this.#tellStop(id, timeoutMs),
       // The node goes on without a child that its user left down, but not without a critical one.
       wanted: (id, wanted, isMissed) =>
-        this.#withLink(id, (link) => children.want(link, link.critical ? isMissed : wanted)),
+        this.#withLink(id, (link) =>
+          children.want(link, this.#isMissable(id, wanted) && (link.critical ? isMissed : wanted)),
+        ),
       forgotten: (id) => this.#forgotten(id),
       decided: (decision) => this.#decided(decision),
       exited: (id, exit, boots) => {
@@ -229,6 +232,15 @@ export class OwnedChildren {
       childMs: () => this.#port.ending.childMs,
     };
     return new Supervision(port, supervision);
+  }
+
+  get #isOfReplica(): boolean {
+    return this.#port.core.options.supervision.isOfReplica;
+  }
+
+  /** A replica does not miss a child during a start that its user waits for. */
+  #isMissable(id: string, wanted: boolean): boolean {
+    return !this.#isOfReplica || !wanted || (this.supervision.machine.get(id)?.trial ?? null) === null;
   }
 
   #withLink(id: string, act: (link: ChildLink) => void): void {
@@ -278,6 +290,8 @@ export class OwnedChildren {
   #decided(decision: SupervisionDecision): void {
     const { core, children } = this.#port;
     const link = children.get(decision.id);
+    if (link !== undefined && decision.decision === "ready" && this.#isOfReplica && this.owns(link.id))
+      children.want(link, true);
     const epoch = formatEpoch(link?.epoch ?? []);
     const event: SupervisionEvent = { atMs: core.now(), epoch, ...decision };
     const fields = { event: `supervision.${decision.decision}`, path: core.path, ...event };

@@ -1,0 +1,35 @@
+/** The children of a replica: how they are supervised, and how the start waits for them. */
+import { InvalidOptionError } from "../base/errors.js";
+import { list, record } from "../base/option-checks.js";
+import type { MachineNodeOptions } from "../tree/node/machine/options.js";
+import type { Node } from "../tree/node/node.js";
+import { OF_REPLICA } from "../tree/node/options/child-options.js";
+import type { NodeOptions } from "../tree/node/options/options.js";
+import type { ResolvedAppOptions } from "./options.js";
+
+type ChildOptions = Pick<MachineNodeOptions, "children" | "supervision"> & Pick<NodeOptions, "thresholds">;
+
+/** Only critical children count for the replica's state. */
+const NEVER = { count: Number.MAX_SAFE_INTEGER };
+
+/** Returns the options of the replica's node that concern its children. @throws InvalidOptionError */
+export function childOptionsOf({ children, parts }: ResolvedAppOptions): ChildOptions {
+  const { supervision = {}, thresholds = {}, children: ofNode } = parts.node ?? {};
+  if (children !== undefined && ofNode !== undefined)
+    throw new InvalidOptionError("parts.node.children", "a list", "left out where the option children is given");
+  const ofReplica = { ...record("supervision", supervision), [OF_REPLICA]: true };
+  return {
+    ...(children !== undefined && { children: list("children", children) }),
+    supervision: ofReplica,
+    thresholds: { degraded: NEVER, failed: NEVER, ...record("thresholds", thresholds) },
+  };
+}
+
+/** Resolves when the first start of each declared child has succeeded or failed. */
+export async function untilChildrenStarted(node: Node, signal: AbortSignal): Promise<void> {
+  const isStarting = (): boolean =>
+    node.whichChildren().some(({ state, generation }) => state === "starting" && generation === 1);
+  if (!isStarting()) return;
+  for await (const _ of node.events("supervision.decided", { signal })) if (!isStarting()) return;
+  signal.throwIfAborted();
+}

@@ -1,0 +1,40 @@
+/** The logger of a replica's nodes: it lowers the level of lines that are routine in a replica. */
+import { propertyOf } from "../base/mishaps.js";
+import type { Logger } from "../tree/node/options/options.js";
+import { REPLICAS, type ResolvedAppOptions } from "./options.js";
+
+type Level = keyof Logger;
+
+/** What a supervisor logs on the way to `supervision.ready`, `supervision.terminated` or `supervision.finished`. */
+const SUPERVISOR_STEPS: ReadonlySet<unknown> = new Set(["child.changed", "supervision.started"]);
+/** What a child logs of its own start and end, and of an outage that the replica reports as well. */
+const CHILD_STEPS: ReadonlySet<unknown> = new Set([
+  "session.opened",
+  "state.changed",
+  "node.stopping",
+  "node.ended",
+  "transport.disconnected",
+  "transport.reconnected",
+]);
+
+export function nodeLogger(options: ResolvedAppOptions): Logger {
+  const at =
+    (level: Level): Logger[Level] =>
+    (fields, message) =>
+      options.logger[levelOf(level, fields, options)](fields, message);
+  return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
+}
+
+function levelOf(level: Level, fields: object, { name, path: member }: ResolvedAppOptions): Level {
+  const event = propertyOf(fields, "event");
+  const path = String(propertyOf(fields, "path"));
+  const isChild = path.startsWith(`${member}.`);
+  if (isChild && CHILD_STEPS.has(event) && (level === "info" || event === "transport.disconnected")) return "debug";
+  const isStep = SUPERVISOR_STEPS.has(event) && propertyOf(fields, "state") !== "suspect";
+  if (level === "info") return (isChild || path === member) && isStep ? "debug" : level;
+  if (level !== "warn") return level;
+  // The pool is empty while the last replica stops.
+  if (event === "pool.short" && path === `${name}.${REPLICAS}`) return "info";
+  // The member waits for an election while it starts. A start that finds no root fails with the reason.
+  return event === "parent.missing" && path === member ? "info" : level;
+}
