@@ -5,6 +5,8 @@ export { fromWorkflow } from "./actors/handoffs/from-workflow.js";
 export { actorKind } from "./actors/kind/actor-kind.js";
 export { attemptOf } from "./actors/kind/attempt.js";
 export { sendToActor } from "./actors/kind/send-to-actor.js";
+export { callLive } from "./actors/live/call-live.js";
+export { liveKind } from "./actors/live/live-kind.js";
 export { connectApp } from "./app/connect/connect-app.js";
 export { sharedApp } from "./app/shared-app.js";
 export { stopOnSignals } from "./app/signals.js";
@@ -47,6 +49,21 @@ export { task, taskFailureOf } from "./tasks/task-definition.js";
 export { stepTimeMs } from "./base/user-context.js";
 export { payload, workflow } from "./workflows/declarations/builder.js";
 export { stepType } from "./workflows/declarations/step-type.js";
+export type {
+  ListedLiveActor,
+  LiveActors,
+  LiveActorsOf,
+  LiveCallOptions,
+  LiveCount,
+  LiveCountOptions,
+  LiveEnd,
+  LiveHandle,
+  LiveListOptions,
+  LiveSendOptions,
+  LiveView,
+} from "./actors/live/api.js";
+export type { CallLiveInput } from "./actors/live/call-live.js";
+export type { LiveKind, LiveKindOptions } from "./actors/live/live-kind.js";
 export type { App } from "./app/api.js";
 export type { ConnectAppOptions, ConnectedApp } from "./app/connect/api.js";
 export type { AppOptions } from "./app/options.js";

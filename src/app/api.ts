@@ -1,4 +1,5 @@
 import type { Actors } from "../actors/cluster/api.js";
+import type { LiveActors } from "../actors/live/api.js";
 import type { Node, StopOptions } from "../tree/node/node.js";
 import type { Health } from "../tree/node/obstacles.js";
 import type { Locks } from "../coordination/locks/locks.js";
@@ -11,6 +12,8 @@ import type { Workflows } from "../workflows/api.js";
 export interface App extends AsyncDisposable {
   readonly name: string;
   readonly actors: Actors;
+  /** Machines that run in the replica that starts them, such as connections, and that any replica can reach. */
+  readonly live: LiveActors;
   readonly tasks: Tasks;
   readonly workflows: Workflows;
   readonly schedules: Schedules;

@@ -8,6 +8,9 @@ import { actors } from "../actors/cluster/actors.js";
 import type { Actors } from "../actors/cluster/api.js";
 import { runtimeOf } from "../actors/cluster/directory-client.js";
 import { postTo } from "../actors/cluster/posts/post.js";
+import type { LiveActors } from "../actors/live/api.js";
+import { liveActors } from "../actors/live/live.js";
+import { outboxOf } from "../actors/live/outbox.js";
 import { unlessAborted } from "../base/async/abort.js";
 import { setLeaderHint } from "../log/leader-hints.js";
 import { codeOf, textOf, toError } from "../base/mishaps.js";
@@ -54,6 +57,7 @@ export class Replica implements App {
     this.name = options.name;
     this.node = createMember(options, storage);
     runtimeOf(this.node).core.whyFull = storage.whyFull ?? null;
+    outboxOf(this.node);
     const backlog = options.parts.services?.backlog ?? storage.backlog;
     if (backlog !== undefined) tasks(this.node, { backlog });
     this.#options = options;
@@ -78,6 +82,10 @@ export class Replica implements App {
 
   get actors(): Actors {
     return actors(this.node);
+  }
+
+  get live(): LiveActors {
+    return liveActors(this.node);
   }
 
   get tasks(): Tasks {

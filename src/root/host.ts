@@ -54,6 +54,9 @@ import {
 import { Messenger } from "../coordination/host/messenger.js";
 import { QueueMonitor } from "./queue-monitor.js";
 import { ReadAnswers } from "./read-answers.js";
+import { coreOf } from "../tree/node/core/endpoint-core.js";
+import type { NodeCore } from "../tree/node/core/core.js";
+import { expectReplicas } from "../tree/node/directory/live-directory.js";
 import type { RootSettings } from "./root-settings.js";
 import { ScheduleReports } from "./schedule-reports.js";
 import { StorePushes } from "../coordination/host/store-pushes.js";
@@ -170,7 +173,10 @@ export class Host {
   /** Adds the settings to the first decision, and applies them before the second one is made. */
   #withSettings({ changes = [], result: estate }: Decided<Estate>, settings: RootSettings): Decide<Estate> {
     return (tables, facts) => {
-      const own = this.#decisions.own({ service: SETTINGS, request: settings.beginRequest(tables) })(tables, facts);
+      const request = settings.beginRequest(tables);
+      const own = this.#decisions.own({ service: SETTINGS, request })(tables, facts);
+      const replicas = request.leases.map(([, path]) => path);
+      expectReplicas(coreOf(this.#port.node) as NodeCore, replicas);
       const { consequences: added, result: outcome } = own.result;
       settings.apply((outcome as { readonly answer: Joined }).answer.applied);
       const { notices, alarms } = estate.consequences;

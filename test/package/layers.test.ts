@@ -34,7 +34,7 @@ const MODULES: Record<string, Record<string, string[]>> = {
   testing: { ".": ["simulation"], simulation: ["world"], world: [] },
   web: { gateway: ["browser"], browser: [] },
   operations: { "dashboard/ui": ["dashboard"], dashboard: ["observe"], observe: [], telemetry: [] },
-  actors: { cluster: ["handoffs"], handoffs: ["."], ".": ["state"], state: [] },
+  actors: { live: ["cluster"], cluster: ["handoffs"], handoffs: ["."], ".": ["state"], state: [] },
   workflows: {
     ".": ["orchestration"],
     orchestration: ["execution"],

@@ -9,15 +9,10 @@ import type {
   ParameterizedObject,
 } from "xstate";
 import { propertyOf } from "../../base/mishaps.js";
+import { hostOf } from "../../tree/statechart/host.js";
 import { messageAction } from "../../tree/statechart/durable-logic.js";
 import { type ActorEvent, type ActorKind, assertKindName } from "./actor-kind.js";
-
-/** What the action leaves in its step. The id and the event are not yet checked. */
-export interface OutgoingMessage {
-  readonly kind: string;
-  readonly id: unknown;
-  readonly event: unknown;
-}
+import { messengerOf, type OutgoingMessage } from "./messenger.js";
 
 export type Computed<Value, Args, Params> = Value | ((args: Args, params: Params) => Value);
 
@@ -27,6 +22,9 @@ type EventFor<Kind> =
 /**
  * Returns an action that sends an event to another durable actor. The message is committed with the step. It is applied
  * exactly once, after all earlier messages from the same sender to the same receiver, or becomes a dead letter.
+ *
+ * In a live actor or a replica's supervised machine, the message waits in memory. It keeps its order, and is lost if the
+ * replica dies first.
  *
  * Give the kind by its name where it cannot be imported, as in a message to the machine's own kind.
  *
@@ -47,11 +45,16 @@ export function sendToActor<
 ): ActionFunction<Context, Trigger, Event, Params, never, never, never, never, never> {
   const name = typeof kind === "string" ? kind : propertyOf(kind, "name");
   assertKindName("kind", name);
-  return messageAction("sendToActor", (args, params): OutgoingMessage => ({
+  const messageOf = (args: unknown, params: unknown): OutgoingMessage => ({
     kind: name,
     id: compute(id, args, params),
     event: compute(event, args, params),
-  }));
+  });
+  return messageAction("sendToActor", messageOf, (args, params) => {
+    const messenger = messengerOf(hostOf(propertyOf(args, "system") as object));
+    messenger?.send(messageOf(args, params));
+    return messenger !== undefined;
+  });
 }
 
 export function compute(value: unknown, args: unknown, params: unknown): unknown {

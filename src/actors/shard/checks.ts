@@ -10,7 +10,7 @@ import type { StepFailure } from "../../tree/statechart/step-failure.js";
 import { eventProblem } from "../../tree/statechart/view.js";
 import type { Clock } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";
-import type { ActorKind } from "../kind/actor-kind.js";
+import type { KindSettings } from "../kind/actor-kind.js";
 import { isStorableName, NAME_BYTES_MAX } from "../state/names.js";
 
 const NAME_RULE = `a string of 1 to ${NAME_BYTES_MAX} bytes without NUL`;
@@ -36,7 +36,7 @@ export type Validated = AnyEventObject | string;
 
 /** Applies the kind's schema. It never throws or rejects, and is synchronous if the schema is. */
 export function validateEvent(
-  { settings }: ActorKind,
+  { settings }: { readonly settings: Pick<KindSettings, "events" | "validationTimeoutMs"> },
   event: AnyEventObject,
   clock: Clock = realClock,
 ): Validated | Promise<Validated> {

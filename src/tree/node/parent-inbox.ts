@@ -4,6 +4,7 @@ import { type Message, type SyncFull, type UnknownMessage, VERSION_WITH_ORIGINS 
 import type { PeerClock } from "../session/peer-clock.js";
 import { reserveMs } from "../../base/time/reserve.js";
 import type { UplinkPort } from "./parent/uplink.js";
+import { tellParentSession } from "./core/background-work.js";
 import type { NodeParts } from "./node-parts.js";
 
 export class ParentInbox implements UplinkPort {
@@ -48,6 +49,7 @@ export class ParentInbox implements UplinkPort {
     core.commander = (uplink?.channel?.version ?? 0) < VERSION_WITH_ORIGINS ? null : core.parentPath;
     work.parentOpened({ sameParent });
     core.onReady?.("");
+    tellParentSession(core);
     // The first frame in the session is what makes it count; it also says that the subtree was ready all along.
     if (coordinator.isCoordinating) {
       coordinator.send({ type: "uplink.opened" });

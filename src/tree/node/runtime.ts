@@ -28,6 +28,7 @@ import type { Fault, StateChange } from "./core/events.js";
 import { Hooks } from "./core/hooks.js";
 import { NO_EVENTS } from "./core/last-events.js";
 import { directoryHandler } from "./directory/host-directory.js";
+import { liveDirectoryHandler } from "./directory/live-directory.js";
 import { DirectRoutes } from "./direct/direct-routes.js";
 import { Ending } from "./ending/ending.js";
 import type { Handlers, Invocation, PreparedHandler } from "./handlers/executor.js";
@@ -182,7 +183,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   ownHandler(name: string, handlers: Handlers): PreparedHandler | undefined {
     if (name === TICKET_REQUEST && this.core.directOffers !== null) return (_, call) => this.needDirect().grant(call);
     if (name === DESCRIBE) return () => describeHandlers(handlers);
-    return this.isRoot ? directoryHandler(this, name) : undefined;
+    return this.isRoot ? (directoryHandler(this, name) ?? liveDirectoryHandler(this, name)) : undefined;
   }
 
   builtIn(name: string): ((input: unknown, context: BuiltInContext) => unknown) | undefined {

@@ -125,9 +125,13 @@ export function trimmedOf({ trimmed }: Member, snapshot: AnySnapshot): AnySnapsh
   return trimmed !== undefined && trimmed.of === snapshot ? trimmed.snapshot : snapshot;
 }
 
-/** Returns an action that runs inside the step. What `resolve` returns is among the step's messages. */
-export function messageAction(name: string, resolve: Resolver): () => void {
-  const action = (): void => {
+/**
+ * Returns an action that runs inside the step. What `resolve` returns is among the step's messages. Outside a durable
+ * actor it calls `elsewhere`, which returns whether it could do the work.
+ */
+export function messageAction(name: string, resolve: Resolver, elsewhere?: Resolver): () => void {
+  const action = (...args: unknown[]): void => {
+    if (elsewhere?.(...(args as Parameters<Resolver>)) === true) return;
     throw new WrongStateError(`${name} works only as an action of a durable actor's machine`);
   };
   resolvers.set(action, resolve);

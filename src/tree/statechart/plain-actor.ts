@@ -157,6 +157,11 @@ export class PlainActor {
     return attempt.rejection;
   }
 
+  /** Processes the event as XState does, without a check. An endless loop is a crash. */
+  deliver(event: AnyEventObject): void {
+    if (!this.#isOver) this.#actor.send(event);
+  }
+
   /** Call this when a call of the stopping node has failed, which an invocation may have caught. */
   ignoreResults(): void {
     this.#ignoresResults = true;

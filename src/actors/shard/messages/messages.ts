@@ -7,7 +7,7 @@ import { StepFailure } from "../../../tree/statechart/step-failure.js";
 import { eventProblem } from "../../../tree/statechart/view.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
-import type { OutgoingMessage } from "../../kind/send-to-actor.js";
+import type { OutgoingMessage } from "../../kind/messenger.js";
 import type { ActorAddress, ActorDeadLetter } from "../../kind/views.js";
 import { CREATION_MARK } from "../../state/posts.js";
 import type { DeadLetter } from "../../state/state.js";

@@ -22,7 +22,7 @@ import { Publisher } from "../../../tree/statechart/publisher.js";
 import { StepFailure } from "../../../tree/statechart/step-failure.js";
 import { randomId } from "../../../base/time/clock.js";
 import type { OutgoingTask } from "../../kind/enqueue-action.js";
-import type { OutgoingMessage } from "../../kind/send-to-actor.js";
+import type { OutgoingMessage } from "../../kind/messenger.js";
 import { activate, newActor, type Stepped, steppedBy } from "../residents/activation.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import { restoreImport } from "./import.js";

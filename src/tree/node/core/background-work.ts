@@ -80,6 +80,18 @@ export function tellCallFailure(core: NodeCore, code: string): void {
   for (const listener of callFailureListeners.get(core) ?? []) void Promise.resolve(code).then(listener);
 }
 
+const sessionListeners = new WeakMap<NodeCore, Set<() => void>>();
+
+/** Calls `listener` when the endpoint has opened a session with its parent. Returns a function that unregisters. */
+export function onParentSession(endpoint: object, listener: () => void): () => void {
+  return register(sessionListeners, endpoint, listener);
+}
+
+/** The listeners run in a turn of their own, because the session is still being set up. */
+export function tellParentSession(core: NodeCore): void {
+  for (const listener of sessionListeners.get(core) ?? []) core.options.clock.defer(listener);
+}
+
 const refusalListeners = new WeakMap<NodeCore, Set<() => void>>();
 
 /** Calls `listener` when `drain()` makes the node refuse new commands. Returns a function that unregisters. */

@@ -1,0 +1,38 @@
+/** Finds the replica that a machine runs in, for machines that are not stored: live actors and supervised machines. */
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { parentPath } from "../../tree/protocol/path.js";
+
+/** What `sendToActor` leaves in its step. The id and the event are not yet checked. */
+export interface OutgoingMessage {
+  readonly kind: string;
+  readonly id: unknown;
+  readonly event: unknown;
+}
+
+export interface Messenger {
+  /** The replica's node. */
+  readonly node: Endpoint;
+  send(message: OutgoingMessage): void;
+}
+
+/** By transport, which a node shares with its children in the same process, and then by path. */
+const messengers = new WeakMap<object, Map<string, Messenger>>();
+
+export function bindMessenger(messenger: Messenger): void {
+  const { node } = messenger;
+  const transport = coreOf(node)?.options.transport;
+  if (transport === undefined) return;
+  messengers.set(transport, (messengers.get(transport) ?? new Map<string, Messenger>()).set(node.path, messenger));
+}
+
+/** Returns the messenger of the node, or of its nearest ancestor in this process. */
+export function messengerOf(node: object | undefined): Messenger | undefined {
+  const core = node && coreOf(node);
+  const byPath = core && messengers.get(core.options.transport);
+  for (let path = core?.path ?? null; path !== null; path = parentPath(path)) {
+    const messenger = byPath?.get(path);
+    if (messenger !== undefined) return messenger;
+  }
+  return undefined;
+}

@@ -1,0 +1,41 @@
+/** Applies the items of one caller to a live actor of this replica. */
+import { decodePayload } from "../../tree/protocol/payload.js";
+import { bytesOf, encodeView } from "./encoded-views.js";
+import type { LiveActor } from "./live-actor.js";
+import { failed, type Result, type SendItem } from "./messages.js";
+
+/** Returns a promise only if the event has to wait. */
+export function answerItem(
+  actor: LiveActor,
+  caller: string,
+  { event, number, idempotencyKey }: SendItem,
+  roomBytes: number,
+): Result | Promise<Result> {
+  if (event === null) return encodeView(actor, actor.view, roomBytes);
+  try {
+    const view = actor.send(decodePayload(event, "event"), { caller, number, idempotencyKey });
+    if (view instanceof Promise) return view.then((later) => encodeView(actor, later, roomBytes), failed);
+    return encodeView(actor, view, roomBytes);
+  } catch (error) {
+    return failed(error);
+  }
+}
+
+/** Answers the first items. The others are not applied, because the message is full or the actor has ended. */
+export async function answerItems(
+  actor: LiveActor,
+  caller: string,
+  items: readonly SendItem[],
+  roomBytes: number,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  let bytes = 0;
+  for (const item of items) {
+    if (bytes >= roomBytes || actor.end !== null) break;
+    const answer = answerItem(actor, caller, item, roomBytes);
+    const result = answer instanceof Promise ? await answer : answer;
+    bytes += bytesOf(result);
+    results.push(result);
+  }
+  return results;
+}

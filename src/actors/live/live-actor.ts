@@ -1,0 +1,355 @@
+/**
+ * One start of a live actor: its machine, the events that wait for it, its restarts and its end. A replica holds tens of
+ * thousands, so it has no closures, and what few actors need is made on demand.
+ *
+ * LA1. Events are applied in the order of their arrival. They wait only for a schema, a restart or another event.
+ * LA2. An event whose number or key the actor has seen is not applied, also after a restart.
+ * LA3. A crash is logged, and reaches nobody but the event's sender and the watchers.
+ */
+import type { AnyEventObject, AnyStateMachine, StateValue } from "xstate";
+import { nextBackoffMs } from "../../../machines/supervision/backoff.js";
+import { ActorError } from "../../base/errors.js";
+import { shortened, textOf, toError } from "../../base/mishaps.js";
+import type { Timer } from "../../base/time/clock.js";
+import { intervalNow, setLimit } from "../../base/time/manual-clock.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
+import type { StepRecord } from "../../tree/node/machine/operations.js";
+import { SUPERVISION_DEFAULTS } from "../../tree/node/options/defaults.js";
+import { toStoredError } from "../../tree/protocol/stored-error.js";
+import {
+  type PendingTimer,
+  PlainActor,
+  type PlainActorOptions,
+  type PlainStep,
+} from "../../tree/statechart/plain-actor.js";
+import type { MachineView } from "../../tree/statechart/view.js";
+import { checkEvent, type Validated, validateEvent } from "../shard/checks.js";
+import type { LiveEnd, LiveView } from "./api.js";
+import type { LiveKind } from "./live-kind.js";
+import { liveError } from "./messages.js";
+
+export interface LiveActorPort {
+  readonly node: object;
+  readonly core: NodeCore;
+  ended(actor: LiveActor): void;
+}
+
+/** What tells a repeated event from a new one. */
+export interface EventIdentity {
+  readonly caller: string;
+  readonly number: number;
+  readonly idempotencyKey: string | null;
+}
+
+/** Gets each change, and null at the end. */
+export type LiveListener = (view: MachineView | null) => void;
+
+interface WaitingEvent {
+  readonly event: AnyEventObject;
+  readonly identity: EventIdentity | null;
+  resolve(view: MachineView): void;
+  reject(error: unknown): void;
+}
+
+interface Restarts {
+  crashesAtMs: number[];
+  backoffMs: number;
+  timer: Timer | null;
+}
+
+const RECENT_STEPS = 8;
+const KEYS_MAX = 1_000;
+const CALLERS_MAX = 1_000;
+const NOT_STARTED: MachineView = { value: {}, context: undefined, status: "stopped", tags: [] };
+
+export class LiveActor implements PlainActorOptions {
+  readonly definition: LiveKind;
+  readonly id: string;
+  readonly serial: number;
+  readonly input: unknown;
+  /** By the wall clock. */
+  readonly startedAtMs: number;
+  /** By the monotonic clock, as `registeredAtMs` is. */
+  readonly createdAtMs: number;
+  registeredAtMs: number | null = null;
+  /** Its context is the machine's own. */
+  view = NOT_STARTED;
+  steps = 0;
+  end: LiveEnd | null = null;
+  readonly #port: LiveActorPort;
+  /** Null during a restart's backoff, and after the end. */
+  #running: PlainActor | null = null;
+  /** The event type, the time since the start and the state of each recent step, in a ring. */
+  // oxlint-disable-next-line unicorn/no-new-array -- an array that grows reserves room for more
+  readonly #recent = new Array<unknown>(3 * RECENT_STEPS);
+  #isBusy = false;
+  #thrown: unknown;
+  #waiting: Set<WaitingEvent> | null = null;
+  #listeners: Set<LiveListener> | null = null;
+  #numbers: Map<string, number> | null = null;
+  #keys: Set<string> | null = null;
+  #restarts: Restarts | null = null;
+  #ended: Promise<LiveEnd> | null = null;
+  #resolveEnded: ((end: LiveEnd) => void) | null = null;
+
+  constructor(port: LiveActorPort, definition: LiveKind, id: string, serial: number, input: unknown) {
+    this.#port = port;
+    this.definition = definition;
+    this.id = id;
+    this.serial = serial;
+    this.input = input;
+    this.startedAtMs = Math.floor(this.clock.wallNow());
+    this.createdAtMs = Math.floor(this.clock.now());
+  }
+
+  get kind(): string {
+    return this.definition.name;
+  }
+
+  get ended(): Promise<LiveEnd> {
+    const { end } = this;
+    return (this.#ended ??= new Promise((resolve) => (end === null ? (this.#resolveEnded = resolve) : resolve(end))));
+  }
+
+  get timers(): readonly PendingTimer[] {
+    return this.#running?.timers ?? [];
+  }
+
+  /** The oldest first. */
+  get recentSteps(): StepRecord[] {
+    const count = Math.min(this.steps, RECENT_STEPS);
+    return Array.from({ length: count }, (_, place) => {
+      const number = this.steps - count + place + 1;
+      const at = 3 * (number % RECENT_STEPS);
+      const [type, sinceMs, value] = this.#recent.slice(at, at + 3) as [string, number, StateValue];
+      const status = number === this.steps ? this.view.status : "active";
+      return { number, atMs: this.startedAtMs + sinceMs, type, value, status };
+    });
+  }
+
+  start(): void {
+    if (this.end !== null) return;
+    this.#running = new PlainActor(this);
+    this.#running.start();
+  }
+
+  stop(end: LiveEnd): void {
+    if (this.end !== null) return;
+    const running = this.#running;
+    this.end = end;
+    this.#running = null;
+    if (this.#restarts?.timer) this.clock.clearTimeout(this.#restarts.timer);
+    this.#port.ended(this);
+    running?.stop();
+    for (const waiting of this.#waiting ?? []) waiting.reject(this.#endedError());
+    this.#waiting = null;
+    for (const listener of this.#listeners ?? []) listener(null);
+    this.#listeners = null;
+    this.#resolveEnded?.(end);
+  }
+
+  /** Returns the view after the event; a promise only if the event has to wait. @throws ActorError */
+  send(event: unknown, identity: EventIdentity | null): MachineView | Promise<MachineView> {
+    checkEvent(this.kind, this.id, event);
+    if (this.end !== null) throw this.#endedError();
+    if (this.#isBusy || this.#running === null || this.#waiting !== null) return this.#enqueue(event, identity); // LA1
+    return this.#process(event, identity);
+  }
+
+  /** The view as callers see it. It shares objects with the machine. @throws what `publicContext` throws */
+  publicView(view: MachineView): LiveView {
+    const { publicContext } = this.definition.settings;
+    if (publicContext === undefined || view.context === undefined) return view;
+    return { ...view, context: publicContext(view.context as never) };
+  }
+
+  /** Returns the function that removes the listener. */
+  listen(listener: LiveListener): () => void {
+    (this.#listeners ??= new Set()).add(listener);
+    return () => {
+      if (this.#listeners?.delete(listener) === true && this.#listeners.size === 0) this.#listeners = null;
+    };
+  }
+
+  // The options of its PlainActor
+
+  get machine(): AnyStateMachine {
+    return this.definition.machine;
+  }
+
+  get clock(): PlainActorOptions["clock"] {
+    return this.#port.core.options.clock;
+  }
+
+  get host(): object {
+    return this.#port.node;
+  }
+
+  get maxIterations(): number {
+    return 10_000;
+  }
+
+  get maxChainedEvents(): number {
+    return 100_000;
+  }
+
+  get deferActions(): boolean {
+    return false;
+  }
+
+  get inspect(): null {
+    return null;
+  }
+
+  isHostEnding(): boolean {
+    return this.end !== null;
+  }
+
+  onLateError(error: unknown): void {
+    this.#port.core.complain(`an action of a live actor of the kind ${this.kind}`, error);
+  }
+
+  onStep(step: PlainStep): void {
+    if (this.end !== null) return step.view.status === "error" ? this.onLateError(step.thrown) : undefined;
+    const { view } = step;
+    const at = 3 * (++this.steps % RECENT_STEPS);
+    this.view = view;
+    this.#recent[at] = step.event.type;
+    this.#recent[at + 1] = Math.floor(this.clock.wallNow() - this.startedAtMs);
+    this.#recent[at + 2] = view.value;
+    if (view.status === "error") return this.#crashed(step);
+    if (step.isChange) this.#publish();
+    if (view.status !== "active") this.stop(view.status);
+  }
+
+  #publish(): void {
+    if (this.#listeners !== null) for (const listener of this.#listeners) listener(this.view);
+  }
+
+  #process(event: AnyEventObject, identity: EventIdentity | null): MachineView | Promise<MachineView> {
+    const validated = validateEvent(this.definition, event, this.clock);
+    if (!(validated instanceof Promise)) return this.#apply(validated, identity);
+    this.#isBusy = true;
+    return validated.then(async (result) => {
+      while (this.#running === null && this.end === null) await this.#nextChange();
+      this.#isBusy = false;
+      try {
+        return this.#apply(result, identity);
+      } finally {
+        this.#drain();
+      }
+    });
+  }
+
+  #nextChange(): Promise<void> {
+    return new Promise((resolve) => {
+      const forget = this.listen(() => {
+        forget();
+        resolve();
+      });
+    });
+  }
+
+  #apply(event: Validated, identity: EventIdentity | null): MachineView {
+    if (typeof event === "string") throw liveError(this, "ACTOR_INVALID_EVENT", event);
+    if (this.#running === null) throw this.#endedError();
+    if (identity !== null && this.#isRepeated(identity)) return this.view; // LA2
+    this.#isBusy = true;
+    try {
+      this.#running.deliver(event);
+    } finally {
+      this.#isBusy = false;
+    }
+    if (this.view.status !== "error") return this.view;
+    const reason = shortened(`it crashed on the event ${shortened(event.type, 100)}: ${textOf(this.#thrown)}`);
+    const failure = toStoredError(this.#thrown);
+    throw new ActorError({
+      code: "ACTOR_STEP_FAILED",
+      kind: this.kind,
+      id: this.id,
+      reason,
+      outcome: "unknown",
+      failure,
+    });
+  }
+
+  #isRepeated({ caller, number, idempotencyKey }: EventIdentity): boolean {
+    const numbers = (this.#numbers ??= new Map<string, number>());
+    if (number <= (numbers.get(caller) ?? 0)) return true;
+    if (numbers.set(caller, number).size > CALLERS_MAX) deleteOldest(numbers);
+    if (idempotencyKey === null) return false;
+    const keys = (this.#keys ??= new Set());
+    if (keys.has(idempotencyKey)) return true;
+    if (keys.add(idempotencyKey).size > KEYS_MAX) deleteOldest(keys);
+    return false;
+  }
+
+  #enqueue(event: AnyEventObject, identity: EventIdentity | null): Promise<MachineView> {
+    const { queueMax } = this.definition.settings;
+    const waiting = (this.#waiting ??= new Set());
+    if (waiting.size >= queueMax)
+      throw liveError(this, "ACTOR_OVERLOADED", `${queueMax} events already wait for it (queueMax); try again later`);
+    // An action of the machine may be the sender. A turn of its own keeps a cycle of such events from blocking the process.
+    if (waiting.size === 0) this.clock.defer(() => this.#drain());
+    return new Promise((resolve, reject) => waiting.add({ event, identity, resolve, reject }));
+  }
+
+  #drain(): void {
+    const waiting = this.#waiting;
+    if (waiting === null) return;
+    let count = waiting.size;
+    for (const next of waiting) {
+      if (this.#isBusy || this.#running === null) return;
+      if (count-- === 0) return this.clock.defer(() => this.#drain());
+      waiting.delete(next);
+      try {
+        const view = this.#process(next.event, next.identity);
+        if (view instanceof Promise) view.then(next.resolve, next.reject);
+        else next.resolve(view);
+      } catch (error) {
+        next.reject(error);
+      }
+    }
+    this.#waiting = null;
+  }
+
+  #crashed({ event, thrown }: PlainStep): void {
+    const { log, path } = this.#port.core;
+    const { kind, id } = this;
+    const restartInMs = this.#nextBackoffMs();
+    this.#thrown = thrown;
+    this.#running = null;
+    const fields = { event: "live.crashed", path, kind, id, type: event.type, restartInMs, err: toError(thrown) };
+    log.error(fields, `a live actor of the kind ${kind} crashed: ${textOf(thrown)}`); // LA3
+    if (restartInMs === null) return this.stop("failed");
+    (this.#restarts as Restarts).timer = setLimit(this.clock, () => this.#restart(), restartInMs);
+    this.#publish();
+  }
+
+  /** Returns null if the actor is not to start again. */
+  #nextBackoffMs(): number | null {
+    if (this.definition.settings.restart !== "transient") return null;
+    const { periodMs, childIntensity, stableMs, backoff } = SUPERVISION_DEFAULTS;
+    const restarts = (this.#restarts ??= { crashesAtMs: [], backoffMs: 0, timer: null });
+    const nowMs = intervalNow(this.clock);
+    const wasStable = nowMs - (restarts.crashesAtMs.at(-1) ?? nowMs) >= restarts.backoffMs + stableMs;
+    restarts.crashesAtMs = [...restarts.crashesAtMs.filter((atMs) => atMs > nowMs - periodMs), nowMs];
+    if (restarts.crashesAtMs.length > childIntensity) return null;
+    restarts.backoffMs = nextBackoffMs(backoff, wasStable ? 0 : restarts.backoffMs, this.#port.core.options.random());
+    return restarts.backoffMs;
+  }
+
+  #restart(): void {
+    (this.#restarts as Restarts).timer = null;
+    this.start();
+    this.#drain();
+  }
+
+  #endedError(): ActorError {
+    return liveError(this, "ACTOR_NOT_FOUND", `this live actor has ended as "${this.end}"`);
+  }
+}
+
+function deleteOldest(collection: Set<string> | Map<string, number>): void {
+  collection.delete(collection.keys().next().value as string);
+}

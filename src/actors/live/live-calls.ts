@@ -1,0 +1,204 @@
+/**
+ * The events and reads of one replica, to live actors in any replica.
+ *
+ * LC1. An id has one request in flight. Calls that are made meanwhile travel together in the next, in their order.
+ * LC2. An event that may have arrived is repeated only to the same start of the id, which knows its number.
+ * LC3. An error says `notStarted` only if no attempt can have been applied.
+ */
+import { propertyOf, textOf } from "../../base/mishaps.js";
+import type { LiveRoute } from "../../tree/node/directory/live-protocol.js";
+import { answerItems } from "./answer-send.js";
+import type { LiveCallOptions } from "./api.js";
+import { type LiveClient, mayPass } from "./client.js";
+import { roomBytesOf } from "./encoded-views.js";
+import type { LocalActors } from "./local-actors.js";
+import {
+  type Address,
+  failed,
+  keyOf,
+  liveError,
+  type Result,
+  SEND,
+  type SendItem,
+  type SendRequest,
+} from "./messages.js";
+
+export interface LiveCall extends Address, Omit<SendItem, "number"> {
+  readonly queueMax: number;
+}
+
+interface Pending extends SendItem {
+  /** The actor that may have applied the event; null if none has. */
+  sentTo: LiveRoute | null;
+  /** Null says that there is no actor. */
+  resolve(result: Result | null): void;
+  reject(error: unknown): void;
+}
+
+interface Queue extends Address {
+  readonly key: string;
+  readonly calls: Set<Pending>;
+  why: string;
+  /** Counts the loops that have worked on it. Only the latest may send. */
+  turn: number;
+}
+
+const BATCH_MAX = 128;
+const ITEM_BYTES = 96;
+
+export class LiveCalls {
+  readonly #client: LiveClient;
+  readonly #actors: LocalActors;
+  readonly #queues = new Map<string, Queue>();
+  #numbers = 0;
+
+  constructor(client: LiveClient, actors: LocalActors) {
+    this.#client = client;
+    this.#actors = actors;
+  }
+
+  /** Resolves with null if there is no actor. @throws ActorError, InvalidOptionError, NodeEndedError, the signal's reason */
+  async call(call: LiveCall, options: LiveCallOptions): Promise<Result | null> {
+    const { kind, id, event, idempotencyKey, queueMax } = call;
+    const key = keyOf(call);
+    const queue = this.#queues.get(key) ?? {
+      kind,
+      id,
+      key,
+      calls: new Set<Pending>(),
+      why: "it has not answered",
+      turn: 0,
+    };
+    if (queue.calls.size >= queueMax)
+      throw liveError(call, "ACTOR_OVERLOADED", `${queueMax} calls already wait for it (queueMax); try again later`);
+    let pending: Pending | undefined;
+    const timedOut = (reason: string): Error => liveError(call, "ACTOR_UNAVAILABLE", reason, outcomeOf(pending));
+    using deadline = this.#client.deadline(options, timedOut, () => queue.why);
+    if (deadline.isOver) deadline.signal.throwIfAborted();
+    const answer = new Promise<Result | null>((resolve, reject) => {
+      pending = { number: ++this.#numbers, event, idempotencyKey, sentTo: null, resolve, reject };
+      queue.calls.add(pending);
+    });
+    if (!this.#queues.has(key)) void this.#work(queue); // LC1
+    try {
+      return await deadline.race(answer);
+    } finally {
+      queue.calls.delete(pending as Pending);
+    }
+  }
+
+  /** The id's actor is here now, so its calls no longer wait for the root or another replica. */
+  started(address: Address): void {
+    const queue = this.#queues.get(keyOf(address));
+    if (queue !== undefined) void this.#work(queue);
+  }
+
+  /** Takes the queue over from an earlier call of this method. */
+  async #work(queue: Queue): Promise<void> {
+    const client = this.#client;
+    const turn = ++queue.turn;
+    const isMine = (): boolean => queue.turn === turn;
+    this.#queues.set(queue.key, queue);
+    for (let failures = 0; isMine() && queue.calls.size > 0 && !client.ended.aborted;) {
+      const attempt = this.#attempt(queue, isMine);
+      const isAnswered = await attempt.catch((error: unknown) => isMine() && this.#failed(queue, error));
+      if (isAnswered) failures = 0;
+      else await client.pause(failures++);
+    }
+    if (isMine()) this.#queues.delete(queue.key);
+  }
+
+  async #attempt(queue: Queue, isMine: () => boolean): Promise<boolean> {
+    const { core, locator } = this.#client;
+    const actor = this.#actors.get(queue);
+    if (actor !== undefined) {
+      const route = { path: core.path, boot: core.boot, serial: actor.serial };
+      return await this.#send(queue, route, (items) => answerItems(actor, core.boot, items, roomBytesOf(core)));
+    }
+    // The root's answer may be older than a call that is made while it is on its way.
+    const lastNumber = this.#numbers;
+    const route = locator.kept(queue.key) ?? (await locator.find(queue.key));
+    if (!isMine()) return true;
+    if (route === null) {
+      for (const pending of queue.calls) if (pending.number <= lastNumber) this.#gone(queue, pending);
+      return true;
+    }
+    const { kind, id } = queue;
+    const request = (items: readonly SendItem[]): Promise<Result[] | null> => {
+      const input: SendRequest = { kind, id, boot: route.boot, serial: route.serial, caller: core.boot, items };
+      return this.#client.call(route.path, SEND, input);
+    };
+    const send = async (): Promise<boolean> => !isMine() || (await this.#send(queue, route, request, lastNumber));
+    const isAnswered = route.path !== core.path && (await this.#client.inTurn(route.path, send));
+    if (!isAnswered) locator.forget(queue.key);
+    return isAnswered;
+  }
+
+  /** Returns false if the actor is not there. */
+  async #send(
+    queue: Queue,
+    route: LiveRoute,
+    request: (items: readonly SendItem[]) => Promise<Result[] | null>,
+    lastNumber = Infinity,
+  ): Promise<boolean> {
+    const batch = this.#nextBatch(queue, route, lastNumber);
+    if (batch.length === 0) return true;
+    const fresh = batch.filter(({ sentTo, event }) => sentTo === null && event !== null);
+    for (const pending of fresh) pending.sentTo = route;
+    let results: readonly Result[] | null;
+    try {
+      results = await request(batch.map(({ number, event, idempotencyKey }) => ({ number, event, idempotencyKey })));
+    } catch (error) {
+      if (propertyOf(error, "status") === "notStarted") for (const pending of fresh) pending.sentTo = null; // LC3
+      throw error;
+    }
+    for (const pending of fresh) pending.sentTo = null;
+    for (const [place, result] of (results ?? []).entries()) this.#answered(queue, batch[place] as Pending, result);
+    return results !== null;
+  }
+
+  #nextBatch(queue: Queue, route: LiveRoute, lastNumber: number): Pending[] {
+    const batch: Pending[] = [];
+    let roomBytes = roomBytesOf(this.#client.core);
+    for (const pending of queue.calls) {
+      if (batch.length === BATCH_MAX || roomBytes <= 0 || pending.number > lastNumber) break;
+      const { sentTo, event, idempotencyKey } = pending;
+      if (sentTo !== null && (sentTo.boot !== route.boot || sentTo.serial !== route.serial)) {
+        this.#gone(queue, pending); // LC2
+        continue;
+      }
+      roomBytes -= ITEM_BYTES + (event?.length ?? 0) + 3 * (idempotencyKey?.length ?? 0);
+      batch.push(pending);
+    }
+    return batch;
+  }
+
+  #answered(queue: Queue, pending: Pending, result: Result): void {
+    const isUnsure = "error" in result && pending.sentTo !== null;
+    // An event that waited for an actor which has ended is for its successor.
+    if ("error" in result && result.error.code === "ACTOR_NOT_FOUND") return;
+    queue.calls.delete(pending);
+    pending.resolve(isUnsure ? { error: { ...result.error, outcome: "unknown" } } : result); // LC3
+  }
+
+  #gone(queue: Queue, pending: Pending): void {
+    const reason = "this live actor has ended or was replaced before it answered the event";
+    queue.calls.delete(pending);
+    pending.resolve(pending.sentTo === null ? null : failed(liveError(queue, "ACTOR_NOT_FOUND", reason, "unknown")));
+  }
+
+  #failed(queue: Queue, error: unknown): false {
+    this.#client.locator.forget(queue.key);
+    queue.why = textOf(error);
+    if (mayPass(error)) return false;
+    for (const pending of queue.calls) {
+      pending.reject(pending.sentTo === null ? error : liveError(queue, "ACTOR_UNAVAILABLE", queue.why, "unknown"));
+    }
+    queue.calls.clear();
+    return false;
+  }
+}
+
+function outcomeOf(pending: Pending | undefined): "notStarted" | "unknown" {
+  return pending === undefined || pending.sentTo === null ? "notStarted" : "unknown";
+}

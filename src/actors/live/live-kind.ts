@@ -1,0 +1,75 @@
+/** Declares a kind of live actor: a name, a machine and their options. */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+import type { AnyStateMachine, ContextFrom, EventFromLogic, EventObject } from "xstate";
+import { InvalidOptionError } from "../../base/errors.js";
+import { callable, known, oneOf, positiveInteger, record } from "../../base/option-checks.js";
+import { assertSchema } from "../../tree/node/options/commands.js";
+import { assertSupportedMachine } from "../../tree/statechart/xstate-version.js";
+import { assertKindName } from "../kind/actor-kind.js";
+
+/** The options of `liveKind`. */
+export interface LiveKindOptions<Machine extends AnyStateMachine = AnyStateMachine, Context = ContextFrom<Machine>> {
+  /** Selects what callers see as `context`. Use it if the context holds a socket, or other values that cannot be sent. @default all of it */
+  readonly publicContext?: (context: ContextFrom<Machine>) => Context;
+  /** Validates the events of all callers. The machine receives the schema's output. @default any event */
+  readonly events?: StandardSchemaV1<unknown, EventFromLogic<Machine>>;
+  /**
+   * With `"transient"`, an actor that crashes starts again from its input after a backoff. A fourth crash within 30 seconds
+   * ends it. @default "temporary"
+   */
+  readonly restart?: "temporary" | "transient";
+  /** How many actors of this kind one replica runs. Beyond that, `start` rejects with `ACTOR_OVERLOADED`. @default 100_000 */
+  readonly actorsMax?: number;
+  /** How many events may wait for one actor, in each replica. Beyond that, `send` rejects with `ACTOR_OVERLOADED`. @default 10_000 */
+  readonly queueMax?: number;
+}
+
+/** A live kind's options with their defaults filled in. */
+export interface LiveKindSettings<Context = unknown> {
+  readonly publicContext: ((context: never) => Context) | undefined;
+  readonly events: StandardSchemaV1<unknown, EventObject> | undefined;
+  readonly validationTimeoutMs: number;
+  readonly restart: "temporary" | "transient";
+  readonly actorsMax: number;
+  readonly queueMax: number;
+}
+
+/** A kind of live actor, as `liveKind` returns it. `Context` is what callers see of the machine's context. */
+export interface LiveKind<Machine extends AnyStateMachine = AnyStateMachine, Context = unknown> {
+  readonly name: string;
+  readonly machine: Machine;
+  readonly settings: LiveKindSettings<Context>;
+}
+
+/**
+ * Declares a kind of live actor: a machine that runs in the replica that starts it, and that any replica can reach by its
+ * id. Nothing about it is stored. Use it with `app.live.of(kind)`.
+ *
+ * @throws InvalidOptionError
+ */
+export function liveKind<Machine extends AnyStateMachine, Context = ContextFrom<Machine>>(
+  name: string,
+  machine: Machine,
+  options: LiveKindOptions<Machine, Context> = {},
+): LiveKind<Machine, Context> {
+  assertKindName("name", name);
+  assertSupportedMachine("machine", machine);
+  known("options", record("options", options), ["publicContext", "events", "restart", "actorsMax", "queueMax"]);
+  const { publicContext, events, restart = "temporary", actorsMax = 100_000, queueMax = 10_000 } = options;
+  if (events !== undefined) assertSchema("events", events);
+  const settings: LiveKindSettings<Context> = {
+    publicContext: publicContext === undefined ? undefined : callable("publicContext", publicContext),
+    events,
+    validationTimeoutMs: 10_000,
+    restart: oneOf("restart", restart, ["temporary", "transient"]),
+    actorsMax: positiveInteger("actorsMax", actorsMax),
+    queueMax: positiveInteger("queueMax", queueMax),
+  };
+  return Object.freeze({ name, machine, settings });
+}
+
+/** @throws InvalidOptionError */
+export function checkLiveKind(kind: LiveKind): void {
+  if ((kind as Partial<LiveKind> | null)?.settings?.actorsMax !== undefined) return;
+  throw new InvalidOptionError("kind", kind, "the result of liveKind(name, machine)");
+}

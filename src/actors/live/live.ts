@@ -1,0 +1,181 @@
+/** The live actors of one node. It is made at the first use, and ties them to the node's life. */
+import type { AnyStateMachine } from "xstate";
+import { NodeEndedError } from "../../base/errors.js";
+import { onParentSession, onPrepareStop } from "../../tree/node/core/background-work.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
+import { offerDirectly } from "../../tree/node/direct/offers.js";
+import { liveAnswers } from "../../tree/node/directory/live-protocol.js";
+import { InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { answerItems } from "./answer-send.js";
+import type { LiveActors, LiveActorsOf, LiveEnd, LiveHandle, LiveView } from "./api.js";
+import { clientOf, type LiveClient } from "./client.js";
+import { roomBytesOf } from "./encoded-views.js";
+import { LiveActor, type LiveActorPort } from "./live-actor.js";
+import { type KindPort, LiveKindHandle } from "./live-actors-of.js";
+import { LiveCalls } from "./live-calls.js";
+import { checkLiveKind, type LiveKind } from "./live-kind.js";
+import { LiveWatches } from "./live-watches.js";
+import { LocalActors } from "./local-actors.js";
+import { readLocal } from "./local-reads.js";
+import {
+  liveError,
+  POLL,
+  type PollRequest,
+  type ReadQuestion,
+  SEND,
+  type SendRequest,
+  WATCH,
+  type WatchRequest,
+} from "./messages.js";
+import { outboxOf } from "./outbox.js";
+import { Registrar } from "./registrar.js";
+import { WatchSessions } from "./watch-sessions.js";
+
+const byNode = new WeakMap<Endpoint, LiveActors>();
+
+/**
+ * Returns the live actors of a node's tree. A node that starts or watches actors must be a child of the root, or a member
+ * of one of its pools: a new session with the parent is what tells it of a new root.
+ */
+export function liveActors(node: Endpoint): LiveActors {
+  const made = byNode.get(node) ?? new LiveRuntime(node);
+  byNode.set(node, made);
+  return made;
+}
+
+class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
+  readonly node: Endpoint;
+  readonly core: NodeCore;
+  readonly client: LiveClient;
+  readonly calls: LiveCalls;
+  readonly watches: LiveWatches;
+  readonly #actors: LocalActors;
+  readonly #registrar: Registrar;
+  readonly #sessions: WatchSessions;
+  #starts = 0;
+  #isStopping = false;
+
+  constructor(node: Endpoint) {
+    this.node = node;
+    this.client = clientOf(node);
+    this.core = this.client.core;
+    this.#actors = new LocalActors(this.core);
+    this.#registrar = new Registrar(this.client.runtime, this.#actors);
+    this.#sessions = new WatchSessions(this.core);
+    this.calls = new LiveCalls(this.client, this.#actors);
+    this.watches = new LiveWatches(this.client, this.#actors, this.#registrar);
+    liveAnswers.set(this.core, {
+      read: (question) => readLocal(this.core, this.#actors, question as ReadQuestion | null),
+      notify: (notice) => {
+        this.#registrar.notify(notice);
+        return this.core.boot;
+      },
+    });
+    onParentSession(node, () => this.#registrar.sessionOpened());
+    onPrepareStop(node, () => this.#leave());
+    node.on("node.ended", () => {
+      this.#registrar.close();
+      this.#stopAll();
+    });
+  }
+
+  of<Machine extends AnyStateMachine, Context>(kind: LiveKind<Machine, Context>): LiveActorsOf<Machine, Context> {
+    checkLiveKind(kind);
+    return new LiveKindHandle(this, kind) as unknown as LiveActorsOf<Machine, Context>;
+  }
+
+  /** @throws ActorError, NodeEndedError */
+  async start(kind: LiveKind, id: string, input: unknown): Promise<LiveHandle> {
+    const { core } = this;
+    if (this.#isStopping || core.isLeaving || core.isOver)
+      throw new NodeEndedError(core.path, "start the live actor in another replica");
+    const actor = new LiveActor(this, kind, id, this.#starts + 1, input);
+    const earlier = this.#actors.get(actor);
+    const { actorsMax } = kind.settings;
+    if (earlier === undefined && this.#actors.sizeOf(kind.name) >= actorsMax)
+      throw liveError(actor, "ACTOR_OVERLOADED", `${core.path} already runs ${actorsMax} of this kind (actorsMax)`);
+    if (this.#starts++ === 0) this.#serve();
+    this.#actors.set(actor);
+    const registered = this.#registrar.started(actor);
+    earlier?.stop("replaced");
+    actor.start();
+    this.calls.started(actor);
+    this.watches.started(actor);
+    await registered;
+    return new Handle(actor);
+  }
+
+  ended(actor: LiveActor): void {
+    this.#actors.delete(actor);
+    this.#registrar.ended(actor);
+  }
+
+  #serve(): void {
+    const { executor } = this.client.runtime.work;
+    const handlers = new Map<string, PreparedHandler>();
+    handlers.set(SEND, (input, invocation) => {
+      const request = checked<SendRequest>(input);
+      const actor = this.#actors.find(request);
+      if (actor === undefined) return null;
+      // An event may wait for a restart, which must not hold up the replica's other calls.
+      executor.park(invocation.id);
+      return answerItems(actor, request.caller, request.items, roomBytesOf(this.core));
+    });
+    handlers.set(WATCH, (input) => {
+      const request = checked<WatchRequest>(input);
+      return this.#sessions.watch(request, this.#actors.find(request));
+    });
+    handlers.set(POLL, (input, invocation) => {
+      executor.park(invocation.id);
+      return this.#sessions.poll(checked<PollRequest>(input));
+    });
+    executor.serve(handlers);
+    offerDirectly(this.node, handlers.keys());
+    outboxOf(this.node);
+  }
+
+  /** Comes first in a stop, while durable actors still take the last messages. */
+  async #leave(): Promise<void> {
+    this.#stopAll();
+    await Promise.all([this.#registrar.leave(), outboxOf(this.node).delivered()]);
+  }
+
+  #stopAll(): void {
+    this.#isStopping = true;
+    for (const actor of this.#actors.all().toReversed()) actor.stop("stopped");
+    this.#sessions.close();
+  }
+}
+
+class Handle implements LiveHandle {
+  readonly id: string;
+  readonly #actor: LiveActor;
+
+  constructor(actor: LiveActor) {
+    this.id = actor.id;
+    this.#actor = actor;
+  }
+
+  get ended(): Promise<LiveEnd> {
+    return this.#actor.ended;
+  }
+
+  async send(event: unknown): Promise<LiveView> {
+    const view = this.#actor.send(event, null);
+    return this.#actor.publicView(view instanceof Promise ? await view : view);
+  }
+
+  async stop(): Promise<void> {
+    this.#actor.stop("stopped");
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+}
+
+function checked<Request>(input: unknown): Request {
+  if (typeof input === "object" && input !== null) return input as Request;
+  throw new InvalidInput("the input is not a request to a live actor; use the methods of app.live.of(kind)");
+}

@@ -1,0 +1,93 @@
+/** Answers questions about the live actors of this replica: rows, counts, and one actor's statechart. */
+import type { NodeCore } from "../../tree/node/core/core.js";
+import { InvalidInput } from "../../tree/node/handlers/executor.js";
+import type { MachineDetail } from "../../tree/node/machine/operations.js";
+import { fitting } from "../../tree/node/operating/fitting.js";
+import { sendableText } from "../../tree/protocol/fields.js";
+import { encodePayload } from "../../tree/protocol/payload.js";
+import { describeMachine } from "../../tree/statechart/describe.js";
+import { activeStates, type MachineView } from "../../tree/statechart/view.js";
+import { compareIds } from "../state/names.js";
+import type { ListedLiveActor } from "./api.js";
+import { encodeView } from "./encoded-views.js";
+import type { LocalActors } from "./local-actors.js";
+import {
+  type ActorQuestion,
+  type CountQuestion,
+  type KindTally,
+  type ListPage,
+  type ListQuestion,
+  type LiveFilter,
+  type ReadQuestion,
+  viewIn,
+} from "./messages.js";
+
+const TIMERS_MAX = 100;
+const REVEALED_BYTES_MAX = 16_384;
+
+/** @throws InvalidInput */
+export function readLocal(core: NodeCore, actors: LocalActors, question: ReadQuestion | null): unknown {
+  if (question?.type === "list") return listPage(core, actors, question);
+  if (question?.type === "count") return tallies(actors, question);
+  if (question?.type === "detail") return detail(core, actors, question);
+  throw new InvalidInput("the input is not a question about live actors");
+}
+
+function listPage(core: NodeCore, actors: LocalActors, question: ListQuestion): ListPage {
+  const rows: ListedLiveActor[] = [];
+  let roomBytes = core.maxBodyBytes() / 2;
+  for (const { id, view, startedAtMs } of actors.sorted(question.kind)) {
+    if (rows.length >= question.limit) break;
+    if (compareIds(id, question.after) <= 0 || !matches(view, question)) continue;
+    const row = { id, value: structuredClone(view.value), tags: [...view.tags], replica: core.path, startedAtMs };
+    roomBytes -= encodePayload(row, "row").length;
+    if (roomBytes < 0 && rows.length > 0) return { rows, isCut: true };
+    rows.push(row);
+  }
+  return { rows, isCut: false };
+}
+
+function tallies(actors: LocalActors, question: CountQuestion): KindTally[] {
+  return (question.kind === null ? actors.kinds : [question.kind]).map((kind) => {
+    const byState = new Map<string, number>();
+    let total = 0;
+    for (const { view } of actors.of(kind)) {
+      if (!matches(view, question)) continue;
+      total++;
+      for (const path of activeStates(view.value ?? {})) byState.set(path, (byState.get(path) ?? 0) + 1);
+    }
+    return { kind, total, byState: [...byState] };
+  });
+}
+
+function matches(view: MachineView, { states, tags }: LiveFilter): boolean {
+  const active = states.length === 0 ? [] : activeStates(view.value ?? {});
+  return states.every((path) => active.includes(path)) && tags.every((tag) => view.tags.includes(tag));
+}
+
+/** Has the form of a node's machine. Its `boot` names this start of the id. Only the current step has a context. */
+function detail(core: NodeCore, actors: LocalActors, question: ActorQuestion): MachineDetail | null {
+  const actor = actors.get(question);
+  if (actor === undefined) return null;
+  const { revealPayloads, clock } = core.options;
+  const boot = `${core.boot}.${actor.serial}`;
+  const isKnown = question.boot === boot;
+  const steps = actor.recentSteps.map((step) => ({ ...step, type: sendableText(step.type) }));
+  const revealed = revealPayloads ? encodeView(actor, actor.view, REVEALED_BYTES_MAX) : null;
+  const latest = steps.pop();
+  const current = latest && {
+    ...latest,
+    ...(actor.view.error !== undefined && { error: sendableText(actor.view.error) }),
+    ...(revealed !== null && "view" in revealed && { context: viewIn(revealed).context as unknown }),
+  };
+  return {
+    id: actor.machine.id,
+    boot,
+    atMs: Math.floor(clock.wallNow()),
+    revealsPayloads: revealPayloads,
+    current: current ?? null,
+    chart: isKnown || question.isBrief === true ? null : describeMachine(actor.machine),
+    steps: [...steps, ...(current ? [current] : [])].filter(({ number }) => !isKnown || number > question.after),
+    timers: fitting(actor.timers.slice(0, TIMERS_MAX), core.maxBodyBytes() / 8),
+  };
+}

@@ -1,0 +1,132 @@
+/** The calls between replicas about live actors, and what they carry. */
+import { ActorError, type ActorErrorCode, type ActorErrorDetails } from "../../base/errors.js";
+import type { LiveRoute } from "../../tree/node/directory/live-protocol.js";
+import type { DetailQuestion } from "../../tree/node/machine/operations.js";
+import { decodePayload } from "../../tree/protocol/payload.js";
+import { detailsOf } from "../cluster/results.js";
+import type { ListedLiveActor, LiveView } from "./api.js";
+
+/** Takes a `SendRequest`. Returns a `Result` for each of the first items, or null if the actor is not there. */
+export const SEND = "ft.live.send";
+/** Takes a `WatchRequest`. Returns whether the actor is there. */
+export const WATCH = "ft.live.watch";
+/** Takes a `PollRequest`. Returns the next `WatchedChange`s, or null if the session is not known. */
+export const POLL = "ft.live.poll";
+
+export interface Address {
+  readonly kind: string;
+  readonly id: string;
+}
+
+/** One start of an id. */
+export interface Target extends Address, Pick<LiveRoute, "boot" | "serial"> {}
+
+export interface SendItem {
+  /** Grows with each call of one caller. An actor applies no item whose number it has passed. */
+  readonly number: number;
+  /** The encoded event, or null to read the view. */
+  readonly event: Uint8Array | null;
+  readonly idempotencyKey: string | null;
+}
+
+export interface SendRequest extends Target {
+  /** The caller's boot id. */
+  readonly caller: string;
+  readonly items: readonly SendItem[];
+}
+
+export type Result = { readonly view: Uint8Array } | { readonly error: ActorErrorDetails };
+
+export interface WatchRequest extends Target {
+  readonly session: string;
+  readonly watcher: number;
+  /** False ends the watch. */
+  readonly isWanted: boolean;
+}
+
+export interface PollRequest {
+  readonly session: string;
+  /** The `position` of the last change that the caller has. */
+  readonly after: number;
+}
+
+export interface WatchedChange {
+  readonly position: number;
+  readonly watcher: number;
+  /** The number of the actor's step. */
+  readonly step: number;
+  /** Null if the actor has ended. */
+  readonly result: Result | null;
+}
+
+export interface LiveFilter {
+  readonly states: readonly string[];
+  readonly tags: readonly string[];
+}
+
+export interface ListQuestion extends LiveFilter {
+  readonly type: "list";
+  readonly kind: string;
+  readonly after: string;
+  readonly limit: number;
+}
+
+export interface ListPage {
+  readonly rows: readonly ListedLiveActor[];
+  /** Whether the page ends early, because a message is full. */
+  readonly isCut: boolean;
+}
+
+export interface CountQuestion extends LiveFilter {
+  readonly type: "count";
+  /** Null for all kinds. */
+  readonly kind: string | null;
+}
+
+/** One kind in one replica. */
+export interface KindTally {
+  readonly kind: string;
+  readonly total: number;
+  readonly byState: readonly (readonly [path: string, count: number])[];
+}
+
+export interface ActorQuestion extends Address, DetailQuestion {
+  readonly type: "detail";
+}
+
+export type ReadQuestion = ListQuestion | CountQuestion | ActorQuestion;
+
+/** The actor's name in the directory. A kind's name has no slash. */
+export function keyOf({ kind, id }: Address): string {
+  return `${kind}/${id}`;
+}
+
+export function addressOf(key: string): Address {
+  const slash = key.indexOf("/");
+  return { kind: key.slice(0, slash), id: key.slice(slash + 1) };
+}
+
+export function liveError(
+  { kind, id }: { readonly kind: string; readonly id: string | null },
+  code: ActorErrorCode,
+  reason: string,
+  outcome: ActorError["outcome"] = "notStarted",
+): ActorError {
+  return new ActorError({ code, kind, id, reason, outcome });
+}
+
+export function notFound(address: Address): ActorError {
+  return liveError(address, "ACTOR_NOT_FOUND", "no replica runs this live actor");
+}
+
+/** @throws an error that is no `ActorError` */
+export function failed(error: unknown): Result {
+  if (error instanceof ActorError) return { error: detailsOf(error) };
+  throw error;
+}
+
+/** @throws ActorError */
+export function viewIn(result: Result): LiveView {
+  if ("error" in result) throw new ActorError(result.error);
+  return decodePayload(result.view, "view") as LiveView;
+}

@@ -1,0 +1,48 @@
+/** Delivers the `sendToActor` messages of machines that are not stored: in order, and from memory. */
+import { textOf, toError } from "../../base/mishaps.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { actors } from "../cluster/actors.js";
+import { runtimeOf } from "../cluster/directory-client.js";
+import { bindMessenger, type Messenger, type OutgoingMessage } from "../kind/messenger.js";
+import { checkEvent, checkId } from "../shard/checks.js";
+
+/** As long as a durable actor's message is tried by default. */
+const DELIVERY = { timeoutMs: 86_400_000 };
+
+const outboxes = new WeakMap<Endpoint, Outbox>();
+
+/** From the first call on, `sendToActor` works in the machines of the node, and of the nodes below it in this process. */
+export function outboxOf(node: Endpoint): Outbox {
+  const outbox = outboxes.get(node) ?? new Outbox(node);
+  if (!outboxes.has(node)) bindMessenger(outbox);
+  outboxes.set(node, outbox);
+  return outbox;
+}
+
+class Outbox implements Messenger {
+  readonly node: Endpoint;
+  readonly #underWay = new Set<Promise<void>>();
+
+  constructor(node: Endpoint) {
+    this.node = node;
+  }
+
+  /** @throws InvalidOptionError, ActorError for what is no id or no event */
+  send({ kind, id, event }: OutgoingMessage): void {
+    checkId(id);
+    checkEvent(kind, id, event);
+    const { core } = runtimeOf(this.node);
+    const lost = (error: unknown): void => {
+      const fields = { event: "live.messageLost", path: core.path, kind, id, type: event.type, err: toError(error) };
+      core.log.warn(fields, `a message of sendToActor was given up: ${textOf(error)}`);
+    };
+    const sent = actors(this.node).of(kind).send(id, event, DELIVERY);
+    const settled: Promise<void> = sent.then(() => {}, lost).finally(() => this.#underWay.delete(settled));
+    this.#underWay.add(settled);
+  }
+
+  /** Resolves when the messages that are under way now have been applied or given up. */
+  async delivered(): Promise<void> {
+    await Promise.all(this.#underWay);
+  }
+}

@@ -1,0 +1,124 @@
+/** Asks all replicas about their live actors. It works from any node or client of the tree, so operators' tools use it too. */
+import { liveAnswers, READ_LIVE } from "../../tree/node/directory/live-protocol.js";
+import type { DetailQuestion, MachineDetail } from "../../tree/node/machine/operations.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { compareIds } from "../state/names.js";
+import type { ListedLiveActor, LiveCallOptions, LiveCount } from "./api.js";
+import { clientOf, type LiveClient } from "./client.js";
+import {
+  type Address,
+  keyOf,
+  type KindTally,
+  type ListPage,
+  type ListQuestion,
+  type LiveFilter,
+  type ReadQuestion,
+} from "./messages.js";
+
+export interface LiveKindCount extends LiveCount {
+  readonly kind: string;
+  /** By the path of each replica that runs actors of the kind. */
+  readonly byReplica: Readonly<Record<string, number>>;
+}
+
+export interface LiveActorDetail extends MachineDetail {
+  readonly replica: string;
+}
+
+export interface LiveListQuery extends Partial<LiveFilter> {
+  readonly kind: string;
+  readonly after?: string;
+  readonly limit: number;
+}
+
+/** Counts the actors of one kind, or of all kinds that have any; sorted by kind. @throws ActorError, WrongStateError */
+export function countLive(
+  endpoint: Endpoint,
+  { kind = null, states = [], tags = [] }: Partial<LiveFilter> & { readonly kind?: string | null } = {},
+  options: LiveCallOptions = {},
+): Promise<LiveKindCount[]> {
+  const client = clientOf(endpoint);
+  return client.read(kind ?? "*", options, async () => {
+    const talliesAt = async (replica: string): Promise<ReplicaTally[]> => {
+      const tallies = await readAt<KindTally[]>(client, replica, { type: "count", kind, states, tags });
+      return (tallies ?? []).map((tally) => ({ ...tally, replica }));
+    };
+    const all = (await Promise.all((await hostsOf(client)).map(talliesAt))).flat().filter(({ total }) => total > 0);
+    const kinds = [...new Set(all.map((tally) => tally.kind))].toSorted();
+    return kinds.map((name) =>
+      sum(
+        name,
+        all.filter((tally) => tally.kind === name),
+      ),
+    );
+  });
+}
+
+/** @throws ActorError, WrongStateError */
+export function listLive(
+  endpoint: Endpoint,
+  { kind, limit, after = "", states = [], tags = [] }: LiveListQuery,
+  options: LiveCallOptions = {},
+): Promise<ListedLiveActor[]> {
+  const client = clientOf(endpoint);
+  const question: ListQuestion = { type: "list", kind, limit, after, states, tags };
+  return client.read(kind, options, async () => {
+    const lists = await Promise.all((await hostsOf(client)).map((path) => rowsAt(client, path, question)));
+    const rows = lists.flat().toSorted((a, b) => compareIds(a.id, b.id) || b.startedAtMs - a.startedAtMs);
+    // An actor that is being replaced may be in two lists.
+    return rows.filter((row, place) => row.id !== rows[place - 1]?.id).slice(0, limit);
+  });
+}
+
+/** Reads one actor's statechart, timers and recent events, or null if it is not running. @throws ActorError, WrongStateError */
+export function describeLive(
+  endpoint: Endpoint,
+  { kind, id, ...cursor }: Address & Partial<DetailQuestion>,
+  options: LiveCallOptions = {},
+): Promise<LiveActorDetail | null> {
+  const client = clientOf(endpoint);
+  return client.read(kind, options, async () => {
+    const route = await client.locator.find(keyOf({ kind, id }));
+    if (route === null) return null;
+    const question = { type: "detail", kind, id, boot: "", after: 0, ...cursor } as const;
+    const detail = await readAt<MachineDetail>(client, route.path, question);
+    return detail && { ...detail, replica: route.path };
+  });
+}
+
+/** The caller's own node may have actors that the root does not know yet. */
+async function hostsOf({ locator, core }: LiveClient): Promise<string[]> {
+  return [...new Set([...(await locator.hosts()), core.path])];
+}
+
+async function readAt<Answer>(client: LiveClient, path: string, question: ReadQuestion): Promise<Answer | null> {
+  if (path !== client.core.path) return await client.call<Answer | null>(path, READ_LIVE, question);
+  return (liveAnswers.get(client.core)?.read(question) ?? null) as Answer | null;
+}
+
+async function rowsAt(client: LiveClient, path: string, question: ListQuestion): Promise<ListedLiveActor[]> {
+  const rows: ListedLiveActor[] = [];
+  for (;;) {
+    const rest = { ...question, after: rows.at(-1)?.id ?? question.after, limit: question.limit - rows.length };
+    const page = await readAt<ListPage>(client, path, rest);
+    for (const row of page?.rows ?? []) rows.push(row);
+    if (page?.isCut !== true) return rows;
+  }
+}
+
+interface ReplicaTally extends KindTally {
+  readonly replica: string;
+}
+
+function sum(kind: string, tallies: readonly ReplicaTally[]): LiveKindCount {
+  const byState = new Map<string, number>();
+  for (const [path, count] of tallies.flatMap((tally) => tally.byState)) {
+    byState.set(path, (byState.get(path) ?? 0) + count);
+  }
+  return {
+    kind,
+    total: tallies.reduce((total, tally) => total + tally.total, 0),
+    byState: Object.fromEntries([...byState].toSorted(([a], [b]) => compareIds(a, b))),
+    byReplica: Object.fromEntries(tallies.map(({ replica, total }) => [replica, total])),
+  };
+}

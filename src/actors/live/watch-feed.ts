@@ -1,0 +1,81 @@
+/** The caller's side of a watch session: one long poll to a replica, for all actors that are watched there. */
+import { type LiveClient, mayPass } from "./client.js";
+import { POLL, type PollRequest, type Target, WATCH, type WatchedChange, type WatchRequest } from "./messages.js";
+import { pollMsOf } from "./watch-sessions.js";
+
+/** Gets null if the session is lost. */
+export type FeedListener = (change: WatchedChange | null) => void;
+
+export class WatchFeed {
+  isClosed = false;
+  readonly #client: LiveClient;
+  readonly #path: string;
+  readonly #session: string;
+  readonly #onClosed: () => void;
+  readonly #listeners = new Map<number, FeedListener>();
+  #watchers = 0;
+  #isPolling = false;
+
+  constructor(client: LiveClient, path: string, session: string, onClosed: () => void) {
+    this.#client = client;
+    this.#path = path;
+    this.#session = session;
+    this.#onClosed = onClosed;
+  }
+
+  /** Returns the function that ends the watch. If the actor is not there, the listener gets null or `onError` the reason. */
+  watch(target: Target, listener: FeedListener, onError: (error: unknown) => void): (hasEnded: boolean) => void {
+    const watcher = ++this.#watchers;
+    const request = (isWanted: boolean): Promise<boolean> => {
+      const input: WatchRequest = { ...target, session: this.#session, watcher, isWanted };
+      const isPointless = (): boolean => this.isClosed || (isWanted && !this.#listeners.has(watcher));
+      return this.#client.inTurn(this.#path, async () => !isPointless() && this.#client.call(this.#path, WATCH, input));
+    };
+    this.#listeners.set(watcher, listener);
+    const begun = request(true).then((isThere) => (isThere ? void this.#poll() : listener(null)), onError);
+    return (hasEnded) => {
+      this.#listeners.delete(watcher);
+      if (!hasEnded) begun.then(() => request(false)).catch(() => {});
+      if (this.#listeners.size === 0 && !this.#isPolling) this.#close();
+    };
+  }
+
+  async #poll(): Promise<void> {
+    if (this.#isPolling) return;
+    this.#isPolling = true;
+    const client = this.#client;
+    for (let after = 0, failures = 0; this.#listeners.size > 0 && !client.ended.aborted;) {
+      const changes = await this.#ask({ session: this.#session, after });
+      if (changes === null) break;
+      if (changes === "failed") {
+        await client.pause(failures++);
+        continue;
+      }
+      failures = 0;
+      after = changes.at(-1)?.position ?? after;
+      for (const change of changes) this.#listeners.get(change.watcher)?.(change);
+      // A reader gets a turn between two answers, so that a burst does not overflow its buffer.
+      await new Promise<void>((resolve) => client.core.options.clock.defer(resolve));
+    }
+    this.#close();
+  }
+
+  /** Resolves with null if the session is over. After a failure, it goes on for as long as the root lists the replica. */
+  async #ask(request: PollRequest): Promise<readonly WatchedChange[] | "failed" | null> {
+    const client = this.#client;
+    try {
+      return await client.call(this.#path, POLL, request, pollMsOf(client.core));
+    } catch (error) {
+      if (!mayPass(error)) return null;
+      const hosts = await client.locator.hosts().catch(() => [this.#path]);
+      return hosts.includes(this.#path) ? "failed" : null;
+    }
+  }
+
+  #close(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.#onClosed();
+    for (const listener of this.#listeners.values()) listener(null);
+  }
+}

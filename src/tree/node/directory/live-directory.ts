@@ -1,0 +1,217 @@
+/**
+ * The root's list of live actors. It exists from the first request on, and only in memory: replicas report again to a
+ * new root. They renew nothing, because the tree's own heartbeats tell when one has gone.
+ *
+ * LD1. A key has one entry. A start that follows a registered one wins; otherwise the wall time decides, then the path.
+ * LD2. The loser's replica is told until it answers, and the winner's receipt waits a while for that.
+ * LD3. Only the replica that holds an entry can remove it.
+ * LD4. The list is complete when each expected replica has reported all, has no live actors, or has stayed silent.
+ */
+import { compareEpochs } from "../../../../machines/node/epoch.js";
+import { decodeEndNotice } from "../../protocol/end-notice.js";
+import { endSubject } from "../../protocol/subjects.js";
+import type { Caller } from "../caller/caller.js";
+import type { NodeCore } from "../core/core.js";
+import { InvalidInput, type PreparedHandler } from "../handlers/executor.js";
+import {
+  FIND_LIVE,
+  type LiveClaim,
+  type LiveListing,
+  type LiveNotice,
+  type LiveQuestion,
+  type LiveReceipt,
+  type LiveReport,
+  type LiveRoute,
+  NOTIFY_LIVE,
+  REPORT_LIVE,
+  toLiveQuestion,
+  toLiveReport,
+} from "./live-protocol.js";
+import { ListedReplica, type ListedReplicaPort } from "./live-replica.js";
+
+type Root = Pick<ListedReplicaPort, "core" | "caller">;
+
+interface Entry {
+  readonly replica: ListedReplica;
+  readonly serial: number;
+  readonly wallMs: number;
+  /** By the root's monotonic clock. */
+  readonly startedAtMs: number;
+  readonly registeredAtMs: number;
+}
+
+/** The share of the detector's `deadMs` that replicas have to reach a new root. An election takes the rest. */
+const REBUILD_SHARE = 0.4;
+const REBUILD_MIN_MS = 1_000;
+
+const directories = new WeakMap<NodeCore, LiveDirectory>();
+const expectations = new WeakMap<NodeCore, { readonly paths: readonly string[]; readonly sinceMs: number }>();
+
+/**
+ * Tells a root at its start which replicas may have live actors. Without this, it waits for all of the time that replicas
+ * have to reach it.
+ */
+export function expectReplicas(root: NodeCore, paths: readonly string[]): void {
+  expectations.set(root, { paths, sinceMs: root.now() });
+  directories.get(root)?.expect();
+}
+
+/** Returns the root's handler for a request to the directory, or undefined for any other name. */
+export function liveDirectoryHandler(root: Root, name: string): PreparedHandler | undefined {
+  if (name !== REPORT_LIVE && name !== FIND_LIVE) return undefined;
+  return (input, { origin }) => answerLive(root, name, input, origin?.caller ?? null);
+}
+
+/** @throws InvalidInput */
+export function answerLive(root: Root, name: string, input: unknown, caller: string | null): unknown {
+  const directory = directories.get(root.core) ?? new LiveDirectory(root);
+  directories.set(root.core, directory);
+  if (name === FIND_LIVE) return directory.find(toLiveQuestion(input));
+  if (caller === null) throw new InvalidInput("a node between the replica and the root is too old to name the caller");
+  return directory.report(caller, toLiveReport(input));
+}
+
+class LiveDirectory implements ListedReplicaPort {
+  readonly core: NodeCore;
+  readonly caller: Caller;
+  readonly #replicas = new Map<string, ListedReplica>();
+  readonly #entries = new Map<string, Entry>();
+  #incompleteUntilMs: number;
+  #registrations = 0;
+
+  constructor({ core, caller }: Root) {
+    this.core = core;
+    this.caller = caller;
+    this.#incompleteUntilMs = core.now() + rebuildMsOf(core);
+    this.expect();
+    core.emitter.on("node.ended", () => this.#replicas.forEach((replica) => replica.close()));
+  }
+
+  /** Asks each expected replica to report, for what is left of its time. */
+  expect(): void {
+    const expected = expectations.get(this.core);
+    if (expected === undefined) return;
+    const leftMs = expected.sinceMs + rebuildMsOf(this.core) - this.core.now();
+    this.#incompleteUntilMs = -Infinity;
+    for (const path of expected.paths) {
+      if (this.#replicas.has(path)) continue;
+      const replica = new ListedReplica(this, path, null, Math.max(1, leftMs));
+      this.#replicas.set(path, replica);
+      replica.check();
+    }
+  }
+
+  find({ keys, doubted }: LiveQuestion): LiveListing {
+    for (const path of doubted) this.#replicas.get(path)?.check();
+    const replicas = [...this.#replicas.values()];
+    const hosts = replicas.filter((replica) => replica.keys.size > 0);
+    return {
+      routes: keys.map((key) => routeTo(this.#entries.get(key))),
+      hosts: hosts.map(({ path }) => path),
+      unconfirmed: hosts.filter(({ isUnconfirmed }) => isUnconfirmed).map(({ path }) => path),
+      isComplete: this.core.now() >= this.#incompleteUntilMs && replicas.every(({ isComplete }) => isComplete), // LD4
+    };
+  }
+
+  async report(path: string, report: LiveReport): Promise<LiveReceipt> {
+    const replica = this.#reporter(path, report);
+    if (replica === null) return { registration: null, repeat: [] };
+    replica.reportNumber = report.number;
+    replica.isComplete = report.status === "complete";
+    if (report.status === "leaving") this.#remove(replica);
+    for (const key of report.ended) if (replica.keys.delete(key)) this.#entries.delete(key); // LD3
+    for (const key of report.unawaited) replica.awaited.delete(key);
+    for (const key of report.awaited) {
+      if (this.#entries.has(key)) replica.tellStarted(key);
+      else replica.awaited.add(key);
+    }
+    const losers = new Set<ListedReplica>();
+    const repeat: string[] = [];
+    for (const claim of report.claims) {
+      const loser = this.#decide(replica, claim);
+      if (loser === "undecided") repeat.push(claim.key);
+      else if (loser !== null) losers.add(loser);
+    }
+    await Promise.all(Array.from(losers, (loser) => loser.notified())); // LD2
+    return { registration: replica.identity?.registration ?? null, repeat };
+  }
+
+  /** A replica that lives after all reports again when it gets this notice, or a new session. */
+  lost(replica: ListedReplica): void {
+    this.#remove(replica);
+    if (replica.identity === null || this.core.isOver) return;
+    const notice: LiveNotice = { registration: null, replaced: [], started: [] };
+    this.caller.call(replica.path, NOTIFY_LIVE, notice, { timeoutMs: REBUILD_MIN_MS }).catch(() => {});
+  }
+
+  /** Returns null for a report that is late, or that continues a registration which this root does not have. */
+  #reporter(path: string, { boot, epoch, number, registration }: LiveReport): ListedReplica | null {
+    const listed = this.#replicas.get(path);
+    const known = listed?.identity ?? null;
+    if (listed !== undefined && known !== null) {
+      const isLate = known.boot === boot ? number <= listed.reportNumber : compareEpochs(known.epoch, epoch) > 0;
+      if (isLate) return null;
+      if (known.registration === registration) {
+        known.epoch = epoch;
+        return listed;
+      }
+    }
+    if (registration !== null || this.core.isOver) return null;
+    const identity = { boot, epoch, registration: `${this.core.boot}.${++this.#registrations}` };
+    const replica = new ListedReplica(this, path, identity, this.core.options.failureDetector.deadMs);
+    if (listed !== undefined) this.#remove(listed);
+    this.#replicas.set(path, replica);
+    const { transport } = this.core.options;
+    replica.endNotices = transport.subscribe(endSubject(transport, path), (payload) => {
+      const notice = decodeEndNotice(payload);
+      if (notice !== null && compareEpochs(notice.epoch, identity.epoch) >= 0) this.lost(replica);
+    });
+    return replica;
+  }
+
+  /** Returns the replica whose actor has lost, if any (LD1). */
+  #decide(replica: ListedReplica, claim: LiveClaim): ListedReplica | "undecided" | null {
+    const { key, serial, wallMs } = claim;
+    const nowMs = Math.floor(this.core.now());
+    const registeredAtMs = nowMs - (claim.registeredAgoMs ?? 0);
+    const entry = { replica, serial, wallMs, startedAtMs: nowMs - claim.startedAgoMs, registeredAtMs };
+    const other = this.#entries.get(key);
+    if (other === undefined || other.replica === replica) {
+      this.#enter(key, entry);
+      return null;
+    }
+    const isLater = wallMs === other.wallMs ? replica.path > other.replica.path : wallMs > other.wallMs;
+    const follows = entry.startedAtMs >= other.registeredAtMs;
+    const precedes = claim.registeredAgoMs !== null && other.startedAtMs >= registeredAtMs;
+    // A report that was held up on its way makes its starts look younger than they are.
+    if (follows && !isLater && !claim.isRepeated) return "undecided";
+    const wins = follows || (isLater && !precedes);
+    const loser = wins ? other : entry;
+    loser.replica.keys.delete(key);
+    loser.replica.tellReplaced(key, loser.serial);
+    if (wins) this.#enter(key, entry);
+    return loser.replica;
+  }
+
+  #enter(key: string, entry: Entry): void {
+    this.#entries.set(key, entry);
+    entry.replica.keys.add(key);
+    for (const replica of this.#replicas.values()) if (replica.awaited.delete(key)) replica.tellStarted(key);
+  }
+
+  #remove(replica: ListedReplica): void {
+    replica.close();
+    for (const key of replica.keys) this.#entries.delete(key);
+    replica.keys.clear();
+    if (this.#replicas.get(replica.path) === replica) this.#replicas.delete(replica.path);
+  }
+}
+
+function rebuildMsOf({ options }: NodeCore): number {
+  return Math.max(REBUILD_MIN_MS, options.failureDetector.deadMs * REBUILD_SHARE);
+}
+
+function routeTo(entry: Entry | undefined): LiveRoute | null {
+  if (entry === undefined) return null;
+  return { path: entry.replica.path, boot: entry.replica.identity?.boot ?? "", serial: entry.serial };
+}
