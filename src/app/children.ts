@@ -33,3 +33,9 @@ export async function untilChildrenStarted(node: Node, signal: AbortSignal): Pro
   for await (const _ of node.events("supervision.decided", { signal })) if (!isStarting()) return;
   signal.throwIfAborted();
 }
+
+/** Returns the id of a critical child that was started and does not run. */
+export function missingCriticalChild(node: Node): string | undefined {
+  const missing = node.whichChildren().filter(({ state, generation }) => generation > 0 && state !== "running");
+  return missing.find(({ id }) => node.getChildSpec(id).critical === true)?.id;
+}

@@ -3,7 +3,7 @@ import { deadlineOf } from "../base/async/deadline.js";
 import { textOf, toError } from "../base/mishaps.js";
 import type { App } from "./api.js";
 import { checkParts } from "./check-parts.js";
-import { untilChildrenStarted } from "./children.js";
+import { missingCriticalChild, untilChildrenStarted } from "./children.js";
 import { Closers } from "./closers.js";
 import { type AppOptions, resolveAppOptions, type ResolvedAppOptions } from "./options.js";
 import { Replica } from "./replica.js";
@@ -56,6 +56,8 @@ function whyNotStarted({ address, canBeRoot }: ResolvedAppOptions, replica: Repl
   if (replica === undefined) return "its storage does not answer; check that it runs, and the option storage";
   if (replica.node.state === "SYNCHRONIZED")
     return "it has reached the root, but its actors, workflows, task handlers or children have not started yet";
+  const missing = missingCriticalChild(replica.node);
+  if (missing !== undefined) return `its critical child ${missing} does not start: ${replica.health.why}`;
   return canBeRoot
     ? `it reaches no root: ${replica.health.why}`
     : "no replica that can be the root is running; start one, or leave out canBeRoot: false";

@@ -69,6 +69,12 @@ it("becomes ready although a child that is not critical cannot start", async () 
   expect(infoOf(app, "broken")?.generation).toBeGreaterThan(8);
 });
 
+it("names a critical child that cannot start", async () => {
+  const children = [{ id: "pdf", critical: true, start: () => Promise.reject(new Error("no licence")) }];
+  const start = testApp({ name: "ev", children, startTimeoutMs: 2_000, logger: recorder().logger });
+  await expect(start).rejects.toThrow(/its critical child pdf does not start.*no licence/);
+});
+
 it("fires a child's timers at their dates", async () => {
   await using app = await testApp({ name: "ev", startAt: 1_000, children: [{ id: "c", machine: connection }] });
   await app.pass(119_999);
