@@ -15,6 +15,7 @@ import { intervalNow, setLimit } from "../../base/time/manual-clock.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { StepRecord } from "../../tree/node/machine/operations.js";
 import { SUPERVISION_DEFAULTS } from "../../tree/node/options/defaults.js";
+import { inspectMachine } from "../../tree/node/view/inspected-tree.js";
 import { toStoredError } from "../../tree/protocol/stored-error.js";
 import {
   type PendingTimer,
@@ -76,6 +77,7 @@ export class LiveActor implements PlainActorOptions {
   view = NOT_STARTED;
   steps = 0;
   end: LiveEnd | null = null;
+  inspect: PlainActorOptions["inspect"] = null;
   readonly #port: LiveActorPort;
   /** Null during a restart's backoff, and after the end. */
   #running: PlainActor | null = null;
@@ -129,6 +131,9 @@ export class LiveActor implements PlainActorOptions {
 
   start(): void {
     if (this.end !== null) return;
+    if (this.#restarts === null) this.#count("liveStart", "");
+    const { options, path } = this.#port.core;
+    this.inspect = options.inspect && inspectMachine(path, options.inspect);
     this.#running = new PlainActor(this);
     this.#running.start();
   }
@@ -140,6 +145,7 @@ export class LiveActor implements PlainActorOptions {
     this.#running = null;
     if (this.#restarts?.timer) this.clock.clearTimeout(this.#restarts.timer);
     this.#port.ended(this);
+    this.#count("liveEnd", end);
     running?.stop();
     for (const waiting of this.#waiting ?? []) waiting.reject(this.#endedError());
     this.#waiting = null;
@@ -197,10 +203,6 @@ export class LiveActor implements PlainActorOptions {
     return false;
   }
 
-  get inspect(): null {
-    return null;
-  }
-
   isHostEnding(): boolean {
     return this.end !== null;
   }
@@ -217,9 +219,15 @@ export class LiveActor implements PlainActorOptions {
     this.#recent[at] = step.event.type;
     this.#recent[at + 1] = Math.floor(this.clock.wallNow() - this.startedAtMs);
     this.#recent[at + 2] = view.value;
+    this.#count("liveStep", view.status);
     if (view.status === "error") return this.#crashed(step);
     if (step.isChange) this.#publish();
     if (view.status !== "active") this.stop(view.status);
+  }
+
+  #count(kind: "liveStart" | "liveStep" | "liveEnd", detail: string): void {
+    const { options, path } = this.#port.core;
+    options.telemetry?.sample({ kind, name: this.kind, path, detail, value: 1 });
   }
 
   #publish(): void {

@@ -1,4 +1,7 @@
 /** What is read from nodes when metrics are collected. Between two collections it costs nothing. */
+import type { CountQuestion, KindTally } from "../../actors/live/messages.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import { liveAnswers } from "../../tree/node/directory/live-protocol.js";
 import type { Node } from "../../tree/node/node.js";
 import { schedulesHealth, tasksHealth } from "../../coordination/client/job-health.js";
 import { hasOwnHost } from "../../coordination/host/own-host.js";
@@ -6,17 +9,22 @@ import { stores } from "../../coordination/store/store.js";
 import { tasks } from "../../tasks/tasks.js";
 import type { MetricName } from "./catalogue.js";
 
-export type Reading = readonly [metric: MetricName, value: number, state?: string];
+export type Reading = readonly [metric: MetricName, value: number, ...labels: string[]];
 
 /** Well below the 10 s after which Prometheus gives up a scrape, milliseconds. */
 const HOST_TIMEOUT_MS = 3_000;
 const HOST_DOWN: readonly Reading[] = [["host.up", 0]];
+const ALL_LIVE_ACTORS: CountQuestion = { type: "count", kind: null, states: [], tags: [] };
 
 /** Hosts that owe an answer. They are not asked again: questions would pile up during an outage. */
 const asked = new WeakMap<Node, Promise<readonly Reading[]>>();
 
 export async function readGauges(node: Node): Promise<readonly Reading[]> {
-  return [...ofNode(node), ...(hasOwnHost(node) ? await (asked.get(node) ?? askHost(node)) : [])];
+  return [
+    ...ofNode(node),
+    ...ofLiveActors(node),
+    ...(hasOwnHost(node) ? await (asked.get(node) ?? askHost(node)) : []),
+  ];
 }
 
 function* ofNode({ status }: Node): Iterable<Reading> {
@@ -29,6 +37,15 @@ function* ofNode({ status }: Node): Iterable<Reading> {
   yield ["root.nodes", status.nodes];
   yield ["root.available_nodes", status.available];
   yield ["root.epoch", Number(status.epoch)];
+}
+
+function* ofLiveActors(node: Node): Iterable<Reading> {
+  const core = coreOf(node);
+  const tallies = (core && liveAnswers.get(core)?.read(ALL_LIVE_ACTORS)) as readonly KindTally[] | undefined;
+  for (const { kind, total, byState } of tallies ?? []) {
+    yield ["live.actors", total, kind];
+    for (const [state, count] of byState) yield ["live.states", count, kind, state];
+  }
 }
 
 function askHost(node: Node): Promise<readonly Reading[]> {

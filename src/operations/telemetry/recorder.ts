@@ -1,4 +1,5 @@
 /** Turns what nodes do into series with bounded labels. Prometheus and OpenTelemetry differ only in where the values go. */
+import type { LiveEnd } from "../../actors/live/api.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import type { Node, Telemetry } from "../../tree/node/node.js";
 import type { Activity, ActivityKind, Measurement, Sample } from "../../tree/node/options/activity.js";
@@ -31,6 +32,7 @@ export interface GaugeValue {
 
 const BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 30, 60, 300];
 const DROPS = ["overlapped", "missed"];
+const LIVE_ENDS: readonly LiveEnd[] = ["stopped", "done", "replaced", "failed"];
 const OTHER = "(other)";
 
 const TIMED: { readonly [Kind in ActivityKind]?: { readonly duration: MetricName; readonly wait?: MetricName } } = {
@@ -49,6 +51,9 @@ const SAMPLED: Readonly<Record<Sample["kind"], MetricName>> = {
   actorCommit: "actor.commit.duration",
   actorTimer: "actor.timer.delay",
   scheduleTick: "schedule.ticks",
+  liveStart: "live.starts",
+  liveStep: "live.steps",
+  liveEnd: "live.ends",
 };
 
 /** @throws InvalidOptionError */
@@ -93,10 +98,12 @@ export class Recorder implements Telemetry {
 
   readonly sample = ({ kind, name, path, detail, value }: Sample): void => {
     const [metric, node] = [SAMPLED[kind], this.#labelOf(path)];
-    // Prometheus would see no increase at a schedule's first drop if the series began with 1.
+    // Prometheus would see no increase at a schedule's first drop, or a kind's first failure, if the series began with 1.
     if (kind === "scheduleTick") for (const drop of DROPS) this.#series.of(metric, [node, name, drop]).record(0);
-    if (METRICS[metric].type === "counter") this.#series.of(metric, [node, name, detail]).record(value);
-    else this.#series.of(metric, [node, name]).record(value / 1_000);
+    if (kind === "liveStart") for (const end of LIVE_ENDS) this.#series.of("live.ends", [node, name, end]).record(0);
+    const { type, labels } = METRICS[metric];
+    const series = this.#series.of(metric, labels.length > 2 ? [node, name, detail] : [node, name]);
+    series.record(type === "counter" ? value : value / 1_000);
   };
 
   readonly attach = (node: Node): void => {
@@ -123,8 +130,8 @@ export class Recorder implements Telemetry {
       return sum;
     });
     const read = async ([node, label]: readonly [Node, string]): Promise<void> => {
-      for (const [metric, value, state] of await readGauges(node))
-        sums.of(metric, state === undefined ? [label] : [label, state]).value += value;
+      for (const [metric, value, ...labels] of await readGauges(node))
+        sums.of(metric, [label, ...labels]).value += value;
     };
     await Promise.all(Array.from(this.#nodes, read));
     return values;

@@ -103,20 +103,32 @@ export interface Sample {
    * - `actorCommit`: a group of steps was stored. `value` is how long that took.
    * - `actorTimer`: a durable timer has fired. `value` is how late it was.
    * - `scheduleTick`: the root has started or dropped a tick of a schedule. `detail` is the tick's outcome.
+   * - `liveStart`: a live actor was started. A restart after a crash does not count.
+   * - `liveStep`: a live actor's machine has started or processed an event. `detail` is its status afterwards.
+   * - `liveEnd`: a live actor has ended. `detail` is the reason, such as `replaced`.
    */
-  readonly kind: "machineStep" | "actorStep" | "actorEvent" | "actorCommit" | "actorTimer" | "scheduleTick";
-  /** The `id` of a node's machine, the kind of a durable actor, or the name of a schedule. */
+  readonly kind:
+    | "machineStep"
+    | "actorStep"
+    | "actorEvent"
+    | "actorCommit"
+    | "actorTimer"
+    | "scheduleTick"
+    | "liveStart"
+    | "liveStep"
+    | "liveEnd";
+  /** The `id` of a node's machine, the kind of an actor, or the name of a schedule. */
   readonly name: string;
   /** The node or client at which it happens. */
   readonly path: string;
-  /** One of a few fixed words; empty for a duration. */
+  /** One of a few fixed words; empty for a duration or a start. */
   readonly detail: string;
   /** 1 for something that is counted; otherwise milliseconds. */
   readonly value: number;
 }
 
 export interface ActivityListener {
-  /** Receives the measurements of machine nodes, durable actors and schedules. */
+  /** Receives the measurements of machine nodes, actors and schedules. */
   sample?(sample: Sample): void;
   /** Work begins. Return nothing to hear no more of it. */
   begin?(activity: Activity): Measurement | undefined;
