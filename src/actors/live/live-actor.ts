@@ -58,7 +58,7 @@ interface Restarts {
   timer: Timer | null;
 }
 
-const RECENT_STEPS = 8;
+const RECENT_STEPS = 5;
 const KEYS_MAX = 1_000;
 const CALLERS_MAX = 1_000;
 const NOT_STARTED: MachineView = { value: {}, context: undefined, status: "stopped", tags: [] };
@@ -88,7 +88,8 @@ export class LiveActor implements PlainActorOptions {
   #thrown: unknown;
   #waiting: Set<WaitingEvent> | null = null;
   #listeners: Set<LiveListener> | null = null;
-  #numbers: Map<string, number> | null = null;
+  /** The id of each caller, followed by the number of its latest event. A map would take five times the memory. */
+  #numbers: (string | number)[] | null = null;
   #keys: Set<string> | null = null;
   #restarts: Restarts | null = null;
   #ended: Promise<LiveEnd> | null = null;
@@ -282,13 +283,15 @@ export class LiveActor implements PlainActorOptions {
   }
 
   #isRepeated({ caller, number, idempotencyKey }: EventIdentity): boolean {
-    const numbers = (this.#numbers ??= new Map<string, number>());
-    if (number <= (numbers.get(caller) ?? 0)) return true;
-    if (numbers.set(caller, number).size > CALLERS_MAX) deleteOldest(numbers);
+    const numbers = this.#numbers ?? [];
+    const at = numbers.indexOf(caller) + 1;
+    if (at === 0) this.#numbers = numbers.slice(-2 * CALLERS_MAX).concat([caller, number]);
+    else if (number <= (numbers[at] as number)) return true;
+    else numbers[at] = number;
     if (idempotencyKey === null) return false;
     const keys = (this.#keys ??= new Set());
     if (keys.has(idempotencyKey)) return true;
-    if (keys.add(idempotencyKey).size > KEYS_MAX) deleteOldest(keys);
+    if (keys.add(idempotencyKey).size > KEYS_MAX) keys.delete(keys.values().next().value as string);
     return false;
   }
 
@@ -356,8 +359,4 @@ export class LiveActor implements PlainActorOptions {
   #endedError(): ActorError {
     return liveError(this, "ACTOR_NOT_FOUND", `this live actor has ended as "${this.end}"`);
   }
-}
-
-function deleteOldest(collection: Set<string> | Map<string, number>): void {
-  collection.delete(collection.keys().next().value as string);
 }

@@ -41,6 +41,8 @@ interface Queue extends Address {
   why: string;
   /** Counts the loops that have worked on it. Only the latest may send. */
   turn: number;
+  /** Whether its request in flight is to an actor in this replica. */
+  isLocal: boolean;
 }
 
 const BATCH_MAX = 128;
@@ -67,7 +69,7 @@ export class LiveCalls {
       key,
       calls: new Set<Pending>(),
       why: "it has not answered",
-      turn: 0,
+      turn: 0, isLocal: false,
     };
     if (queue.calls.size >= queueMax)
       throw liveError(call, "ACTOR_OVERLOADED", `${queueMax} calls already wait for it (queueMax); try again later`);
@@ -90,7 +92,7 @@ export class LiveCalls {
   /** The id's actor is here now, so its calls no longer wait for the root or another replica. */
   started(address: Address): void {
     const queue = this.#queues.get(keyOf(address));
-    if (queue !== undefined) void this.#work(queue);
+    if (queue?.isLocal === false) void this.#work(queue);
   }
 
   /** Takes the queue over from an earlier call of this method. */
@@ -111,6 +113,7 @@ export class LiveCalls {
   async #attempt(queue: Queue, isMine: () => boolean): Promise<boolean> {
     const { core, locator } = this.#client;
     const actor = this.#actors.get(queue);
+    queue.isLocal = actor !== undefined;
     if (actor !== undefined) {
       const route = { path: core.path, boot: core.boot, serial: actor.serial };
       return await this.#send(queue, route, (items) => answerItems(actor, core.boot, items, roomBytesOf(core)));

@@ -48,6 +48,8 @@ export interface PollRequest {
   readonly session: string;
   /** The `position` of the last change that the caller has. */
   readonly after: number;
+  /** How long the replica waits for a change before it answers with none, in milliseconds. */
+  readonly waitMs: number;
 }
 
 export interface WatchedChange {

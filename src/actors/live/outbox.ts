@@ -9,6 +9,9 @@ import { checkEvent, checkId } from "../shard/checks.js";
 /** As long as a durable actor's message is tried by default. */
 const DELIVERY = { timeoutMs: 86_400_000 };
 
+/** After this long without a delivery, the log says that messages wait, in milliseconds. */
+const STALL_MS = 30_000;
+
 const outboxes = new WeakMap<Endpoint, Outbox>();
 
 /** From the first call on, `sendToActor` works in the machines of the node, and of the nodes below it in this process. */
@@ -21,7 +24,8 @@ export function outboxOf(node: Endpoint): Outbox {
 
 class Outbox implements Messenger {
   readonly node: Endpoint;
-  readonly #underWay = new Set<Promise<void>>();
+  readonly #underWay = new Set<Promise<unknown>>();
+  #cancelWarning: (() => void) | null = null;
 
   constructor(node: Endpoint) {
     this.node = node;
@@ -37,12 +41,22 @@ class Outbox implements Messenger {
       core.log.warn(fields, `a message of sendToActor was given up: ${textOf(error)}`);
     };
     const sent = actors(this.node).of(kind).send(id, event, DELIVERY);
-    const settled: Promise<void> = sent.then(() => {}, lost).finally(() => this.#underWay.delete(settled));
+    const settled: Promise<unknown> = sent.catch(lost).finally(() => this.#settled(settled));
     this.#underWay.add(settled);
+    this.#cancelWarning ??= core.wait(() => {
+      const fields = { event: "live.messagesWaiting", path: core.path, kind, messages: this.#underWay.size };
+      if (!core.isOver) core.log.warn(fields, `messages of sendToActor wait; check the storage, and that a replica hosts ${kind}`);
+    }, STALL_MS);
   }
 
   /** Resolves when the messages that are under way now have been applied or given up. */
   async delivered(): Promise<void> {
     await Promise.all(this.#underWay);
+  }
+
+  #settled(message: Promise<unknown>): void {
+    this.#underWay.delete(message);
+    this.#cancelWarning?.();
+    this.#cancelWarning = null;
   }
 }

@@ -68,6 +68,7 @@ export class Registrar {
 
   ended(actor: LiveActor): void {
     this.#release(actor);
+    this.#repeated.delete(keyOf(actor));
     this.#change(keyOf(actor), this.#changed);
   }
 
@@ -126,7 +127,7 @@ export class Registrar {
   }
 
   #wake(key: string): void {
-    for (const callback of [...(this.#awaited.get(key) ?? [])]) callback();
+    for (const callback of this.#awaited.get(key) ?? []) callback();
   }
 
   #request(): void {

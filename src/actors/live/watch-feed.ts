@@ -1,13 +1,13 @@
 /** The caller's side of a watch session: one long poll to a replica, for all actors that are watched there. */
 import { type LiveClient, mayPass } from "./client.js";
 import { POLL, type PollRequest, type Target, WATCH, type WatchedChange, type WatchRequest } from "./messages.js";
-import { pollMsOf } from "./watch-sessions.js";
 
 /** Gets null if the session is lost. */
 export type FeedListener = (change: WatchedChange | null) => void;
 
+const POLL_MAX_MS = 5_000;
+
 export class WatchFeed {
-  isClosed = false;
   readonly #client: LiveClient;
   readonly #path: string;
   readonly #session: string;
@@ -15,6 +15,7 @@ export class WatchFeed {
   readonly #listeners = new Map<number, FeedListener>();
   #watchers = 0;
   #isPolling = false;
+  #isClosed = false;
 
   constructor(client: LiveClient, path: string, session: string, onClosed: () => void) {
     this.#client = client;
@@ -28,7 +29,7 @@ export class WatchFeed {
     const watcher = ++this.#watchers;
     const request = (isWanted: boolean): Promise<boolean> => {
       const input: WatchRequest = { ...target, session: this.#session, watcher, isWanted };
-      const isPointless = (): boolean => this.isClosed || (isWanted && !this.#listeners.has(watcher));
+      const isPointless = (): boolean => this.#isClosed || (isWanted && !this.#listeners.has(watcher));
       return this.#client.inTurn(this.#path, async () => !isPointless() && this.#client.call(this.#path, WATCH, input));
     };
     this.#listeners.set(watcher, listener);
@@ -45,7 +46,9 @@ export class WatchFeed {
     this.#isPolling = true;
     const client = this.#client;
     for (let after = 0, failures = 0; this.#listeners.size > 0 && !client.ended.aborted;) {
-      const changes = await this.#ask({ session: this.#session, after });
+      // A replica that has died is to be noticed before the root gives it up.
+      const waitMs = failures > 0 ? 0 : Math.min(POLL_MAX_MS, Math.ceil(client.core.options.failureDetector.deadMs / 2));
+      const changes = await this.#ask({ session: this.#session, after, waitMs });
       if (changes === null) break;
       if (changes === "failed") {
         await client.pause(failures++);
@@ -64,7 +67,7 @@ export class WatchFeed {
   async #ask(request: PollRequest): Promise<readonly WatchedChange[] | "failed" | null> {
     const client = this.#client;
     try {
-      return await client.call(this.#path, POLL, request, pollMsOf(client.core));
+      return await client.call(this.#path, POLL, request, request.waitMs);
     } catch (error) {
       if (!mayPass(error)) return null;
       const hosts = await client.locator.hosts().catch(() => [this.#path]);
@@ -73,8 +76,8 @@ export class WatchFeed {
   }
 
   #close(): void {
-    if (this.isClosed) return;
-    this.isClosed = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#onClosed();
     for (const listener of this.#listeners.values()) listener(null);
   }

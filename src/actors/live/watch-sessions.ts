@@ -10,12 +10,9 @@ import type { PollRequest, WatchedChange, WatchRequest } from "./messages.js";
 
 /** A session that falls further behind ends, and its watchers begin again with the current views. */
 const BUFFER_BYTES_MAX = 67_108_864;
+/** How long a session lasts without a poll, in milliseconds. */
+const SESSION_MS = 30_000;
 const ANSWER_CHANGES_MAX = 256;
-
-/** How long a poll is held, in milliseconds. */
-export function pollMsOf(core: NodeCore): number {
-  return Math.min(5_000, Math.ceil(core.options.failureDetector.deadMs / 2));
-}
 
 interface Session {
   readonly id: string;
@@ -54,7 +51,7 @@ export class WatchSessions {
     return true;
   }
 
-  async poll({ session: id, after }: PollRequest): Promise<readonly WatchedChange[] | null> {
+  async poll({ session: id, after, waitMs }: PollRequest): Promise<readonly WatchedChange[] | null> {
     const session = this.#sessions.get(id);
     if (session === undefined || after > session.position) return null;
     this.#keep(session);
@@ -65,7 +62,7 @@ export class WatchSessions {
       session.bytes -= bytesOf(change.result);
     }
     if (session.changes.size === 0 && this.#isClosing) return null;
-    if (session.changes.size === 0) await this.#nextChange(session);
+    if (session.changes.size === 0) await this.#nextChange(session, waitMs);
     const changes: WatchedChange[] = [];
     let roomBytes = roomBytesOf(this.#core);
     for (const change of session.changes) {
@@ -99,7 +96,7 @@ export class WatchSessions {
 
   #keep(session: Session): void {
     session.cancelExpiry();
-    session.cancelExpiry = this.#core.wait(() => this.#drop(session), 3 * this.#core.options.failureDetector.deadMs);
+    session.cancelExpiry = this.#core.wait(() => this.#drop(session), SESSION_MS);
   }
 
   #drop(session: Session): void {
@@ -115,14 +112,14 @@ export class WatchSessions {
     if (session.bytes > BUFFER_BYTES_MAX) this.#drop(session);
   }
 
-  #nextChange(session: Session): Promise<void> {
+  #nextChange(session: Session, waitMs: number): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         session.wake = null;
         cancel();
         resolve();
       };
-      const cancel = this.#core.wait(wake, pollMsOf(this.#core));
+      const cancel = this.#core.wait(wake, waitMs);
       session.wake = wake;
     });
   }

@@ -24,11 +24,12 @@ export class EndlessLoopError extends Error {
 
 export class LoopBounds {
   readonly #limits: LoopLimits;
-  /** The actors that are processing an event. */
-  readonly #busy = new Set<unknown>();
+  /** The actors that are processing an event. Most systems have one at a time, and need no set. */
+  #busy: unknown = null;
+  #alsoBusy: Set<unknown> | null = null;
   #chainedEvents = 0;
   /** Of the innermost step: an action may make another actor take a step. */
-  #step = { microsteps: 0, limit: Infinity };
+  #step: { microsteps: number; readonly limit: number } | null = null;
 
   constructor(limits: LoopLimits) {
     this.#limits = limits;
@@ -37,7 +38,8 @@ export class LoopBounds {
   /** Call this before an actor processes an event. Returns an error if the chain of events is too long. */
   countEvent(actor: AnyActorRef): EndlessLoopError | null {
     const { maxChainedEvents } = this.#limits;
-    this.#busy.add(actor);
+    this.#busy ??= actor;
+    if (this.#busy !== actor) (this.#alsoBusy ??= new Set()).add(actor);
     if (++this.#chainedEvents <= maxChainedEvents) return null;
     const advice = "look for a cycle of sendTo, or raise machineOptions.maxChainedEvents";
     return new EndlessLoopError(`its actors processed more than ${maxChainedEvents} events without a pause; ${advice}`);
@@ -45,7 +47,7 @@ export class LoopBounds {
 
   /** Call this if an actor's step has thrown, because XState then publishes no snapshot. */
   failed(actor: AnyActorRef): void {
-    this.#busy.delete(actor);
+    this.#rest(actor);
   }
 
   /** Runs one step of the logic. An initial step starts at 1, since XState does not announce its first microstep. */
@@ -62,10 +64,15 @@ export class LoopBounds {
 
   /** Call this with each inspection event. Returns an error if the current step has taken too many microsteps. */
   observe({ type, actorRef }: InspectionEvent): EndlessLoopError | null {
-    if (type === "@xstate.snapshot") this.#busy.delete(actorRef);
-    else if (type === "@xstate.event" && this.#busy.size === 0) this.#chainedEvents = 0;
-    if (type !== "@xstate.microstep" || ++this.#step.microsteps <= this.#step.limit) return null;
+    if (type === "@xstate.snapshot") this.#rest(actorRef);
+    else if (type === "@xstate.event" && this.#busy === null && this.#alsoBusy === null) this.#chainedEvents = 0;
+    if (type !== "@xstate.microstep" || this.#step === null || ++this.#step.microsteps <= this.#step.limit) return null;
     const advice = "look for a cycle of always transitions or raised events";
     return new EndlessLoopError(`one step took more than ${this.#step.limit} microsteps; ${advice}`);
+  }
+
+  #rest(actor: unknown): void {
+    if (this.#busy === actor) this.#busy = null;
+    if (this.#alsoBusy?.delete(actor) === true && this.#alsoBusy.size === 0) this.#alsoBusy = null;
   }
 }

@@ -74,8 +74,12 @@ export interface PendingTimer {
   readonly dueAtMs: number;
 }
 
+/** An item of a linked list, which takes less memory than a set. */
 interface TimerEntry extends PendingTimer {
-  readonly timer: Timer;
+  /** Null once it has fired or was cleared. */
+  timer: Timer | null;
+  older: TimerEntry | null;
+  newer: TimerEntry | null;
 }
 
 /** Returns why the step from one view to the other is rejected, or null to accept it. */
@@ -94,11 +98,49 @@ type AnySnapshot = Snapshot<unknown>;
 /** Timers run in this scope. Otherwise a machine that polls would stay in the trace of one event for ever. */
 const timerScope = new AsyncResource("fractal-tree.machine");
 
+/** The key under which an actor system has its `PlainActor`. */
+const OWNER = Symbol("owner");
+
+type OwnedSystem = AnyActor["system"] & { [OWNER]: PlainActor };
+
+/** A replica may run tens of thousands, so all share their logic and their functions, and make collections on demand. */
 export class PlainActor {
+  static readonly #guardedLogics = new WeakMap<AnyActorLogic, AnyActorLogic>();
+
+  /** The clock of XState's actor system, and the observer of its root. */
+  static readonly #Hooks = class {
+    readonly #owner: PlainActor;
+
+    constructor(owner: PlainActor) {
+      this.#owner = owner;
+    }
+
+    setTimeout(callback: () => void, delayMs: number): TimerEntry {
+      return this.#owner.#setTimer(callback, delayMs);
+    }
+
+    clearTimeout(entry: TimerEntry): void {
+      this.#owner.#clearTimer(entry);
+    }
+
+    next(): void {
+      this.#owner.#report();
+    }
+
+    complete(): void {
+      this.#owner.#report();
+    }
+
+    error(thrown: unknown): void {
+      stopChildren(this.#owner.#actor); // PLA3
+      this.#owner.#crash(thrown);
+    }
+  };
+
   readonly #options: PlainActorOptions;
   readonly #actor: AnyActor;
-  readonly #timers = new Set<TimerEntry>();
   readonly #bounds: LoopBounds;
+  #newestTimer: TimerEntry | null = null;
   #ids: SystemIds | undefined;
   #attempt: Attempt | null = null;
   /** The event that the root actor processes, or processed last. */
@@ -118,26 +160,22 @@ export class PlainActor {
     this.#actor = createActor(options.machine, {
       input: options.input,
       ...(options.systemId !== undefined && { systemId: options.systemId }),
-      clock: {
-        setTimeout: (callback: () => void, delayMs: number) => this.#setTimer(callback, delayMs),
-        clearTimeout: (entry: TimerEntry) => this.#clearTimer(entry),
-      },
-      inspect: (event) => this.#inspect(event),
+      clock: new PlainActor.#Hooks(this),
+      inspect: this.#inspect.bind(this),
     });
   }
 
   /** The pending timers of the actor and its descendants, earliest first. */
   get timers(): PendingTimer[] {
-    const timers = Array.from(this.#timers, ({ event, dueAtMs }) => ({ event, dueAtMs }));
-    return timers.toSorted((one, other) => one.dueAtMs - other.dueAtMs);
+    const timers: PendingTimer[] = [];
+    for (let entry = this.#newestTimer; entry !== null; entry = entry.older) {
+      timers.push({ event: entry.event, dueAtMs: entry.dueAtMs });
+    }
+    return timers.toReversed().toSorted((one, other) => one.dueAtMs - other.dueAtMs);
   }
 
   start(): void {
-    this.#actor.subscribe({
-      next: () => this.#report(),
-      complete: () => this.#report(),
-      error: (error) => this.#crash(error),
-    });
+    this.#actor.subscribe(new PlainActor.#Hooks(this));
     this.#actor.start();
   }
 
@@ -194,7 +232,7 @@ export class PlainActor {
 
   #end(): void {
     this.#isOver = true;
-    for (const entry of this.#timers) this.#clearTimer(entry); // PLA2
+    while (this.#newestTimer !== null) this.#clearTimer(this.#newestTimer); // PLA2
   }
 
   #inspect(event: InspectionEvent): void {
@@ -212,38 +250,48 @@ export class PlainActor {
 
   /** XState announces each actor before it computes the actor's first snapshot. The user's logic stays as it is. */
   #adopt(actor: AnyActor): void {
-    const ids = (this.#ids ??= this.#adoptSystem(actor.system));
-    const logic = withAbortReason(actor.logic as AnyActorLogic);
-    const hasActions = isMachine(propertyOf(propertyOf(logic, "root"), "machine")); // Also for `{ ...machine }`.
-    let guarded: AnyActorScope | undefined;
-    const guard = (scope: AnyActorScope): AnyActorScope =>
-      hasActions ? (guarded ??= this.#guardedScope(scope, ids)) : scope;
+    const isRoot = !(OWNER in actor.system);
+    if (isRoot) this.#adoptSystem(actor.system as OwnedSystem);
+    const own = actor.logic as AnyActorLogic;
+    const guarded = PlainActor.#guardedLogics.get(own) ?? PlainActor.#guard(withAbortReason(own));
+    PlainActor.#guardedLogics.set(own, guarded);
     const { clock } = this.#options;
-    const holdsDate = isManual(clock) && isPromiseLogic(actor.logic as AnyActorLogic);
-    actor.logic = overridden(logic, {
-      ...(holdsDate && { start: startAsWork(clock, actor, logic) }),
-      getInitialSnapshot: (scope, input) =>
-        this.#bounds.step<unknown>(logic, 1, () => logic.getInitialSnapshot(guard(scope), input)),
-      transition: (snapshot: AnySnapshot, event: AnyEventObject, scope) =>
-        this.#process(logic, snapshot, event, guard(scope)),
-    });
+    const holdsDate = isManual(clock) && isPromiseLogic(own);
+    actor.logic = holdsDate ? overridden(guarded, { start: startAsWork(clock, actor, guarded) }) : guarded;
     if (this.#attempt?.step?.isHeld === true) this.#attempt.step.created(actor);
-    if (hasActions) actor.subscribe({ error: () => stopChildren(actor) }); // PLA3
+    if (!isRoot && hasActions(own)) actor.subscribe({ error: () => stopChildren(actor) }); // PLA3
   }
 
-  #adoptSystem(system: AnyActor["system"]): SystemIds {
-    const schedule = system.scheduler.schedule.bind(system.scheduler);
+  static #guard(logic: AnyActorLogic): AnyActorLogic {
+    const guardsActions = hasActions(logic);
+    return overridden(logic, {
+      getInitialSnapshot: (scope, input) => {
+        const owner = (scope.system as OwnedSystem)[OWNER];
+        const within = guardsActions ? owner.#guardedScope(scope) : scope;
+        return owner.#bounds.step<unknown>(logic, 1, () => logic.getInitialSnapshot(within, input));
+      },
+      transition: (snapshot: AnySnapshot, event: AnyEventObject, scope) => {
+        const owner = (scope.system as OwnedSystem)[OWNER];
+        return owner.#process(logic, snapshot, event, guardsActions ? owner.#guardedScope(scope) : scope);
+      },
+    });
+  }
+
+  #adoptSystem(system: OwnedSystem): void {
+    const { scheduler } = system;
+    // oxlint-disable-next-line typescript/unbound-method -- it uses no `this`, and binding it takes memory
+    const { schedule } = scheduler;
+    system[OWNER] = this;
     bindHost(system, this.#options.host);
-    system.scheduler.schedule = (source, target, event, delayMs, id) => {
+    scheduler.schedule = (source, target, event, delayMs, id) => {
       this.#scheduling = event.type;
       schedule(source, target, event, delayMs, id);
     };
-    return new SystemIds(system);
   }
 
-  #guardedScope(scope: AnyActorScope, ids: SystemIds): AnyActorScope {
+  #guardedScope(scope: AnyActorScope): AnyActorScope {
     const actionExecutor: AnyActorScope["actionExecutor"] = (action) => {
-      if (action.type === STOP_CHILD) ids.forget(action.params as AnyActorRef | undefined);
+      if (action.type === STOP_CHILD) this.#ids?.forget(action.params as AnyActorRef | undefined);
       const run: ((...args: Parameters<NonNullable<typeof action.exec>>) => unknown) | undefined = action.exec;
       if (run === undefined) return scope.actionExecutor(action);
       scope.actionExecutor({ ...action, exec: (info, params) => this.#catchRejection(run(info, params)) });
@@ -302,7 +350,7 @@ export class PlainActor {
     step: (scope: AnyActorScope) => AnySnapshot,
   ): AnySnapshot {
     const defersActions = this.#options.deferActions ?? !holdsLiveObject(before.context);
-    const held = new HeldStep(scope, this.#ids as SystemIds, defersActions);
+    const held = new HeldStep(scope, (this.#ids ??= new SystemIds(scope.system)), defersActions);
     attempt.step = held;
     let after = before;
     try {
@@ -324,21 +372,36 @@ export class PlainActor {
   #setTimer(callback: () => void, givenMs: number): TimerEntry {
     const { clock } = this.#options;
     const delayMs = givenMs > 0 ? Math.min(Math.ceil(givenMs), Number.MAX_SAFE_INTEGER / 2) : 0;
-    const fire = (): void => {
-      this.#timers.delete(entry);
-      // A test's clock gives its timers a scope in which `stepTimeMs` is the test's date.
-      if (isManual(clock)) callback();
-      else timerScope.runInAsyncScope(callback);
-    };
-    const timer = setDelay(clock, fire, delayMs);
-    const entry = { event: this.#scheduling, dueAtMs: Math.floor(clock.wallNow() + delayMs), timer };
-    this.#timers.add(entry);
+    const dueAtMs = Math.floor(clock.wallNow() + delayMs);
+    const entry: TimerEntry = { event: this.#scheduling, dueAtMs, timer: null, older: this.#newestTimer, newer: null };
+    entry.timer = setDelay(clock, this.#fire.bind(this, entry, callback), delayMs);
+    if (entry.older !== null) entry.older.newer = entry;
+    this.#newestTimer = entry;
     if (this.#isOver) this.#clearTimer(entry);
     return entry;
   }
 
+  #fire(entry: TimerEntry, callback: () => void): void {
+    this.#unlink(entry);
+    // A test's clock gives its timers a scope in which `stepTimeMs` is the test's date.
+    if (isManual(this.#options.clock)) callback();
+    else timerScope.runInAsyncScope(callback);
+  }
+
   #clearTimer(entry: TimerEntry): void {
-    if (this.#timers.delete(entry)) this.#options.clock.clearTimeout(entry.timer);
+    if (entry.timer === null) return;
+    this.#options.clock.clearTimeout(entry.timer);
+    this.#unlink(entry);
+  }
+
+  #unlink(entry: TimerEntry): void {
+    const { older, newer } = entry;
+    if (older !== null) older.newer = newer;
+    if (newer === null) this.#newestTimer = older;
+    else newer.older = older;
+    entry.timer = null;
+    entry.older = null;
+    entry.newer = null;
   }
 }
 
@@ -349,8 +412,15 @@ function overridden(logic: AnyActorLogic, overrides: Partial<AnyActorLogic>): An
   return Object.setPrototypeOf(own, logic) as AnyActorLogic;
 }
 
+/** Also for `{ ...machine }`. */
+function hasActions(logic: AnyActorLogic): boolean {
+  return isMachine(propertyOf(propertyOf(logic, "root"), "machine"));
+}
+
+/** A machine whose context could not be made has no tags. */
 function viewOf({ value, context, status, tags, output }: AnyMachineSnapshot): MachineView {
-  return { value, context, status, tags: [...tags].toSorted(), ...(status === "done" && { output }) };
+  const view = { value, context, status, tags: (tags?.size ?? 0) === 0 ? [] : [...tags].toSorted() };
+  return status === "done" ? { ...view, output } : view;
 }
 
 function stopChildren(actor: AnyActor): void {

@@ -104,7 +104,7 @@ class LiveDirectory implements ListedReplicaPort {
   find({ keys, doubted }: LiveQuestion): LiveListing {
     for (const path of doubted) this.#replicas.get(path)?.check();
     const replicas = [...this.#replicas.values()];
-    const hosts = replicas.filter((replica) => replica.keys.size > 0);
+    const hosts = replicas.filter((replica) => replica.entries > 0);
     return {
       routes: keys.map((key) => routeTo(this.#entries.get(key))),
       hosts: hosts.map(({ path }) => path),
@@ -119,7 +119,7 @@ class LiveDirectory implements ListedReplicaPort {
     replica.reportNumber = report.number;
     replica.isComplete = report.status === "complete";
     if (report.status === "leaving") this.#remove(replica);
-    for (const key of report.ended) if (replica.keys.delete(key)) this.#entries.delete(key); // LD3
+    for (const key of report.ended) this.#withdraw(key, replica); // LD3
     for (const key of report.unawaited) replica.awaited.delete(key);
     for (const key of report.awaited) {
       if (this.#entries.has(key)) replica.tellStarted(key);
@@ -187,22 +187,28 @@ class LiveDirectory implements ListedReplicaPort {
     if (follows && !isLater && !claim.isRepeated) return "undecided";
     const wins = follows || (isLater && !precedes);
     const loser = wins ? other : entry;
-    loser.replica.keys.delete(key);
     loser.replica.tellReplaced(key, loser.serial);
     if (wins) this.#enter(key, entry);
     return loser.replica;
   }
 
   #enter(key: string, entry: Entry): void {
+    const earlier = this.#entries.get(key);
+    if (earlier !== undefined) earlier.replica.entries--;
     this.#entries.set(key, entry);
-    entry.replica.keys.add(key);
+    entry.replica.entries++;
     for (const replica of this.#replicas.values()) if (replica.awaited.delete(key)) replica.tellStarted(key);
+  }
+
+  #withdraw(key: string, replica: ListedReplica): void {
+    if (this.#entries.get(key)?.replica !== replica) return;
+    this.#entries.delete(key);
+    replica.entries--;
   }
 
   #remove(replica: ListedReplica): void {
     replica.close();
-    for (const key of replica.keys) this.#entries.delete(key);
-    replica.keys.clear();
+    if (replica.entries > 0) for (const key of this.#entries.keys()) this.#withdraw(key, replica);
     if (this.#replicas.get(replica.path) === replica) this.#replicas.delete(replica.path);
   }
 }

@@ -28,8 +28,9 @@ const PAUSE_MAX_MS = 200;
 export class ListedReplica {
   readonly path: string;
   readonly identity: ReplicaIdentity | null;
-  readonly keys = new Set<string>();
   readonly awaited = new Set<string>();
+  /** How many entries of the directory are its own. */
+  entries = 0;
   isComplete = false;
   reportNumber = 0;
   endNotices: Subscription | null = null;
