@@ -43,7 +43,7 @@ it("serves local calls under a root of the previous release, and all calls after
   const options = { ...OPTIONS, storage: server.connectionString };
   const previous = (await loadRelease(PREVIOUS)) as unknown as { startApp(options: AppOptions): Promise<App> };
   await using oldRoot = await previous.startApp(options);
-  await using _oldMember = await previous.startApp({ ...options, canBeRoot: false });
+  await using oldMember = await previous.startApp({ ...options, canBeRoot: false });
   await using one = await startApp(options);
   await using two = await startApp(options);
   const [holder, caller] = [one.live.of(charger), two.live.of(charger)];
@@ -57,4 +57,5 @@ it("serves local calls under a root of the previous release, and all calls after
   await eventually(() => expect(one.isRoot || two.isRoot).toBe(true));
   expect((await caller.get("x"))?.value).toBe("charging");
   expect(await caller.get("y")).toBeNull();
+  await eventually(() => expect(oldMember.health.ready).toBe(true));
 });

@@ -69,7 +69,8 @@ export class LiveCalls {
       key,
       calls: new Set<Pending>(),
       why: "it has not answered",
-      turn: 0, isLocal: false,
+      turn: 0,
+      isLocal: false,
     };
     if (queue.calls.size >= queueMax)
       throw liveError(call, "ACTOR_OVERLOADED", `${queueMax} calls already wait for it (queueMax); try again later`);

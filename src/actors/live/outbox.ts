@@ -45,7 +45,8 @@ class Outbox implements Messenger {
     this.#underWay.add(settled);
     this.#cancelWarning ??= core.wait(() => {
       const fields = { event: "live.messagesWaiting", path: core.path, kind, messages: this.#underWay.size };
-      if (!core.isOver) core.log.warn(fields, `messages of sendToActor wait; check the storage, and that a replica hosts ${kind}`);
+      if (!core.isOver)
+        core.log.warn(fields, `messages of sendToActor wait; check the storage, and that a replica hosts ${kind}`);
     }, STALL_MS);
   }
 

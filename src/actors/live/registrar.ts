@@ -168,7 +168,7 @@ export class Registrar {
     const { core } = this.#runtime;
     if (this.#registration === null) this.#beginAnew();
     const roomBytes = core.maxBodyBytes() / 3;
-    const keys = takeFitting(this.#changed, (key) => key, roomBytes);
+    const keys = takeFitting(this.#changed, (key) => key, roomBytes); // LR1
     const awaitedKeys = takeFitting(this.#changedAwaited, (key) => key, roomBytes);
     const actors = keys.flatMap((key) => this.#actors.get(addressOf(key)) ?? []);
     const sentAtMs = Math.floor(core.now());

@@ -47,7 +47,8 @@ export class WatchFeed {
     const client = this.#client;
     for (let after = 0, failures = 0; this.#listeners.size > 0 && !client.ended.aborted;) {
       // A replica that has died is to be noticed before the root gives it up.
-      const waitMs = failures > 0 ? 0 : Math.min(POLL_MAX_MS, Math.ceil(client.core.options.failureDetector.deadMs / 2));
+      const waitMs =
+        failures > 0 ? 0 : Math.min(POLL_MAX_MS, Math.ceil(client.core.options.failureDetector.deadMs / 2));
       const changes = await this.#ask({ session: this.#session, after, waitMs });
       if (changes === null) break;
       if (changes === "failed") {

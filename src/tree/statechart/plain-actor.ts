@@ -103,6 +103,7 @@ const OWNER = Symbol("owner");
 
 type OwnedSystem = AnyActor["system"] & { [OWNER]: PlainActor };
 
+/* oxlint-disable no-unused-private-class-members -- the rule does not see uses in a nested class */
 /** A replica may run tens of thousands, so all share their logic and their functions, and make collections on demand. */
 export class PlainActor {
   static readonly #guardedLogics = new WeakMap<AnyActorLogic, AnyActorLogic>();

@@ -12,7 +12,13 @@ export const machine = setup({
     input: {} as { socket?: Socket } | undefined,
     events: {} as { type: "add"; item: unknown } | { type: "start" } | { type: "unplug" } | { type: "garbage" },
   },
-  actors: { hold: fromCallback<{ type: string }, Socket | undefined>(({ input }) => () => input?.close()) },
+  actors: {
+    hold: fromCallback<{ type: string }, Socket | undefined>(
+      ({ input }) =>
+        () =>
+          input?.close(),
+    ),
+  },
 }).createMachine({
   context: ({ input }) => ({ socket: input?.socket, seen: [] }),
   invoke: { src: "hold", input: ({ context }) => context.socket },

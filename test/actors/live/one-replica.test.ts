@@ -141,7 +141,10 @@ describe("a live actor", () => {
 
 describe("the application's other machines", () => {
   const applied: unknown[] = [];
-  const log = actorKind("log", createMachine({ on: { add: { actions: ({ event }) => void applied.push(event.item) } } }));
+  const log = actorKind(
+    "log",
+    createMachine({ on: { add: { actions: ({ event }) => void applied.push(event.item) } } }),
+  );
   const reporter = createMachine({
     on: { add: { actions: sendToActor("log", "l", ({ event }) => ({ type: "add", item: event.item as unknown })) } },
   });

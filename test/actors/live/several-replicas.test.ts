@@ -35,7 +35,10 @@ describe("a start", () => {
     await cluster.settle(a.start("x"));
     await cluster.settle(c.get("x"));
     world.kill("a");
-    const view = await cluster.settle(b.start("x").then(() => c.send("x", { type: "start" })), 3_000);
+    const view = await cluster.settle(
+      b.start("x").then(() => c.send("x", { type: "start" })),
+      3_000,
+    );
     expect(view.value).toBe("charging");
   });
 
@@ -73,7 +76,9 @@ describe("calls from another replica", () => {
     const views = await cluster.settle(Promise.all(ids.map((id) => c.get(id))));
     expect(views.filter((view) => view === null)).toEqual([]);
     expect((await cluster.settle(c.list({ limit: 2_000 }))).map(({ id }) => id)).toEqual(ids);
-    expect((await cluster.settle(c.list({ limit: 2, after: ids[9] as string }))).map(({ id }) => id)).toEqual(ids.slice(10, 12));
+    expect((await cluster.settle(c.list({ limit: 2, after: ids[9] as string }))).map(({ id }) => id)).toEqual(
+      ids.slice(10, 12),
+    );
   });
 
   it("get answers that together exceed a message", async () => {
