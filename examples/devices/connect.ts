@@ -1,0 +1,12 @@
+// All the glue between a WebSocket and its live actor. Each ends when the other does.
+import { on } from "node:events";
+import type { App } from "fractal-tree/app";
+import type { WebSocket } from "ws";
+import { charger } from "./charger.js";
+
+export async function connect(app: App, id: string, socket: WebSocket): Promise<void> {
+  const frames = on(socket, "message", { close: ["close"] }); // buffers while start waits
+  await using here = await app.live.of(charger).start(id, { socket });
+  void here.ended.then((why) => socket.close(4000, why));
+  for await (const [data] of frames) await here.send({ type: "received", text: String(data) });
+}

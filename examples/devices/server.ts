@@ -1,0 +1,49 @@
+// A back end for chargers on WebSockets, without authentication. grid.test.ts needs no server.
+// Set DATABASE_URL, and run each of these in a terminal of its own:
+//
+//   PORT=3001 npx tsx examples/devices/server.ts
+//   PORT=3002 npx tsx examples/devices/server.ts
+//   npx tsx examples/devices/device.ts cp-1 ws://127.0.0.1:3001 ws://127.0.0.1:3002
+//   curl -X PUT 'http://127.0.0.1:3002/sessions/s-1?charger=cp-1&wh=20000'
+//
+// Kill the first replica. The device reconnects to the second, where /chargers and /sessions/s-1 show it charging.
+import Fastify from "fastify";
+import { startApp, stopOnSignals } from "fractal-tree/app";
+import { WebSocketServer } from "ws";
+import { z } from "zod";
+import { charger } from "./charger.js";
+import { connect } from "./connect.js";
+import { session } from "./session.js";
+
+const { DATABASE_URL, PORT = "3001" } = process.env;
+if (DATABASE_URL === undefined) throw new Error("set DATABASE_URL to the URL of a PostgreSQL database");
+const http = Fastify({ logger: { level: "warn" } });
+const app = await startApp({ name: "grid", storage: DATABASE_URL, actors: [session], logger: http.log });
+const sessions = app.actors.of(session);
+
+new WebSocketServer({ server: http.server, maxPayload: 4_096 }).on("connection", (socket, { url = "/" }) => {
+  socket.on("error", (error) => http.log.warn(error));
+  connect(app, url.slice(1), socket).catch(() => socket.close(1011));
+});
+
+const Order = z.object({ charger: z.string().min(1).max(64), wh: z.coerce.number().positive() });
+type ById = { Params: { id: string } };
+
+http.get("/chargers", () => app.live.of(charger).list());
+
+http.put<ById>("/sessions/:id", async ({ params: { id }, query }, reply) => {
+  const order = Order.safeParse(query);
+  if (!order.success) return reply.code(400).send(order.error.issues);
+  await sessions.create(id, { id, ...order.data });
+  return reply.code(202).send();
+});
+
+http.get<ById>("/sessions/:id", async ({ params }, reply) => {
+  const found = await sessions.get(params.id);
+  if (found === null) return reply.code(404).send();
+  return { state: found.value, wh: found.context.wh, cents: found.context.cents };
+});
+
+console.log(`listening on ${await http.listen({ host: "127.0.0.1", port: Number(PORT) })}`);
+// The server's close is not awaited, because it waits for the sockets, which the application's stop closes.
+stopOnSignals(app, { before: () => void http.server.close(), exitOnFailure: true });
