@@ -16,6 +16,7 @@ export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
   ["fanout", async () => (await import("./fanout/fanout.js")).fanout],
   ["gateway", async () => (await import("./gateway/gateway.js")).gateway],
   ["heartbeats", async () => (await import("./heartbeats/heartbeats.js")).heartbeats],
+  ["live", async () => (await import("./live/live.js")).live],
   ["nodes", async () => (await import("./nodes/nodes.js")).nodes],
   ["overhead", async () => (await import("./overhead/overhead.js")).overhead],
   ["overload", async () => (await import("./overload/overload.js")).overload],

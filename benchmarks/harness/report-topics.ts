@@ -110,6 +110,26 @@ export const TOPICS: readonly Topic[] = [
         ],
       },
       {
+        name: "live",
+        method:
+          "Replicas use PostgreSQL without NATS, and socket.io its PostgreSQL adapter. The time to find actors includes reading each from another replica.",
+        figures: [
+          ["Heap for each of 20,000 live actors", "live actors, heap per actor", { XState: "XState, heap per actor" }],
+          ["CPU of an idle replica with 20,000", "live actors, idle, CPU", { "with none": "no actors, idle, CPU" }],
+          ["CPU time of a local event", "live actors, local event, CPU", { XState: "XState, local event, CPU" }],
+          [
+            "Answered events to another replica, 100 in flight",
+            "live actors, remote events, rate",
+            {
+              "socket.io to a client": "emitWithAck, remote events, rate",
+              "to a server": "serverSideEmitWithAck, remote events, rate",
+            },
+          ],
+          ["Time to find 10,000 after a reconnect", "live actors, reconnects, until all are found"],
+          ["Time to find 20,000 after a change of the root", "live actors, root change, until all are found"],
+        ],
+      },
+      {
         name: "backlog",
         method:
           "One replica enqueues empty tasks and then runs them, so they pass through the backlog in PostgreSQL. CPU time is that of Node and PostgreSQL together. The large backlog has a million tasks, or ten million with `--long`, and the small one 100,000. The benchmark takes about six minutes.",

@@ -17,7 +17,7 @@ const RATIO_UNITS: ReadonlySet<string> = new Set(["×", "%", "shares"]);
 const ALLOCATION_UNIT = "kB/event";
 
 /** These limit in absolute terms what no machine's speed changes, such as a pause, a size or the cost of an idle process. */
-const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app", "backlog", "gateway"]);
+const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app", "backlog", "gateway", "live"]);
 
 function dependsOnMachine({ bench, goal, unit }: Row): boolean {
   if (WITH_ABSOLUTE_GOALS.has(bench) || unit === ALLOCATION_UNIT) return false;

@@ -1,0 +1,75 @@
+/** Live actors: their heap and CPU, their idle cost, calls between replicas, and how soon they are found after a move. */
+import { startServer } from "../app/server.js";
+import type { Bench, BenchOptions, Goal, Measure, Reading } from "../harness/bench.js";
+import { startIdlePair } from "./idle.js";
+import { measureHeap, measureSend } from "./local.js";
+import { measureReconnects, measureRootChange, type Move } from "./moves.js";
+import { measureRemote } from "./remote.js";
+
+const PARTS = ["heap", "send", "remote", "reconnects", "root", "idle"] as const;
+
+/** A replica polls faster for a minute after its start. */
+const FULL = { actors: 20_000, rounds: 100, remoteMs: 1_000, settleMs: 65_000, windowMs: 7_000 };
+const SMOKE = { actors: 20, rounds: 1, remoteMs: 50, settleMs: 0, windowMs: 300 };
+
+const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
+const timesAtMost = (limit: number, against: string): Goal => ({ of: "ratio", is: "<=", limit, against });
+
+export const live: Bench = {
+  name: "live",
+  question: "What does a live actor cost, and how fast is it reached from another replica?",
+  runs: 3,
+  warmUps: 0,
+  long: { runs: 5 },
+  baseline: "XState",
+  comparedWith: { "ten times as many": "live actors" },
+  parts: PARTS,
+  goals: {
+    "live actors, heap beyond XState's": atMost(2),
+    "live actors, idle, statements": timesAtMost(1.05, "no actors"),
+    "live actors, idle, CPU": timesAtMost(1.2, "no actors"),
+    "live actors, local event, CPU": { of: "ratio", is: "<=", limit: 2 },
+    "live actors, remote events, rate": { of: "ratio", is: ">=", limit: 2, against: "emitWithAck" },
+    "live actors, reconnects, until all are found": atMost(5_000),
+    "live actors, root change, until all are found": atMost(5_000),
+    "ten times as many, reconnects, CPU": { of: "ratio", is: "<=", limit: 12 },
+    "ten times as many, root change, CPU": { of: "ratio", is: "<=", limit: 12 },
+  },
+  chart: ["heap per actor", "local event, CPU", "remote events, rate"],
+  notes: [
+    "The heap is that of 20,000 actors with one timer each, in a replica that is also the root. It includes their handles and the root's list of ids, but no callback on `ended`.",
+    "Each local event of a live actor is awaited. XState's `send` returns nothing to await.",
+    "Remote events go over PostgreSQL to 100 actors, with one in flight for each. `emitWithAck` is answered by a client in the other server's process, and `serverSideEmitWithAck` by that server itself. Neither runs a machine.",
+    "Each idle application has a root and a second replica, which holds the actors. The statements are those of both. The goal is that the actors add none, within 5% for the edges of the window.",
+    "10,000 actors reconnect at once, and the root stops in order with 20,000. The time includes a `get` of every actor from another replica. The CPU time is that of the remaining replicas until the root has all ids; for a root change it includes the handover, which does not grow with the actors.",
+    "--operations sets the number of actors, of which half reconnect. --minutes sets the length of a run of remote events.",
+  ],
+  stage: measureAll,
+};
+
+async function measureAll(options: BenchOptions, measure: Measure): Promise<void> {
+  const isSmoke = options.length === "smoke";
+  const sizes = isSmoke ? SMOKE : FULL;
+  const actors = options.operations ?? sizes.actors;
+  const remoteMs = options.minutes === null ? sizes.remoteMs : options.minutes * 60_000;
+  const wants = (part: (typeof PARTS)[number]): boolean => (options.part ?? part) === part;
+
+  await using postgres = await startServer();
+  const stage = { storage: postgres.connectionString, isSmoke };
+  await using idle = wants("idle") ? await startIdlePair(postgres, stage, actors) : null;
+
+  function measureMove(move: (move: Move) => Promise<Reading[]>, count: number): Promise<void> {
+    const subjects = [
+      { variant: "live actors", measure: () => move({ stage, count, readsAll: true }) },
+      { variant: "ten times as many", measure: () => move({ stage, count: 10 * count, readsAll: false }) },
+    ];
+    return measure(subjects, { isSlow: true });
+  }
+
+  if (wants("heap")) await measureHeap(measure, stage, actors);
+  if (wants("send")) await measureSend(measure, stage, sizes.rounds);
+  if (wants("remote")) await measureRemote(measure, stage, remoteMs, options.peers);
+  if (wants("reconnects")) await measureMove(measureReconnects, Math.ceil(actors / 2));
+  if (wants("root")) await measureMove(measureRootChange, actors);
+  await idle?.measure(measure, sizes);
+}
