@@ -15,6 +15,8 @@ import { Locator, RebuildingError } from "./locator.js";
 import { liveError } from "./messages.js";
 
 const ATTEMPT_MS = 2_000;
+/** How often the root is asked about a replica that owes an answer. */
+const RECHECK_MS = 500;
 const PAUSE_MAX_MS = 250;
 /** A replica takes that many with its default `concurrency`, beside its other work. */
 const IN_FLIGHT_MAX = 256;
@@ -28,9 +30,13 @@ export function clientOf(endpoint: Endpoint): LiveClient {
   return client;
 }
 
+class UnlistedError extends Error {
+  override readonly message = "the replica has not answered, and the root no longer lists it";
+}
+
 /** Whether another attempt may succeed. */
 export function mayPass(error: unknown): boolean {
-  return error instanceof RebuildingError || isTransient(error);
+  return error instanceof RebuildingError || error instanceof UnlistedError || isTransient(error);
 }
 
 export class LiveClient {
@@ -59,11 +65,30 @@ export class LiveClient {
   async call<Answer>(path: string, name: string, input: unknown, holdMs = 0): Promise<Answer> {
     const options = { timeoutMs: ATTEMPT_MS + holdMs };
     try {
-      return await inBackground(this.core, () => this.runtime.caller.call<Answer>(path, name, input, options));
+      const answer = inBackground(this.core, () => this.runtime.caller.call<Answer>(path, name, input, options));
+      return await (holdMs > 0 ? answer : this.#whileListed(path, answer));
     } catch (error) {
       if (codeOf(error) !== "OVERLOADED") this.locator.doubt(path);
       throw error;
     }
+  }
+
+  /** A call to a dead replica would wait out its time, although the root may already know that the actors are gone. */
+  #whileListed<Answer>(path: string, answer: Promise<Answer>): Promise<Answer> {
+    const { clock } = this.core.options;
+    return new Promise((resolve, reject) => {
+      let isSettled = false;
+      const recheck = async (): Promise<void> => {
+        const hosts = await this.locator.hosts().catch(() => [path]);
+        if (!hosts.includes(path)) reject(new UnlistedError());
+        else if (!isSettled) timer = clock.setTimeout(() => void recheck(), RECHECK_MS);
+      };
+      let timer = clock.setTimeout(() => void recheck(), RECHECK_MS);
+      void answer.then(resolve, reject).finally(() => {
+        isSettled = true;
+        clock.clearTimeout(timer);
+      });
+    });
   }
 
   /** Runs `request` once the replica has room for another one. */
