@@ -10,6 +10,7 @@ import { firstWriterKeepsId } from "./rules/first-writer.js";
 import { nothingGivenUpRuns } from "./rules/given-up.js";
 import { inTimeCounts } from "./rules/in-time-counts.js";
 import { keyKeepsOrder } from "./rules/key-keeps-order.js";
+import { liveActors } from "./rules/live-actors.js";
 import { nobodyWaitsForNothing } from "./rules/nobody-waits.js";
 import { nothingLost } from "./rules/nothing-lost.js";
 import { repeatedForAReason } from "./rules/repeated-for-a-reason.js";
@@ -25,6 +26,7 @@ const RULES: readonly (readonly [title: string, rule: Rule])[] = [
   ["Nothing runs that its owner has given up", nothingGivenUpRuns],
   ["Nobody waits for nothing", nobodyWaitsForNothing],
   ["It does not matter which replica is the root", anyRoot],
+  ["Live actors keep their promises", liveActors],
 ];
 
 export interface Verdict {

@@ -144,7 +144,24 @@ type HostEvent =
   | { readonly type: "entered"; readonly visit: Visit; readonly steppedMs: number }
   | { readonly type: "left"; readonly visit: Visit; readonly steppedMs: number; readonly cause: Cause };
 
-export type AppEvent = DriverEvent | CallerEvent | HostEvent;
+/** `start` names one start of the device `id`. */
+type LiveEvent =
+  | { readonly type: "liveStarting"; readonly start: string; readonly id: string }
+  | { readonly type: "liveStarted"; readonly start: string }
+  | { readonly type: "liveEnded"; readonly start: string; readonly end: string }
+  /** The replica `from` numbers its events in the order in which it sends them. */
+  | { readonly type: "liveApplied"; readonly start: string; readonly from: string; readonly number: number }
+  /** A `send`, or a `get` if `number` is null. `start` is the actor that has answered, if any. */
+  | {
+      readonly type: "liveAnswered";
+      readonly id: string;
+      readonly number: number | null;
+      readonly calledMs: number;
+      readonly start: string | null;
+      readonly error?: { readonly code: string; readonly outcome: string };
+    };
+
+export type AppEvent = DriverEvent | CallerEvent | HostEvent | LiveEvent;
 export type AppRecord = Journaled<AppEvent>;
 export type RecordOf<Type extends AppEvent["type"]> = AppRecord & { readonly type: Type };
 

@@ -5,6 +5,7 @@ import { seededRandom } from "fractal-tree/testing";
 import { ProcessJournal, readJournals } from "../process-journal.js";
 import { account, ACTORS, type Host, hostedBy, ledger } from "./application.js";
 import { Caller } from "./caller.js";
+import { startLiveLoad } from "./live-load.js";
 import { beat, probe, startLoad } from "./load.js";
 import { lookAtSettings, operate } from "./operator.js";
 import type { AppPlan, Release } from "./plan.js";
@@ -70,6 +71,8 @@ const COMMANDS = {
     startLoad(caller);
     startTaskLoad(caller);
     startPurchaseLoad(caller);
+    // The option --library may name a release without live actors.
+    if ("live" in app) startLiveLoad(caller, id);
     void caller.every(LOOK_MS, () => lookAtSettings(caller));
   },
   stopLoad: () => caller.stop(),

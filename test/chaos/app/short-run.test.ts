@@ -16,5 +16,6 @@ it("keeps the application's promises under faults and an operator", async () => 
   expect(violations.length, `${toText(judgement)}\nThe journals are in ${folder}`).toBe(0);
   expect(judgement.faults).not.toEqual([]);
   expect(verdicts[0]?.exercised["an accepted task"]).toBeGreaterThan(0);
+  expect(verdicts[9]?.exercised["an event to a live actor"]).toBeGreaterThan(0);
   await rm(folder, { recursive: true });
 });
