@@ -1,5 +1,6 @@
 /** Everything that `npm run simulate` can run: trees, or what a flag names. */
 import { shrink } from "fractal-tree/testing";
+import { LIVE } from "../actors/live/simulation/simulation.js";
 import { ACTORS } from "../actors/simulation/simulation.js";
 import { POOLS } from "../tree/pools/simulation/simulation.js";
 import { RAFT } from "../log/raft/simulation/simulation.js";
@@ -62,6 +63,7 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   },
   workflows: WORKFLOWS,
   actors: ACTORS,
+  live: LIVE,
   raft: RAFT,
   clients: CLIENTS,
 };

@@ -5,6 +5,7 @@ export const SLOW = [
   "test/actors/cluster/{bulk,one-host,sharing}.test.ts",
   "test/actors/handoffs/{given-up,in-time,nobody-waits}.test.ts",
   "test/actors/shard/overload.test.ts",
+  "test/actors/live/simulation/simulation.test.ts",
   "test/actors/simulation/simulation.test.ts",
   "test/actors/live/several-replicas.test.ts",
   "test/app/{children-outage,erasure,failover,slow-folder}.test.ts",

@@ -1,0 +1,135 @@
+/** What users of live actors could have observed in a run. The rules read nothing else. Times are virtual milliseconds. */
+import type { LiveEnd } from "../../../../src/app.js";
+import type { BrokenRule } from "../../../simulation/seed-worker.js";
+
+/** In the order of the seven promises. They are explained in docs/internals/simulation.md. */
+export type Invariant =
+  | "newest-wins"
+  | "found"
+  | "outage"
+  | "gone"
+  | "at-most-once"
+  | "contained-crash"
+  | "messages"
+  | "no-uncaught";
+
+export interface Setup {
+  readonly failoverMs: number;
+  readonly restart: "temporary" | "transient";
+  readonly ids: readonly string[];
+  readonly hasDurable: boolean;
+}
+
+/** One start of an id. A time is infinite if it never came. */
+export interface Start {
+  readonly number: number;
+  readonly id: string;
+  readonly replica: string;
+  readonly calledMs: number;
+  /** Its replica's wall clock at the call. */
+  readonly wallMs: number;
+  resolvedMs: number;
+  stopCalledMs: number;
+  endedMs: number;
+  end: LiveEnd | "killed" | null;
+  /** How many of its invocations run. */
+  invocations: number;
+  readonly bootsMs: number[];
+  readonly crashesMs: number[];
+  readonly states: { readonly atMs: number; readonly value: string }[];
+  readonly applied: number[];
+  readonly timers: { readonly dueMs: number; firedMs: number }[];
+  /** What it has passed to `sendToActor`. */
+  readonly notes: number[];
+}
+
+export interface Row {
+  readonly id: string;
+  readonly replica: string;
+  readonly value: unknown;
+}
+
+export type Answer =
+  | { readonly type: "view"; readonly start: number }
+  | { readonly type: "null" }
+  | { readonly type: "rows"; readonly rows: readonly Row[] }
+  | { readonly type: "total"; readonly total: number }
+  | { readonly type: "error"; readonly code: string; readonly outcome: unknown };
+
+export interface Call {
+  /** Also names its event. */
+  readonly number: number;
+  readonly verb: "here" | "send" | "crash" | "get" | "until" | "list" | "count";
+  /** Empty for `list` and `count`. */
+  readonly id: string;
+  readonly replica: string;
+  readonly calledMs: number;
+  answeredMs: number;
+  answer: Answer | null;
+}
+
+export interface Watch {
+  readonly id: string;
+  readonly replica: string;
+  readonly calledMs: number;
+  readonly yields: { readonly atMs: number; readonly start: number | null }[];
+}
+
+export interface Fault {
+  readonly kind: "kill" | "stop" | "pause" | "disconnect" | "isolate" | "hold" | "cut" | "loss" | "outage";
+  /** The replicas that it freezes, ends, or keeps from reaching others. */
+  readonly replicas: readonly string[];
+  readonly fromMs: number;
+  toMs: number;
+  /** Whether one of them was the root at some time. */
+  hitsRoot: boolean;
+}
+
+export class History {
+  readonly setup: Setup;
+  readonly now: () => number;
+  readonly journal: string[] = [];
+  readonly broken: BrokenRule[] = [];
+  readonly starts: Start[] = [];
+  readonly calls: Call[] = [];
+  readonly watches: Watch[] = [];
+  readonly faults: Fault[] = [];
+  /** The ids of the crashes that were logged with a stack. */
+  readonly loggedCrashes: string[] = [];
+  /** What the durable actor has received in the end. */
+  notes: readonly number[] = [];
+  #numbers = 0;
+
+  constructor(setup: Setup, now: () => number) {
+    this.setup = setup;
+    this.now = now;
+  }
+
+  nextNumber(): number {
+    return ++this.#numbers;
+  }
+
+  note(text: string): void {
+    this.journal.push(`${this.now().toFixed(1)} ms: ${text}`);
+  }
+
+  breaks(invariant: Invariant, what: string): void {
+    this.note(`BROKEN ${invariant}: ${what}`);
+    this.broken.push({ invariant, what, atMs: this.now() });
+  }
+
+  ended(start: Start, end: LiveEnd | "killed"): void {
+    if (start.end !== null) return;
+    start.end = end;
+    start.endedMs = this.now();
+    this.note(`${nameOf(start)} has ended: ${end}`);
+  }
+}
+
+export function nameOf({ number, id, replica }: Start): string {
+  return `start ${number} of ${id} in ${replica}`;
+}
+
+export function describe({ number, verb, id, replica, calledMs, answer }: Call): string {
+  return `${verb} ${number} of ${id || "all"} from ${replica} at ${calledMs.toFixed(1)} ms gave ${JSON.stringify(answer)}`;
+}

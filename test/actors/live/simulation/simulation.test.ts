@@ -1,0 +1,27 @@
+/** Live actors under faults. `npm run simulate -- --live` runs more seeds, and `--live --seed N` tells what happened. */
+import { readFileSync } from "node:fs";
+import { expect, it } from "vitest";
+import { applyEdit } from "../../../simulation/mutations/mutation.js";
+import { LiveRun } from "./live-run.js";
+import { LIVE_MUTATIONS } from "./mutations.js";
+
+it.each([1, 2, 3, 4, 5, 6])("keeps the promises with seed %i", async (seed) => {
+  expect((await new LiveRun(seed).run()).broken).toEqual([]);
+});
+
+it("reports a killed replica's actor as gone without waiting for a call to that replica", async () => {
+  expect((await new LiveRun(36).run()).broken).toEqual([]);
+});
+
+it("replays a seed exactly", async () => {
+  const [first, second] = [new LiveRun(9), new LiveRun(9)];
+  expect(await first.run()).toEqual(await second.run());
+  expect(first.history.journal).toEqual(second.history.journal);
+});
+
+it("has mutations that fit the sources", () => {
+  for (const edit of LIVE_MUTATIONS.flatMap(({ edits }) => edits)) {
+    const text = readFileSync(new URL(`../../../../${edit.file}`, import.meta.url), "utf8");
+    expect(applyEdit(text, edit)).not.toBe(text);
+  }
+});

@@ -1,0 +1,21 @@
+/** Live actors, for `npm run simulate -- --live`. */
+import { compiledSimulation } from "../../../simulation/compiled-simulation.js";
+import { LiveRun } from "./live-run.js";
+import { LIVE_MUTATIONS } from "./mutations.js";
+
+export const LIVE = compiledSimulation({
+  what: "live actors in the replicas of an application, under reconnect storms and faults",
+  folder: "test/actors/live/simulation",
+  copied: [
+    "test/actors/live/simulation",
+    "test/log/simulation",
+    "test/simulation/routes/setup.ts",
+    "test/simulation/seed-worker.ts",
+  ],
+  mutations: LIVE_MUTATIONS,
+  unit: "calls",
+  replay: async (seed) => {
+    const run = new LiveRun(seed);
+    return { ...(await run.run()), journal: run.history.journal };
+  },
+});
