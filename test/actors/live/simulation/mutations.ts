@@ -39,7 +39,7 @@ export const LIVE_MUTATIONS: readonly Mutation[] = [
     "kept-entries",
     "the root keeps the entries of a replica that it has lost",
     DIRECTORY,
-    "for (const key of replica.keys) this.#entries.delete(key);",
+    "if (replica.entries > 0) for (const key of this.#entries.keys()) this.#withdraw(key, replica);",
     "",
   ),
   known(
@@ -47,7 +47,7 @@ export const LIVE_MUTATIONS: readonly Mutation[] = [
     "repeats",
     "an actor applies an event again whose answer was lost",
     ACTOR,
-    "if (number <= (numbers.get(caller) ?? 0)) return true;",
+    "else if (number <= (numbers[at] as number)) return true;",
     "",
   ),
   known(
