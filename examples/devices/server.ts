@@ -45,5 +45,4 @@ http.get<ById>("/sessions/:id", async ({ params }, reply) => {
 });
 
 console.log(`listening on ${await http.listen({ host: "127.0.0.1", port: Number(PORT) })}`);
-// The server's close is not awaited, because it waits for the sockets, which the application's stop closes.
-stopOnSignals(app, { before: () => void http.server.close(), exitOnFailure: true });
+stopOnSignals(app, { server: http.server, exitOnFailure: true });

@@ -1,6 +1,7 @@
 /** Closes the user's HTTP server without cutting off a request, and without waiting for keep-alive connections. */
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { withMethods } from "../base/option-checks.js";
 
 /** A server of `node:http` or `node:https`: what Express's `listen` returns, or Fastify's `server`. */
@@ -18,6 +19,8 @@ const FLUSH_MS = 1_000;
 export class ServerCloser {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
+  /** The connections that have left HTTP, such as WebSockets. */
+  readonly #upgraded = new Set<Duplex>();
   #closed: Promise<void> | undefined;
 
   /** @throws InvalidOptionError */
@@ -30,7 +33,11 @@ export class ServerCloser {
     const add = (socket: Socket): void =>
       void this.#sockets.add(socket.once("close", () => this.#sockets.delete(socket)));
     this.#server.on("connection", add);
-    return () => void this.#server.off("connection", add);
+    const stopTrackingUpgrades = this.#trackUpgrades();
+    return () => {
+      this.#server.off("connection", add);
+      stopTrackingUpgrades();
+    };
   }
 
   /** Stops listening, and resolves when the requests in flight have been answered. Idempotent. */
@@ -38,10 +45,38 @@ export class ServerCloser {
     return (this.#closed ??= this.#drain());
   }
 
+  /** As `close`, but does not wait for upgraded connections. */
+  async closeRequests(): Promise<void> {
+    let timer: NodeJS.Timeout | undefined;
+    const onlyUpgraded = new Promise<void>((resolve) => {
+      const compare = (_: unknown, count: number): void => (count <= this.#upgraded.size ? resolve() : undefined);
+      timer = setInterval(() => this.#server.getConnections(compare), IDLE_CHECK_MS).unref();
+    });
+    await Promise.race([this.close(), onlyUpgraded]);
+    clearInterval(timer);
+  }
+
   /** Closes the server, and cuts off the connections that remain after a moment. */
   destroy(): void {
     const timer = setTimeout(() => this.#server.closeAllConnections(), FLUSH_MS).unref();
     void this.close().then(() => clearTimeout(timer));
+  }
+
+  /** A server upgrades connections only if it has a listener for that, so this one must never be the only one. */
+  #trackUpgrades(): () => void {
+    const server = this.#server;
+    const add = (_: unknown, socket: Duplex): void => {
+      this.#upgraded.add(socket);
+      socket.once("close", () => this.#upgraded.delete(socket));
+    };
+    const follow = (event: string): void => {
+      if (event !== "upgrade") return;
+      server.off("newListener", follow);
+      server.on("upgrade", add);
+    };
+    if (server.listenerCount("upgrade") > 0) follow("upgrade");
+    else server.on("newListener", follow);
+    return () => void server.off("newListener", follow).off("upgrade", add);
   }
 
   async #drain(): Promise<void> {

@@ -1,4 +1,6 @@
 import { InvalidOptionError } from "../base/errors.js";
+import { coreOf } from "../tree/node/core/endpoint-core.js";
+import { liveAnswers } from "../tree/node/directory/live-protocol.js";
 import type { Node } from "../tree/node/node.js";
 import { stopOnSignals as stopNodeOnSignals, type StopOnSignalsOptions } from "../tree/node/signals.js";
 import { callable, record } from "../base/option-checks.js";
@@ -9,7 +11,7 @@ export interface AppStopOnSignalsOptions extends StopOnSignalsOptions {
   /**
    * An HTTP server that closes before the application stops, alongside `before`. Requests in flight are answered; idle
    * connections and the streams of the dashboard and the gateway end. It also closes if the application ends otherwise.
-   * @default none
+   * In a replica with live actors, WebSockets stay open until their actors end. @default none
    */
   readonly server?: HttpServer;
   /** Exits the process with code 1 if the application fails, so that your platform restarts it. @default false */
@@ -35,7 +37,7 @@ export function stopOnSignals(
   if (typeof exitOnFailure !== "boolean") throw new InvalidOptionError("exitOnFailure", exitOnFailure, "a boolean");
   const closer = server === undefined ? undefined : new ServerCloser(server);
   const prepare = async (): Promise<void> => {
-    const closed = closer?.close();
+    const closed = usesLiveActors(app) ? closer?.closeRequests() : closer?.close();
     try {
       await before();
     } finally {
@@ -56,4 +58,10 @@ export function stopOnSignals(
     stopListening();
     stopTracking?.();
   };
+}
+
+/** Live actors close their sockets during the application's stop, which therefore must not wait for those sockets. */
+function usesLiveActors(app: object): boolean {
+  const core = coreOf("node" in app ? (app as App).node : app);
+  return core !== undefined && liveAnswers.has(core);
 }

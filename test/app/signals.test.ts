@@ -1,8 +1,10 @@
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import { type AddressInfo, connect } from "node:net";
+import type { Duplex } from "node:stream";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { startApp, stopOnSignals } from "../../src/app.js";
+import { createMachine } from "xstate";
+import { liveKind, startApp, stopOnSignals } from "../../src/app.js";
 import { dashboard } from "../../src/dashboard.js";
 import { prometheusMetrics } from "../../src/prometheus.js";
 import { PATIENCE_MS } from "../support/patience.js";
@@ -55,6 +57,25 @@ it("answers a request in flight, and waits for no kept-alive or unused connectio
   expect((await busy.toArray()).join("")).toMatch(/ready: true$/);
   expect(await app.ended).toBe("stopped");
 });
+
+it.each(["before", "after"])(
+  "leaves a WebSocket to its live actor, with its listener added %s the call",
+  async (when) => {
+    await using app = await startApp({ name: "shop", storage: "memory" });
+    const devices = app.live.of(liveKind("device", createMachine({})));
+    const { server, port } = await listening(() => {});
+    const serve = async (socket: Duplex) => socket.end(await (await devices.start("a")).ended);
+    const listen = () => server.on("upgrade", (_, socket) => void serve(socket));
+    if (when === "before") listen();
+    stopOnSignals(app, { signals, server, beforeTimeoutMs: 10 * PATIENCE_MS });
+    if (when === "after") listen();
+    const device = connect(port, "127.0.0.1");
+    device.write("GET / HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
+    await expect.poll(() => devices.get("a")).not.toBeNull();
+    process.emit("SIGUSR2");
+    expect((await device.toArray()).join("")).toBe("stopped");
+  },
+);
 
 it("mounts metrics and the dashboard by path, and ends the dashboard's streams", async () => {
   await using app = await startApp({ name: "shop", storage: "memory" });
