@@ -13,7 +13,9 @@ import { liveActors } from "./live.js";
 
 /** The input of `callLive`. */
 export interface CallLiveInput<Machine extends AnyStateMachine = AnyStateMachine> {
+  /** The id of the live actor. */
   readonly id: string;
+  /** The event to send. */
   readonly event: EventFromLogic<Machine>;
   /** How long to wait before failing with `ACTOR_UNAVAILABLE`, in milliseconds. @default 30_000 */
   readonly timeoutMs?: number;

@@ -26,6 +26,8 @@ import {
 } from "./prepared-call.js";
 import { Retries } from "./retries.js";
 
+const REPEATED_BY_SERVICES = /^ft(?:-|\.actor\.|\.live\.|\.node\.live\.)/;
+
 const NO_OPTIONS: CommandOptions = {};
 
 /** The parts of the node that its user's calls concern. */
@@ -235,7 +237,7 @@ export class Caller implements DispatchPort {
     queueMicrotask(() => {
       const fields = { event: "command.undelivered", path: error.path, name, code: error.code };
       // The services repeat their own calls, and meet refusals at each start and end of their host.
-      if (name.startsWith("ft-") || name.startsWith("ft.actor.")) log.debug(fields, error.message);
+      if (REPEATED_BY_SERVICES.test(name)) log.debug(fields, error.message);
       else log.warn(fields, error.message);
       emitter.emit("command.undelivered", { path: error.path, name, error });
     });
