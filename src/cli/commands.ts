@@ -18,6 +18,10 @@ const APPLICATIONS: Commands = {
     summary: "lists, explains, resumes, deletes and migrates durable actors, and sends them events",
     load: async () => (await import("./terminal/actor.js")).actor,
   },
+  live: {
+    summary: "counts, lists and explains live actors",
+    load: async () => (await import("./terminal/live.js")).live,
+  },
   task: {
     summary: "lists, explains, retries and cancels tasks, and pauses task types",
     load: async () => (await import("./terminal/task.js")).task,

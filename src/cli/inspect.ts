@@ -11,10 +11,18 @@ Payloads come only from nodes with the option revealPayloads.
 ${PAGE_HELP}
   --actors-max N       nodes that are shown, those nearest to the top first. Default: 200
   --actor KIND[/ID]    shows this durable actor, or ten of this kind. May be repeated. Default: ten of each kind
+  --live KIND[/ID]     the same for live actors. With one of these two flags, only the named actors are shown
   --heartbeats         shows beats, reports and acknowledgements, too
   --inspector-url URL  default: https://stately.ai/inspect`;
 
-const OPTIONS = { ...PAGE_OPTIONS, "actors-max": TEXT, actor: TEXTS, heartbeats: FLAG, "inspector-url": TEXT } as const;
+const OPTIONS = {
+  ...PAGE_OPTIONS,
+  "actors-max": TEXT,
+  actor: TEXTS,
+  live: TEXTS,
+  heartbeats: FLAG,
+  "inspector-url": TEXT,
+} as const;
 
 export async function inspect(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 1 });
@@ -23,7 +31,12 @@ export async function inspect(args: readonly string[]): Promise<number> {
   const options = {
     ...page.address,
     ...page.access,
-    ...present({ durableActors: flags.actor, heartbeats: flags.heartbeats, inspectorUrl: flags["inspector-url"] }),
+    ...present({
+      durableActors: flags.actor,
+      liveActors: flags.live,
+      heartbeats: flags.heartbeats,
+      inspectorUrl: flags["inspector-url"],
+    }),
     actorsMax: wholeNumber("actors-max", flags["actors-max"], USAGE) ?? 200,
   };
   return visit({ flags, usage: USAGE, path: words[0] }, (here) =>

@@ -1,4 +1,4 @@
-/** The output that `fractal-tree machine` and `fractal-tree actor` share. */
+/** The output that `fractal-tree machine`, `actor` and `live` share. */
 import type { Read } from "../../operations/observe/model.js";
 import type { Payload } from "../../operations/observe/payloads.js";
 import { timeOf } from "./list-page.js";
@@ -14,11 +14,22 @@ export function payloadLines(name: string, payload: Payload | null): readonly st
   return [`${name}: ${payload.kind === "shown" ? toJson(payload.value) : `${payload.text}…`}`];
 }
 
+/** Explains the machine of a node or of a live actor. */
+export function machineLines(name: string, machine: Omit<Read<"machine">, "chart" | "path">): readonly string[] {
+  const { status, state, problem } = machine;
+  return [
+    `${name} is ${status}${state === "" ? "" : ` in the state ${state}`}`,
+    ...(problem === "" ? [] : [problem]),
+    ...payloadLines("context", machine.context),
+    ...historyLines(machine),
+  ];
+}
+
 export function historyLines({
   handled,
   timers,
   events,
-}: Omit<Read<"actor"> | Read<"machine">, "chart">): readonly string[] {
+}: Pick<Read<"actor"> | Read<"machine">, "handled" | "timers" | "events">): readonly string[] {
   return [
     `handles: ${handled.join(", ") || "no event"}`,
     ...timers.map(({ event, dueAtMs }) => `timer: ${event}, due at ${timeOf({ atMs: dueAtMs })}`),

@@ -4,7 +4,7 @@ import type { Read } from "../../operations/observe/model.js";
 import { readJsonInput } from "../json-input.js";
 import { parseArguments, TEXT } from "../usage.js";
 import { read, timeOf } from "./list-page.js";
-import { historyLines, payloadLines } from "./machine-text.js";
+import { machineLines } from "./machine-text.js";
 import { type Columns, listOutputOf, printAction, printList, verbOf } from "./subcommands.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, visit, type Visit, VISIT_OPTIONS } from "./visit.js";
@@ -51,12 +51,5 @@ export async function machine(args: readonly string[]): Promise<number> {
 
 export async function explainMachine(here: Visit, path: string): Promise<Explanation> {
   const { chart: _, ...found } = await read(here, "machine", { path });
-  const { status, state, problem } = found;
-  const lines = [
-    `${path} is ${status}${state === "" ? "" : ` in the state ${state}`}`,
-    ...(problem === "" ? [] : [problem]),
-    ...payloadLines("context", found.context),
-    ...historyLines(found),
-  ];
-  return { lines, facts: found };
+  return { lines: machineLines(path, found), facts: found };
 }

@@ -43,25 +43,7 @@ export const MACHINE_READINGS = {
   /** Events are listed newest first. Contexts and event data need `revealPayloads` at the node. */
   machine: reading({ path: param.path }, async (source, { path }) => {
     const detail = await readMachine(source, path, BEGINNING);
-    const { current, steps, timers, revealsPayloads } = detail;
-    const chart = detail.chart as MachineChart;
-    const value = current?.value ?? {};
-    return {
-      ...summaryOf(path, detail),
-      chart,
-      active: activeStates(value),
-      handled: current?.status === "active" ? handledEvents(chart, value) : [],
-      revealsPayloads,
-      context: payload(current?.context),
-      timers: timers.map(({ event, dueAtMs }) => ({ event: eventText(chart, event), dueAtMs })),
-      events: steps.toReversed().map((step) => ({
-        atMs: step.atMs,
-        event: eventText(chart, step.type),
-        state: stateText(step.value),
-        error: step.error ?? "",
-        data: payload(step.data),
-      })),
-    };
+    return { path, ...shownMachine(detail) };
   }),
 };
 
@@ -79,6 +61,29 @@ export const MACHINE_ACTIONS = {
     }
   }),
 };
+
+/** What operators see of the machine of a node or of a live actor. `detail` must have its chart. */
+export function shownMachine(detail: MachineDetail) {
+  const { current, steps, timers, revealsPayloads } = detail;
+  const chart = detail.chart as MachineChart;
+  const value = current?.value ?? {};
+  return {
+    ...standingOf(detail),
+    chart,
+    active: activeStates(value),
+    handled: current?.status === "active" ? handledEvents(chart, value) : [],
+    revealsPayloads,
+    context: payload(current?.context),
+    timers: timers.map(({ event, dueAtMs }) => ({ event: eventText(chart, event), dueAtMs })),
+    events: steps.toReversed().map((step) => ({
+      atMs: step.atMs,
+      event: eventText(chart, step.type),
+      state: stateText(step.value),
+      error: step.error ?? "",
+      data: payload(step.data),
+    })),
+  };
+}
 
 /** @throws InvalidOptionError */
 export function eventOf(type: string, data: unknown = {}): { readonly type: string } {
@@ -124,9 +129,12 @@ async function rowOf({ endpoint, within }: Source, path: string): Promise<Machin
   }
 }
 
-function summaryOf(path: string, { id, current }: MachineDetail): MachineRow {
+function summaryOf(path: string, detail: MachineDetail): MachineRow {
+  return { path, ...standingOf(detail) };
+}
+
+function standingOf({ id, current }: MachineDetail): Omit<MachineRow, "path"> {
   return {
-    path,
     machine: id,
     state: stateText(current?.value ?? {}),
     status: current?.status ?? "starting",

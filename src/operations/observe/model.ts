@@ -6,6 +6,7 @@ import { ATTENTION_READINGS } from "./attention.js";
 import { BULK_ACTOR_ACTIONS, BULK_ACTOR_READINGS } from "./bulk-actors.js";
 import { BULK_RUN_ACTIONS } from "./bulk-runs.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
+import { LIVE_READINGS } from "./live-actors.js";
 import { MACHINE_ACTIONS, MACHINE_READINGS } from "./machines.js";
 import { NODE_ACTIONS, NODE_READINGS } from "./nodes.js";
 import type { Given } from "./params.js";
@@ -26,6 +27,7 @@ export const READINGS = {
   ...ACTOR_READINGS,
   ...BULK_ACTOR_READINGS,
   ...ACTOR_HISTORY_READINGS,
+  ...LIVE_READINGS,
   ...EXPLANATION_READINGS,
   ...SEQUENCE_READINGS,
   ...ATTENTION_READINGS,

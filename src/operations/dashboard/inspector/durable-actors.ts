@@ -22,23 +22,24 @@ export interface DurablePlan {
 }
 
 /** A kind, with an id if one actor of it is meant. */
-type Selection = readonly [kind: string, id?: string];
+export type Selection = readonly [kind: string, id?: string];
 
 interface Found extends Pick<ActorView, "id" | "revision" | "version" | "createdAtMs"> {
   readonly kind: string;
 }
 
-const SAMPLE = 10;
+/** How many actors of a kind are shown. */
+export const SAMPLE = 10;
 const READ_EVERY_MS = 1_000;
 const KINDS_EVERY_MS = 5_000;
 
 /** @throws InvalidOptionError, InvalidPathError */
-export function checkSelection(names: readonly string[]): readonly string[] {
-  for (const name of list("durableActors", names)) {
+export function checkSelection(option: string, names: readonly string[]): readonly string[] {
+  for (const name of list(option, names)) {
     if (typeof name !== "string" || name.endsWith("/")) {
-      throw new InvalidOptionError("durableActors", name, 'a list such as ["order", "door/front"]');
+      throw new InvalidOptionError(option, name, 'a list such as ["order", "door/front"]');
     }
-    assertKindName("durableActors", selectionOf(name)[0]);
+    assertKindName(option, selectionOf(name)[0]);
   }
   return [...names];
 }
@@ -168,7 +169,7 @@ export class DurableActors {
   }
 }
 
-function selectionOf(name: string): Selection {
+export function selectionOf(name: string): Selection {
   const slash = name.indexOf("/");
   return slash < 0 ? [name] : [name.slice(0, slash), name.slice(slash + 1)];
 }

@@ -8,10 +8,11 @@ import { runsMachine } from "../../observe/words.js";
 import { Actors, type InspectionEvent } from "./actors.js";
 import { DurableActors, type DurablePlan, isOwnRead } from "./durable-actors.js";
 import { interleave, type Witnessed } from "./interleave.js";
+import { isLiveLookup, LiveActorSample, type LivePlan } from "./live-actors.js";
 import { machineIdOf, NodeMachines } from "./node-machines.js";
 import { UserMachines } from "./user-machines.js";
 
-export interface InspectionPlan extends DurablePlan {
+export interface InspectionPlan extends DurablePlan, LivePlan {
   readonly heartbeats: boolean;
 }
 
@@ -35,6 +36,7 @@ export class Inspection {
   readonly #machines: UserMachines;
   readonly #nodeMachines: NodeMachines;
   readonly #durable: DurableActors;
+  readonly #live: LiveActorSample;
   readonly #closed = new AbortController();
   readonly #cursors = new Map<string, { readonly recording: string; readonly after: number }>();
   #view: TreeView | null = null;
@@ -50,6 +52,7 @@ export class Inspection {
     const source = { endpoint, within: { timeoutMs: ANSWER_MS, signal: this.#closed.signal } };
     this.#nodeMachines = new NodeMachines(source, plan.payloads);
     this.#durable = new DurableActors(source, plan);
+    this.#live = new LiveActorSample(source, plan);
   }
 
   /** All that a browser needs which has had no round. */
@@ -72,7 +75,8 @@ export class Inspection {
       ]);
       const events = [...this.#take(answers), ...machines];
       this.#history = [...this.#history, ...events].slice(-HISTORY_MAX);
-      return { events, status: (this.#status = [statusOf(answers, rows.size), ...this.#durable.notes].join(" · ")) };
+      this.#status = [statusOf(answers, rows.size), ...this.#durable.notes, ...this.#live.notes].join(" · ");
+      return { events, status: this.#status };
     } catch (error) {
       return { events: [], status: (this.#status = `${this.#plan.path} cannot be read: ${textOf(error)}`) };
     }
@@ -110,8 +114,8 @@ export class Inspection {
   async #readMachines(rows: readonly TreeRow[]): Promise<readonly InspectionEvent[]> {
     const machines = this.#machines;
     const paths = rows.filter((row) => runsMachine(row) || machines.has(machineIdOf(row.path))).map(({ path }) => path);
-    const news = await Promise.all([this.#nodeMachines.read(paths), this.#durable.read()]);
-    const shown = new Set([...paths.map(machineIdOf), ...this.#durable.ids]);
+    const news = await Promise.all([this.#nodeMachines.read(paths), this.#durable.read(), this.#live.read()]);
+    const shown = new Set([...paths.map(machineIdOf), ...this.#durable.ids, ...this.#live.ids]);
     return [...news.flat().flatMap((each) => machines.show(each)), ...machines.keepOnly(shown)];
   }
 
@@ -123,7 +127,9 @@ export class Inspection {
     const introduced = answers.filter(({ row }) => !gone.delete(row.path)).flatMap(show);
     const sequences = answers.map(
       ({ row: { path }, sequence }) =>
-        sequence?.events.filter(({ name }) => !isOwnRead(name)).map((event) => ({ path, event })) ?? [],
+        sequence?.events
+          .filter(({ name }) => !isOwnRead(name) && !isLiveLookup(name))
+          .map((event) => ({ path, event })) ?? [],
     );
     const told = this.#tell([...this.#early, ...interleave(sequences)]);
     for (const path of gone) this.#cursors.delete(path);

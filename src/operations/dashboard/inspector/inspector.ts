@@ -25,6 +25,11 @@ export interface InspectorOptions extends ListenOptions, Pick<DashboardOptions, 
    * limits them too. @default every kind that has a host in the subtree
    */
   readonly durableActors?: readonly string[];
+  /**
+   * The live actors to show, in the form of `durableActors`. If only one of the two is given, the other is empty. @default
+   * every kind that has actors in the subtree
+   */
+  readonly liveActors?: readonly string[];
   /** Shows beats, reports and acknowledgements, too. @default false */
   readonly heartbeats?: boolean;
   /** The page that draws it. Its scripts can read all that is shown. @default "https://stately.ai/inspect" */
@@ -53,6 +58,7 @@ export async function serveInspector(endpoint: Endpoint, options: InspectorOptio
     "path",
     "actorsMax",
     "durableActors",
+    "liveActors",
     "heartbeats",
     "inspectorUrl",
   ]);
@@ -79,12 +85,17 @@ export async function serveInspector(endpoint: Endpoint, options: InspectorOptio
 
 function planOf(endpoint: Endpoint, options: InspectorOptions): InspectionPlan {
   const { path = rootOf(endpoint.path), actorsMax = 200, heartbeats = false, payloads = false } = options;
+  const { durableActors = [], liveActors = [] } = options;
+  const hasSelection = options.durableActors !== undefined || options.liveActors !== undefined;
   assertPath("path", path);
   return {
     path,
     payloads,
     actorsMax: positiveInteger("actorsMax", actorsMax),
-    ...(options.durableActors !== undefined && { durableActors: checkSelection(options.durableActors) }),
+    ...(hasSelection && {
+      durableActors: checkSelection("durableActors", durableActors),
+      liveActors: checkSelection("liveActors", liveActors),
+    }),
     heartbeats: flag("heartbeats", heartbeats),
   };
 }

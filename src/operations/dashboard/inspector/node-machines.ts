@@ -1,5 +1,5 @@
 /** Reads the machines of the inspected nodes, each from where the last round ended. */
-import type { StepCursor, StepRecord } from "../../../tree/node/machine/operations.js";
+import type { MachineDetail, StepCursor, StepRecord } from "../../../tree/node/machine/operations.js";
 import { readMachine } from "../../observe/machines.js";
 import { disclose, payload, type PayloadPolicy } from "../../observe/payloads.js";
 import type { Source } from "../../observe/source.js";
@@ -34,19 +34,28 @@ export class NodeMachines {
 
   async #read(path: string): Promise<UserMachineNews | null> {
     const cursor = this.#cursors.get(path) ?? { boot: "", after: 0 };
-    const { boot, chart, current, steps } = await readMachine(this.#source, path, cursor);
+    const detail = await readMachine(this.#source, path, cursor);
+    const { boot, current } = detail;
     if (current === null) return null;
     this.#cursors.set(path, { boot, after: current.number });
-    const told = steps.map((step) => ({
-      atMs: step.atMs,
-      event: { ...(allowedValue(step.data, this.#policy) as object | undefined), type: step.type },
-      snapshot: this.#snapshot(step),
-    }));
-    const news = { id: machineIdOf(path), parent: path, chart, snapshot: this.#snapshot(current), steps: told };
-    return disclose(news, this.#policy);
+    return newsOf({ id: machineIdOf(path), parent: path }, { ...detail, current }, this.#policy);
   }
+}
 
-  #snapshot({ status, value, context, error }: StepRecord): UserSnapshot {
-    return { status, value, context: allowedValue(context, this.#policy) ?? {}, ...(error && { error }) };
-  }
+/** Converts what a node or a live actor has said of its machine. */
+export function newsOf(
+  place: Pick<UserMachineNews, "id" | "parent">,
+  { chart, current, steps }: MachineDetail & { readonly current: StepRecord },
+  policy: PayloadPolicy,
+): UserMachineNews {
+  const told = steps.map((step) => ({
+    atMs: step.atMs,
+    event: { ...(allowedValue(step.data, policy) as object | undefined), type: step.type },
+    snapshot: snapshotOf(step, policy),
+  }));
+  return disclose({ ...place, chart, snapshot: snapshotOf(current, policy), steps: told }, policy);
+}
+
+function snapshotOf({ status, value, context, error }: StepRecord, policy: PayloadPolicy): UserSnapshot {
+  return { status, value, context: allowedValue(context, policy) ?? {}, ...(error && { error }) };
 }

@@ -6,6 +6,7 @@ import { ActorScreen } from "./screens/actor.js";
 import { ActorsScreen } from "./screens/actors.js";
 import { AgreementScreen } from "./screens/agreement.js";
 import { IncidentsScreen } from "./screens/incidents.js";
+import { LiveActorScreen, LiveActorsScreen } from "./screens/live-actors.js";
 import { MachineScreen } from "./screens/machine.js";
 import { MachinesScreen } from "./screens/machines.js";
 import { NodeScreen } from "./screens/node.js";
@@ -53,6 +54,8 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
     under: "machines",
   },
   actor: { view: ActorScreen, under: "actors" },
+  "live-actors": { view: LiveActorsScreen, under: "actors" },
+  "live-actor": { view: LiveActorScreen, under: "actors" },
   history: { view: ActorHistoryScreen, under: "actors" },
 };
 

@@ -108,6 +108,38 @@ export function StateFilter({
   );
 }
 
+/** Filters a list of actors by the state of their machine, and takes it back to its first page. */
+export function StateSelect({ counts }: { counts: ReadonlyMap<string, number> }) {
+  const { state = "" } = route.value.query;
+  return (
+    <select
+      aria-label="Filter by state"
+      value={state}
+      onChange={({ currentTarget }) => setQuery({ state: currentTarget.value, after: "" })}
+    >
+      <option value="">All states</option>
+      {[...new Set([...counts.keys(), state])]
+        .filter(Boolean)
+        .toSorted()
+        .map((path) => (
+          <option key={path} value={path}>
+            {path} ({count(counts.get(path) ?? 0)})
+          </option>
+        ))}
+    </select>
+  );
+}
+
+/** For a list whose pages begin after an id. */
+export function PageLinks({ next }: { next: string | null | undefined }) {
+  return (
+    <>
+      {route.value.query["after"] && <a href={hrefWith({ after: "" })}>First page</a>}
+      {next && <a href={hrefWith({ after: next })}>Next page</a>}
+    </>
+  );
+}
+
 /** Those of the query's `names` that filter a list now, each as a link that removes it. */
 export function ActiveFilters({ names, list }: { names: readonly string[]; list: string }) {
   const { query } = route.value;
@@ -126,7 +158,7 @@ export function ActiveFilters({ names, list }: { names: readonly string[]; list:
 
 /** Opens an item by its id. The key `/` leads here. */
 export function OpenById({ screen, query = {} }: { screen: string; query?: Readonly<Record<string, string>> }) {
-  const label = `Open ${/^[aeiou]/.test(screen) ? "an" : "a"} ${screen} by its id`;
+  const label = `Open ${/^[aeiou]/.test(screen) ? "an" : "a"} ${screen.replace("-", " ")} by its id`;
   const open = ({ key, target }: KeyboardEvent): void => {
     const id = (target as HTMLInputElement).value.trim();
     if (key === "Enter" && id !== "") location.assign(href(screen, id, query));

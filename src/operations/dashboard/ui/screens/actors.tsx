@@ -2,15 +2,14 @@
 import type { Read } from "../../../observe/model.js";
 import { payloadText, waitsOf } from "../../../observe/words.js";
 import { useReading } from "../api.js";
-import { count } from "../format.js";
 import { actorFilter, BulkActors, FilterInputs, MigrateAll } from "../parts/bulk-actors.js";
 import { Badge, Card, Heading, NodeLink, Table, TableCard, Time } from "../parts/layout.js";
-import { hrefWith, OpenById, StateFilter, useSteady } from "../parts/lists.js";
+import { OpenById, PageLinks, StateFilter, StateSelect, useSteady } from "../parts/lists.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
 import { Status } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
 import { ActorLink, age, Chips, Name, Prose } from "../parts/services.js";
-import { href, route, type Route, setQuery } from "../router.js";
+import { href, route, type Route } from "../router.js";
 import { Kinds } from "./machines.js";
 
 type Kind = Read<"actorKind">;
@@ -74,31 +73,15 @@ function hasOlderActors({ counts, hosts }: Kind): boolean {
 
 function Actors({ of, byState }: { of: Kind; byState: ReadonlyMap<string, number> }) {
   const { kind, chart } = of;
-  const { state = "", after } = route.value.query;
+  const { after } = route.value.query;
   const filter = actorFilter();
   const live = useSteady("actors", { kind, ...filter, after, limit: 25 });
-  const next = live.value?.next;
   const tools = (
     <>
-      <select
-        aria-label="Filter by state"
-        value={state}
-        onChange={({ currentTarget }) => setQuery({ state: currentTarget.value, after: "" })}
-      >
-        <option value="">All states</option>
-        {[...new Set([...byState.keys(), state])]
-          .filter(Boolean)
-          .toSorted()
-          .map((path) => (
-            <option key={path} value={path}>
-              {path} ({count(byState.get(path) ?? 0)})
-            </option>
-          ))}
-      </select>
+      <StateSelect counts={byState} />
       <BulkActors kind={kind} filter={filter} />
       {hasOlderActors(of) && <MigrateAll kind={kind} />}
-      {after && <a href={hrefWith({ after: "" })}>First page</a>}
-      {next && <a href={hrefWith({ after: next })}>Next page</a>}
+      <PageLinks next={live.value?.next} />
     </>
   );
   return (

@@ -9,7 +9,11 @@ import { Loaded, PayloadView } from "../parts/reading.js";
 import { Prose, Why } from "../parts/services.js";
 import { href, type Route } from "../router.js";
 
-type Machine = Read<"machine">;
+interface DetailsProps {
+  readonly of: Omit<Read<"machine">, "path">;
+  /** A live actor keeps no data of its events, and has other options than a node. */
+  readonly isLive?: boolean;
+}
 
 export function MachineScreen({ id: path }: Route) {
   const live = useReading("machine", { path });
@@ -28,12 +32,12 @@ export function MachineScreen({ id: path }: Route) {
       >
         {machine && <SendEvent to={{ path: machine.path }} of={machine} />}
       </Heading>
-      <Loaded live={live}>{(value) => <Details of={value} />}</Loaded>
+      <Loaded live={live}>{(value) => <MachineDetails of={value} />}</Loaded>
     </>
   );
 }
 
-function Details({ of }: { of: Machine }) {
+export function MachineDetails({ of, isLive = false }: DetailsProps) {
   return (
     <>
       {of.problem && <Why state="failed">The machine crashed: {of.problem}</Why>}
@@ -41,26 +45,25 @@ function Details({ of }: { of: Machine }) {
       <div class="columns">
         <Card title="Context">
           <div class="padded scrolls" tabIndex={0}>
-            <Context of={of} />
+            <Context of={of} isLive={isLive} />
           </div>
         </Card>
         <Timers of={of.timers} />
       </div>
       <RecentEvents
         of={of.events}
-        more={{ Details: ({ error, data }) => <Prose>{error || payloadText(data)}</Prose> }}
+        more={isLive ? {} : { Details: ({ error, data }) => <Prose>{error || payloadText(data)}</Prose> }}
       />
     </>
   );
 }
 
-function Context({ of: { context, revealsPayloads, status } }: { of: Machine }) {
+function Context({ of: { context, revealsPayloads, status }, isLive }: DetailsProps) {
   if (context !== null || status === "starting") return <PayloadView payload={context} />;
-  return (
-    <span class="muted">
-      {revealsPayloads
-        ? "The context is too large or cannot be sent. Select a part of it with machineOptions.publicContext."
-        : "The node shows its machine's context and event data only with the option revealPayloads."}
-    </span>
-  );
+  const option = isLive ? "the kind's publicContext" : "machineOptions.publicContext";
+  const whyHidden = isLive
+    ? "The replica shows a live actor's context only with the option parts.node.revealPayloads."
+    : "The node shows its machine's context and event data only with the option revealPayloads.";
+  const whyMissing = `The context is too large or cannot be sent. Select a part of it with ${option}.`;
+  return <span class="muted">{revealsPayloads ? whyMissing : whyHidden}</span>;
 }

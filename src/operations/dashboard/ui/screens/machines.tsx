@@ -15,7 +15,7 @@ export function MachinesScreen({ query: { q: prefix } }: Route) {
   const { matching = 0, total = 0, counts = [] } = live.value ?? {};
   return (
     <>
-      <Heading title="Machines" note="Your own XState machines, as nodes and as durable actors">
+      <Heading title="Machines" note="Your own XState machines, as nodes and as actors">
         <Filter label="Node paths that begin with…" resets={["nodes"]} />
       </Heading>
       <Kinds />
@@ -45,6 +45,41 @@ export function MachinesScreen({ query: { q: prefix } }: Route) {
 }
 
 export function Kinds() {
+  return (
+    <>
+      <DurableKinds />
+      <LiveKinds />
+    </>
+  );
+}
+
+/** Shows nothing to an application without live actors, or under a root of a release that has none. */
+function LiveKinds() {
+  const live = useReading("liveKinds", {});
+  const { value = [], failure } = live;
+  const hasFailed = failure?.status !== undefined && failure.code !== "WRONG_STATE";
+  if (value.length === 0 && !hasFailed) return null;
+  return (
+    <Card title="Live actors">
+      <Loaded live={live}>
+        {(kinds) => (
+          <Table
+            rows={kinds}
+            keyOf={({ kind }) => kind}
+            columns={{
+              Kind: ({ kind }) => <Name of={kind} screen="live-actors" />,
+              Actors: ({ total }) => count(total),
+              States: ({ byState }) => <StateChips of={Object.entries(byState)} />,
+              Replicas: ({ byReplica }) => Object.keys(byReplica).length,
+            }}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+function DurableKinds() {
   const live = useReading("actorKinds", {});
   return (
     <Card title="Durable actors">

@@ -1,0 +1,60 @@
+/** `fractal-tree live` */
+import { WrongStateError } from "../../base/errors.js";
+import type { Read } from "../../operations/observe/model.js";
+import { parseArguments, TEXT } from "../usage.js";
+import { read, timeOf } from "./list-page.js";
+import { countText, machineLines } from "./machine-text.js";
+import { type Columns, listOutputOf, printList, printRows, verbOf } from "./subcommands.js";
+import { printLines, toJson } from "./text.js";
+import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
+
+const USAGE = "usage: fractal-tree live kinds | list KIND | explain KIND ID";
+const HELP = `Shows the live actors of all replicas.
+
+  kinds                the kinds that have actors now, with the number in each state
+  list KIND            the actors and their replicas, sorted by id
+  explain KIND ID      the actor's state, timers and recent events. Its context needs revealPayloads at the replica
+
+  --state STATE        with list: only actors in this state, such as charging or charging.fast
+  --limit N            how many to list. Default: 50`;
+const OPTIONS = { ...VISIT_OPTIONS, state: TEXT, limit: TEXT } as const;
+const VERBS = {
+  kinds: { words: [], flags: [] },
+  list: { words: ["KIND"], flags: ["state", "limit"] },
+  explain: { words: ["KIND", "ID"], flags: [] },
+};
+
+const KIND_COLUMNS: Columns<Read<"liveKinds">[number]> = {
+  KIND: ({ kind }) => kind,
+  REPLICAS: ({ byReplica }) => Object.keys(byReplica).length,
+  ACTORS: ({ total }) => total,
+  STATES: ({ byState }) => countText(byState),
+};
+
+const ACTOR_COLUMNS: Columns<Read<"liveActors">["items"][number]> = {
+  ACTOR: ({ id }) => id,
+  STATE: ({ state }) => state,
+  REPLICA: ({ replica }) => replica,
+  STARTED: ({ startedAtMs }) => timeOf({ atMs: startedAtMs }),
+};
+
+export async function live(args: readonly string[]): Promise<number> {
+  const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 3 });
+  if (flags.help === true) return printHelp(USAGE, HELP);
+  const verb = verbOf(VERBS, { flags, words }, USAGE);
+  const [, kind = "", id = ""] = words;
+  const output = listOutputOf(flags, USAGE);
+  return visit({ flags, usage: USAGE }, async (here) => {
+    if (verb === "kinds") return printRows(flags, await read(here, "liveKinds", {}), KIND_COLUMNS);
+    if (verb === "list") {
+      return printList(output, ACTOR_COLUMNS, async ({ limit }, last) => {
+        const { items, next } = await read(here, "liveActors", { kind, state: flags.state, after: last?.id, limit });
+        return { items, hasMore: next !== null };
+      });
+    }
+    const actor = await read(here, "liveActor", { kind, id });
+    if (actor === null) throw new WrongStateError(`no replica runs the live actor ${kind} ${id}`);
+    const { chart: _, ...facts } = actor;
+    printLines(flags.json === true ? [toJson(facts)] : machineLines(`${kind} ${id} on ${actor.replica}`, facts));
+  });
+}
