@@ -1,5 +1,5 @@
 /** Readings for live actors. They need no kind object: counts and charts come from the replicas that run the actors. */
-import { countLive, describeLive, listLive } from "../../actors/live/queries.js";
+import { countLive, describeLive, listLive, type LiveKindCount } from "../../actors/live/queries.js";
 import type { MachineChart } from "../../tree/statechart/describe.js";
 import { stateText } from "./charts.js";
 import { shownMachine } from "./machines.js";
@@ -10,17 +10,18 @@ const KIND = { kind: param.text };
 const CHART_KEPT_MS = 10_000;
 /** The first actor of a list may end before it is asked for its chart. */
 const CHART_CANDIDATES = 3;
+/** A count visits every actor, so it is kept for a millisecond per so many: 20,000 are counted every four seconds. */
+const ACTORS_PER_KEPT_MS = 5;
 
 export const LIVE_READINGS = {
   /** The kinds that have actors now. It fails with `WRONG_STATE` under a root of a release without live actors. */
-  liveKinds: reading({}, ({ endpoint, within }) => countLive(endpoint, {}, within)),
+  liveKinds: reading({}, (source) => countsOf(source, null)),
 
   /** A kind's counts and chart. The chart is null while the kind has no actor. */
   liveKind: reading(KIND, async (source, { kind }) => {
-    const [counts] = await countLive(source.endpoint, { kind }, source.within);
+    const [counts] = await countsOf(source, kind);
     if (counts === undefined) return { kind, total: 0, byState: {}, byReplica: {}, chart: null };
-    const keptMs = (found: MachineChart | null): number => (found === null ? 0 : CHART_KEPT_MS);
-    const chart = await source.memo.get(["live chart", kind], () => chartOf(source, kind), keptMs);
+    const chart = await source.memo.get(["live chart", kind], () => chartOf(source, kind), chartKeptMs);
     return { ...counts, chart };
   }),
 
@@ -41,6 +42,18 @@ export const LIVE_READINGS = {
     return detail && { kind, id, replica: detail.replica, ...shownMachine(detail) };
   }),
 };
+
+function countsOf({ endpoint, within, memo }: Source, kind: string | null): Promise<LiveKindCount[]> {
+  return memo.get(["live counts", kind], () => countLive(endpoint, { kind }, within), countsKeptMs);
+}
+
+function countsKeptMs(kinds: readonly LiveKindCount[]): number {
+  return kinds.reduce((sum, { total }) => sum + total, 0) / ACTORS_PER_KEPT_MS;
+}
+
+function chartKeptMs(chart: MachineChart | null): number {
+  return chart === null ? 0 : CHART_KEPT_MS;
+}
 
 async function chartOf({ endpoint, within }: Source, kind: string): Promise<MachineChart | null> {
   for (const { id } of await listLive(endpoint, { kind, limit: CHART_CANDIDATES }, within)) {

@@ -128,6 +128,7 @@ describe("live actors", () => {
     await show(discreet, { payloads: { hide: ["password"] } });
     await stage.open(route);
     await stage.sees(/K-AB 123[^]*\[hidden\]/, "Context");
+    expect(await stage.page.content()).not.toContain("hunter2");
     await stage.look("live-actor", "light");
     await stage.open("live-actor/cp-10?kind=charger");
     await stage.sees("only with the option parts.node.revealPayloads", "Context");
@@ -141,6 +142,7 @@ describe("live actors", () => {
     await stage.sees("(start)", "Recent events");
     await here.stop();
     await stage.sees("No replica runs this live actor");
+    expect(await stage.page.locator(".machine-chart").count()).toBe(0);
     await stage.open("live-actors/unknown");
     await stage.sees("No replica runs a live actor of this kind");
   });
@@ -173,7 +175,8 @@ describe("live actors", () => {
     await here.send({ type: "plug" });
     await gets({ sessionId, event: { type: "plug" }, snapshot: like({ value: { charging: "fast" } }) });
     await here.stop();
-    await gets({ sessionId, snapshot: like({ status: "stopped" }) });
+    const { status } = await gets({ sessionId, snapshot: like({ status: "stopped" }) });
+    expect(status).toContain("Live actors shown: 0");
   });
 
   test("under a root of the previous release, only those who ask for live actors hear that it has none", async () => {
