@@ -1,6 +1,9 @@
 /** Metrics as Prometheus' text, and as OpenTelemetry's own SDK collects them. */
 import { MeterProvider, MetricReader } from "@opentelemetry/sdk-metrics";
 import { expect, test } from "vitest";
+import { createMachine } from "xstate";
+import { liveKind } from "../../../src/actors/live/live-kind.js";
+import { liveActors } from "../../../src/actors/live/live.js";
 import { createNode, type Node, pool, type Telemetry } from "../../../src/index.js";
 import { openTelemetryMetrics } from "../../../src/opentelemetry.js";
 import { prometheusMetrics } from "../../../src/prometheus.js";
@@ -29,6 +32,8 @@ async function busyTree(telemetry: Telemetry) {
   await world.settle(schedules(shop).runNow("report"));
   await callWithExpiredTicket(tree, telemetry);
   await openDoors(tree);
+  const lamp = liveKind("lamp", createMachine({ initial: "on", states: { on: {} } }));
+  await world.settle(liveActors(a).of(lamp).start("hall"));
   let child: Node | undefined;
   await world.settle(
     a.startChild({
