@@ -63,6 +63,12 @@ export class LiveRun {
     const size = this.#seed <= 100 || this.#seed % 25 === 0 ? FULL : SMALL;
     const forMs = size.length * history.setup.failoverMs;
     const sometime = (act: () => void): void => void world.clock.setTimeout(act, dice.random() * forMs);
+    const strike = (): void => {
+      if (this.#seed % 2 === 0) return faults.inject();
+      // Random calls are rarely on their way when a fault begins.
+      workload.callAll("send");
+      world.clock.setTimeout(() => faults.inject(), 5 + 20 * dice.random());
+    };
     history.note(JSON.stringify(history.setup));
     fleet.onServing = (member) => {
       workload.watch(member).catch((error: unknown) => history.breaks("found", `a watch failed: ${String(error)}`));
@@ -71,12 +77,12 @@ export class LiveRun {
     await this.#until("the replicas serve", () => fleet.serving.length === 3);
     if (history.setup.hasDurable) await this.#settle("the desk exists", this.#anyActors().create(DESK));
     for (let left = size.acts; left > 0; left--) sometime(() => workload.act());
-    for (let left = dice.pick(size.faults); left > 0; left--) sometime(() => faults.inject());
+    for (let left = dice.pick(size.faults); left > 0; left--) sometime(strike);
     if (dice.chance(0.3)) sometime(() => faults.jumpClock());
     await world.run(forMs);
     await this.#until("the faults are over", () => history.faults.every(({ toMs }) => toMs < Infinity));
     await world.run(Math.max(1_000, new Conditions(history).settledMs - history.now()));
-    workload.survey();
+    workload.callAll("get");
     await world.run(3_100);
     if (history.setup.hasDurable) await this.#readNotes();
     new Rules(history).check();

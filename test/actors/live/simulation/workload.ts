@@ -26,10 +26,10 @@ export class Workload {
     else this.#anywhere(0, (member) => this.#perform(act, member, id));
   }
 
-  /** Every replica reads every id. */
-  survey(): void {
+  /** Every replica calls every id. */
+  callAll(verb: "get" | "send"): void {
     for (const member of this.#fleet.serving) {
-      for (const id of this.#stage.history.setup.ids) this.#in(member, 0, () => this.#perform("get", member, id));
+      for (const id of this.#stage.history.setup.ids) this.#in(member, 0, () => this.#perform(verb, member, id));
     }
   }
 
