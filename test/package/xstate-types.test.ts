@@ -8,8 +8,9 @@ import { ROOT, runAsUser, temporaryFolder } from "./user-shell.js";
 const ENTRY_POINTS = Object.values(manifest.exports).flatMap((entry) => (typeof entry === "string" ? [] : entry.types));
 
 const PROGRAM = `
-import { createActor, createMachine } from "xstate";
+import { createActor, createMachine, setup } from "xstate";
 import { actorKind, type ActorEvent } from ${JSON.stringify(join(ROOT, "dist/src/actors.js"))};
+import { type App, callLive, liveKind } from ${JSON.stringify(join(ROOT, "dist/src/app.js"))};
 import { coordinationMachine } from ${JSON.stringify(join(ROOT, "dist/machines/index.js"))};
 
 const order = actorKind("order", createMachine({ types: {} as { events: { type: "pay" } } }));
@@ -18,6 +19,23 @@ export const pay: ActorEvent<typeof order.machine> = { type: "pay" };
 export const unknown: ActorEvent<typeof order.machine> = { type: "unknown" };
 // @ts-expect-error
 createActor(coordinationMachine, { input: {} as never }).send({ type: "unknown" });
+
+const types = {} as { input: { port: number }; context: { port: number }; events: { type: "plug" } };
+const machine = setup({ types }).createMachine({ context: ({ input }) => input, initial: "idle", states: { idle: {} } });
+const charger = liveKind("charger", machine, { publicContext: ({ port }) => port });
+const chargers = ({} as App).live.of(charger);
+await chargers.start("a", { port: 1 });
+export const view: { value: "idle"; context: number } = await chargers.send("a", { type: "plug" });
+// @ts-expect-error
+await chargers.start("a");
+// @ts-expect-error
+await chargers.send("a", { type: "unknown" });
+// @ts-expect-error
+await chargers.list({ state: "unknown" });
+setup({ actors: { call: callLive(charger) } }).createMachine({
+  // @ts-expect-error
+  invoke: { src: "call", input: { id: "a", event: { type: "unknown" } } },
+});
 `;
 
 test.for(["xstate-oldest", "xstate"])("the declarations compile with %s", async (name) => {

@@ -16,7 +16,7 @@ import { liveError } from "./messages.js";
 
 const ATTEMPT_MS = 2_000;
 /** How often the root is asked about a replica that owes an answer. */
-const RECHECK_MS = 500;
+const RECHECK_MS = 200;
 const PAUSE_MAX_MS = 250;
 /** A replica takes that many with its default `concurrency`, beside its other work. */
 const IN_FLIGHT_MAX = 256;
@@ -66,7 +66,7 @@ export class LiveClient {
     const options = { timeoutMs: ATTEMPT_MS + holdMs };
     try {
       const answer = inBackground(this.core, () => this.runtime.caller.call<Answer>(path, name, input, options));
-      return await (holdMs > 0 ? answer : this.#whileListed(path, answer));
+      return await this.#whileListed(path, answer, holdMs);
     } catch (error) {
       if (codeOf(error) !== "OVERLOADED") this.locator.doubt(path);
       throw error;
@@ -74,7 +74,7 @@ export class LiveClient {
   }
 
   /** A call to a dead replica would wait out its time, although the root may already know that the actors are gone. */
-  #whileListed<Answer>(path: string, answer: Promise<Answer>): Promise<Answer> {
+  #whileListed<Answer>(path: string, answer: Promise<Answer>, holdMs: number): Promise<Answer> {
     const { clock } = this.core.options;
     return new Promise((resolve, reject) => {
       let isSettled = false;
@@ -83,7 +83,7 @@ export class LiveClient {
         if (!hosts.includes(path)) reject(new UnlistedError());
         else if (!isSettled) timer = clock.setTimeout(() => void recheck(), RECHECK_MS);
       };
-      let timer = clock.setTimeout(() => void recheck(), RECHECK_MS);
+      let timer = clock.setTimeout(() => void recheck(), holdMs + RECHECK_MS);
       void answer.then(resolve, reject).finally(() => {
         isSettled = true;
         clock.clearTimeout(timer);

@@ -114,6 +114,12 @@ export class LiveActor implements PlainActorOptions {
     return (this.#ended ??= new Promise((resolve) => (end === null ? (this.#resolveEnded = resolve) : resolve(end))));
   }
 
+  /** Whether `send` would apply an event without a wait. A schema may be asynchronous. */
+  get answersAtOnce(): boolean {
+    const isIdle = !this.#isBusy && this.#running !== null && this.#waiting === null;
+    return isIdle && this.definition.settings.events === undefined;
+  }
+
   get timers(): readonly PendingTimer[] {
     return this.#running?.timers ?? [];
   }

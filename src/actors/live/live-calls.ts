@@ -7,7 +7,7 @@
  */
 import { propertyOf, textOf } from "../../base/mishaps.js";
 import type { LiveRoute } from "../../tree/node/directory/live-protocol.js";
-import { answerItems } from "./answer-send.js";
+import { answerItem, answerItems } from "./answer-send.js";
 import type { LiveCallOptions } from "./api.js";
 import { type LiveClient, mayPass } from "./client.js";
 import { roomBytesOf } from "./encoded-views.js";
@@ -78,6 +78,12 @@ export class LiveCalls {
     const timedOut = (reason: string): Error => liveError(call, "ACTOR_UNAVAILABLE", reason, outcomeOf(pending));
     using deadline = this.#client.deadline(options, timedOut, () => queue.why);
     if (deadline.isOver) deadline.signal.throwIfAborted();
+    const actor = this.#queues.has(key) ? undefined : this.#actors.get(call);
+    if (actor?.answersAtOnce === true) {
+      // Queued, it could be overtaken by a later event through the actor's handle.
+      const { core } = this.#client;
+      return answerItem(actor, core.boot, { number: ++this.#numbers, event, idempotencyKey }, roomBytesOf(core));
+    }
     const answer = new Promise<Result | null>((resolve, reject) => {
       pending = { number: ++this.#numbers, event, idempotencyKey, sentTo: null, resolve, reject };
       queue.calls.add(pending);

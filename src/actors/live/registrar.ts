@@ -43,6 +43,7 @@ export class Registrar {
   #registration: string | null = null;
   /** The keys that were here when the registration began, and that the root has yet to get. */
   #unreported = new Set<string>();
+  #rollCall: number | null = null;
   #reports = 0;
   #isDue = false;
   #isRunning = false;
@@ -84,7 +85,8 @@ export class Registrar {
     };
   }
 
-  notify({ registration, replaced, started }: LiveNotice): void {
+  notify({ registration, rollCall, replaced, started }: LiveNotice): void {
+    this.#rollCall = rollCall;
     for (const [key, serial] of replaced) {
       const actor = this.#actors.get(addressOf(key));
       if (actor?.serial === serial) actor.stop("replaced");
@@ -106,7 +108,7 @@ export class Registrar {
     this.close();
     if (registration === null || !core.options.transport.connected) return;
     const nothing = { claims: [], ended: [], awaited: [], unawaited: [] };
-    const report: LiveReport = { ...this.#header(), status: "leaving", ...nothing };
+    const report: LiveReport = { ...this.#header(), status: "leaving", rollCall: this.#rollCall, ...nothing };
     await atMost(
       core.options.clock,
       LEAVE_WAIT_MS,
@@ -176,6 +178,7 @@ export class Registrar {
     const report: LiveReport = {
       ...this.#header(),
       status: this.#unreported.size > firsts.length ? "partial" : "complete",
+      rollCall: this.#changed.size === 0 ? this.#rollCall : null,
       claims: actors.map((actor) => this.#claimOf(actor, sentAtMs)),
       ended: keys.filter((key) => this.#actors.get(addressOf(key)) === undefined),
       awaited: awaitedKeys.filter((key) => this.#awaited.has(key)),

@@ -1,5 +1,6 @@
 /** What a node does when its transport is cut off from the server, or is back. */
 import type { Subscription } from "../transport/transport.js";
+import { noteReconnection } from "./directory/live-directory.js";
 import { witnessRootConnection } from "./operating/witness.js";
 import type { NodeParts } from "./node-parts.js";
 
@@ -17,6 +18,7 @@ export function followTransport(node: NodeParts): Subscription {
 function connectionChanged(node: NodeParts, connected: boolean): void {
   const { core } = node;
   core.disconnectedAtMs = connected ? null : (core.disconnectedAtMs ?? core.now());
+  if (connected) noteReconnection(core);
   tell(node, connected);
   if (!connected) core.probeTransport();
   core.troubled();

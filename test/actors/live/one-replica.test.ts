@@ -38,6 +38,20 @@ describe("a live actor", () => {
     await expect(first.send({ type: "start" })).rejects.toMatchObject({ code: "ACTOR_NOT_FOUND" });
   });
 
+  it("gets events by id and by handle in the order of their calls", async () => {
+    await using app = await testApp(OPTIONS);
+    const chargers = app.live.of(charger);
+    const here = await chargers.start("a");
+    const byId = [1, 2].map((item) => chargers.send("a", { type: "add", item }));
+    const sent = Promise.all([
+      ...byId,
+      here.send({ type: "add", item: 3 }),
+      chargers.send("a", { type: "add", item: 4 }),
+    ]);
+    await here.stop();
+    expect((await sent).at(-1)?.context.seen).toEqual([1, 2, 3, 4]);
+  });
+
   it("shows a watcher each change, its absence and its next start", async () => {
     await using app = await testApp(OPTIONS);
     const chargers = app.live.of(charger);

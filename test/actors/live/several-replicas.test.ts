@@ -96,13 +96,43 @@ describe("calls from another replica", () => {
     await world.run(100);
     world.kill("a");
     const sent = b.send("x", { type: "start" }).catch((error: unknown) => error);
-    await world.run(10_500);
+    await world.run(10_000);
     expect(states).toEqual(["idle", "charging", null]);
     expect(await cluster.settle(sent, 1)).toMatchObject({ code: "ACTOR_NOT_FOUND", outcome: "unknown" });
     await expect(cluster.settle(c.send("x", { type: "start" }), 100)).rejects.toMatchObject({ outcome: "notStarted" });
     await cluster.settle(b.start("x"));
     await world.run(100);
     expect(states.at(-1)).toBe("idle");
+  });
+
+  it.each([0, 700, 1_400])("say that it is gone within the detector's time after a kill at %i ms", async (atMs) => {
+    const { cluster, world, a, b, c } = await startThree();
+    await cluster.settle(a.start("x"));
+    const states = statesOf(c.watch("x"));
+    await world.run(100 + atMs);
+    await cluster.settle(a.count());
+    world.kill("a");
+    await world.run(9_400);
+    expect(await cluster.settle(b.get("x"), 300)).toBeNull();
+    expect(states).toEqual(["idle", null]);
+  });
+
+  it("wait after an outage for the actors that were started during it", async () => {
+    const { cluster, world, a, b, c } = await startThree();
+    await cluster.settle(a.start("before"));
+    for (const name of ["shop", "a", "b", "c"]) world.host(name).disconnect();
+    await cluster.settle(Promise.all([a.start("x"), b.start("y")]));
+    const answers = Promise.all([c.get("x"), c.get("y"), c.count(), c.get("none")]);
+    for (const name of ["shop", "c", "a", "b"]) {
+      world.host(name).reconnect();
+      await world.run(700);
+    }
+    expect(await cluster.settle(answers, 1_000)).toMatchObject([
+      { value: "idle" },
+      { value: "idle" },
+      { total: 3 },
+      null,
+    ]);
   });
 
   it("say at once that the actor is gone after a stop", async () => {

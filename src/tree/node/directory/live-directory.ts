@@ -6,11 +6,14 @@
  * LD2. The loser's replica is told until it answers, and the winner's receipt waits a while for that.
  * LD3. Only the replica that holds an entry can remove it.
  * LD4. The list is complete when each expected replica has reported all, has no live actors, or has stayed silent.
+ * LD5. Actors start during an outage too. So after one, the list is incomplete until each replica has reported afresh.
  */
 import { compareEpochs } from "../../../../machines/node/epoch.js";
 import { decodeEndNotice } from "../../protocol/end-notice.js";
 import { endSubject } from "../../protocol/subjects.js";
 import type { Caller } from "../caller/caller.js";
+import type { ChildLink } from "../children/child-link.js";
+import type { Children } from "../children/children.js";
 import type { NodeCore } from "../core/core.js";
 import { InvalidInput, type PreparedHandler } from "../handlers/executor.js";
 import {
@@ -29,7 +32,7 @@ import {
 } from "./live-protocol.js";
 import { ListedReplica, type ListedReplicaPort } from "./live-replica.js";
 
-type Root = Pick<ListedReplicaPort, "core" | "caller">;
+type Root = Pick<ListedReplicaPort, "core" | "caller"> & { readonly children: Children };
 
 interface Entry {
   readonly replica: ListedReplica;
@@ -43,9 +46,17 @@ interface Entry {
 /** The share of the detector's `deadMs` that replicas have to reach a new root. An election takes the rest. */
 const REBUILD_SHARE = 0.4;
 const REBUILD_MIN_MS = 1_000;
+/** The share of `deadMs` after which a silent replica's actors are gone. Callers need the rest to learn of it. */
+const SILENCE_SHARE = 0.9;
 
 const directories = new WeakMap<NodeCore, LiveDirectory>();
 const expectations = new WeakMap<NodeCore, { readonly paths: readonly string[]; readonly sinceMs: number }>();
+const reconnections = new WeakMap<NodeCore, number>();
+
+/** Tells a node that its transport is connected again. Only a root takes note (LD5). */
+export function noteReconnection(core: NodeCore): void {
+  if (core.parentPath === null) reconnections.set(core, core.now());
+}
 
 /**
  * Tells a root at its start which replicas may have live actors. Without this, it waits for all of the time that replicas
@@ -74,17 +85,24 @@ export function answerLive(root: Root, name: string, input: unknown, caller: str
 class LiveDirectory implements ListedReplicaPort {
   readonly core: NodeCore;
   readonly caller: Caller;
+  rollCall: number | null = null;
+  readonly #children: Children;
+  /** The replicas that have yet to answer the roll call, by path. */
+  readonly #called = new Map<string, ListedReplica>();
   readonly #replicas = new Map<string, ListedReplica>();
   readonly #entries = new Map<string, Entry>();
   #incompleteUntilMs: number;
   #registrations = 0;
 
-  constructor({ core, caller }: Root) {
+  constructor({ core, caller, children }: Root) {
+    this.#children = children;
     this.core = core;
     this.caller = caller;
     this.#incompleteUntilMs = core.now() + rebuildMsOf(core);
     this.expect();
-    core.emitter.on("node.ended", () => this.#replicas.forEach((replica) => replica.close()));
+    core.emitter.on("node.ended", () =>
+      [...this.#replicas.values(), ...this.#called.values()].forEach((replica) => replica.close()),
+    );
   }
 
   /** Asks each expected replica to report, for what is left of its time. */
@@ -102,14 +120,17 @@ class LiveDirectory implements ListedReplicaPort {
   }
 
   find({ keys, doubted }: LiveQuestion): LiveListing {
+    this.#dropSilent();
+    this.#callRoll();
     for (const path of doubted) this.#replicas.get(path)?.check();
     const replicas = [...this.#replicas.values()];
     const hosts = replicas.filter((replica) => replica.entries > 0);
+    const isRebuilt = this.core.now() >= this.#incompleteUntilMs && replicas.every(({ isComplete }) => isComplete); // LD4
     return {
       routes: keys.map((key) => routeTo(this.#entries.get(key))),
       hosts: hosts.map(({ path }) => path),
       unconfirmed: hosts.filter(({ isUnconfirmed }) => isUnconfirmed).map(({ path }) => path),
-      isComplete: this.core.now() >= this.#incompleteUntilMs && replicas.every(({ isComplete }) => isComplete), // LD4
+      isComplete: isRebuilt && this.core.options.transport.connected && this.#called.size === 0, // LD5
     };
   }
 
@@ -125,6 +146,7 @@ class LiveDirectory implements ListedReplicaPort {
       if (this.#entries.has(key)) replica.tellStarted(key);
       else replica.awaited.add(key);
     }
+    if (report.rollCall === this.rollCall) this.#endCall(path);
     const losers = new Set<ListedReplica>();
     const repeat: string[] = [];
     for (const claim of report.claims) {
@@ -138,10 +160,46 @@ class LiveDirectory implements ListedReplicaPort {
 
   /** A replica that lives after all reports again when it gets this notice, or a new session. */
   lost(replica: ListedReplica): void {
+    if (this.#called.get(replica.path) === replica) return this.#endCall(replica.path);
     this.#remove(replica);
     if (replica.identity === null || this.core.isOver) return;
-    const notice: LiveNotice = { registration: null, replaced: [], started: [] };
+    const notice: LiveNotice = { registration: null, replaced: [], started: [], rollCall: this.rollCall };
     this.caller.call(replica.path, NOTIFY_LIVE, notice, { timeoutMs: REBUILD_MIN_MS }).catch(() => {});
+  }
+
+  #links(): ChildLink[] {
+    return [...this.#children.all()].flatMap((link) => link.pool?.memberLinks ?? (link.isOpen ? [link] : []));
+  }
+
+  #dropSilent(): void {
+    const { transport, failureDetector } = this.core.options;
+    if (!transport.connected) return;
+    const sinceMs = this.core.now() - failureDetector.deadMs * SILENCE_SHARE;
+    for (const { path, state, heardAtMs } of this.#links()) {
+      const replica = state === "suspect" && heardAtMs <= sinceMs ? this.#replicas.get(path) : undefined;
+      if (replica !== undefined) this.lost(replica);
+    }
+  }
+
+  /** Asks all replicas to report after an outage, and waits for them as long as a new root does (LD5). */
+  #callRoll(): void {
+    const reconnectedAtMs = reconnections.get(this.core);
+    if (reconnectedAtMs === undefined) return;
+    const leftMs = reconnectedAtMs + rebuildMsOf(this.core) - this.core.now();
+    if (leftMs > 0 && this.rollCall === reconnectedAtMs) return;
+    for (const path of this.#called.keys()) this.#endCall(path);
+    if (leftMs <= 0) return;
+    this.rollCall = reconnectedAtMs;
+    for (const { path } of this.#links()) {
+      const replica = new ListedReplica(this, path, null, leftMs);
+      this.#called.set(path, replica);
+      replica.check();
+    }
+  }
+
+  #endCall(path: string): void {
+    this.#called.get(path)?.close();
+    this.#called.delete(path);
   }
 
   /** Returns null for a report that is late, or that continues a registration which this root does not have. */

@@ -40,6 +40,8 @@ export interface LiveReport {
   readonly registration: string | null;
   /** `partial` until the replica has reported all that it had when it began anew. */
   readonly status: "partial" | "complete" | "leaving";
+  /** From the latest notice, if this report has all changes that were left. Otherwise null. */
+  readonly rollCall: number | null;
   readonly claims: readonly LiveClaim[];
   readonly ended: readonly string[];
   /** Keys whose next start the replica waits for, and those that it no longer waits for. */
@@ -80,6 +82,8 @@ export interface LiveListing {
 export interface LiveNotice {
   /** If it is not the replica's own, the replica reports. */
   readonly registration: string | null;
+  /** The replica repeats it in its reports, which tells the root that they are newer than this notice. */
+  readonly rollCall: number | null;
   readonly replaced: readonly (readonly [key: string, serial: number])[];
   /** Awaited keys that have an actor now. */
   readonly started: readonly string[];

@@ -11,6 +11,8 @@ import { type LiveNotice, NOTIFY_LIVE, REPLACE_WAIT_MS, takeFitting } from "./li
 export interface ListedReplicaPort {
   readonly core: NodeCore;
   readonly caller: Caller;
+  /** Names the root's latest request for fresh reports. */
+  readonly rollCall: number | null;
   /** The replica has no live actors any more, or has not answered in time. */
   lost(replica: ListedReplica): void;
 }
@@ -90,6 +92,7 @@ export class ListedReplica {
       const roomBytes = this.#port.core.maxBodyBytes() / 4;
       const isAnswered = await this.#deliver({
         registration: this.identity?.registration ?? null,
+        rollCall: this.#port.rollCall,
         replaced: takeFitting(this.#replaced, ([key]) => key, roomBytes),
         started: takeFitting(this.#started, (key) => key, roomBytes),
       });

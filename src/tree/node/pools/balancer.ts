@@ -94,6 +94,10 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
     return this.#waiting;
   }
 
+  get memberLinks(): PoolEntrance["memberLinks"] {
+    return this.members?.links ?? [];
+  }
+
   get readyCount(): number {
     return this.members?.ready.length ?? 0;
   }

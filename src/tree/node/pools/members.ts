@@ -44,6 +44,11 @@ export class Members {
     this.#options = options;
   }
 
+  /** Those with an open session. */
+  get links(): readonly ChildLink[] {
+    return Array.from(this.#port.children.all()).filter(({ isOpen }) => isOpen);
+  }
+
   get ready(): readonly Member[] {
     if (this.#ready !== null) return this.#ready;
     this.#ready = this.#all().filter(({ isReady }) => isReady); // PM1
@@ -119,8 +124,7 @@ export class Members {
   }
 
   #all(): readonly Member[] {
-    const links = Array.from(this.#port.children.all()).filter(({ isOpen }) => isOpen);
-    return links.map((link) => this.#memberAt(link));
+    return this.links.map((link) => this.#memberAt(link));
   }
 
   #memberAt(link: ChildLink): Member {
