@@ -31,8 +31,8 @@ export const LIVE_MUTATIONS: readonly Mutation[] = [
     "asks-root",
     "a call to an actor of the same replica asks the root first",
     "actors/live/live-calls.ts",
-    "const actor = this.#actors.get(queue);",
-    "await locator.find(queue.key);\nconst actor = this.#actors.get(queue);",
+    "if (actor?.answersAtOnce === true) {",
+    "if (actor?.answersAtOnce === true) {\nawait deadline.race(this.#client.locator.find(key).catch(() => null));",
   ),
   known(
     "gone",
