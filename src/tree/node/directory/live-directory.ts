@@ -12,8 +12,8 @@ import { compareEpochs } from "../../../../machines/node/epoch.js";
 import { decodeEndNotice } from "../../protocol/end-notice.js";
 import { endSubject } from "../../protocol/subjects.js";
 import type { Caller } from "../caller/caller.js";
-import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
+import type { OpenLink } from "../children/pool-entrance.js";
 import type { NodeCore } from "../core/core.js";
 import { InvalidInput, type PreparedHandler } from "../handlers/executor.js";
 import {
@@ -167,7 +167,7 @@ class LiveDirectory implements ListedReplicaPort {
     this.caller.call(replica.path, NOTIFY_LIVE, notice, { timeoutMs: REBUILD_MIN_MS }).catch(() => {});
   }
 
-  #links(): ChildLink[] {
+  #links(): OpenLink[] {
     return [...this.#children.all()].flatMap((link) => link.pool?.memberLinks ?? (link.isOpen ? [link] : []));
   }
 
