@@ -10,7 +10,7 @@ const read = (file: string): string => readFileSync(new URL(`../../${file}`, imp
 
 /** The cells of a row of the comparison: for a task, a run and an actor. */
 function row(subject: string): string[] {
-  const lines = read("docs/guides/choosing-a-tool.md").split("\n");
+  const lines = read("docs/reference/tasks.md").split("\n");
   const line = lines.find((each) => each.startsWith(`| ${subject}  `) || each.startsWith(`| ${subject} |`)) ?? "";
   return line
     .split("|")

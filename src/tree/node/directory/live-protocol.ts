@@ -98,7 +98,7 @@ export interface LiveAnswers {
 export const liveAnswers = new WeakMap<NodeCore, LiveAnswers>();
 
 /** How many bytes a key takes at most in a message, with the fields that accompany it. */
-export function keyBytes(key: string): number {
+function keyBytes(key: string): number {
   return Buffer.byteLength(key) + 160;
 }
 
