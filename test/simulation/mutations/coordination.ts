@@ -54,7 +54,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/tree/calls/call-table.ts",
-        find: 'this.#settle(entry, executorLost(`${why} after the call may have begun`, entry.crashes));',
+        find: "this.#settle(entry, executorLost(`${why} after the call may have begun`, entry.crashes));",
         replace: 'this.#settle(entry, refused("UNAVAILABLE", why));',
       },
     ],
