@@ -47,7 +47,7 @@ const IDLE_MAX_MS = 5_000;
 const PAUSE_MS = 5;
 const PAUSE_PER_LANE_MS = 0.02;
 const ROWS_MAX = 500;
-/** How many batches of the inbox a request has read in their order first. */
+/** How many batches of the inbox are read in their order before a row that a request names. */
 const INBOX_BATCHES_MAX = 20;
 
 const NO_ROWS: LoadedRows = { byId: new Map(), byKey: new Map(), pages: new Map(), heads: [], list: [] };
@@ -128,7 +128,8 @@ export class Feeder {
   }
 
   async #meet(need: Need): Promise<void> {
-    if (need.first.followsInbox) await this.#followInbox();
+    if (need.first.needsInbox) await this.#followInbox("any");
+    else if (need.first.followsInbox) await this.#followInbox("serial");
     await this.#needs.add(need);
   }
 
@@ -142,9 +143,9 @@ export class Feeder {
     return this.#requests.run(() => this.#serial.run(work)); // BKF3
   }
 
-  /** Reads the inbox as far as it has tasks of sequences now. Each batch takes its own turn, and holds up no request. */
-  async #followInbox(): Promise<void> {
-    const last = await this.#port.table.lastInInbox("serial");
+  /** Reads the inbox as far as it has such rows now. Each batch takes its own turn, and holds up no request. */
+  async #followInbox(rows: "any" | "serial"): Promise<void> {
+    const last = await this.#port.table.lastInInbox(rows);
     if (last === null) return;
     for (let isRead = false; !isRead;) {
       this.#closed.signal.throwIfAborted();
@@ -154,7 +155,7 @@ export class Feeder {
 
   /** A page with a large offset takes long, and holds up no admission. */
   async #loadList(first: Lookup, lookUp: () => Lookup | null): Promise<LoadedRows> {
-    await this.#needs.add({ first, lookUp, use: () => {} });
+    await this.#meet({ first, lookUp, use: () => {} });
     const read = lookUp()?.list ?? null;
     return { ...NO_ROWS, list: read === null ? [] : await this.#port.table.readPage(read) };
   }
@@ -168,9 +169,6 @@ export class Feeder {
     const { table } = this.#port;
     this.#closed.signal.throwIfAborted();
     let batches = INBOX_BATCHES_MAX;
-    const needsInbox = needs.some(({ first }) => first.needsInbox);
-    const last = needsInbox ? await table.lastInInbox("any") : null;
-    if (last !== null) while (batches > 0 && !reaches(await this.#ingest(), last)) batches -= 1;
     for (;;) {
       await this.#writer.flush();
       const lookup = mergedLookup(needs);

@@ -79,3 +79,19 @@ it.each([
   await clock.runUntil(() => isOver, { withinMs: 60_000 });
   expect(answeredEarly.toSorted()).toEqual(expected);
 });
+
+it("counts all tasks of a committed import, however many batches it takes", async () => {
+  const clock = new SimulatedClock();
+  const random = seededRandom(1);
+  const table = new SimulatedTable(clock, random);
+  table.isCalm = true;
+  const readInbox = table.readInbox.bind(table);
+  vi.spyOn(table, "readInbox").mockImplementation(() => readInbox(2));
+  const roots = new Roots({ clock, random, table, told: () => {}, breaks: (what) => expect.fail(what) });
+  const task = ["mail", null, null, NO_CREATOR, NOT_CREATED, null] as const;
+  table.inbox = Array.from({ length: 200 }, (_each, n) => ({ lane: 0, number: n + 1, id: `t${n}`, task }));
+  let answer: unknown;
+  void roots.begin().then(async () => (answer = await roots.send({ type: "task.stats" })));
+  await clock.runUntil(() => answer !== undefined, { withinMs: 60_000 });
+  expect(answer).toMatchObject({ answer: { stats: { tasks: { waiting: 200 } } } });
+});
