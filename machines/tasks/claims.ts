@@ -5,7 +5,7 @@ import { type Demand, findIdle, roomOf, setLoad } from "./crew.js";
 import { firstTokenOf } from "./interruptions.js";
 import { dequeue, enqueue, findQueue, nextFairTask, nextTask, openQueue, queueFor } from "./queues.js";
 import { awaitStart } from "./rate-limits.js";
-import { type Assignment, INLINE_BYTES_MAX } from "./requests.js";
+import { ASSIGNED_BYTES_MAX, type Assignment } from "./requests.js";
 import { isRate, limitsOf, type Load, type Stand, type Task, toLoadRow } from "./rows.js";
 import { endTurn, hasFairLines } from "./turns.js";
 
@@ -80,8 +80,9 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
   board.notes.took(waitedMs);
   board.counters.claimed(waitedMs, task.worker !== null);
   const bytes = weigh(input);
-  const isLarge = bytes > INLINE_BYTES_MAX;
-  board.count(task.type.length + (isLarge ? 0 : bytes) + (meta === null ? 0 : weigh(meta)));
+  const metaBytes = meta === null ? 0 : weigh(meta);
+  const isLarge = bytes + metaBytes > ASSIGNED_BYTES_MAX;
+  board.count(task.type.length + (isLarge ? 0 : bytes) + metaBytes);
   const attempt = attempts + 1;
   return {
     worker,

@@ -86,3 +86,16 @@ it("a worker whose registration arrived after its process was taken for dead got
   board.ask("a", { type: "worker.doubted" });
   expect(board.see("2")).toBe("running a");
 });
+
+it.each([
+  { length: 3_500, meta: {}, isInline: true },
+  { length: 3_500, meta: { trace: "t".repeat(900) }, isInline: false },
+  { length: 5_000, meta: {}, isInline: false },
+])("sends an input of $length bytes with its assignment: $isInline", ({ length, meta, isInline }) => {
+  const board = new TaskBoard();
+  const input = "x".repeat(length);
+  board.register("a");
+  board.create("1", { input, meta });
+  const [assignment] = board.given("a");
+  expect([assignment?.input, assignment?.isLarge]).toEqual(isInline ? [input, undefined] : [undefined, true]);
+});
