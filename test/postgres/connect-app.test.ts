@@ -110,6 +110,18 @@ describe("without a replica", () => {
     expect((await app.tasks.get("o-1"))?.type).toBe("email");
   });
 
+  it("logs a task that is dead because its input is too large", async () => {
+    await prepare("oversized");
+    await using shop = await connectApp({ name: "shop", storage, schema: "oversized" });
+    await shop.tasks.create(email, "x".repeat(100_000), { id: "o-1" });
+    const warnings: object[] = [];
+    const warn = (fields: object): void => void warnings.push(fields);
+    await using app = await startTills({ storage, schema: "oversized", logger: { ...logger, warn } });
+    const rejection = { event: "task.notAdmitted", task: "o-1", type: "email" };
+    await expect.poll(() => warnings).toContainEqual(expect.objectContaining(rejection));
+    expect((await app.tasks.get("o-1"))?.state).toBe("dead");
+  });
+
   it("stores every kind of work behind PgBouncer in transaction mode, also in transactions", async () => {
     await prepare("pooled");
     await using pooler = await startPgBouncer(postgres);

@@ -165,6 +165,14 @@ export interface Taken {
   readonly full: readonly number[];
   /** The rows that created no task, because a task of the type `existing` has their id or key. */
   readonly conflicts?: readonly (readonly [id: string, type: string, existing: string])[];
+  /** The rows of the inbox whose tasks were rejected, and are dead. */
+  readonly rejections?: readonly Rejection[];
+}
+
+export interface Rejection {
+  readonly id: string;
+  readonly type: string;
+  readonly reason: string;
 }
 
 export type FeederRequest<Type extends keyof FeederCalls = keyof FeederCalls> = {

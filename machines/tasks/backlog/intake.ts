@@ -6,7 +6,7 @@ import { endTask } from "../ends.js";
 import type { TaskWish } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { Position } from "../sequences.js";
-import { INBOX, NO_CREATOR, NOT_CREATED, type StoredRow, type Taken } from "./contract.js";
+import { INBOX, NO_CREATOR, NOT_CREATED, type Rejection, type StoredRow, type Taken } from "./contract.js";
 import { notAdmittedMessage, UNREADABLE } from "./dead-letters.js";
 import { laneAt, setLane } from "./lanes.js";
 import { dueLaneFor, dueMsOf, outboxRows, rowById, spill, take, untaken, wokenLaneFor } from "./outbox.js";
@@ -84,6 +84,7 @@ function wakePositionOf(board: Board, { lane, number, id, task: row }: StoredRow
 /** Creates the tasks of rows in the inbox, as `create` does. A task that is rejected becomes a dead letter. */
 export function ingestRows(board: Board, rows: readonly StoredRow[]): Taken {
   const conflicts: [string, string, string][] = [];
+  const rejections: Rejection[] = [];
   const taken = eachRow(board, rows, (stored, { id, type, input, by, creator, ...task }, row) => {
     take(board, stored);
     const createdMs = task.createdMs === NOT_CREATED ? board.nowMs : task.createdMs;
@@ -91,12 +92,16 @@ export function ingestRows(board: Board, rows: readonly StoredRow[]): Taken {
     const outcome = createTask(board, wish, null, { by, creator, createdMs });
     if ("refusal" in outcome) {
       const { code, message } = outcome.refusal;
-      bury(board, id, [type, row[1], by, creator, createdMs, null, input], `${message} (${code})`);
+      const reason = `${message} (${code})`;
+      bury(board, id, [type, row[1], by, creator, createdMs, null, input], reason);
+      rejections.push({ id, type, reason });
     } else if (outcome.type === "task.known" && outcome.otherType !== undefined)
       conflicts.push([outcome.id, type, outcome.otherType]);
     return true;
   });
-  return { ...taken, conflicts };
+  for (const { id, task } of rows.slice(0, taken.count))
+    if (task === null) rejections.push({ id, type: UNKNOWN_TYPE, reason: UNREADABLE });
+  return { ...taken, conflicts, rejections };
 }
 
 /** `handle` returns false if the row's lane has no room. The lane's later rows then stay, too (BKL3). */

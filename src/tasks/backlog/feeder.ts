@@ -14,6 +14,7 @@ import {
   type LoadedRows,
   type Lookup,
   type Plan,
+  type Rejection,
   type StoredRow,
   type Taken,
 } from "../../../machines/tasks/backlog/contract.js";
@@ -31,6 +32,7 @@ export interface FeederPort extends MachinePort, Pick<TableWriterPort, "log" | "
   /** The table cannot be used. The feeder tries again. */
   failed(error: unknown): void;
   conflicted?(id: string, type: string, existing: string): void;
+  rejected?(rejection: Rejection): void;
 }
 
 /** A client's request cannot be decided now, and the client is to send it again. */
@@ -280,8 +282,9 @@ export class Feeder {
   /** Has the machine deal with all rows, in as many decisions as that takes. */
   async #take(type: RowsCall, all: readonly StoredRow[], loaded = NO_ROWS): Promise<void> {
     for (let rows = all; rows.length > 0;) {
-      const { count, full, conflicts = [] } = await this.#takeFirst(type, rows, loaded);
+      const { count, full, conflicts = [], rejections = [] } = await this.#takeFirst(type, rows, loaded);
       for (const conflict of conflicts) this.#port.conflicted?.(...conflict);
+      for (const rejection of rejections) this.#port.rejected?.(rejection);
       const fullLanes = new Set(full);
       rows = rows.slice(count).filter(({ lane }) => !fullLanes.has(lane));
     }

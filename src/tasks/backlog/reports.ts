@@ -6,10 +6,11 @@ import type { Node } from "../../tree/node/node.js";
 import { LogLimiter } from "../../coordination/host/log-limiter.js";
 import type { FeederPort } from "./feeder.js";
 
-export function backlogReports(node: Node): Pick<FeederPort, "failed" | "conflicted" | "rebuilt"> {
+export function backlogReports(node: Node): Pick<FeederPort, "failed" | "conflicted" | "rejected" | "rebuilt"> {
   const { path } = node;
   const log = coreOf(node)?.log;
   const limiter = new LogLimiter(node.clock);
+  const rejections = new LogLimiter(node.clock);
   return {
     failed: (error) => {
       if (limiter.admit() === null) return;
@@ -19,6 +20,12 @@ export function backlogReports(node: Node): Pick<FeederPort, "failed" | "conflic
     conflicted: (task, type, existing) => {
       const { message } = new IdConflictError("task type", task, existing, type);
       log?.warn({ event: "task.idConflict", path, task, type, existing }, message);
+    },
+    rejected: ({ id, type, reason }) => {
+      const suppressed = rejections.admit(id);
+      if (suppressed === null) return;
+      const fields = { event: "task.notAdmitted", path, task: id, type, suppressed };
+      log?.warn(fields, `the committed task ${id} was rejected, and is dead: ${reason}`);
     },
     rebuilt: (rows) =>
       log?.warn(
