@@ -85,5 +85,7 @@ export type SettingsAnswer =
 
 export type SettingsNotice =
   | { readonly type: "settings.applied"; readonly applied: AppliedSettings }
+  /** The last replica that gave a setting has gone. Earlier releases ignore this notice. */
+  | { readonly type: "settings.kept" }
   /** The root does not know what the replica gives, so the replica joins again. */
   | { readonly type: "settings.wanted" };

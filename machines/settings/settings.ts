@@ -150,8 +150,12 @@ function drop(tables: SettingsTables, path: string, facts: LinkedFacts): void {
     if (first?.replica.path !== path || next === undefined || isSameData(first.spec, next.spec)) continue; // AS2
     sendListing(facts, name, next, { mode: "follow" }); // AS1
   }
+  const given = Object.keys(tables.replica(path)?.values ?? {});
   tables.delete("replicas", path);
   record(tables, facts);
+  const others = tables.replicas();
+  if (given.every((setting) => others.some(({ values }) => setting in values))) return;
+  for (const { lease } of others) if (lease !== null) tables.tell(lease, { type: "settings.kept" }); // AS2
 }
 
 /** Records the values of the running replicas, and announces a change to them and to the root. */

@@ -180,6 +180,7 @@ export class ReplicaSettings implements SettingsSource {
   #receive(notice: SettingsNotice): void {
     if (notice.type === "settings.wanted") this.#outdated.abort();
     else if (notice.type === "settings.applied") this.#apply(notice.applied);
+    else if (notice.type === "settings.kept") void this.#log.reportKept();
   }
 
   #apply(applied: AppliedSettings): void {

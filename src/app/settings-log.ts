@@ -1,6 +1,6 @@
 /** Writes the log lines of a replica about the application's settings. */
 import { describeDisagreement } from "../../machines/settings/health.js";
-import type { SettingValues } from "../../machines/settings/requests.js";
+import type { SettingsHealth, SettingValues } from "../../machines/settings/requests.js";
 import { isSameData, textOfData } from "../../machines/state/plain-data.js";
 import { textOf, toError } from "../base/mishaps.js";
 import type { Node } from "../tree/node/node.js";
@@ -11,6 +11,8 @@ import { usesSetting } from "./setting-values.js";
 export class SettingsLog {
   readonly #node: Node;
   readonly #options: ResolvedAppOptions;
+  /** The leftover values that were named, by setting. */
+  readonly #kept = new Map<string, string>();
   #lastProblem = "";
 
   constructor(node: Node, options: ResolvedAppOptions) {
@@ -26,8 +28,20 @@ export class SettingsLog {
       const { setting, given, winner } = disagreement;
       logger.warn({ event: "app.settingsDiffer", app, setting, given, winner }, describeDisagreement(disagreement));
     }
+    this.#warnOfKept(settings);
+  }
+
+  /** Warns of the values that a replica has left behind. Without an answer of the root, `doctor` still names them. */
+  async reportKept(): Promise<void> {
+    const health = await settingsHealth(this.#node).catch(() => null);
+    if (health !== null) this.#warnOfKept(health.settings);
+  }
+
+  #warnOfKept(settings: SettingsHealth["settings"]): void {
+    const { name: app, logger } = this.#options;
     for (const { setting, value, givenBy } of settings) {
-      if (givenBy > 0 || !usesSetting(this.#options, setting)) continue;
+      if (givenBy > 0 || !usesSetting(this.#options, setting) || this.#kept.get(setting) === value) continue;
+      this.#kept.set(setting, value);
       logger.warn(
         { event: "app.settingKept", app, setting, value },
         `no running replica gives ${setting}, so it keeps its recorded value ${value}; to return to the default, give the default`,

@@ -92,14 +92,18 @@ describe("the limits of the root", () => {
     const worker = await start(keeping({ endedMax: 3 }));
     await complete(worker, 5);
     expect([web.isRoot, await completed(web)]).toEqual([true, 3]);
-    await stop(worker);
-    await stop(web);
     expect(warnings).toEqual([]);
+    await stop(worker);
+    const kept = { event: "app.settingKept", setting: "parts.services.tasks.endedMax" };
+    expect(warnings).toMatchObject([kept]);
+    const advice = { status: "warn", found: "parts.services.tasks.endedMax is 3, but no running replica gives it" };
+    expect(await settled(checkSettings(web.node))).toMatchObject([advice]);
+    await stop(web);
 
     const next = await start({ tasks: double.handler(({ input }) => input) });
     await complete(next, 2);
     expect(await completed(next)).toBe(3);
-    expect(warnings).toMatchObject([{ event: "app.settingKept", setting: "parts.services.tasks.endedMax" }]);
+    expect(warnings).toMatchObject([kept, kept]);
   });
 
   it("keep tasks that are past the default when a replica without options becomes the root", async () => {

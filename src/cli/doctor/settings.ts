@@ -6,6 +6,7 @@ import { formatCounted } from "../format.js";
 import { type Finding, judged } from "./finding.js";
 
 const CURE = "finish the deploy, or give the same value in all replicas";
+const RESET = "give the value in a replica; to return to the default, give the default";
 
 /** Returns nothing for a tree that is no application, or an older root. */
 export async function checkSettings(client: Endpoint): Promise<readonly Finding[]> {
@@ -16,8 +17,11 @@ export async function checkSettings(client: Endpoint): Promise<readonly Finding[
   const further = disagreementCount - disagreements.length;
   if (further > 0) found.push(`running replicas disagree on ${formatCounted(further, "further setting")}`);
   const warnings = found.map((text) => judged("settings", text, [true, "warn", CURE]));
-  const values = settings.map(
-    ({ setting, value, givenBy }) => `${setting} is ${value}${givenBy === 0 ? " (no running replica gives it)" : ""}`,
-  );
+  const values: string[] = [];
+  for (const { setting, value, givenBy } of settings) {
+    const text = `${setting} is ${value}`;
+    if (givenBy > 0) values.push(text);
+    else warnings.push(judged("settings", `${text}, but no running replica gives it`, [true, "warn", RESET]));
+  }
   return values.length === 0 ? warnings : [...warnings, judged("settings", values.join("; "))];
 }
