@@ -52,7 +52,7 @@ function blockEventLoop(ms: number): void {
 it.each([
   ["PostgreSQL is down", postgres],
   ["NATS is down", () => nats("SIGKILL")],
-  ["NATS stands still", () => nats("SIGSTOP")],
+  ["NATS is frozen", () => nats("SIGSTOP")],
 ])("calls, starts, restarts and stops children while %s", { timeout: 120_000 }, async (_, open) => {
   await using server = await open();
   await using app = await startApp({

@@ -24,7 +24,7 @@ export function outboxOf(node: Endpoint): Outbox {
 
 class Outbox implements Messenger {
   readonly node: Endpoint;
-  readonly #underWay = new Set<Promise<unknown>>();
+  readonly #inFlight = new Set<Promise<unknown>>();
   #cancelWarning: (() => void) | null = null;
 
   constructor(node: Endpoint) {
@@ -42,21 +42,21 @@ class Outbox implements Messenger {
     };
     const sent = actors(this.node).of(kind).send(id, event, DELIVERY);
     const settled: Promise<unknown> = sent.catch(lost).finally(() => this.#settled(settled));
-    this.#underWay.add(settled);
+    this.#inFlight.add(settled);
     this.#cancelWarning ??= core.wait(() => {
-      const fields = { event: "live.messagesWaiting", path: core.path, kind, messages: this.#underWay.size };
+      const fields = { event: "live.messagesWaiting", path: core.path, kind, messages: this.#inFlight.size };
       if (!core.isOver)
         core.log.warn(fields, `messages of sendToActor wait; check the storage, and that a replica hosts ${kind}`);
     }, STALL_MS);
   }
 
-  /** Resolves when the messages that are under way now have been applied or given up. */
+  /** Resolves when the messages that are in flight now have been applied or given up. */
   async delivered(): Promise<void> {
-    await Promise.all(this.#underWay);
+    await Promise.all(this.#inFlight);
   }
 
   #settled(message: Promise<unknown>): void {
-    this.#underWay.delete(message);
+    this.#inFlight.delete(message);
     this.#cancelWarning?.();
     this.#cancelWarning = null;
   }

@@ -168,7 +168,7 @@ export class Registrar {
 
   async #report(signal: AbortSignal): Promise<void> {
     const { core } = this.#runtime;
-    if (this.#registration === null) this.#beginAnew();
+    if (this.#registration === null) this.#startOver();
     const roomBytes = core.maxBodyBytes() / 3;
     const keys = takeFitting(this.#changed, (key) => key, roomBytes); // LR1
     const awaitedKeys = takeFitting(this.#changedAwaited, (key) => key, roomBytes);
@@ -212,7 +212,7 @@ export class Registrar {
     this.#isDue ||= registration === null || this.#changed.size + this.#changedAwaited.size > 0;
   }
 
-  #beginAnew(): void {
+  #startOver(): void {
     this.#changed.clear();
     this.#changedAwaited.clear();
     this.#repeated.clear();

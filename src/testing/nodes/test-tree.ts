@@ -19,7 +19,7 @@ interface StandIn {
   readonly host: SimulatedHost;
 }
 
-/** User code may wait for real I/O. Virtual time stands still for so many real milliseconds, and then runs. */
+/** User code may wait for real I/O. Virtual time pauses for so many real milliseconds, and then runs. */
 const STILL_MS = 100;
 /** The virtual milliseconds that then pass in each real one. */
 const STRIDE_MS = 200;

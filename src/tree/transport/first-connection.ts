@@ -32,7 +32,7 @@ const NETWORK_CODES: ReadonlySet<unknown> = new Set([
   "ETIMEDOUT",
 ]);
 
-/** Calls `connect` until it succeeds, fails for a reason that waiting does not mend, or the signal aborts. */
+/** Calls `connect` until it succeeds, fails for a reason that waiting does not fix, or the signal aborts. */
 export function connectFirst(connect: () => Promise<Transport>, options: FirstConnectionOptions): Promise<Transport> {
   const { signal } = options;
   if (signal === undefined) return keepTrying(connect, options);
@@ -40,7 +40,7 @@ export function connectFirst(connect: () => Promise<Transport>, options: FirstCo
   const connecting = keepTrying(connect, options);
   const wait = { clock: realClock, what: "the first connection" };
   return withDeadline({ signal }, wait, () => connecting).catch((error: unknown) => {
-    // An attempt that is under way cannot be cancelled, and may still succeed.
+    // An attempt in flight cannot be cancelled, and may still succeed.
     connecting.then((transport) => transport.close()).catch(() => {});
     throw error;
   });

@@ -36,9 +36,9 @@ export interface LiveReport {
   readonly epoch: Epoch;
   /** Grows with each report, so that the root can ignore a late one. */
   readonly number: number;
-  /** From the last receipt. Null begins anew: the root forgets what the replica has reported. */
+  /** From the last receipt. Null starts over: the root forgets what the replica has reported. */
   readonly registration: string | null;
-  /** `partial` until the replica has reported all that it had when it began anew. */
+  /** `partial` until the replica has reported all that it had when it started over. */
   readonly status: "partial" | "complete" | "leaving";
   /** From the latest notice, if this report has all changes that were left. Otherwise null. */
   readonly rollCall: number | null;
@@ -50,7 +50,7 @@ export interface LiveReport {
 }
 
 export interface LiveReceipt {
-  /** Null if the root has taken nothing, and the replica must begin anew. */
+  /** Null if the root has taken nothing, and the replica must start over. */
   readonly registration: string | null;
   /** Keys whose claims the replica must send again. */
   readonly repeat: readonly string[];

@@ -38,18 +38,18 @@ export class ListedReplica {
   endNotices: Subscription | null = null;
   readonly #port: ListedReplicaPort;
   /** How long the replica may fail to answer, in milliseconds. */
-  readonly #patienceMs: number;
+  readonly #silenceMaxMs: number;
   readonly #closed = new AbortController();
   readonly #replaced = new Set<readonly [string, number]>();
   readonly #started = new Set<string>();
   #notifying: Promise<void> | null = null;
   #unansweredSinceMs = 0;
 
-  constructor(port: ListedReplicaPort, path: string, identity: ReplicaIdentity | null, patienceMs: number) {
+  constructor(port: ListedReplicaPort, path: string, identity: ReplicaIdentity | null, silenceMaxMs: number) {
     this.#port = port;
     this.path = path;
     this.identity = identity;
-    this.#patienceMs = patienceMs;
+    this.#silenceMaxMs = silenceMaxMs;
   }
 
   get isUnconfirmed(): boolean {
@@ -109,7 +109,7 @@ export class ListedReplica {
     const { core, caller } = this.#port;
     const { clock, transport } = core.options;
     const { signal } = this.#closed;
-    for (let failures = 0, silentMs = 0; silentMs < this.#patienceMs && !signal.aborted; failures++) {
+    for (let failures = 0, silentMs = 0; silentMs < this.#silenceMaxMs && !signal.aborted; failures++) {
       const sentAtMs = clock.now();
       try {
         const options = { timeoutMs: ATTEMPT_MS, signal };
