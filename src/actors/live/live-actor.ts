@@ -48,8 +48,8 @@ export type LiveListener = (view: MachineView | null) => void;
 interface WaitingEvent {
   readonly event: AnyEventObject;
   readonly identity: EventIdentity | null;
-  resolve(view: MachineView): void;
-  reject(error: unknown): void;
+  readonly resolve: (view: MachineView) => void;
+  readonly reject: (error: unknown) => void;
 }
 
 interface Restarts {

@@ -82,7 +82,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
 
   of<Machine extends AnyStateMachine, Context>(kind: LiveKind<Machine, Context>): LiveActorsOf<Machine, Context> {
     checkLiveKind(kind);
-    return new LiveKindHandle(this, kind) as unknown as LiveActorsOf<Machine, Context>;
+    return new LiveKindHandle(this, kind);
   }
 
   /** @throws ActorError, NodeEndedError */
@@ -115,7 +115,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     const { executor } = this.client.runtime.work;
     const handlers = new Map<string, PreparedHandler>();
     handlers.set(SEND, (input, invocation) => {
-      const request = checked<SendRequest>(input);
+      const request = checked(input) as SendRequest;
       const actor = this.#actors.find(request);
       if (actor === undefined) return null;
       // An event may wait for a restart, which must not hold up the replica's other calls.
@@ -123,12 +123,12 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
       return answerItems(actor, request.caller, request.items, roomBytesOf(this.core));
     });
     handlers.set(WATCH, (input) => {
-      const request = checked<WatchRequest>(input);
+      const request = checked(input) as WatchRequest;
       return this.#sessions.watch(request, this.#actors.find(request));
     });
     handlers.set(POLL, (input, invocation) => {
       executor.park(invocation.id);
-      return this.#sessions.poll(checked<PollRequest>(input));
+      return this.#sessions.poll(checked(input) as PollRequest);
     });
     executor.serve(handlers);
     offerDirectly(this.node, handlers.keys());
@@ -175,7 +175,7 @@ class Handle implements LiveHandle {
   }
 }
 
-function checked<Request>(input: unknown): Request {
-  if (typeof input === "object" && input !== null) return input as Request;
+function checked(input: unknown): object {
+  if (typeof input === "object" && input !== null) return input;
   throw new InvalidInput("the input is not a request to a live actor; use the methods of app.live.of(kind)");
 }

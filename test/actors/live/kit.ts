@@ -9,7 +9,7 @@ export interface Socket {
 export const machine = setup({
   types: {
     context: {} as { socket: Socket | undefined; seen: readonly unknown[] },
-    input: {} as { socket?: Socket } | undefined,
+    input: undefined as { socket?: Socket } | undefined,
     events: {} as { type: "add"; item: unknown } | { type: "start" } | { type: "unplug" } | { type: "garbage" },
   },
   actors: {

@@ -97,5 +97,5 @@ function deskOf(connection: LiveKind): ActorKind {
       },
     },
   });
-  return actorKind(DESK, machine) as unknown as ActorKind;
+  return actorKind(DESK, machine);
 }

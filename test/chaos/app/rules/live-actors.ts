@@ -108,7 +108,10 @@ function* neverFalselyGone(
   const latest = starts.findLast(({ registeredMs }) => registeredMs < answer.calledMs);
   if (latest === undefined || latest.span[1] <= answer.atMs + history.plan.failoverMs / 10) return;
   if (starts.some((other) => other !== latest && mayBeat(other, latest))) return;
-  if (answer.start !== null) return yield held(situation);
+  if (answer.start !== null) {
+    yield held(situation);
+    return;
+  }
   if (answer.error?.code === "ACTOR_UNAVAILABLE") return;
   const what = `${latest.starting.start} was reported as gone`;
   const isHealthy = wasHealthy(history, latest.starting.process, [answer.calledMs, answer.atMs]);
@@ -141,7 +144,10 @@ function* goneWithReplica(
   const latest = starts.at(-1);
   if (latest === undefined || latest.ended !== undefined) return;
   if (starts.some(({ span }) => span[1] + history.plan.failoverMs > answer.calledMs)) return;
-  if (answer.start === null && answer.error?.code !== "ACTOR_UNAVAILABLE") return yield held(situation);
+  if (answer.start === null && answer.error?.code !== "ACTOR_UNAVAILABLE") {
+    yield held(situation);
+    return;
+  }
   const isWrong = answer.start !== null || history.calm.covers([answer.calledMs, answer.atMs]);
   const what = `${latest.starting.start} is not reported as gone`;
   yield isWrong ? broken(situation, what, [latest.starting, answer]) : undecided(situation);
