@@ -62,9 +62,9 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/tree/supervision/supervision.ts",
-        find: "else if (incarnation?.hasStarted === true) this.#do(this.#machine.ending(id, exit, this.#nowMs, { kill }));",
+        find: "else if (incarnation?.hasStarted === true) this.#do(this.#machine.ending(id, exit, this.nowMs, { kill }));",
         replace: `else if (incarnation?.hasStarted === true) {
-      this.#do(this.#machine.ending(id, exit, this.#nowMs, { kill }));
+      this.#do(this.#machine.ending(id, exit, this.nowMs, { kill }));
       this.#exited(id, incarnation, exit);
     }`,
       },
