@@ -4,17 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { types } from "node:util";
 import { InvalidOptionError } from "../../base/errors.js";
 import { textOf, withCode } from "../../base/mishaps.js";
+import type { ExecutableReady } from "./executable-ready.js";
 import type { Program } from "./program.js";
-
-/**
- * When a program is ready: once a TCP `port` on the loopback address accepts connections, once its standard output or
- * standard error matches `output`, or once a function returns true. The function is called again 50 ms after it has
- * returned false or thrown. Its `signal` aborts when the start is over.
- */
-export type ExecutableReady =
-  | { readonly port: number }
-  | { readonly output: RegExp }
-  | ((context: { readonly signal: AbortSignal }) => boolean | Promise<boolean>);
 
 export interface Readiness {
   /** Resolves when the program may be spawned. */
