@@ -9,9 +9,11 @@
  *       those only in an overflow, whose tasks keep one order because the root does not know their keys.
  */
 import type { Facts } from "../../state/log-machine.js";
+import type { TaskFailure } from "../descriptions.js";
 import type { PageWish, TaskRequest } from "../requests.js";
-import type { TaskRow } from "../rows.js";
+import type { DeadRow, EndRow, StandRow, TaskRow } from "../rows.js";
 import type { Position } from "../sequences.js";
+import type { TaskState } from "../task.js";
 
 export interface BacklogLimits {
   readonly windowSize: number;
@@ -32,6 +34,29 @@ export interface NewRow extends StoredRow {
   readonly task: TaskRow;
   /** When the task becomes due or expires, in milliseconds since 1970. */
   readonly wakeMs: number | null;
+}
+
+/** A task in memory, as the table of records copies it: see `records.ts`. */
+export interface TaskRecord {
+  readonly id: string;
+  readonly task: TaskRow;
+  readonly stand: StandRow;
+  /** Null while the task is unfinished. */
+  readonly end: EndRow | null;
+  readonly failures: readonly TaskFailure[];
+  readonly progress?: unknown;
+  /** The task has ended, but has to stay in memory. */
+  readonly isPinned?: true;
+}
+
+/** Marks a task whose record is to be deleted. The token tells two deletions of one id apart. */
+export type Tombstone = readonly [id: string, token: number];
+
+/** How many tasks of a type have ended in a state. */
+export interface EndedCount {
+  readonly type: string;
+  readonly state: TaskState;
+  readonly count: number;
 }
 
 /** The table that has each lane by its number. */
@@ -105,6 +130,12 @@ export interface LoadedRows {
   readonly heads: readonly StoredRow[];
   /** Some may have been admitted since. */
   readonly list: readonly StoredRow[];
+  /** The records of ended tasks, by id. */
+  readonly ended?: ReadonlyMap<string, DeadRow>;
+  /** Their ids, by idempotency key. */
+  readonly endedKeys?: ReadonlyMap<string, string>;
+  /** The ended tasks that only the table of records has. */
+  readonly counts?: readonly EndedCount[];
 }
 
 export interface BacklogFacts extends Facts {
@@ -118,6 +149,10 @@ export interface Pending {
   readonly flushed: number;
   readonly rows: readonly NewRow[];
   readonly receipts: readonly Receipt[];
+  readonly records?: readonly TaskRecord[];
+  /** The ids that were asked for, and that memory does not have. */
+  readonly absent?: readonly string[];
+  readonly deleted?: readonly Tombstone[];
 }
 
 export interface Plan {

@@ -95,7 +95,7 @@ export class PostgresTable implements BacklogTable {
        returning json_build_array(log, flushed, ${GENERATION})::text as json`,
       [log],
     )) as [[string, number, string]];
-    if (owner === log) return { flushed, generation };
+    if (owner === log) return { flushed, recorded: 0, generation };
     throw new InvalidOptionError(
       "schema",
       this.#s,

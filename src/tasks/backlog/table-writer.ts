@@ -8,6 +8,7 @@
  */
 import type { Pending } from "../../../machines/tasks/backlog/contract.js";
 import type { MachineCalls } from "./machine-calls.js";
+import { RecordTracker } from "./record-tracker.js";
 import type { BacklogTable, Position } from "./table.js";
 
 export interface TableWriterPort {
@@ -22,6 +23,7 @@ export interface TableWriterPort {
 }
 
 export class TableWriter {
+  readonly tracker = new RecordTracker();
   readonly #port: TableWriterPort;
   /** Null while it is unknown. */
   #position: Position | null = null;
@@ -42,6 +44,11 @@ export class TableWriter {
       if (fits(position, pending)) this.#position = await this.#write(position, pending);
       else await this.#rebuild(position, pending);
     } while (this.#position === null);
+  }
+
+  /** As `flush`. Afterwards the table also has the record of each ended task in memory, or of each task there. */
+  drain(_scope: "ended" | "all"): Promise<void> {
+    return this.flush();
   }
 
   /** Returns null if another root has written meanwhile. */

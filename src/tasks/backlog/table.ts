@@ -12,6 +12,8 @@ import { InvalidOptionError } from "../../base/errors.js";
 export interface Position {
   /** The number of the last row that a root has written. It is negative from a rebuild until the next row. */
   readonly flushed: number;
+  /** Counts the writes, so that one which changes only records is fenced too. */
+  readonly recorded: number;
   /** Names this run of the server. After another one has begun, commits may be missing. */
   readonly generation: string;
 }

@@ -39,7 +39,7 @@ export class SimulatedTable implements BacklogTable {
   }
 
   position(): Promise<Position> {
-    return this.#run(() => ({ flushed: this.#flushed, generation: "" }));
+    return this.#run(() => ({ flushed: this.#flushed, recorded: 0, generation: "" }));
   }
 
   write(from: Position, { flushed, rows, receipts }: Pending): Promise<boolean> {
