@@ -9,6 +9,9 @@ import { BACKLOG_STATEMENTS } from "./postgres-table.js";
  *
  * Ids and keys are UTF-8, because they may contain NUL. The inbox counts from the time of its creation, so that the
  * receipts in a restored log name none of its rows.
+ *
+ * `task_records` has a copy of each task in the root's memory, and the ended tasks that have left it. `task_counts` says
+ * how many ended records each type has in each state. Triggers keep it, so no statement that changes records counts.
  */
 export const BACKLOG_LEDGER: Ledger = {
   table: "backlog_migrations",
@@ -47,5 +50,69 @@ export const BACKLOG_LEDGER: Ledger = {
         create index task_inbox_key on ${s}.task_inbox (key) where key is not null;
         select setval(pg_get_serial_sequence('${s}.task_inbox', 'number'), (extract(epoch from now()) * 1e6)::bigint);`,
     },
+    {
+      name: "records",
+      oldestReader: 1,
+      // Release 0.2.0 inserts by position, so new columns come last and are optional.
+      sql: (s) => `
+        create table ${s}.task_records (
+          id bytea primary key,
+          key bytea,
+          type bytea not null,
+          state text not null,
+          term bigint not null,
+          number bigint not null,
+          attempts integer not null,
+          needs bytea[],
+          created_ms bigint not null,
+          due_ms bigint not null,
+          started_ms bigint,
+          ended_ms bigint,
+          task bytea not null,
+          outcome bytea
+        ) with (autovacuum_vacuum_scale_factor = 0.05);
+        create index task_records_key on ${s}.task_records (key) where key is not null;
+        create index task_records_created on ${s}.task_records (created_ms, number);
+        create index task_records_state on ${s}.task_records (state, ended_ms, number);
+        create table ${s}.task_counts (
+          type bytea,
+          state text,
+          count bigint not null,
+          primary key (type, state)
+        ) with (fillfactor = 20);
+        ${countingTriggers(s)}
+        alter table ${s}.task_backlog_position
+          add recorded bigint not null default 0, add value_bytes_max integer, add limited_lanes bigint[];
+        alter table ${s}.task_backlog add type bytea, add due_ms bigint;
+        create index task_backlog_created on ${s}.task_backlog (created_ms, number);
+        alter table ${s}.task_inbox add created_at timestamptz;
+        alter table ${s}.task_inbox alter created_at set default clock_timestamp();`,
+    },
   ],
 };
+
+function countingTriggers(s: string): string {
+  const added = "select type, state, 1 as change from added where ended_ms is not null";
+  const removed = "select type, state, -1 as change from removed where ended_ms is not null";
+  const count = (changes: string): string => `
+    insert into ${s}.task_counts as counts
+    select type, state, sum(change) from (${changes}) changes group by type, state having sum(change) <> 0
+    on conflict (type, state) do update set count = counts.count + excluded.count`;
+  const trigger = (event: string, tables: string): string => `
+    create trigger count_${event} after ${event} on ${s}.task_records ${tables}
+    for each statement execute function ${s}.task_records_count();`;
+  return `
+    create function ${s}.task_records_count() returns trigger language plpgsql as $body$ begin
+      case tg_op
+        when 'INSERT' then ${count(added)};
+        when 'UPDATE' then ${count(`${added} union all ${removed}`)};
+        when 'DELETE' then ${count(removed)};
+        when 'TRUNCATE' then delete from ${s}.task_counts;
+      end case;
+      return null;
+    end $body$;
+    ${trigger("insert", "referencing new table as added")}
+    ${trigger("update", "referencing old table as removed new table as added")}
+    ${trigger("delete", "referencing old table as removed")}
+    ${trigger("truncate", "")}`;
+}
