@@ -15,6 +15,7 @@ import { textOf } from "../../src/base/mishaps.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { queryOnce } from "../support/postgres-replica.js";
 import { startCli } from "./run-cli.js";
 
 const PASSWORD = "s3cret-word";
@@ -239,6 +240,26 @@ test("backup and restore include the backlog, and reject a damaged or missing on
   expect(await cli(`restore ${file} --schema halved --partial`)).toMatch(/^exit 0/);
 });
 
+test("backup and restore include the records of ended tasks, and reject a missing file of them", async () => {
+  const file = join(folder, "ended.backup");
+  await (await start({ name: "ended", schema: "ended" })).stop();
+  await sql(`insert into ended.task_records values
+    ('a', null, 'print', 'dead', 1, 1, 3, '{gpu}', 5, 5, 6, 7, 'task', 'outcome'),
+    ('b', null, 'print', 'running', 1, 2, 1, null, 5, 5, 6, null, 'task', null)`);
+  expect(await cli(`backup ${file} --schema ended`)).toContain("ended.backup.tasks holds 1 ended tasks");
+  expect(await cli(`restore ${file} --schema again`)).toMatch(/^exit 0/);
+  const read = (select: string): Promise<object[]> => queryOnce(server, select);
+  expect(await read("table again.task_records")).toEqual(await read("select * from ended.task_records where id = 'a'"));
+  expect(await read("select state, count::integer from again.task_counts")).toEqual([{ state: "dead", count: 1 }]);
+  expect(await cli(`restore ${file} --dir ${join(folder, "ended")}`, {})).toMatch(/^exit 0.*only the latest/s);
+  await truncate(`${file}.tasks`, 60);
+  expect(await cli(`restore ${file} --schema cut`)).toContain("ended.backup.tasks cannot be used");
+  await rm(`${file}.tasks`);
+  for (const command of [`backup ${file} --verify`, `restore ${file} --schema cut`])
+    expect(await cli(command)).toContain("ended.backup.tasks is missing, and holds 1 ended tasks");
+  expect(await cli(`restore ${file} --schema cut --partial`)).toMatch(/^exit 0/);
+});
+
 test("restore reads a backup once, and restores no backlog beside a log that it rejects", async () => {
   const [plain, stored] = [join(folder, "plain.backup"), join(folder, "stored.backup")];
   await (await start({ storage: `file:${join(folder, "plain")}` })).stop();
@@ -259,7 +280,7 @@ test("restore reads a backup once, and restores no backlog beside a log that it 
 test("backup and restore move several logs of a migrated schema whose backlog is unused", async () => {
   const file = (name: string): string => join(folder, `${name}.backup`);
   await cli(`backup ${file("seed")}`);
-  await rm(`${file("seed")}.backlog`);
+  for (const ending of ["backlog", "tasks"]) await rm(`${file("seed")}.${ending}`, { force: true });
   await cli("migrate --schema bare");
   for (const log of ["one", "two"]) {
     expect(await cli(`restore ${file("seed")} --schema bare --log ${log}`)).toMatch(/^exit 0/);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { Client } from "pg";
-import { restoreBacklog, verifyBacklog, withBacklog } from "../../src/cli/backup/backlog-file.js";
+import { restoreBacklog, verifyTaskFiles, withBacklog } from "../../src/cli/backup/backlog-file.js";
 import type { Tasks } from "../../src/services.js";
 import type { Release } from "./entry-points.js";
 import { loadDump, writeDump } from "./postgres-dumps.js";
@@ -68,7 +68,7 @@ export const BACKLOG_FORMATS: Readonly<Record<string, StoredFormat>> = {
     check: async (api, folder) => {
       const [file, connectionString] = [join(folder, "shop.backup"), await loadDump(folder)];
       const info = await api.verifyBackup(file);
-      assert.equal(await verifyBacklog(file, info), 6);
+      assert.equal((await verifyTaskFiles(file, info)).backlog?.tasks, 6);
       await restoreBacklog({ connectionString, schema: SCHEMA }, file, info, "shop");
       await using log = api.postgresLog({ connectionString });
       await api.restoreLog(file, { log });

@@ -1,47 +1,43 @@
 /**
- * The backup of a task backlog: a second file beside the backup of its log, because it may exceed the memory.
- *
- * The file is gzip, whose checksum finds damage. Its first line is a `Header` as JSON. Each further line is the name of
- * a table, a space, and a row as JSON.
+ * The tasks that are outside a log, in two files beside its backup. `FILE.backlog` has the backlog and the inbox.
+ * `FILE.tasks` has the records of ended tasks, if there are any; a root writes those of unfinished tasks again.
  */
-import { createReadStream, createWriteStream, existsSync } from "node:fs";
-import { rename, rm } from "node:fs/promises";
-import { dirname } from "node:path";
-import { pipeline } from "node:stream/promises";
-import { createGunzip, createGzip } from "node:zlib";
-import { syncFolder } from "../../log/backup/atomic-file.js";
+import { existsSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import type { BackupInfo } from "../../log/backup/format.js";
 import type { LogImage } from "../../log/backup/image.js";
-import { codeOf, textOf } from "../../base/mishaps.js";
 import { migrate } from "../../base/postgres/migrations.js";
 import { quotedSchema } from "../../base/postgres/schema-name.js";
 import { queryJson, type SqlSession } from "../../base/postgres/session.js";
 import { BACKLOG_LEDGER } from "../../tasks/backlog/postgres-schema.js";
 import { countBacklog } from "../../tasks/backlog/missing-backlog.js";
 import { type Storage, withSession } from "../storage.js";
+import { countRows, readHeader, restoreRows, saveRows, type TableFile, verifyRows } from "./table-file.js";
 
-interface Header {
-  readonly format: number;
-  /** The checksum of the log's backup. */
-  readonly backup: string;
-  readonly flushed: number;
-  /** How many rows follow. The first files of this format lack it. */
-  readonly rows?: number;
+/** A file that was found beside a backup, and is intact. */
+export interface SavedTasks {
+  readonly file: string;
+  readonly tasks: number;
 }
 
-const TABLES = ["task_backlog", "task_inbox"] as const;
-const ROW = new RegExp(`^(${TABLES.join("|")}) \\{[^{}]*\\}$`);
-const STATEMENT_TIMEOUT_MS = 600_000;
-const FETCHED_ROWS = 200;
-const INSERTED_BYTES = 1_048_576;
+export interface TaskFiles {
+  readonly backlog: SavedTasks | undefined;
+  readonly ended: SavedTasks | undefined;
+}
 
-export function backlogFileOf(file: string): string {
-  return `${file}.backlog`;
+const STATEMENT_TIMEOUT_MS = 600_000;
+
+function backlogFileOf(file: string): TableFile {
+  return { path: `${file}.backlog`, tables: ["task_backlog", "task_inbox"], condition: "true" };
+}
+
+function endedFileOf(file: string): TableFile {
+  return { path: `${file}.tasks`, tables: ["task_records"], condition: "ended_ms is not null" };
 }
 
 /**
- * Runs `backUpLog`, and saves the backlog that belongs to that backup. The root cannot write the table while the log
- * is read, so the table's snapshot fits the log at any moment of that time.
+ * Runs `backUpLog`, and saves the tasks that belong to that backup. The root cannot write the tables while the log is
+ * read, so their snapshot fits the log at any moment of that time.
  */
 export async function withBacklog(
   storage: Storage,
@@ -49,16 +45,24 @@ export async function withBacklog(
   backUpLog: () => Promise<BackupInfo>,
 ): Promise<BackupInfo> {
   const s = quotedSchema(storage.schema);
+  const backlog = backlogFileOf(file);
+  const ended = endedFileOf(file);
   return await outsideSession(storage, async (session, outside) => {
     const flushed = await lockPosition(session, s, log);
     const info = await outside(backUpLog);
-    if (flushed === undefined) await outside(() => rm(backlogFileOf(file), { force: true }));
-    else {
-      await session.query("rollback to savepoint locked");
-      await outside(() =>
-        writeLines(backlogFileOf(file), linesOf(session, s, { format: 1, backup: info.checksum, flushed })),
-      );
+    if (flushed === undefined) {
+      for (const { path } of [backlog, ended]) await outside(() => rm(path, { force: true }));
+      return info;
     }
+    await session.query("rollback to savepoint locked");
+    const header = { format: 1, backup: info.checksum, flushed };
+    const rows = await countRows(session, s, backlog);
+    const records = (await hasTable(session, `${s}.task_records`)) ? await countRows(session, s, ended) : 0;
+    await outside(async () => {
+      await saveRows(session, s, backlog, { ...header, rows, records });
+      if (records === 0) await rm(ended.path, { force: true });
+      else await saveRows(session, s, ended, { ...header, rows: records });
+    });
     return info;
   });
 }
@@ -66,8 +70,7 @@ export async function withBacklog(
 /** Returns undefined if the log has no backlog. */
 async function lockPosition(session: SqlSession, s: string, log: string): Promise<number | undefined> {
   const table = `${s}.task_backlog_position`;
-  const [exists] = await queryJson(session, "select to_json(to_regclass($1) is not null)::text as json", [table]);
-  if (exists !== true) return undefined;
+  if (!(await hasTable(session, table))) return undefined;
   await session.query(`begin isolation level repeatable read; savepoint locked; lock table ${table} in share mode`);
   const [position] = await queryJson<[string, number]>(
     session,
@@ -80,55 +83,59 @@ async function lockPosition(session: SqlSession, s: string, log: string): Promis
   return undefined;
 }
 
-async function* linesOf(session: SqlSession, s: string, header: Header): AsyncIterable<string> {
-  const total = TABLES.map((table) => `(select count(*) from ${s}.${table})`).join(" + ");
-  const [count] = await queryJson<number>(session, `select (${total})::text as json`);
-  yield `${JSON.stringify({ ...header, rows: count })}\n`;
-  for (const table of TABLES) {
-    await session.query(`declare ${table} no scroll cursor for select to_json(t)::text as json from ${s}.${table} t`);
-    for (;;) {
-      const { rows } = await session.query(`fetch ${FETCHED_ROWS} from ${table}`);
-      if (rows.length === 0) break;
-      yield rows.map((row) => `${table} ${(row as { readonly json: string }).json}\n`).join("");
-    }
-  }
+async function hasTable(session: SqlSession, table: string): Promise<boolean> {
+  const [exists] = await queryJson(session, "select to_json(to_regclass($1) is not null)::text as json", [table]);
+  return exists === true;
 }
 
-async function writeLines(file: string, lines: AsyncIterable<string>): Promise<void> {
-  const draft = `${file}.${process.pid}.tmp`;
-  try {
-    await pipeline(lines, createGzip({ level: 1 }), createWriteStream(draft, { mode: 0o600, flush: true }));
-    await rename(draft, file);
-  } finally {
-    await rm(draft, { force: true });
-  }
-  await syncFolder(dirname(file));
+/** Reads the files beside a backup. @throws Error if one is damaged */
+export async function verifyTaskFiles(file: string, { checksum }: BackupInfo): Promise<TaskFiles> {
+  const verify = async (each: TableFile | undefined): Promise<SavedTasks | undefined> => {
+    if (each === undefined || !existsSync(each.path)) return undefined;
+    return { file: each.path, tasks: await verifyRows(each, checksum) };
+  };
+  const backlog = await verify(backlogFileOf(file));
+  const ended = await verify(await endedFileIn(file, checksum));
+  return { backlog, ended };
 }
 
-/** Returns how many tasks the backlog beside a backup has; null if there is none. @throws Error if it is damaged */
-export async function verifyBacklog(file: string, info: BackupInfo): Promise<number | null> {
-  if (!existsSync(backlogFileOf(file))) return null;
-  let count = -1;
-  for await (const _ of readLines(file, info)) count += 1;
-  return count;
+/** Release 0.2.0 leaves the file of ended tasks in place when it overwrites a backup. Its header then counts none. */
+async function endedFileIn(file: string, checksum: string): Promise<TableFile | undefined> {
+  const ended = endedFileOf(file);
+  return existsSync(ended.path) && (await countEnded(file, checksum)) !== 0 ? ended : undefined;
 }
 
-/** The log counts the tasks in its backlog, so a backup knows that it needs the second file. @throws Error */
-export function assertBacklogPresent(file: string, { tables }: LogImage): void {
-  const count = existsSync(backlogFileOf(file)) ? 0 : countBacklog(tables);
-  if (count === 0) return;
-  const missing = `${backlogFileOf(file)} is missing, and holds ${count} tasks of this backup`;
-  throw new Error(
-    `${missing}; put it beside ${file}, or restore with --partial to give those tasks up (a root without a backlog then needs the option ignoreBacklog)`,
-  );
+/** Returns null if the backlog's file is missing. */
+async function countEnded(file: string, checksum: string): Promise<number | null> {
+  const backlog = backlogFileOf(file);
+  return existsSync(backlog.path) ? ((await readHeader(backlog, checksum)).records ?? 0) : null;
 }
 
-/** Fills the empty tables in one transaction. Does nothing if an interrupted restore has filled them. */
+/** The log counts the tasks in its backlog, and the backlog's file counts the ended ones. @throws Error */
+export async function assertTaskFilesPresent(file: string, { checksum }: BackupInfo, image: LogImage): Promise<void> {
+  const advice = `put it beside ${file}, or restore with --partial to give those tasks up`;
+  const backlog = backlogFileOf(file).path;
+  const waiting = existsSync(backlog) ? 0 : countBacklog(image.tables);
+  if (waiting > 0)
+    throw new Error(
+      `${backlog} is missing, and holds ${waiting} tasks of this backup; ${advice} (a root without a backlog then needs the option ignoreBacklog)`,
+    );
+  const ended = endedFileOf(file).path;
+  const records = existsSync(ended) ? 0 : ((await countEnded(file, checksum)) ?? 0);
+  if (records > 0) throw new Error(`${ended} is missing, and holds ${records} ended tasks of this backup; ${advice}`);
+}
+
+/**
+ * Fills the empty tables in one transaction, from the files that exist: at least one. Does nothing if an interrupted
+ * restore has filled them.
+ */
 export async function restoreBacklog(storage: Storage, file: string, info: BackupInfo, log: string): Promise<void> {
   const s = quotedSchema(storage.schema);
-  await outsideSession(storage, async (session, outside) => {
-    const lines = readLines(file, info);
-    const { flushed } = JSON.parse(String((await outside(() => lines.next())).value)) as Header;
+  const files = [backlogFileOf(file), await endedFileIn(file, info.checksum)]
+    .filter((each) => each !== undefined)
+    .filter(({ path }) => existsSync(path));
+  const { flushed } = await readHeader(files[0] as TableFile, info.checksum);
+  const isRestored = await withSession(storage, STATEMENT_TIMEOUT_MS, async (session) => {
     await migrate(session, s, BACKLOG_LEDGER);
     await session.query("begin");
     const [isSame] = await queryJson<boolean>(
@@ -136,80 +143,14 @@ export async function restoreBacklog(storage: Storage, file: string, info: Backu
       `select to_json(log = $1 and flushed = $2)::text as json from ${s}.task_backlog_position`,
       [log, flushed],
     );
-    if (isSame === undefined) {
-      await session.query(`insert into ${s}.task_backlog_position values (true, $1, $2)`, [log, flushed]);
-      await insertRows(session, s, lines);
-      await session.query("commit");
-    }
-    await lines.return();
-    const message = `the schema ${s} has a backlog already, so nothing was restored; give another --schema`;
-    if (isSame === false) await outside(() => Promise.reject(new Error(message)));
+    if (isSame !== undefined) return isSame;
+    await session.query(`insert into ${s}.task_backlog_position values (true, $1, $2)`, [log, flushed]);
+    for (const each of files) await restoreRows(session, s, each, info.checksum);
+    await session.query("commit");
+    return true;
   });
-}
-
-async function insertRows(session: SqlSession, s: string, lines: AsyncIterable<string>): Promise<void> {
-  let batch: string[] = [];
-  let bytes = 0;
-  const insert = async (): Promise<void> => {
-    for (const table of TABLES) {
-      const rows = batch.filter((line) => line.startsWith(`${table} `)).map((line) => line.slice(table.length));
-      const select = `select * from json_populate_recordset(null::${s}.${table}, $1::json)`;
-      await session.query(`insert into ${s}.${table} overriding system value ${select}`, [`[${rows.join()}]`]);
-    }
-    [batch, bytes] = [[], 0];
-  };
-  for await (const line of lines) {
-    batch.push(line);
-    if ((bytes += line.length) > INSERTED_BYTES) await insert();
-  }
-  await insert();
-}
-
-/** Yields the header and then the rows. */
-async function* readLines(file: string, { checksum }: BackupInfo): AsyncGenerator<string, void> {
-  const path = backlogFileOf(file);
-  let header: Header | undefined;
-  let count = 0;
-  try {
-    for await (const line of unpackLines(path)) {
-      if (header === undefined) header = parseHeader(line, checksum);
-      else if (ROW.test(line)) count += 1;
-      else throw new Error(`row ${count + 1} is damaged`);
-      yield line;
-    }
-    if (header === undefined) throw new Error("it is empty");
-    if (count !== (header.rows ?? count)) throw new Error(`it has ${count} rows, but was written with ${header.rows}`);
-  } catch (error) {
-    const isGzipError = codeOf(error).startsWith("Z_");
-    const reason = isGzipError ? `it is damaged, cut off or unpacked (gzip: ${textOf(error)})` : textOf(error);
-    throw new Error(`${path} cannot be used: ${reason}`, { cause: error });
-  }
-}
-
-/** Yields the lines that are not blank, whatever their line endings are. */
-async function* unpackLines(path: string): AsyncGenerator<string, void> {
-  const text = createGunzip().setEncoding("utf8");
-  // The loop gets the error.
-  pipeline(createReadStream(path), text).catch(() => {});
-  let rest = "";
-  for await (const chunk of text) {
-    const lines = (rest + String(chunk)).split(/[\r\n]/);
-    rest = lines.pop() ?? "";
-    yield* withoutBlanks(lines);
-  }
-  yield* withoutBlanks([rest]);
-}
-
-function withoutBlanks(lines: readonly string[]): readonly string[] {
-  return lines.map((line) => line.trim()).filter((line) => line !== "");
-}
-
-function parseHeader(line: string, checksum: string): Header {
-  if (!line.startsWith('{"format":')) throw new Error("it is not the backup of a backlog");
-  const header = JSON.parse(line) as Header;
-  if (header.format !== 1) throw new Error("a newer release has written it; update fractal-tree");
-  if (header.backup !== checksum) throw new Error("it belongs to another backup");
-  return header;
+  if (!isRestored)
+    throw new Error(`the schema ${s} has a backlog already, so nothing was restored; give another --schema`);
 }
 
 /** As `withSession`, which takes every error for one of PostgreSQL. Those of work given to `outside` stay as they are. */

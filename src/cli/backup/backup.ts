@@ -22,7 +22,7 @@ import { environment } from "../environment.js";
 import { STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { FLAG, parseArguments, showHelp, TEXT, UsageError } from "../usage.js";
 import { backupSet, isFolder, type LogSet, type TakeBackup, verifySet, warnOfUnlistedSets } from "./log-sets.js";
-import { assertBacklogPresent, backlogFileOf, verifyBacklog } from "./backlog-file.js";
+import { assertTaskFilesPresent, verifyTaskFiles } from "./backlog-file.js";
 import { type LogLocation, logLocationOf, withStoredLogs } from "./postgres.js";
 import {
   COMMON_OPTIONS,
@@ -42,7 +42,8 @@ const HELP = `${USAGE}
 
 With --all, saves a whole application on a folder or JetStream, running or stopped. Otherwise it writes a consistent,
 checksummed copy of one log to FILE, without actors. From PostgreSQL that copy has the tasks, schedules and keys, but no
-workflows, and the task backlog goes to FILE.backlog. Progress goes to stderr. See docs/operations/backup.md.
+workflows. The task backlog goes to FILE.backlog, and ended tasks to FILE.tasks. Progress goes to stderr.
+See docs/operations/backup.md.
 
   --all                                        saves everything. FILE is then a folder, which gets one file for each log
   --engine NAME        FRACTAL_TREE_ENGINE     jetstream (default), or raft to ask a running member over NATS
@@ -90,12 +91,12 @@ export async function backup(args: readonly string[]): Promise<number> {
     if (isSet && verify) return printSet(flags, await checkSet(flags, file, wait));
     if (isSet) return printSet(flags, await takeSet(flags, { ...wait, file, overwrite }));
     const info = verify ? await verifyFile(file, wait) : await take(flags, { ...wait, file, overwrite });
-    const tasks = verify || locationOf(flags).storage !== undefined ? await verifyBacklog(file, info) : null;
-    const backlog = tasks === null ? undefined : { file: backlogFileOf(file), tasks };
+    const files = verify || locationOf(flags).storage !== undefined ? await verifyTaskFiles(file, info) : null;
     const lines = [describeFile(file, info, verify)];
-    if (backlog !== undefined)
-      lines.push(`${backlog.file} holds the backlog of ${tasks} tasks; keep the files together`);
-    console.log(flags.json === true ? JSON.stringify({ ok: true, file, ...info, backlog }) : lines.join("\n"));
+    if (files?.backlog !== undefined)
+      lines.push(`${files.backlog.file} holds the backlog of ${files.backlog.tasks} tasks; keep the files together`);
+    if (files?.ended !== undefined) lines.push(`${files.ended.file} holds ${files.ended.tasks} ended tasks`);
+    console.log(flags.json === true ? JSON.stringify({ ok: true, file, ...info, ...files }) : lines.join("\n"));
     return 0;
   });
 }
@@ -103,7 +104,7 @@ export async function backup(args: readonly string[]): Promise<number> {
 async function verifyFile(file: string, wait: ProgressOptions): Promise<BackupInfo> {
   using operation = beginOperation("the check of a backup", wait, []);
   const { info, image } = await loadBackup(file, operation);
-  assertBacklogPresent(file, image);
+  await assertTaskFilesPresent(file, info, image);
   return info;
 }
 

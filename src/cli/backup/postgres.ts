@@ -7,7 +7,13 @@ import { CONNECTION_OPTIONS } from "../connection.js";
 import { applicationName, folderOf, recordedName, type Storage, type StorageFlags, storageOf } from "../storage.js";
 import { UsageError } from "../usage.js";
 import type { TakeBackup } from "./log-sets.js";
-import { assertBacklogPresent, backlogFileOf, restoreBacklog, verifyBacklog, withBacklog } from "./backlog-file.js";
+import {
+  assertTaskFilesPresent,
+  restoreBacklog,
+  type TaskFiles,
+  verifyTaskFiles,
+  withBacklog,
+} from "./backlog-file.js";
 import { rejectFlags } from "./shared.js";
 
 const QUERY_TIMEOUT_MS = 30_000;
@@ -71,14 +77,10 @@ export async function restoreHooksFor({ storage, log, partial }: RestoreTarget, 
         const conflict = `${file} holds the log ${info.log}, but the schema ${storage?.schema} belongs to the application ${owner}`;
         throw new UsageError(`${conflict}; give another --schema, or --log ${owner}`, usage);
       }
-      if (!partial) assertBacklogPresent(file, image);
-      const count = await verifyBacklog(file, info);
-      if (count === null || (count === 0 && storage === undefined)) return;
-      if (storage === undefined)
-        throw new UsageError(
-          `${backlogFileOf(file)} holds ${count} tasks, which need PostgreSQL; give --storage`,
-          usage,
-        );
+      if (!partial) await assertTaskFilesPresent(file, info, image);
+      const files = await verifyTaskFiles(file, info);
+      if (storage === undefined) return checkWithoutTables(files, usage);
+      if (files.backlog === undefined && files.ended === undefined) return;
       if (found !== undefined)
         throw new UsageError(
           `${found.file} and ${file} both have a backlog; restore each into its own --schema`,
@@ -91,4 +93,14 @@ export async function restoreHooksFor({ storage, log, partial }: RestoreTarget, 
         await restoreBacklog(storage, found.file, found.info, log ?? found.info.log);
     },
   };
+}
+
+/** Only PostgreSQL has tables for these files. A move to another storage may give up ended tasks, but no waiting one. */
+function checkWithoutTables({ backlog, ended }: TaskFiles, usage: string): void {
+  if (backlog !== undefined && backlog.tasks > 0)
+    throw new UsageError(`${backlog.file} holds ${backlog.tasks} tasks, which need PostgreSQL; give --storage`, usage);
+  if (ended === undefined) return;
+  console.error(
+    `warning: ${ended.file} needs PostgreSQL, so of its ${ended.tasks} ended tasks only the latest, which the log has too, are restored`,
+  );
 }
