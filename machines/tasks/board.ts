@@ -13,6 +13,7 @@ import type { Facts, Proposal, Tables } from "../state/log-machine.js";
 import { bytesOfData } from "../state/plain-data.js";
 import { clockOf, pastOf } from "../state/wall-clock.js";
 import type { BacklogFacts, BacklogLimits, LoadedRows } from "./backlog/contract.js";
+import { evictedTask } from "./backlog/loaded-records.js";
 import { Window } from "./backlog/window.js";
 import { Counters } from "./counters.js";
 import type { TaskFailure } from "./descriptions.js";
@@ -180,14 +181,20 @@ export class Board extends Draft<TaskNotice> {
     return isThere;
   }
 
+  /** Also true of an evicted task whose record was read for this decision. */
   has(id: string): boolean {
+    return this.isInMemory(id) || evictedTask(this, id) !== undefined;
+  }
+
+  isInMemory(id: string): boolean {
     return this.tasks.get(id) !== undefined || this.dead.get(id) !== undefined || this.kept.get(id) !== undefined;
   }
 
-  /** The row of a dead or held task that has moved to an archive, unless an older root has since reused its id. */
+  /** The row of a dead, held or evicted task that has moved to an archive, unless an older root has since reused its id. */
   archived(id: string): DeadRow | undefined {
     const row = (this.dead.get(id) ?? this.kept.get(id)) as DeadRow | undefined;
-    return row === undefined || this.tasks.get(id) !== undefined ? undefined : row;
+    if (row === undefined) return evictedTask(this, id);
+    return this.tasks.get(id) === undefined ? row : undefined;
   }
 
   row(id: string): TaskRow {

@@ -72,6 +72,6 @@ function* targets(board: Board, request: Sweep, untilMs: number): Iterable<strin
 function startOf(board: Board, { action, rest }: Sweep): string | null {
   if (rest?.next === undefined) return null;
   const [id, round] = rest.next;
-  if (!board.has(id) || board.stand(id).round !== round) return null;
+  if (!board.isInMemory(id) || board.stand(id).round !== round) return null;
   return action === "cancel" && board.archived(id) !== undefined ? null : id;
 }

@@ -34,7 +34,7 @@ export function predecessorOf(board: Board, task: Task): string | undefined {
   if (key === null) return undefined;
   const id = (board.get("latest", key) ?? board.get(LATEST_ENDED, key)) as string | undefined;
   // An older root does not maintain `latest ended`: it may have forgotten the task, or reused its id.
-  return id !== undefined && id !== task.id && board.has(id) && keyOf(board.task(id)) === key ? id : undefined;
+  return id !== undefined && id !== task.id && board.isInMemory(id) && keyOf(board.task(id)) === key ? id : undefined;
 }
 
 /** Returns the id of a newer task with the same type and key, or of the tick that replaced it, if there has been one. */

@@ -2,6 +2,7 @@
 import { admit, isKeyed, limitWait } from "./admission.js";
 import type { StoredRow } from "./backlog/contract.js";
 import { refuseDeadLetter } from "./backlog/dead-letters.js";
+import { evictedIdOfKey } from "./backlog/loaded-records.js";
 import { laneFor, rowById, rowByKey, spill } from "./backlog/outbox.js";
 import { isRootBound } from "./backlog/window.js";
 import { type Board, weigh } from "./board.js";
@@ -104,7 +105,11 @@ function knownRow(board: Board, { id, task }: StoredRow, requested: Task): TaskO
 }
 
 export function idOfKey(board: Board, key: string): string | undefined {
-  return (board.get("keys", key) ?? board.get("dead keys", key)) as string | undefined;
+  const id = (board.get("keys", key) ?? board.get("dead keys", key)) as string | undefined;
+  if (id !== undefined) return id;
+  const evicted = evictedIdOfKey(board, key);
+  // An older root, which reads no records, may have given the key to a task in the backlog.
+  return evicted === undefined || rowByKey(board, key) !== undefined ? undefined : evicted;
 }
 
 /** The predecessor starts no further attempt (TK11). A running one goes on, unless `cancelsRunning` is set. */

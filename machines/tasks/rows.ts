@@ -230,3 +230,11 @@ export type EndRow = readonly [stand: StandRow, message: string, by: string | nu
 
 /** An archived dead task: see `retention.ts`. */
 export type DeadRow = readonly [task: TaskRow, end: EndRow, failures: readonly TaskFailure[], progress?: unknown];
+
+export function endedStandOf([, [stand]]: DeadRow): Stand {
+  return toStand(stand);
+}
+
+export function endedKeyOf([[, terms]]: DeadRow): string | null {
+  return terms?.idempotencyKey ?? null;
+}

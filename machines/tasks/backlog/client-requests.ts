@@ -39,6 +39,7 @@ export function lookupOf(board: Board, request: TaskRequest, lease: string): Loo
     list: null,
     heads: [],
     needsInbox: false,
+    needsCounts: false,
     followsInbox,
   };
   const ownIds = `${Number(lease).toString(36)}.`;
@@ -64,9 +65,12 @@ function wishesOf(request: TaskRequest): readonly TaskWish[] | null {
 }
 
 function addNeeds(board: Board, request: TaskRequest, ownIds: string, lookup: Lookup): void {
-  const needId = (id: string): unknown => board.has(id) || lookup.ids.push(id);
-  const needKey = (key: TaskWish["idempotencyKey"]): unknown =>
-    typeof key !== "string" || idOfKey(board, key) !== undefined || lookup.keys.push(key);
+  const needId = (id: string): void => {
+    if (!board.isInMemory(id)) lookup.ids.push(id);
+  };
+  const needKey = (key: TaskWish["idempotencyKey"]): void => {
+    if (typeof key === "string" && idOfKey(board, key) === undefined) lookup.keys.push(key);
+  };
   const id = namedId(request);
   if (id !== null) needId(id);
   else if (request.type === "task.find") needKey(request.key);
@@ -92,7 +96,8 @@ function addListNeeds(board: Board, request: TaskRequest, lookup: Lookup): void 
     const limit = Math.min(request.limit, SWEEP_ROWS_MAX);
     if (lanes.length > 0) lookup.pages.set(pageNameOf(request), { lanes, offset: 0, limit, order: "any", untilMs });
   } else if (request.type === "queue.list") lookup.heads.push(...headReadsOf(board));
-  else if (request.type !== "task.stats") return;
+  else if (request.type === "task.stats") lookup.needsCounts = true;
+  else return;
   lookup.needsInbox = true;
 }
 

@@ -59,6 +59,21 @@ export interface EndedCount {
   readonly count: number;
 }
 
+/** An ended task, as the table of records has it. */
+export interface EndedRecord {
+  readonly id: string;
+  readonly ended: DeadRow;
+}
+
+/** Dead tasks and other ended tasks are kept if they ended after these times, in milliseconds since 1970. */
+export interface KeptAfter {
+  readonly deadMs: number;
+  readonly otherMs: number;
+}
+
+/** The table that has the backlog's new rows by task id: see `outbox.ts`. */
+export const OUTBOX = "backlog outbox";
+
 /** The table that has each lane by its number. */
 export const LANES = "backlog lanes";
 
@@ -118,6 +133,8 @@ export interface Lookup {
   readonly heads: LaneRead[];
   /** The answer covers all tasks, so the inbox is read first. */
   needsInbox: boolean;
+  /** The answer counts the ended tasks. */
+  needsCounts: boolean;
   /** The request creates a task of a sequence, which comes after all that were committed before it (TK14). */
   followsInbox: boolean;
 }
@@ -177,7 +194,6 @@ export interface FeederCalls {
   readonly "backlog.recount": { readonly request: { readonly lanes: readonly number[] }; readonly answer: void };
   /** The table has no rows at all. The answer is its new position. */
   readonly "backlog.reset": { readonly request: object; readonly answer: number };
-  readonly "backlog.count": { readonly request: object; readonly answer: number };
   readonly "backlog.plan": { readonly request: object; readonly answer: Plan };
   readonly "backlog.lookup": {
     readonly request: { readonly request: TaskRequest; readonly lease: string };

@@ -3,7 +3,6 @@ import type { Board } from "../board.js";
 import { lookupOf } from "./client-requests.js";
 import type { FeederRequest } from "./contract.js";
 import { admitRows, ingestRows, markWoken, wakeRows } from "./intake.js";
-import { allLanes, countIn } from "./lanes.js";
 import { isPending, markWritten, pendingOf, recount, reset } from "./outbox.js";
 import { planReads } from "./plan.js";
 import { windowOf } from "./room.js";
@@ -15,8 +14,6 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
       return lookupOf(board, request.request, request.lease);
     case "backlog.plan":
       return planReads(board);
-    case "backlog.count":
-      return countIn(allLanes(board));
     case "backlog.isPending":
       return isPending(board);
     case "backlog.pending":

@@ -7,14 +7,13 @@
 import { type Board, weigh } from "../board.js";
 import { hasRoomFor } from "../reserve.js";
 import type { Task, TaskRow } from "../rows.js";
-import { INBOX, type LaneSort, type NewRow, type Pending, type Receipt, type StoredRow } from "./contract.js";
+import { INBOX, type LaneSort, type NewRow, OUTBOX, type Pending, type Receipt, type StoredRow } from "./contract.js";
 import { allLanes, findLane, hasKeys, type Lane, laneAt, mayOpenLane, openLane, setLane } from "./lanes.js";
 import { fitsAtOnce, roomOf, windowOf } from "./room.js";
 import { addDelayed, addToLane, hasEarlierDelayed, takeFromLane } from "./stored-order.js";
 
 type OutboxRow = readonly [number: number, lane: number, wakeMs: number | null, task: TaskRow];
 
-const OUTBOX = "backlog outbox";
 const KEYS = "backlog keys";
 const RECEIPTS = "backlog receipts";
 const STATE = "backlog";

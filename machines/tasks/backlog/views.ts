@@ -1,4 +1,4 @@
-/** Adds the tasks in the backlog to what the root tells of its own. */
+/** Adds the tasks in the backlog and the evicted ones to what the root tells of its own. */
 import { Board } from "../board.js";
 import type { TaskDescription, TasksStats, TaskSummary } from "../descriptions.js";
 import { describeTask } from "../explaining.js";
@@ -90,7 +90,9 @@ export function listWithBacklog(board: Board, request: ListRequest): TaskAnswer 
 export function statsWithBacklog(board: Board, own: TasksStats, taskType?: string): TasksStats {
   const tasks = { ...own.tasks };
   let { unrunnable, longestWaitMs } = own;
-  const lanes = allLanes(board).filter(({ type }) => taskType === undefined || type === taskType);
+  const isCounted = ({ type }: { readonly type: string }): boolean => taskType === undefined || type === taskType;
+  for (const { state, count } of board.loaded?.counts?.filter(isCounted) ?? []) tasks[state] += count;
+  const lanes = allLanes(board).filter(isCounted);
   for (const lane of lanes) {
     const state = stateOf(board, lane);
     tasks[state] += lane.count;

@@ -10,6 +10,7 @@
  */
 import {
   type BacklogFacts,
+  type EndedCount,
   INBOX,
   type LoadedRows,
   type Lookup,
@@ -24,8 +25,9 @@ import { SerialQueue } from "../../base/async/serial-queue.js";
 import { sleep } from "../../base/async/sleep.js";
 import type { Decide } from "../../log/decisions.js";
 import { codeOf } from "../../base/mishaps.js";
-import { type Need, mergedLookup, shareOf } from "./needs.js";
+import { evictedCounts, indexed, mergedLookup, type Need, rowsIn, shareOf } from "./needs.js";
 import { MachineCalls, type MachinePort } from "./machine-calls.js";
+import type { Found } from "./table.js";
 import { TableWriter, type TableWriterPort } from "./table-writer.js";
 
 export interface FeederPort extends MachinePort, Pick<TableWriterPort, "log" | "term" | "table" | "rebuilt"> {
@@ -172,10 +174,10 @@ export class Feeder {
     this.#closed.signal.throwIfAborted();
     let batches = INBOX_BATCHES_MAX;
     for (;;) {
-      await this.#writer.flush();
+      await (needs.some(({ first }) => first.needsCounts) ? this.#writer.drain("ended") : this.#writer.flush());
       const lookup = mergedLookup(needs);
       const found = await this.#find(lookup.ids, lookup.keys);
-      const committed = found.filter(({ lane }) => lane === INBOX);
+      const committed = rowsIn(found).filter(({ lane }) => lane === INBOX);
       if (committed.length > 0) {
         // A named row overtakes earlier ones only if they are very many.
         await (batches-- > 0 ? this.#ingest() : this.#create(committed));
@@ -184,11 +186,17 @@ export class Feeder {
       const pages = new Map<string, readonly StoredRow[]>();
       for (const [name, read] of lookup.pages) pages.set(name, await table.readPage(read));
       const heads = lookup.heads.length === 0 ? [] : await table.readLanes(lookup.heads);
-      return { ...indexed(found), pages, heads, list: [] };
+      const counts = lookup.needsCounts ? await this.#countEvicted() : [];
+      return { ...indexed(found), pages, heads, list: [], counts };
     }
   }
 
-  async #find(ids: readonly string[], keys: readonly string[]): Promise<readonly StoredRow[]> {
+  async #countEvicted(): Promise<readonly EndedCount[]> {
+    const inTable = await this.#port.table.countEnded();
+    return evictedCounts(inTable, this.#writer.tracker.writtenCounts());
+  }
+
+  async #find(ids: readonly string[], keys: readonly string[]): Promise<readonly Found[]> {
     return ids.length + keys.length === 0 ? [] : await this.#port.table.find(ids, keys);
   }
 
@@ -274,8 +282,7 @@ export class Feeder {
   async #create(rows: readonly StoredRow[]): Promise<void> {
     const ids = rows.map(({ id }) => id);
     const keys = rows.flatMap(({ task }) => task?.[1]?.idempotencyKey ?? []);
-    const found =
-      this.#machine.peek({ type: "backlog.count" }) === 0 ? [] : await this.#port.table.find(ids, keys, "backlog");
+    const found = await this.#port.table.find(ids, keys, "backlog");
     await this.#take("backlog.ingest", rows, { ...NO_ROWS, ...indexed(found) });
   }
 
@@ -314,13 +321,4 @@ function reaches(batch: readonly StoredRow[], number: number): boolean {
 
 function isPassing(error: unknown): boolean {
   return codeOf(error) === "TERM_OVER" || codeOf(error) === "LOG_BUSY";
-}
-
-function indexed(rows: readonly StoredRow[]): Pick<LoadedRows, "byId" | "byKey"> {
-  const byKey = new Map<string, StoredRow>();
-  for (const row of rows) {
-    const key = row.task?.[1]?.idempotencyKey ?? null;
-    if (key !== null) byKey.set(key, row);
-  }
-  return { byId: new Map(rows.map((row) => [row.id, row])), byKey };
 }

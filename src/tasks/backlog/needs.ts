@@ -1,5 +1,13 @@
 /** The rows of the backlog that clients' requests wait for, and how several requests share one read. */
-import type { LoadedRows, Lookup } from "../../../machines/tasks/backlog/contract.js";
+import type {
+  EndedCount,
+  EndedRecord,
+  LoadedRows,
+  Lookup,
+  StoredRow,
+} from "../../../machines/tasks/backlog/contract.js";
+import { endedKeyOf, endedStandOf } from "../../../machines/tasks/rows.js";
+import type { Found } from "./table.js";
 
 export interface Need {
   /** What the request needed when it arrived. */
@@ -17,7 +25,7 @@ export function shareOf({ first: { ids, keys, pages, heads } }: Need): number {
   return pages.size + heads.length > 0 ? 1 : Math.max(1, ids.length + keys.length) / NAMES_MAX;
 }
 
-export function mergedLookup(needs: readonly Need[]): Pick<Lookup, "ids" | "keys" | "pages" | "heads"> {
+export function mergedLookup(needs: readonly Need[]): Omit<Lookup, "list" | "needsInbox" | "followsInbox"> {
   const lookups = needs.flatMap((need) => need.lookUp() ?? []);
   const heads = new Map(lookups.flatMap((each) => each.heads).map((read) => [read.lane, read]));
   return {
@@ -25,5 +33,41 @@ export function mergedLookup(needs: readonly Need[]): Pick<Lookup, "ids" | "keys
     keys: lookups.flatMap(({ keys }) => keys),
     pages: new Map(lookups.flatMap(({ pages }) => [...pages])),
     heads: [...heads.values()],
+    needsCounts: lookups.some(({ needsCounts }) => needsCounts),
   };
+}
+
+export function rowsIn(found: readonly Found[]): readonly StoredRow[] {
+  return found.filter((each) => "lane" in each);
+}
+
+export function indexed(found: readonly Found[]): Pick<LoadedRows, "byId" | "byKey" | "ended" | "endedKeys"> {
+  return { ...indexedRows(rowsIn(found)), ...indexedRecords(found.filter((each) => "ended" in each)) };
+}
+
+function indexedRows(rows: readonly StoredRow[]): Pick<LoadedRows, "byId" | "byKey"> {
+  const byKey = new Map<string, StoredRow>();
+  for (const row of rows) {
+    const key = row.task?.[1]?.idempotencyKey ?? null;
+    if (key !== null) byKey.set(key, row);
+  }
+  return { byId: new Map(rows.map((row) => [row.id, row])), byKey };
+}
+
+/** A key names the task that ended last. An earlier one with that key is past its retention, and not yet purged. */
+function indexedRecords(records: readonly EndedRecord[]): Pick<LoadedRows, "ended" | "endedKeys"> {
+  const endedMsOf = ({ ended }: EndedRecord): number => endedStandOf(ended).sinceMs;
+  const endedKeys = new Map<string, string>();
+  for (const { id, ended } of records.toSorted((one, other) => endedMsOf(one) - endedMsOf(other))) {
+    const key = endedKeyOf(ended);
+    if (key !== null) endedKeys.set(key, id);
+  }
+  return { ended: new Map(records.map(({ id, ended }) => [id, ended])), endedKeys };
+}
+
+/** Returns the table's counts without the tasks that memory counts too. */
+export function evictedCounts(inTable: readonly EndedCount[], inBoth: readonly EndedCount[]): readonly EndedCount[] {
+  const nameOf = ({ state, type }: EndedCount): string => `${state} ${type}`;
+  const doubled = new Map(inBoth.map((each) => [nameOf(each), each.count]));
+  return inTable.map((each) => ({ ...each, count: Math.max(0, each.count - (doubled.get(nameOf(each)) ?? 0)) }));
 }

@@ -1,5 +1,6 @@
 /** The root's statements on the backlog in PostgreSQL. */
 import {
+  type EndedCount,
   INBOX,
   type LaneRead,
   type NewRow,
@@ -13,8 +14,9 @@ import type { CachedStatement } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
 import { GENERATION } from "../../base/postgres/generation.js";
 import { type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
+import { countEnded, endedRecordOf, READ_COUNTS, type SelectedRecord, selectEnded } from "./postgres-record-reads.js";
 import { decodeRow, encodeRow } from "./row-codec.js";
-import type { BacklogTable, FindScope, Position, TableStatus } from "./table.js";
+import type { BacklogTable, FindScope, Found, Position, TableStatus } from "./table.js";
 
 type Selected = readonly [lane: number, number: number, id: string, task: string];
 
@@ -72,7 +74,7 @@ const READ_INBOX: CachedStatement = {
     firstRows(`select ${INBOX_COLUMNS} from ${s}.task_inbox where ${IS_READABLE} order by number limit $1`, "number"),
 };
 
-export const BACKLOG_STATEMENTS = [WRITE, FIND.all, FIND.backlog, READ_LANES, READ_INBOX];
+export const BACKLOG_STATEMENTS = [WRITE, FIND.all, FIND.backlog, READ_LANES, READ_INBOX, READ_COUNTS];
 
 export class PostgresTable implements BacklogTable {
   readonly #database: Database;
@@ -151,8 +153,14 @@ export class PostgresTable implements BacklogTable {
     return this.#database.poll.next(signal);
   }
 
-  find(ids: readonly string[], keys: readonly string[], scope: FindScope = "all"): Promise<readonly StoredRow[]> {
-    return this.#read(FIND[scope], [byteas(ids.map(utf8)), byteas(keys.map(utf8))]);
+  async find(ids: readonly string[], keys: readonly string[], scope: FindScope = "all"): Promise<readonly Found[]> {
+    const values = [byteas(ids.map(utf8)), byteas(keys.map(utf8))];
+    const found = await this.#database.rows<Selected | SelectedRecord>(FIND[scope], values);
+    return found.flatMap<Found>((each) => ("outcome" in each ? (endedRecordOf(each) ?? []) : storedRowOf(each)));
+  }
+
+  countEnded(): Promise<readonly EndedCount[]> {
+    return countEnded(this.#database);
   }
 
   readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]> {
@@ -202,13 +210,12 @@ export class PostgresTable implements BacklogTable {
   }
 
   async #read(statement: string | CachedStatement, values: unknown[]): Promise<readonly StoredRow[]> {
-    return (await this.#database.rows<Selected>(statement, values)).map(([lane, number, id, task]) => ({
-      lane,
-      number,
-      id: Buffer.from(id, "base64").toString(),
-      task: decodeRow(Buffer.from(task, "base64")),
-    }));
+    return (await this.#database.rows<Selected>(statement, values)).map(storedRowOf);
   }
+}
+
+function storedRowOf([lane, number, id, task]: Selected): StoredRow {
+  return { lane, number, id: Buffer.from(id, "base64").toString(), task: decodeRow(Buffer.from(task, "base64")) };
 }
 
 /** Selects as many of the rows as fit into `READ_BYTES_MAX`. */
@@ -227,7 +234,8 @@ function findIn(scope: FindScope): CachedStatement {
       `select ${INBOX_COLUMNS} from ${s}.task_inbox where ${IS_READABLE} and`,
       "order by number + 0",
     );
-    return `select ${ROW} from (${scope === "all" ? `${backlog} union ${inbox}` : backlog}) found order by number`;
+    const rows = `select ${ROW} from (${scope === "all" ? `${backlog} union ${inbox}` : backlog}) found order by number`;
+    return `(${rows}) union all ${selectEnded(s)}`;
   };
   return { name: `backlog_find_${scope}`, parameters: ["bytea[]", "bytea[]"], sql };
 }

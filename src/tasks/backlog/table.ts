@@ -1,6 +1,8 @@
 /** What the root needs of the database that holds the backlog. Each method is one atomic statement. */
 import type {
   BacklogLimits,
+  EndedCount,
+  EndedRecord,
   LaneRead,
   PageRead,
   Pending,
@@ -27,6 +29,8 @@ export interface TableStatus {
 /** `backlog` leaves out the inbox. */
 export type FindScope = "all" | "backlog";
 
+export type Found = StoredRow | EndedRecord;
+
 /** Reads other than `find` may return only the first of the rows, if these are large. */
 export interface BacklogTable {
   /** Records the log that the table belongs to. @throws InvalidOptionError if that is another one */
@@ -38,8 +42,9 @@ export interface BacklogTable {
   status(): Promise<TableStatus>;
   /** Resolves when `status` is to be read again, or the signal aborts. */
   nextPoll(signal: AbortSignal): Promise<void>;
-  /** Returns the rows of the backlog and of the inbox that have one of these ids or idempotency keys. */
-  find(ids: readonly string[], keys: readonly string[], scope?: FindScope): Promise<readonly StoredRow[]>;
+  /** Returns the rows of the backlog and of the inbox, and the ended records, that have one of these ids or idempotency keys. */
+  find(ids: readonly string[], keys: readonly string[], scope?: FindScope): Promise<readonly Found[]>;
+  countEnded(): Promise<readonly EndedCount[]>;
   /** Returns the rows in the order of the reads. */
   readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]>;
   readPage(read: PageRead): Promise<readonly StoredRow[]>;

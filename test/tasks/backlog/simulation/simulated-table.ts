@@ -1,5 +1,6 @@
 /** The backlog's tables in memory. A statement takes time, may arrive very late, and may fail before or after it has run. */
 import {
+  type EndedCount,
   INBOX,
   type LaneRead,
   type NewRow,
@@ -74,6 +75,10 @@ export class SimulatedTable implements BacklogTable {
     const isWanted = ({ id, task }: StoredRow): boolean =>
       ids.includes(id) || keys.includes(task?.[1]?.idempotencyKey ?? "");
     return this.#run(() => [...this.rows, ...(scope === "all" ? this.inbox : [])].filter(isWanted));
+  }
+
+  countEnded(): Promise<readonly EndedCount[]> {
+    return this.#run(() => []);
   }
 
   readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]> {

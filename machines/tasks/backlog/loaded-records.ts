@@ -1,0 +1,26 @@
+/** Decides which of the ended records that were read for a decision count. The log wins over a record (BKL5). */
+import type { Board } from "../board.js";
+import { type DeadRow, endedStandOf } from "../rows.js";
+import { type KeptAfter, OUTBOX } from "./contract.js";
+import { isDeleted } from "./records.js";
+
+/** Returns the ended task that only the table of records has, if it was read for this decision. */
+export function evictedTask(board: Board, id: string): DeadRow | undefined {
+  const row = board.loaded?.ended?.get(id);
+  if (row === undefined || board.isInMemory(id) || isDeleted(board, id)) return undefined;
+  if (board.get(OUTBOX, id) !== undefined || board.loaded?.byId.has(id) === true) return undefined;
+  const { state, sinceMs } = endedStandOf(row);
+  const { deadMs, otherMs } = keptAfter(board);
+  return sinceMs > (state === "dead" ? deadMs : otherMs) ? row : undefined;
+}
+
+export function evictedIdOfKey(board: Board, key: string): string | undefined {
+  const id = board.loaded?.endedKeys?.get(key);
+  return id === undefined || evictedTask(board, id) === undefined ? undefined : id;
+}
+
+/** A task's retention ends on time, however far behind the purge of the table is. */
+export function keptAfter({ nowMs, limits }: Board): KeptAfter {
+  const before = (ms: number): number => Math.max(-1, Math.floor(nowMs - ms));
+  return { deadMs: before(limits.deadMs), otherMs: before(limits.endedMs) };
+}
