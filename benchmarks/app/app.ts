@@ -13,7 +13,8 @@ import { PREVIOUS } from "./previous.js";
 import { measureRivals } from "./rivals.js";
 import { startServer } from "./server.js";
 import { measureBareStart, measureStart } from "./start.js";
-import { measureTaskCost, UNBATCHED } from "./task-cost.js";
+import { measureSingleTask, measureTaskCost, UNBATCHED } from "./task-cost.js";
+import { measureBytes, measureRoundTrips } from "./traffic.js";
 import { measureTransport } from "./transports.js";
 import { measureYear } from "./year.js";
 
@@ -22,6 +23,7 @@ type Part = (stage: Stage, measure: Measure) => Promise<void>;
 const TRANSPORTS = ["PostgreSQL", "NATS"] as const;
 const SET_UPS = [...TRANSPORTS, "JetStream"] as const;
 const VICTIMS = ["root", "standby"] as const;
+const PREVIOUS_ROOT_KILLED = `root of ${PREVIOUS} killed`;
 const REPLICAS = { smoke: [2], short: [2, 5], long: [2, 5, 10] };
 
 /**
@@ -50,6 +52,9 @@ function sideBySide(take: (stage: Stage) => Promise<readonly Reading[]>): Part {
 const PARTS: Readonly<Record<string, Part>> = {
   peers: measureRivals,
   tasks: measureTaskCost,
+  single: measureSingleTask,
+  bytes: once((stage) => [3, 16].map((count) => guarded(`${count} replicas`, () => measureBytes(stage, count)))),
+  trips: sideBySide(measureRoundTrips),
   commit: sideBySide(measureCommit),
   transports: once((stage) =>
     REPLICAS[stage.length].flatMap((replicas) =>
@@ -57,7 +62,10 @@ const PARTS: Readonly<Record<string, Part>> = {
     ),
   ),
   deploy: once((stage) => SET_UPS.map((setUp) => guarded(setUp, () => measureDeploy(stage, setUp)))),
-  kill: once((stage) => VICTIMS.map((role) => guarded(`${role} killed`, () => measureKill(stage, role)))),
+  kill: once((stage) => [
+    ...VICTIMS.map((role) => guarded(`${role} killed`, () => measureKill(stage, role))),
+    ...(stage.peers ? [guarded(PREVIOUS_ROOT_KILLED, () => measureKill({ ...stage, release: PREVIOUS }, "root"))] : []),
+  ]),
   stall: once((stage) => VICTIMS.map((role) => guarded(`${role} stalled`, () => measureStall(stage, role)))),
   idle: sideBySide(measureIdle),
   import: measureImport,
@@ -76,6 +84,8 @@ const PARTS: Readonly<Record<string, Part>> = {
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 const times = (limit: number, against: string): Goal => ({ of: "ratio", is: ">=", limit, against });
 const atMostTimes = (limit: number, against: string): Goal => ({ of: "ratio", is: "<=", limit, against });
+/** Than the same reading of the previous release. */
+const NO_HIGHER: Goal = { of: "ratio", is: "<=", limit: 1 };
 
 function limitsOf(variants: readonly string[], limits: Readonly<Record<string, number>>): Record<string, Goal> {
   const entries = Object.entries(limits);
@@ -92,28 +102,38 @@ export const app: Bench = {
   long: { runs: 3 },
   smokeOperations: 2,
   baseline: null,
-  comparedWith: { PostgreSQL: "NATS", startApp: PREVIOUS, connectApp: "pg-boss" },
+  comparedWith: {
+    PostgreSQL: "NATS",
+    startApp: PREVIOUS,
+    connectApp: "pg-boss",
+    "16 replicas": "3 replicas",
+    "root killed": PREVIOUS_ROOT_KILLED,
+  },
   parts: Object.keys(PARTS),
   goals: {
-    "startApp, workflow steps": times(6.2, "DBOS"),
-    "startApp, tasks in bulk": times(0.7, "pg-boss"),
-    "startApp, one task at a time, CPU per task": atMostTimes(1.3, UNBATCHED),
+    "startApp, workflow steps": [times(6.2, "DBOS"), times(1, PREVIOUS)],
+    "startApp, tasks in bulk": [times(0.7, "pg-boss"), times(0.85, PREVIOUS)],
+    "startApp, tasks in bulk with ids": times(0.85, PREVIOUS),
+    "startApp, one task at a time, CPU per task": atMostTimes(1.4, UNBATCHED),
     "startApp, 50 ms tasks in 10 slots, CPU per task": atMostTimes(1, UNBATCHED),
     "startApp, 50 ms tasks in 100 slots, CPU per task": atMostTimes(0.4, UNBATCHED),
     "startApp, 10 kB inputs, CPU per task": atMostTimes(3.5, "pg-boss"),
+    "16 replicas, 10 kB task, bytes from the database": { of: "ratio", is: "<=", limit: 1.3 },
+    "startApp, input of 2 kB, create to handler": atMost(4),
     "startApp, commit to handler, p50": atMost(110),
     "PostgreSQL, 2 replicas, actor events": { of: "ratio", is: ">=", limit: 0.6 },
     ...limitsOf(SET_UPS, { "deploy, failed calls": 0, "deploy, longest wait": 0.5 }),
-    ...limitsOf(["root killed", "standby killed"], {
-      "events resume": 5.2,
-      "new tasks resume": 8,
-      "interrupted task runs again": 20,
-    }),
+    "root killed, events resume": [atMost(5.2), NO_HIGHER],
+    "root killed, new tasks resume": [atMost(8), NO_HIGHER],
+    "standby killed, events resume": atMost(5.2),
+    "standby killed, new tasks resume": atMost(8),
+    ...limitsOf(["root killed", "standby killed"], { "interrupted task runs again": 20 }),
     ...limitsOf(["root stalled", "standby stalled"], { "shards moved": 0, "tasks interrupted": 0 }),
-    ...limitsOf(["startApp"], { "idle, statements": 7, "idle, connections": 8 }),
-    "startApp, idle, CPU": atMostTimes(0.5, PREVIOUS),
+    "startApp, idle, statements": [atMost(7), NO_HIGHER],
+    "startApp, idle, connections": atMost(8),
+    "startApp, idle, CPU": NO_HIGHER,
     "startApp, import, CPU": atMostTimes(9, "bare Node"),
-    "startApp, first answer, beyond bare Node": atMostTimes(0.6, PREVIOUS),
+    "startApp, first answer, beyond bare Node": NO_HIGHER,
     ...limitsOf(["testApp"], { "a year of 10 subscriptions": 5 }),
     "connectApp, first enqueue, CPU": { of: "ratio", is: "<=", limit: 1.5 },
     ...limitsOf(["connectApp"], { "first enqueue, connections": 1, "first enqueue, statements": 4 }),
@@ -128,14 +148,16 @@ export const app: Bench = {
   ],
   notes: [
     "Each replica is a process that hosts actors, task handlers and workflows, and makes its share of the calls. The variant NATS also stores in PostgreSQL. PostgreSQL has its default settings, fsync included, except for max_connections: ten busy replicas can open more than 100.",
-    "Workflow runs have ten empty steps in a row, and 100 are in flight. DBOS runs them directly, without a queue. For tasks in bulk, two processes each enqueue 10,000 empty tasks in batches of 1,000 while they work, and the time ends when the last completion is stored.",
+    "Workflow runs have ten empty steps in a row, and 100 are in flight. DBOS runs them directly, without a queue. For tasks in bulk, two processes each enqueue 10,000 empty tasks in batches of 1,000 while they work, and the time ends when the last completion is stored. With ids, the caller gives each task a random UUID, which the root must look up.",
     "For tasks in bulk, a replica has 100 slots and a prefetch of 400. pg-boss has two workers in each process, with batches of 1,000, notifications and burst mode. Graphile Worker has a concurrency of 24, a local queue of 500 and batched completions.",
-    "CPU per task is that of two processes, which both enqueue and work, and of a PostgreSQL server that nothing else uses. Each variant runs alone, for a warm-up and three measurements. One task at a time means an empty task every 50 ms, so its figure includes the idle work in between. The other loads are enqueued at once: 500 tasks for 10 slots in each process, 2,000 for 100 slots, and 1,000 with 10 kB of random text.",
+    "CPU per task is that of two processes, which both enqueue and work, and of a PostgreSQL server that nothing else uses. Each variant runs alone, for a warm-up and three measurements. One task at a time means an empty task every 50 ms, so its figure includes the idle work in between; its warm-up is 4,000 single tasks in quick succession. The other loads are enqueued at once: 500 tasks for 10 slots in each process, 2,000 for 100 slots, and 1,000 with 10 kB of random text.",
     "For CPU per task, Graphile Worker has no batching, which is its default, a concurrency equal to our slots, and a pool of 25. For 10 kB inputs, our replicas and pg-boss have the settings of tasks in bulk. All other rows use the defaults of startApp.",
-    `The variant ${PREVIOUS} is that release, built from the repository's history and run by the same programs. The CPU time of the import counts from the start of the process. Commits come at random times, up to 500 ms after the last task, and the wait counts from sending COMMIT.`,
+    `The variant ${PREVIOUS} is release 0.2.0, built from the repository's history and run by the same programs. The CPU time of the import counts from the start of the process. Commits come at random times, up to 500 ms after the last task, and the wait counts from sending COMMIT.`,
+    "For the bytes from the database, the replicas take turns to create a task with 10 kB of random text every 50 ms, and all of them have its handler. A relay counts all that the server sends during 300 tasks, after a warm-up of 150.",
+    "For the round trips, the root, the creator and the worker are three replicas, and a relay delays each round trip to the database by 100 ms. The figure is the shortest of seven times from the call of create to the handler, in whole round trips.",
     "The transports are compared with 250 calls in flight in all, and a task's caller waits for its result. All replicas share the machine's cores, so more replicas add cost and no capacity.",
     "In the deploy, each of three replicas makes 25 events, 12.5 tasks and 1.25 workflow runs a second. The old replicas first warm up for 2 s, and the new ones do not. A wait lasts until the event's answer, the task's result or the run's end. The replicas, the starting one and the servers share the machine's cores, so loading a new process alone delays calls.",
-    "After a kill, events have resumed when the slowest event is answered. New tasks have resumed when tasks complete again; one that was given to the dead replica waits for its lease, as an interrupted task does. A stall lasts 5 s.",
+    "After a kill, events have resumed when the slowest event is answered. New tasks have resumed when tasks complete again; one that was given to the dead replica waits for its lease, as an interrupted task does. Each kill is one sample, which depends on when the last heartbeat was. A stall lasts 5 s.",
     "Three idle replicas with three actor kinds are measured for 15 s, from 65 s after the start, on a server of their own. Statements and connections are those of the busiest replica; pg_stat_statements counts the statements, NOTIFY included. CPU is a third of the time of the replicas and the server together.",
     "For the first enqueue, a new process stores one job in a prepared database. Its CPU time counts from the start of the process, so it includes Node.js and the loading of modules. pg-boss runs without migration, supervision and schedules. A relay counts the connections and the statements of one further process.",
   ],

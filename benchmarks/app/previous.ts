@@ -8,13 +8,14 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { compiledFolder } from "../harness/child-process.js";
 
-export const PREVIOUS = "9c5d8c58";
+/** Release 0.2.0. */
+export const PREVIOUS = "ffb50437";
 
 export type Release = "startApp" | typeof PREVIOUS;
 
 const ROOT_URL = new URL("../../", import.meta.url);
 const ROOT = fileURLToPath(ROOT_URL);
-const SOURCES = ["src", "machines", "package.json", "tsconfig.json", "tsconfig.build.json"];
+const SOURCES = ["src", "machines", "package.json", "tsconfig.json"];
 
 let hasPrograms = false;
 
@@ -27,7 +28,7 @@ export function programOf(release: Release, program: URL): URL {
 }
 
 function install(folder: string): void {
-  if (!existsSync(join(folder, "dist/machines/package.json"))) build(folder);
+  if (!existsSync(join(folder, "dist/modules/machines/package.json"))) build(folder);
   for (const each of ["benchmarks", "test"])
     cpSync(join(compiledFolder(), each), join(folder, each), { recursive: true });
 }
@@ -37,6 +38,7 @@ function build(folder: string): void {
   const run = (program: string, ...args: readonly string[]): void => void execFileSync(program, args, { cwd: folder });
   run("git", "-C", ROOT, "archive", "-o", join(folder, "sources.tar"), PREVIOUS, ...SOURCES);
   run("tar", "-xf", "sources.tar");
-  run(join(ROOT, "node_modules/.bin/tsc"), "-p", "tsconfig.build.json", "--noCheck", "--declaration", "false");
-  run(process.execPath, "src/build-manifests.mjs");
+  // The script expects the folders of `tsc`, whose output only tests load.
+  for (const each of ["src", "machines"]) mkdirSync(join(folder, "dist/modules", each), { recursive: true });
+  run(process.execPath, "src/build.mjs");
 }

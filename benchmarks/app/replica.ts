@@ -1,7 +1,10 @@
 /** One replica, and what the benchmark can ask of it. A replica makes its own calls, as one that serves HTTP does. */
+import { randomUUID } from "node:crypto";
+import { sharedNowMs } from "../../test/chaos/records.js";
 import { actorIds, type Load, sendEvents, type Sent } from "../actors/load.js";
 import { ADD } from "../actors/order.js";
-import { chain, endless, type Execution, job, order, type ShopSettings, startShop } from "./shop.js";
+import type { JobQueue } from "../peers/job-queues.js";
+import { chain, endless, type Execution, job, order, type ShopSettings, startShop, timed } from "./shop.js";
 import { type Pauses, SteadyCalls } from "./steady-calls.js";
 import { runsJobs } from "./throughput.js";
 
@@ -21,6 +24,17 @@ export async function openReplica(settings: ShopSettings) {
   let lastEnqueued: { readonly result: Promise<void> } | undefined;
   let actors: readonly string[] = [];
   let steady: ByCall<SteadyCalls> | null = null;
+
+  const queueWith = (optionsOf: () => { readonly id?: string }): JobQueue => ({
+    enqueue: async (inputs) => {
+      const created = await Promise.all(inputs.map((input) => app.tasks.create(job, input, optionsOf())));
+      lastEnqueued = created.at(-1);
+    },
+    isEmpty: async () => {
+      await lastEnqueued?.result; // a list scans the root's tasks, so polling from the start would slow the queue
+      return !(await hasTask("waiting")) && !(await hasTask("running"));
+    },
+  });
 
   const stopCalls = async (): Promise<ByCall<Pauses>> => {
     if (steady === null) throw new Error("the replica makes no calls");
@@ -43,16 +57,14 @@ export async function openReplica(settings: ShopSettings) {
       sendEvents((actor, idempotencyKey) => orders.send(own(actor), ADD, { idempotencyKey }), load),
     runTasks: (load: Load): Promise<Sent> => sendEvents(runTask, load),
     runWorkflows: (load: Load): Promise<Sent> => sendEvents(runChain, load),
-    ...runsJobs({
-      enqueue: async (inputs) => {
-        const created = await Promise.all(inputs.map((input) => app.tasks.create(job, input)));
-        lastEnqueued = created.at(-1);
-      },
-      isEmpty: async () => {
-        await lastEnqueued?.result; // a list scans the root's tasks, so polling from the start would slow the queue
-        return !(await hasTask("waiting")) && !(await hasTask("running"));
-      },
-    }),
+    ...runsJobs(queueWith(() => ({}))),
+    enqueueWithIds: runsJobs(queueWith(() => ({ id: randomUUID() }))).enqueue,
+    /** Returns the milliseconds from the call of `create` to the start of the handler in the replica with this id. */
+    timeStart: async (worker: string, inputBytes: number): Promise<number> => {
+      const calledMs = sharedNowMs();
+      const { result } = await app.tasks.create(timed, "x".repeat(inputBytes), { needs: [worker] });
+      return (await result) - calledMs;
+    },
     startEndlessTask: async (): Promise<void> => {
       await app.tasks.create(endless, null, { prefers: [settings.id] });
     },

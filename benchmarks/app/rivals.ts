@@ -1,8 +1,10 @@
-/** Two replicas on PostgreSQL alone against two processes each of DBOS, pg-boss and Graphile Worker. */
+/** Two replicas on PostgreSQL alone against two of the previous release, and two processes each of DBOS, pg-boss and Graphile Worker. */
 import type { Measure, Reading, Subject } from "../harness/bench.js";
 import { guarded, reportFailure } from "./failures.js";
 import { Fleet, type Stage } from "./fleet.js";
 import { Peers, type PeerSettings } from "./peers.js";
+import { PREVIOUS, type Release } from "./previous.js";
+import type { Replica } from "./replica.js";
 import { CHAIN, type RunsJobs, type RunsWorkflows, totalRate, TUNED_WORKER } from "./throughput.js";
 
 const RUNS_IN_FLIGHT_EACH = 50;
@@ -11,11 +13,8 @@ const TASKS_EACH = 10_000;
 
 export async function measureRivals(stage: Stage, measure: Measure): Promise<void> {
   await using fleet = new Fleet(stage, "PostgreSQL", { worker: TUNED_WORKER });
-  const ours = await fleet.startMany(stage.isSmoke ? 1 : 2);
-  const subjects: Subject[] = [
-    guarded("startApp", () => steps(stage, ours)),
-    guarded("startApp", () => tasks(stage, ours)),
-  ];
+  await using previous = new Fleet({ ...stage, release: PREVIOUS }, "PostgreSQL", { worker: TUNED_WORKER });
+  const subjects = subjectsOf(stage, "startApp", await fleet.startMany(stage.isSmoke ? 1 : 2));
   await using peers = new Peers(stage);
   const addPeer = async (peer: PeerSettings["peer"], load: typeof steps | typeof tasks): Promise<void> => {
     try {
@@ -26,11 +25,21 @@ export async function measureRivals(stage: Stage, measure: Measure): Promise<voi
     }
   };
   if (stage.peers) {
+    subjects.push(...subjectsOf(stage, PREVIOUS, await previous.startMany(2)));
     await addPeer("DBOS", steps);
     await addPeer("pg-boss", tasks);
     await addPeer("Graphile Worker", tasks);
   }
   await measure(subjects);
+}
+
+function subjectsOf(stage: Stage, release: Release, pair: readonly Replica[]): Subject[] {
+  const withIds = pair.map((replica) => ({ ...replica, enqueue: replica.enqueueWithIds }));
+  return [
+    guarded(release, () => steps(stage, pair)),
+    guarded(release, () => tasks(stage, pair)),
+    guarded(release, () => tasks(stage, withIds, "tasks in bulk with ids")),
+  ];
 }
 
 async function steps({ operations }: Stage, pair: readonly RunsWorkflows[]): Promise<readonly Reading[]> {
@@ -39,11 +48,15 @@ async function steps({ operations }: Stage, pair: readonly RunsWorkflows[]): Pro
   return [{ case: "workflow steps", unit: "steps/s", value: CHAIN.length * totalRate(runs) }];
 }
 
-async function tasks({ operations }: Stage, pair: readonly RunsJobs[]): Promise<readonly Reading[]> {
+async function tasks(
+  { operations }: Stage,
+  pair: readonly RunsJobs[],
+  name = "tasks in bulk",
+): Promise<readonly Reading[]> {
   const count = operations ?? TASKS_EACH;
   const startedMs = performance.now();
   await Promise.all(pair.map((each) => each.enqueue(count)));
   await pair[0]?.drained();
   const value = (1_000 * pair.length * count) / (performance.now() - startedMs);
-  return [{ case: "tasks in bulk", unit: "tasks/s", value }];
+  return [{ case: name, unit: "tasks/s", value }];
 }

@@ -45,6 +45,11 @@ export function runsJobs(queue: JobQueue): RunsJobs {
   };
 }
 
+/** The processes take turns to enqueue one task, at most one in each `pauseMs`. */
+export async function enqueueInTurn(all: readonly RunsJobs[], count: number, job: Job, pauseMs: number): Promise<void> {
+  for (let turn = 0; turn < count; turn++) await Promise.all([all[turn % all.length]?.enqueue(1, job), sleep(pauseMs)]);
+}
+
 /** Returns the operations a second of processes that worked at the same time. */
 export function totalRate(all: readonly Sent[]): number {
   return (1_000 * all.reduce((sum, { events }) => sum + events, 0)) / Math.max(...all.map(({ ms }) => ms));

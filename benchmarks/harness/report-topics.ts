@@ -1,4 +1,5 @@
 /** The content of the performance page: each benchmark's method in brief, and the rows that the page quotes. */
+import { PREVIOUS } from "../app/previous.js";
 
 /** A label for readers, the `case` of a saved row, and the cases that it is compared with, by their labels. */
 export type Figure = readonly [label: string, row: string, others?: Readonly<Record<string, string>>];
@@ -17,7 +18,7 @@ export interface Topic {
 
 /** A reading of `startApp`, compared with the same reading of other variants, by their labels, and of an earlier release. */
 function ofStartApp(label: string, reading: string, variants: Readonly<Record<string, string>> = {}): Figure {
-  const others = Object.entries({ ...variants, "9c5d8c58": "9c5d8c58" });
+  const others = Object.entries({ ...variants, "0.2.0": PREVIOUS });
   return [
     label,
     `startApp, ${reading}`,
@@ -32,14 +33,13 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "app",
         method:
-          'Two replicas create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes, and 9c5d8c58 is the previous release. CPU time for tasks and for idle replicas includes PostgreSQL\'s. "One at a time" means a task every 50 ms. For bulk tasks and 10 kB inputs, the replicas have 100 slots and a prefetch of 400, pg-boss uses batches of 1,000, and Graphile Worker a local queue of 500. In the other rows, Graphile Worker does not batch, and its concurrency equals the slots. During the deploy, three replicas make 116 calls a second. All replicas share the same cores, so more replicas add no capacity. The benchmark takes about nine minutes, and `--part NAME` runs one part.',
+          'Two replicas create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes. CPU time for tasks and for idle replicas includes PostgreSQL\'s. "One at a time" means a task every 50 ms. For bulk tasks and 10 kB inputs, the replicas have 100 slots and a prefetch of 400, pg-boss uses batches of 1,000, and Graphile Worker a local queue of 500. In the other rows, Graphile Worker does not batch, and its concurrency equals the slots. During the deploy, three replicas make 116 calls a second. All replicas share the same cores, so more replicas add no capacity. The benchmark takes about twelve minutes, and `--part NAME` runs one part.',
         figures: [
-          ["Workflow steps, 2 replicas", "startApp, workflow steps", { DBOS: "DBOS, workflow steps" }],
-          [
-            "Tasks enqueued in bulk and completed, 2 replicas",
-            "startApp, tasks in bulk",
-            { "pg-boss": "pg-boss, tasks in bulk", "Graphile Worker": "Graphile Worker, tasks in bulk" },
-          ],
+          ofStartApp("Workflow steps, 2 replicas", "workflow steps", { DBOS: "DBOS" }),
+          ofStartApp("Tasks enqueued in bulk and completed, 2 replicas", "tasks in bulk", {
+            "pg-boss": "pg-boss",
+            "Graphile Worker": "Graphile Worker",
+          }),
           ...[
             ["CPU for a task, one at a time", "one task at a time"],
             ["CPU for a task of 50 ms, 10 slots each", "50 ms tasks in 10 slots"],
@@ -132,7 +132,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "backlog",
         method:
-          "One replica enqueues empty tasks and then runs them, so they pass through the backlog in PostgreSQL. CPU time is that of Node and PostgreSQL together. The large backlog has a million tasks, or ten million with `--long`, and the small one 100,000. The benchmark takes about six minutes.",
+          "One replica enqueues empty tasks and then runs them, so they pass through the backlog in PostgreSQL. CPU time is that of Node and PostgreSQL together. The large backlog has a million tasks, or ten million with `--long`, and the small one 100,000. The benchmark takes about eight minutes.",
         figures: [
           [
             "CPU time to enqueue and run a task",
