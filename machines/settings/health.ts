@@ -2,7 +2,7 @@
 import type { ScheduleAnswer, ScheduleSpec } from "../schedules/requests.js";
 import type { LinkedFacts } from "../state/linked-machine.js";
 import { textOfData } from "../state/plain-data.js";
-import type { Disagreement, SettingsHealth } from "./requests.js";
+import { type Disagreement, isDeclaration, type SettingsHealth } from "./requests.js";
 import { type Listing, type RunningReplica, sendListing, type SettingsTables } from "./tables.js";
 
 type Given = Disagreement["given"];
@@ -18,7 +18,8 @@ const RULES: Readonly<Record<Disagreement["rule"], (value: string | undefined) =
 export function healthOf(tables: SettingsTables, facts: LinkedFacts): SettingsHealth {
   const { values = {}, root = "" } = tables.application ?? {};
   const replicas = tables.replicas();
-  const settings = Object.entries(values).map(([setting, value]) => ({
+  const options = Object.entries(values).filter(([setting]) => !isDeclaration(setting));
+  const settings = options.map(([setting, value]) => ({
     setting,
     value: textOfData(value),
     givenBy: replicas.filter((replica) => setting in replica.values).length,
@@ -39,8 +40,14 @@ export function describeDisagreement({ setting, given, winner, rule }: Disagreem
 
 function ofSetting(setting: string, replicas: readonly RunningReplica[]): readonly Disagreement[] {
   const givers = replicas.filter(({ values }) => setting in values);
-  const given = givers.map(({ path, values }) => ({ value: textOfData(values[setting]), replica: path }));
+  const given = givers.map(({ path, values }) => ({ value: describeValue(setting, values[setting]), replica: path }));
   return disagreement(setting, given, "latestStart");
+}
+
+function describeValue(setting: string, value: unknown): string {
+  if (!isDeclaration(setting)) return textOfData(value);
+  const { meta: _secret, ...shown } = value as { readonly meta?: unknown };
+  return textOfData(shown);
 }
 
 function ofRootOptions(replicas: readonly RunningReplica[], root: string): readonly Disagreement[] {

@@ -7,6 +7,14 @@ export const SETTINGS = "ft-settings";
 /** Values by the name of their option, such as `parts.services.tasks.endedMs`. */
 export type SettingValues = Readonly<Record<string, unknown>>;
 
+/** Precedes a task type in the name of the setting that has the defaults of its declaration. */
+export const DECLARATION = "tasks.";
+
+/** A declaration is code and no option, so it is never a leftover. Its `meta` may be secret. */
+export function isDeclaration(setting: string): boolean {
+  return setting.startsWith(DECLARATION);
+}
+
 /** What one replica gives. */
 export interface ReplicaClaim {
   readonly values: SettingValues;

@@ -16,6 +16,7 @@ import { healthOf } from "./health.js";
 import {
   type AppliedSettings,
   type BeginRequest,
+  isDeclaration,
   type Joined,
   type ListRequest,
   type ReplicaClaim,
@@ -150,7 +151,7 @@ function drop(tables: SettingsTables, path: string, facts: LinkedFacts): void {
     if (first?.replica.path !== path || next === undefined || isSameData(first.spec, next.spec)) continue; // AS2
     sendListing(facts, name, next, { mode: "follow" }); // AS1
   }
-  const given = Object.keys(tables.replica(path)?.values ?? {});
+  const given = Object.keys(tables.replica(path)?.values ?? {}).filter((setting) => !isDeclaration(setting));
   tables.delete("replicas", path);
   record(tables, facts);
   const others = tables.replicas();

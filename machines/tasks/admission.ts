@@ -9,6 +9,7 @@
 import { stallGate } from "./backlog/stored-order.js";
 import type { Board } from "./board.js";
 import { place } from "./claims.js";
+import { withDeclaredLimits } from "./declared-limits.js";
 import {
   type Gate,
   gateOf,
@@ -36,7 +37,7 @@ const SKIPPED_MAX = 16;
 
 /** The task is due: a worker gets it, or it waits. */
 export function admit(board: Board, task: Task): void {
-  passLimits(board, task);
+  passLimits(board, withDeclaredLimits(board, task));
   limitWait(board, task);
 }
 
@@ -115,7 +116,7 @@ function waitAt(board: Board, task: Task, gate: Gate, held: readonly Gate[]): vo
   if (isBehindOthers && limitAt(task, gate).max > usedAt(board, gate)) board.wake(gate, 0);
 }
 
-function usedAt(board: Board, gate: Gate): number {
+export function usedAt(board: Board, gate: Gate): number {
   return Number(board.get(isRateGate(gate) ? "allowances" : "permits", keyOfGate(gate)) ?? 0);
 }
 

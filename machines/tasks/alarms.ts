@@ -5,6 +5,7 @@ import { fill } from "./claims.js";
 import { markWorkers } from "./doubts.js";
 import { endTask } from "./ends.js";
 import { explain } from "./explaining.js";
+import { applyDeclaredLimits, DECLARED_ALARM } from "./limit-changes.js";
 import { assignResumed, parkWaiting } from "./pauses.js";
 import { endWindow } from "./rate-limits.js";
 import { forgetDead, forgetInTime } from "./retention.js";
@@ -24,6 +25,7 @@ const RINGS: Readonly<Record<string, Ring>> = {
   permit: placePermitted,
   throttle: placeThrottled,
   window: (board, window) => freeAllowances(board, ...endWindow(board, window)),
+  [DECLARED_ALARM]: applyDeclaredLimits,
   pause: parkWaiting,
   resume: assignResumed,
   due: ofTask(admit),

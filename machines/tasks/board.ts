@@ -16,6 +16,7 @@ import type { BacklogFacts, BacklogLimits, LoadedRows } from "./backlog/contract
 import { evictedTask } from "./backlog/loaded-records.js";
 import { Window } from "./backlog/window.js";
 import { Counters } from "./counters.js";
+import { type DeclaredLimits, withDeclaredLimits } from "./declared-limits.js";
 import type { TaskFailure } from "./descriptions.js";
 import type { Capabilities } from "./fitting.js";
 import { type NoteDetails, type NotedOperation, Notes } from "./notes.js";
@@ -66,6 +67,8 @@ export interface BoardContext {
   /** Undefined without a backlog. */
   readonly backlog?: BacklogLimits | undefined;
   readonly limits: TasksLimits;
+  /** Undefined outside an application. */
+  readonly declared?: DeclaredLimits | undefined;
   /** Who asks: the client's lease and its node's path. */
   readonly asker: Pick<Proposal<unknown>, "lease" | "caller">;
 }
@@ -214,7 +217,7 @@ export class Board extends Draft<TaskNotice> {
 
   /** Of a task that the board has, as `stand`. */
   task(id: string): Task {
-    return toTask(id, this.row(id));
+    return withDeclaredLimits(this, toTask(id, this.row(id)));
   }
 
   /** Only tasks that are under way have a row of their own for it: that table stays small. */

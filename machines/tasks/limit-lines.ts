@@ -10,19 +10,14 @@
 import { type Board, weigh } from "./board.js";
 import { throttledTable } from "./rate-limits.js";
 import type { RateLimit, TaskLimit } from "./requests.js";
-import { isRate, limitsOf, type Task } from "./rows.js";
+import { type Gate, gateOf, limitsOf, type Task } from "./rows.js";
 import { joinTurns, leaveTurns } from "./turns.js";
 
-/** Also the key of the alarm that goes on with the gate's tasks. */
-export type Gate = `${"permit" | "throttle"} ${string}`;
+export { type Gate, gateOf };
 
 export type GateWait = readonly [gate: Gate, held: readonly Gate[]];
 
 const AT_GATE = "at gate";
-
-export function gateOf(limit: TaskLimit | RateLimit): Gate {
-  return isRate(limit) ? `throttle ${limit.key}` : `permit ${limit.key}`;
-}
 
 export function keyOfGate(gate: Gate): string {
   return gate.slice(gate.indexOf(" ") + 1);

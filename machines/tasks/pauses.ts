@@ -63,7 +63,7 @@ export function parkWaiting(board: Board, type: string): void {
   for (const task of parked) releaseLimits(board, task);
 }
 
-function* waitingWithLimits(board: Board, type: string): Iterable<Task> {
+export function* waitingWithLimits(board: Board, type: string): Iterable<Task> {
   for (const [queueId, queue] of Array.from(board.queues.entries())) {
     if ((queue as Demand).type !== type) continue;
     const tasks = Array.from(board.tableOf("queue", queueId).entries(), ([id]) => board.task(id));

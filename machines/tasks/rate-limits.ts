@@ -53,10 +53,30 @@ export function beginWindow(board: Board, token: number): void {
 }
 
 function cool(board: Board, rateLimit: RateLimit): void {
-  const window = `${board.nowMs} ${rateLimit.perMs} ${rateLimit.key}`;
-  const count = (board.get("cooling", window) as Cooling | undefined)?.[1] ?? 0;
-  board.set("cooling", window, [rateLimit.key, count + 1] satisfies Cooling);
+  const window = addToWindow(board, board.nowMs, rateLimit.perMs, [rateLimit.key, 1]);
   board.wakeAfter(`window ${window}`, rateLimit.perMs);
+}
+
+/** Returns the window's name. */
+function addToWindow(board: Board, startMs: number, perMs: number, [key, added]: Cooling): string {
+  const window = `${startMs} ${perMs} ${key}`;
+  const count = (board.get("cooling", window) as Cooling | undefined)?.[1] ?? 0;
+  board.set("cooling", window, [key, count + added] satisfies Cooling);
+  return window;
+}
+
+/** Gives the windows that began under the limit `before` another length. Stops when the decision is full. */
+export function resizeWindows(board: Board, before: RateLimit, perMs: number): void {
+  if (before.perMs === perMs) return;
+  for (const [window] of Array.from(board.entries("cooling"))) {
+    if (board.isFull) return;
+    const startMs = Number(window.slice(0, window.indexOf(" ")));
+    if (window !== `${startMs} ${before.perMs} ${before.key}`) continue;
+    const resized = addToWindow(board, startMs, perMs, endWindow(board, window));
+    board.wake(`window ${window}`, null);
+    board.wakeAt(`window ${resized}`, board.past(startMs) + perMs);
+    board.count(4 * window.length);
+  }
 }
 
 type Cooling = readonly [key: string, count: number];

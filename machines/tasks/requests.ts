@@ -170,6 +170,8 @@ export interface TaskTerms {
   readonly fairKey?: string | null;
   /** Passed in this order, before `limit` and `rateLimit`. No two limits of a task have the same kind and key. */
   readonly limits?: readonly (TaskLimit | RateLimit)[] | null;
+  /** Names the limits that come from the task's declaration, and so follow the deployed code. Older roots ignore it. */
+  readonly declaredLimits?: readonly string[] | null;
 }
 
 export interface WorkerWish {

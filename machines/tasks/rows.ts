@@ -63,6 +63,13 @@ export function isRate(limit: TaskLimit | RateLimit): limit is RateLimit {
   return "perMs" in limit;
 }
 
+/** Names a limit by its kind and key. Also the key of the alarm that goes on with the gate's tasks. */
+export type Gate = `${"permit" | "throttle"} ${string}`;
+
+export function gateOf(limit: TaskLimit | RateLimit): Gate {
+  return isRate(limit) ? `throttle ${limit.key}` : `permit ${limit.key}`;
+}
+
 export function termsOf(wish: TaskWish): Terms | null {
   if (!hasTerms(wish)) return null;
   const { id: _id, type: _type, input: _input, ...terms } = wish;
@@ -104,6 +111,7 @@ export function toTask(id: string, row: TaskRow): Task {
     replace: wish.replace ?? null,
     fairKey: wish.fairKey ?? null,
     limits: wish.limits ?? null,
+    declaredLimits: wish.declaredLimits ?? null,
     by: row[2],
     creator: row[3],
     createdMs: row[4],

@@ -18,6 +18,7 @@
  * TK14. The tasks of a sequence pass their limit of 1 in the order of their positions, wherever they have waited.
  * TK15. A task that has aged past a higher priority takes turns with that priority, so that neither starves.
  * TK16. The end of a lease counts as no crash once its process is back, and that process keeps the claims that no other has got.
+ * TK17. A limit that a task has from its declaration has the `max` and `perMs` of the type's published declaration.
  */
 import type { Decision, Facts, LogMachine, Tables } from "../state/log-machine.js";
 import { ring } from "./alarms.js";
@@ -30,6 +31,7 @@ import { reportBlocker, reportWorkerBlocker } from "./blockers.js";
 import { Board, type TasksLimits, weigh } from "./board.js";
 import { sweep } from "./bulk.js";
 import { cancelTask, createTask, followTask, idOfKey, pinTask, redriveTask, resolveTask } from "./creation.js";
+import type { DeclaredLimits } from "./declared-limits.js";
 import { deleteTask } from "./deletion.js";
 import { doubt, trust } from "./doubts.js";
 import { describeTask, describeWorker } from "./explaining.js";
@@ -80,7 +82,7 @@ export function createTasks(options: TasksOptions = {}): TasksMachine {
 }
 
 /** With `backlog`, the machine needs a feeder beside it: see `backlog/contract.ts`. */
-export function tasksMachine(options: TasksOptions, backlog: BacklogLimits | undefined): TasksMachine {
+export function tasksMachine(options: TasksOptions, backlog: BacklogLimits | undefined, declared?: DeclaredLimits): TasksMachine {
   const reserveMax = Math.floor((options.tasksMax ?? DEFAULTS.tasksMax) / 10);
   const limits: TasksLimits = {
     ...DEFAULTS,
@@ -89,7 +91,7 @@ export function tasksMachine(options: TasksOptions, backlog: BacklogLimits | und
     ...options,
   };
   const byHost = (act: (board: Board, about: string) => void) => (tables: Tables, about: string, facts: Facts) => {
-    const board = new Board(tables, { facts, limits, asker: HOST, backlog });
+    const board = new Board(tables, { facts, limits, asker: HOST, backlog, declared });
     act(board, about);
     return concluded(board).effects;
   };
@@ -102,7 +104,7 @@ export function tasksMachine(options: TasksOptions, backlog: BacklogLimits | und
     // Version 1 had other rows: only a board that was never used is the same.
     canRead: (tables) => ["tasks", "workers", "trail"].every((table) => tables.size(table) === 0),
     decide: (tables, proposal, facts: BacklogFacts): Decision<TaskAnswer, TaskNotice> => {
-      const board = new Board(tables, { facts, limits, asker: proposal, backlog });
+      const board = new Board(tables, { facts, limits, asker: proposal, backlog, declared });
       const outcome = facts.isFeeder === true ? ofFeeder(board, proposal.request) : answer(board, proposal.request);
       if ("refusal" in outcome) return outcome;
       const decision = concluded(board).answering(outcome);

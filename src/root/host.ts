@@ -12,6 +12,7 @@ import { LeaseBook } from "../../machines/log/lease-book.js";
 import { RETENTION_ALARMS } from "../../machines/settings/lenient-limits.js";
 import { type AppliedSettings, type Joined, SETTINGS } from "../../machines/settings/requests.js";
 import type { StoreOptions } from "../../machines/store/requests.js";
+import { DECLARED_ALARM } from "../../machines/tasks/limit-changes.js";
 import type { TaskRequest } from "../../machines/tasks/requests.js";
 import type { Decide, Decided } from "../log/decisions.js";
 import { BUSY_MS, MachineAlarms } from "../log/machine-alarms.js";
@@ -194,7 +195,7 @@ export class Host {
     const { settings } = this.#port;
     settings?.apply(applied);
     this.#pushes.setLimits(settings?.services.store ?? {});
-    for (const key of RETENTION_ALARMS) this.#alarms.ringNow({ service: "tasks", key, afterMs: 0 });
+    for (const key of [...RETENTION_ALARMS, DECLARED_ALARM]) this.#alarms.ringNow({ service: "tasks", key, afterMs: 0 });
   }
 
   get #leaseMs(): number {
@@ -277,6 +278,7 @@ export class Host {
       table,
       decisions: this.#decisions,
       decide: (decide) => this.#decide(decide),
+      declared: (type) => this.#port.settings?.declared(type),
       ...backlogReports(node),
     });
   }

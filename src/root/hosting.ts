@@ -21,6 +21,7 @@ import { onAbort } from "../base/shared-listeners.js";
 import { timetable } from "../schedules/timetable/timetable.js";
 import type { Subscription } from "../tree/transport/transport.js";
 import { partsOf } from "../tasks/backlog/table.js";
+import { limitsIn } from "../tasks/task-definition.js";
 import { Host, type HostPort } from "./host.js";
 import { hostContractAt } from "../coordination/host/host-contract.js";
 import type { Machine } from "../coordination/host/host-decisions.js";
@@ -144,9 +145,9 @@ function machinesOf(
   logProcess: string | undefined,
   source: SettingsSource | undefined,
 ): Pick<HostPort, "machines" | "settings"> {
-  const build = ({ services, backlog: limits }: RootLimits): readonly Machine[] =>
-    builtInMachines({ ...options, ...services }, limits, logProcess);
-  const builtIn = build({ services: {}, backlog: {} });
+  const build = (limits: RootLimits): readonly Machine[] =>
+    builtInMachines({ ...options, ...limits.services }, limits, logProcess);
+  const builtIn = build({ services: {}, backlog: {}, declared: new Map() });
   const settings = source && new RootSettings(source, builtIn, build);
   const recorder = source === undefined ? [] : [createSettings(source.pool) as unknown as Machine];
   return { machines: withUserMachines([...builtIn, ...recorder], options), settings };
@@ -155,15 +156,16 @@ function machinesOf(
 /** Their clients know the types of their requests. */
 function builtInMachines(
   { locks, barriers, elections, store, tasks, workstreams, schedules, backlog }: HostingOptions,
-  backlogLimits: RootLimits["backlog"],
+  { backlog: backlogLimits, declared }: RootLimits,
   logProcess: string | undefined,
 ): readonly Machine[] {
+  const declaredLimits = new Map(Array.from(declared, ([type, defaults]) => [type, limitsIn(type, defaults)]));
   return [
     createLocks(locks),
     createBarriers(barriers),
     createElections(elections),
     createStore(store),
-    tasksMachine(tasks ?? {}, backlog && { ...partsOf(backlog).limits, ...backlogLimits }),
+    tasksMachine(tasks ?? {}, backlog && { ...partsOf(backlog).limits, ...backlogLimits }, declaredLimits),
     createWorkstreams(workstreams, logProcess),
     createSchedules(timetable, schedules),
   ] as readonly unknown[] as readonly Machine[];

@@ -10,12 +10,15 @@ import type { AppliedSettings, BeginRequest, ReplicaClaim, SettingValues } from 
 import type { Tables } from "../../machines/state/log-machine.js";
 import type { BacklogLimits } from "../../machines/tasks/backlog/contract.js";
 import type { Machine } from "../coordination/host/host-decisions.js";
+import type { Declaration, TaskDefaults } from "../tasks/task-definition.js";
 import type { HostingOptions } from "./hosting-options.js";
 
 /** The options of a root that the settings of an application decide. */
 export interface RootLimits {
   readonly services: HostingOptions;
   readonly backlog: Partial<BacklogLimits>;
+  /** The defaults of the published declarations, by task type. */
+  readonly declared: ReadonlyMap<string, TaskDefaults>;
 }
 
 /** The replica of an application that a root runs in, as far as settings are concerned. */
@@ -36,6 +39,7 @@ export class RootSettings {
   #lenient: SettingValues = {};
   #revision = 0;
   #services: HostingOptions = {};
+  #declared: RootLimits["declared"] = new Map();
 
   /** `machines` are the root's built-in machines, and `build` creates the same ones with other limits. */
   constructor(source: SettingsSource, machines: readonly Machine[], build: (limits: RootLimits) => readonly Machine[]) {
@@ -46,6 +50,12 @@ export class RootSettings {
 
   get services(): HostingOptions {
     return this.#services;
+  }
+
+  /** Undefined unless a replica has published a declaration of the task type. */
+  declared(type: string): Declaration | undefined {
+    const defaults = this.#declared.get(type);
+    return defaults === undefined ? undefined : { name: type, defaults };
   }
 
   /** `tables` are those of the whole log, before the term's first decision. */
@@ -65,6 +75,7 @@ export class RootSettings {
     this.#revision = revision;
     const limits = this.#source.limitsOf(isIncomplete ? { ...this.#lenient, ...values } : values);
     this.#services = limits.services;
+    this.#declared = limits.declared;
     for (const [place, built] of this.#build(limits).entries()) {
       const machine = isIncomplete && built.name === "tasks" ? withEarlyRetentionAlarms(built) : built;
       Object.assign(this.#machines[place] as Machine, machine);

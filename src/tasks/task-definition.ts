@@ -1,5 +1,7 @@
 /** Typed tasks: one declaration that creators and workers both import. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
+import type { RateLimit, TaskLimit, TaskWish } from "../../machines/tasks/requests.js";
+import { gateOf } from "../../machines/tasks/rows.js";
 import { InvalidOptionError, type TaskFailedError } from "../base/errors.js";
 import { codeOf, propertyOf } from "../base/mishaps.js";
 import { assertSchema } from "../tree/node/options/commands.js";
@@ -9,9 +11,11 @@ import type { Given, Signature } from "../tree/node/options/operation.js";
 import { validate } from "../tree/node/options/schema-issues.js";
 import { callable, known, positiveInteger, record } from "../base/option-checks.js";
 import type { RunningTask } from "./claimed-task.js";
+import { withDefaults } from "./declared-defaults.js";
 import { withOwnSlots } from "./own-slots.js";
 import { taskName } from "./task-names.js";
 import { type TaskOptions, toWish } from "./task-options.js";
+import { toRateLimit } from "./task-policies.js";
 import type { TaskHandler } from "./task-worker.js";
 
 /** The options of `create` for a declared task, which supplies the type and takes the input as an argument. */
@@ -89,16 +93,17 @@ export function task<Input, Result, Taken, Returned, Errors>(
     output,
     defaults: { ...defaults },
     handler: (run: (task: RunningTask<Taken>) => unknown, options = {}) => ({
-      [name]: withOptions(validating(callable<TaskHandler>("handler", run), input, output), options),
+      [name]: withOptions(validating(callable<TaskHandler>("handler", run), input, output), defaults, options),
     }),
   });
 }
 
 /** The user's function stays unmarked, because it may handle other types too. */
-function withOptions(run: TaskHandler, options: { readonly slots?: number }): TaskHandler {
+function withOptions(run: TaskHandler, defaults: TaskDefaults, options: { readonly slots?: number }): TaskHandler {
   known("options", record("options", options), ["slots"]);
-  if (options.slots === undefined) return run;
-  return withOwnSlots<TaskHandler>((running) => run(running), positiveInteger("slots", options.slots));
+  const slots = options.slots === undefined ? undefined : positiveInteger("slots", options.slots);
+  const marked = withDefaults<TaskHandler>((running) => run(running), defaults);
+  return withOwnSlots(marked, slots);
 }
 
 function validating(run: TaskHandler, input: StandardSchemaV1 | null, output: StandardSchemaV1 | null): TaskHandler {
@@ -123,9 +128,42 @@ export function typeOf(type: string | { readonly name: string }): string {
   return taskName("type", isDeclared(type) ? type.name : (type as string));
 }
 
+/** What a task's spec needs of its declaration. */
+export interface Declaration {
+  readonly name: string;
+  readonly defaults: TaskDefaults;
+}
+
+/** Returns the spec of one task of a declared type. It marks the limits that the task has from the declaration. @throws InvalidOptionError */
+export function specOf(declared: Declaration, input: unknown, options: DeclaredTaskOptions = {}): TaskWish {
+  const spec = toWish(mergeOptions(declared, input, options));
+  const { limit, rateLimit, limits } = declared.defaults;
+  if ((limit ?? rateLimit ?? limits) === undefined) return spec;
+  const inherited = limitsIn(declared.name, {
+    limit: options.limit === undefined ? limit : undefined,
+    rateLimit: options.rateLimit === undefined ? rateLimit : undefined,
+    limits: options.limits === undefined ? limits : undefined,
+  });
+  return inherited.length === 0 ? spec : { ...spec, declaredLimits: inherited.map(gateOf) };
+}
+
+interface LimitOptions {
+  readonly limit?: TaskOptions["limit"];
+  readonly rateLimit?: TaskOptions["rateLimit"];
+  readonly limits?: TaskOptions["limits"];
+}
+
+/** Returns all limits in the validated options of a task type. */
+export function limitsIn(type: string, { limit, rateLimit, limits = [] }: LimitOptions): readonly (TaskLimit | RateLimit)[] {
+  const all = [...limits];
+  if (limit !== undefined) all.push(limit);
+  if (rateLimit !== undefined) all.push(toRateLimit(rateLimit, type));
+  return all;
+}
+
 /** Merges a declaration's defaults with the options of one task. @throws InvalidOptionError */
-export function mergeOptions(
-  { name, defaults }: DeclaredTask<never, unknown>,
+function mergeOptions(
+  { name, defaults }: Declaration,
   input: unknown,
   options: DeclaredTaskOptions = {},
 ): TaskOptions {

@@ -37,7 +37,7 @@ import type { Blocker, OpenBlocker } from "./task-blockers.js";
 import { nullIfUnknown, RemoteBoard } from "./task-board.js";
 import { TaskCreator } from "./task-creator.js";
 import { Crew } from "./task-crew.js";
-import { checkInput, type DeclaredTask, isDeclared, mergeOptions, typeOf } from "./task-definition.js";
+import { checkInput, type DeclaredTask, isDeclared, specOf, typeOf } from "./task-definition.js";
 import { deleteTask } from "./task-deleter.js";
 import {
   type BulkOptions,
@@ -341,10 +341,10 @@ class TasksOfNode implements Tasks {
     let wish: TaskWish;
     let transaction: unknown;
     try {
-      let options: TaskOptions & InTransaction =
-        declared === null ? (what as TaskOptions) : mergeOptions(declared, rest[0], rest[1] as undefined);
+      const [input, given = {}] = declared === null ? [undefined, what] : rest;
+      let options = given as TaskOptions & InTransaction;
       if ("transaction" in record("options", options)) ({ transaction, ...options } = options);
-      wish = toWish(options);
+      wish = declared === null ? toWish(options) : specOf(declared, input, options);
     } catch (error) {
       throw await this.#board.namingLimit(error);
     }

@@ -10,8 +10,7 @@ import type {
 import type { TaskWish } from "../../../machines/tasks/requests.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import type { Given } from "../../tree/node/options/operation.js";
-import { type DeclaredTask, type DeclaredTaskOptions, isDeclared, mergeOptions } from "../../tasks/task-definition.js";
-import { toWish } from "../../tasks/task-options.js";
+import { type DeclaredTask, type DeclaredTaskOptions, isDeclared, specOf } from "../../tasks/task-definition.js";
 import { enqueueAction } from "../kind/enqueue-action.js";
 import { compute, type Computed } from "../kind/send-to-actor.js";
 import { checkInputNow, optionsFor } from "./input-checks.js";
@@ -62,5 +61,5 @@ export function enqueueTask<
 }
 
 function wishFor(task: DeclaredTask<never, unknown>, input: unknown, options: DeclaredTaskOptions): TaskWish {
-  return toWish(mergeOptions(task, input, optionsFor(options, undefined)));
+  return specOf(task, input, optionsFor(options, undefined));
 }

@@ -3,8 +3,7 @@ import type { PromiseActorLogic } from "xstate";
 import type { TaskWish } from "../../../machines/tasks/requests.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
-import { type DeclaredTask, type DeclaredTaskOptions, isDeclared, mergeOptions } from "../../tasks/task-definition.js";
-import { toWish } from "../../tasks/task-options.js";
+import { type DeclaredTask, type DeclaredTaskOptions, isDeclared, specOf } from "../../tasks/task-definition.js";
 import { handoffLogic } from "../kind/handoff-logic.js";
 import { checkInputNow, type OptionsFor, optionsFor } from "./input-checks.js";
 
@@ -50,9 +49,9 @@ export function fromTask<Input, Result>(
 }
 
 function wishFor(task: DeclaredTask<never, unknown>, input: unknown, options: FromTaskOptions): TaskWish {
-  const merged = mergeOptions(task, input, options);
-  const shared = SHARING.find((name) => merged[name] !== undefined);
-  if (shared === undefined) return toWish(merged);
+  const valueOf = (name: string): unknown => propertyOf(options, name) ?? propertyOf(task.defaults, name);
+  const shared = SHARING.find((name) => valueOf(name) !== undefined);
+  if (shared === undefined) return specOf(task, input, options);
   const rule = "left out in fromTask, where each invocation has a task of its own";
-  throw new InvalidOptionError(shared, propertyOf(merged, shared), rule);
+  throw new InvalidOptionError(shared, valueOf(shared), rule);
 }

@@ -7,7 +7,7 @@ import { record } from "../../base/option-checks.js";
 import { PostgresInbox } from "../../tasks/backlog/postgres-inbox.js";
 import { BACKLOG_LEDGER } from "../../tasks/backlog/postgres-schema.js";
 import type { InTransaction } from "../../tasks/task-api.js";
-import { checkInput, isDeclared, mergeOptions } from "../../tasks/task-definition.js";
+import { checkInput, isDeclared, specOf } from "../../tasks/task-definition.js";
 import { type TaskOptions, toWish } from "../../tasks/task-options.js";
 import type { ConnectedTasks } from "./api.js";
 import type { Writer } from "./writer.js";
@@ -17,9 +17,9 @@ export function connectedTasks(writer: Writer): ConnectedTasks {
   /** `rest` has the arguments of either overload. */
   const create = async (what: unknown, rest: readonly unknown[]): Promise<{ id: string }> => {
     const declared = isDeclared(what) ? what : null;
-    const given = declared === null ? (what as TaskOptions) : mergeOptions(declared, rest[0], rest[1] as undefined);
-    const { transaction, ...options } = record<TaskOptions & InTransaction>("options", given);
-    const wish = storableWish(options);
+    const [input, given = {}] = declared === null ? [undefined, what] : rest;
+    const { transaction, ...options } = record<TaskOptions & InTransaction>("options", given as TaskOptions);
+    const wish = storableWish(declared === null ? toWish(options) : specOf(declared, input, options));
     if (declared !== null && declared.input !== null) await checkInput(declared, rest[0]);
     await writer.write({
       what: "the task",
@@ -34,9 +34,8 @@ export function connectedTasks(writer: Writer): ConnectedTasks {
   return { create: (what: unknown, ...rest: readonly unknown[]) => writer.call(() => create(what, rest)) };
 }
 
-function storableWish(options: TaskOptions): TaskWish {
-  const wish = toWish(options);
-  const { debounce, replace, ifUnrunnable } = options;
+function storableWish(wish: TaskWish): TaskWish {
+  const { debounce, replace, ifUnrunnable } = wish;
   const decided = { debounce, replace, ifUnrunnable: ifUnrunnable === "refuse" ? ifUnrunnable : undefined };
   for (const [name, value] of Object.entries(decided)) {
     if (value === undefined) continue;

@@ -26,6 +26,7 @@ import { sleep } from "../../base/async/sleep.js";
 import type { Decide } from "../../log/decisions.js";
 import { codeOf } from "../../base/mishaps.js";
 import { evictedCounts, indexed, mergedLookup, type Need, rowsIn, shareOf } from "./needs.js";
+import type { Declaration } from "../task-definition.js";
 import { MachineCalls, type MachinePort } from "./machine-calls.js";
 import type { Found } from "./table.js";
 import { TableWriter, type TableWriterPort } from "./table-writer.js";
@@ -35,6 +36,8 @@ export interface FeederPort extends MachinePort, Pick<TableWriterPort, "log" | "
   failed(error: unknown): void;
   conflicted?(id: string, type: string, existing: string): void;
   rejected?(rejection: Rejection): void;
+  /** Returns the published declaration of a task type, for `specOf`. */
+  declared?(type: string): Declaration | undefined;
 }
 
 /** A client's request cannot be decided now, and the client is to send it again. */
