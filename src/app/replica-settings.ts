@@ -135,8 +135,13 @@ export class ReplicaSettings implements SettingsSource {
         await sleep(this.#options.clock, RETRY_MS, signal);
       }
       this.#joining = this.#join();
-      this.#joining.catch(() => {});
+      this.#reportKeptAfter(this.#joining).catch(() => {});
     }
+  }
+
+  /** A replica without a lease was not told when another one left a setting behind. */
+  async #reportKeptAfter(joining: Promise<UsedLease | null>): Promise<void> {
+    if ((await joining) !== null) await this.#log.reportKept();
   }
 
   #join(): Promise<UsedLease | null> {

@@ -106,6 +106,17 @@ describe("the limits of the root", () => {
     expect(warnings).toMatchObject([kept, kept]);
   });
 
+  it("are named as left over by a replica that was between two leases when their replica stopped", async () => {
+    await start();
+    const bystander = await start();
+    const worker = await start(keeping({ endedMax: 3 }));
+    const stopping = worker.stop();
+    (await clientOf(bystander.node).lease()).end("the test ends it");
+    await settled(stopping);
+    await clock.advance(15_000);
+    expect(warnings.filter(({ event }) => event === "app.settingKept")).toHaveLength(2);
+  });
+
   it("keep tasks that are past the default when a replica without options becomes the root", async () => {
     const worker = await start(keeping({ endedMs: 24 * HOUR_MS }));
     await complete(worker, 2);
