@@ -30,6 +30,9 @@ export interface AppExamination {
 
 const STORAGE_CURE = "check --storage (or FRACTAL_TREE_STORAGE) and --schema (or FRACTAL_TREE_SCHEMA)";
 
+const NOTIFICATIONS_ARRIVE =
+  "notifications arrive, so PostgreSQL can carry the replicas' messages; other users of NOTIFY in any database of the cluster can slow them down";
+
 export async function* examineApplication(plan: AppExamination): AsyncIterable<Finding> {
   const { storage, natsOf, timeoutMs } = plan;
   yield checkNode();
@@ -67,7 +70,7 @@ async function* examineNotifications(plan: AppExamination, name: string): AsyncI
     return;
   }
   await using transport = opened;
-  yield judged("notify", "notifications arrive, so PostgreSQL can carry the replicas' messages");
+  yield judged("notify", NOTIFICATIONS_ARRIVE);
   const options = { timeoutMs, deniedSubjects: async () => [], isApplication: true };
   const check = () => checkTree({ ...clientOf(name), transport }, options);
   yield* await attempt("tree", check, silentRootAdvice(false));
