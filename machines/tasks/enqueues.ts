@@ -43,7 +43,7 @@ function withPosition(board: Board, wish: TaskWish, dueMs: number): TaskWish {
   return { ...wish, position: [board.logMs, board.token()] } as TaskWish;
 }
 
-function isKnown(board: Board, { id, idempotencyKey: key }: TaskWish): boolean {
+export function isKnown(board: Board, { id, idempotencyKey: key }: TaskWish): boolean {
   if (board.has(id) || rowById(board, id) !== undefined) return true;
   return typeof key === "string" && (idOfKey(board, key) ?? rowByKey(board, key)) !== undefined;
 }

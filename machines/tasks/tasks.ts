@@ -30,7 +30,7 @@ import { rowByKey } from "./backlog/outbox.js";
 import { reportBlocker, reportWorkerBlocker } from "./blockers.js";
 import { Board, type TasksLimits, weigh } from "./board.js";
 import { sweep } from "./bulk.js";
-import { cancelTask, createTask, followTask, idOfKey, pinTask, redriveTask, resolveTask } from "./creation.js";
+import { cancelTask, followTask, idOfKey, pinTask, redriveTask, resolveTask } from "./creation.js";
 import type { DeclaredLimits } from "./declared-limits.js";
 import { deleteTask } from "./deletion.js";
 import { doubt, trust } from "./doubts.js";
@@ -39,6 +39,7 @@ import { endHeld, lookAtHeld, offerAgain, readHeld, startHeld, takeEnqueued, wat
 import { healthOf } from "./health.js";
 import { resume } from "./interruptions.js";
 import { listBlockers, listPaused, listQueues, listTasks, listWorkers } from "./lists.js";
+import { createUnlessFull } from "./memory-guard.js";
 import { pauseType, resumeType } from "./pauses.js";
 import { refuseWorker, ROOT_TOO_OLD, unknownTask, unknownWorker } from "./refusals.js";
 import type { RequestOf, Short, TaskAnswer, TaskNotice, TaskOutcome, TaskRequest, TasksOptions } from "./requests.js";
@@ -144,7 +145,7 @@ function answerAtRoot(board: Board, request: TaskRequest): TaskOutcome {
     case "task.create":
     case "task.add":
     case "task.submit":
-      return createTask(board, request.task);
+      return createUnlessFull(board, request.task);
     case "task.claim":
       return claimByHand(board, request);
     case "task.complete":

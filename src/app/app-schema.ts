@@ -29,6 +29,11 @@ export const APP_LEDGER: Ledger = {
       oldestReader: 1,
       sql: (s) => `alter table ${s}.application add url_schema text`,
     },
+    {
+      name: "standbys",
+      oldestReader: 1,
+      sql: (s) => `alter table ${s}.replicas add standby_since timestamptz`,
+    },
   ],
 };
 

@@ -4,6 +4,7 @@ import type { Log } from "../log/log.js";
 import type { TaskBacklog } from "../tasks/backlog/table.js";
 import type { Transport } from "../tree/transport/transport.js";
 import type { StateManager } from "../workflows/state/state-manager.js";
+import type { StandbyList } from "./standby.js";
 
 export interface AppStorage {
   readonly transport: Transport;
@@ -17,11 +18,13 @@ export interface AppStorage {
   readonly workflows: StateManager | undefined;
   /** Returns the paths of the replicas whose connections to the storage have closed. */
   readonly findDead?: () => Promise<readonly string[]>;
+  /** Without it, every candidate for the root follows the log. */
+  readonly standbys?: StandbyList;
   /** Rejects unless the storage answers in time. */
   readonly ping?: (timeoutMs: number) => Promise<unknown>;
   /** Whether an error of the storage may pass, so that the start should try again. */
   readonly isDown?: (error: unknown) => boolean;
-  /** Returns why the storage takes no more data, or null. Only a folder has such a limit. */
+  /** Returns why this process could not load more data than its open logs have, or null. */
   readonly whyFull?: () => string | null;
   /** Resolves if this replica may no longer use the storage. */
   readonly revoked?: Promise<Error>;

@@ -12,14 +12,17 @@ import { propertyOf } from "../base/mishaps.js";
 import type { Transport } from "../tree/transport/transport.js";
 import type { ResolvedAppOptions } from "./options.js";
 import type { RootCandidate } from "./root-candidate.js";
+import type { Standby } from "./standby.js";
 
 export interface CandidacyPort {
   readonly candidate: RootCandidate;
   readonly transport: Transport;
+  /** Null where every candidate follows the log. */
+  readonly standby: Standby | null;
   hasStarted(): boolean;
 }
 
-/** How often a disconnected transport is looked at, in milliseconds. */
+/** How often a disconnected transport and the need for a standby are looked at, in milliseconds. */
 const TICK_MS = 250;
 /** A root without a transport gets no answers while it stops, so it does not wait long for them. In milliseconds. */
 const STOP_MS = 1_000;
@@ -40,9 +43,22 @@ export class Candidacy {
   /** Runs until the signal aborts. @throws NodeNotStartedError when the log cannot be used */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      if (this.#port.transport.connected) await this.#stand(signal).catch((error) => this.#failed(error, signal));
-      else await sleep(this.#options.clock, TICK_MS, signal); // AX1
+      const mayStand = !this.#shouldRest() && this.#port.transport.connected; // AX1
+      if (mayStand) await this.#stand(signal).catch((error) => this.#failed(error, signal));
+      else await sleep(this.#options.clock, TICK_MS, signal);
     }
+  }
+
+  #shouldRest(): boolean {
+    const { standby, candidate } = this.#port;
+    standby?.update(candidate.root !== null);
+    return standby?.isResting === true;
+  }
+
+  async #endWhenSpare(round: AbortController): Promise<void> {
+    do await sleep(this.#options.clock, TICK_MS, round.signal);
+    while (!round.signal.aborted && !this.#shouldRest());
+    round.abort();
   }
 
   async #stand(signal: AbortSignal): Promise<void> {
@@ -50,6 +66,7 @@ export class Candidacy {
     const round = new AbortController();
     const forget = whenAborted(signal, () => round.abort());
     const changes = transport.onConnection((isConnected) => void (isConnected || this.#resignIfCutOff(round)));
+    if (this.#port.standby !== null) void this.#endWhenSpare(round);
     try {
       await candidate.run(round.signal);
     } finally {

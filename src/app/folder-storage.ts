@@ -1,13 +1,11 @@
 /** Opens everything that an application keeps in a folder. */
 import { resolve } from "node:path";
 import { logActors } from "../actors/state/log/log-actors.js";
-import { measure } from "../log/footprints.js";
 import { DELAY_MAX_MS } from "../base/option-checks.js";
 import { raftLog } from "../log/raft/raft-log.js";
 import type { Transport } from "../tree/transport/transport.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
-import { FolderLimit, memoryOfProcess } from "./folder-limit.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { logStorage } from "./storage-log.js";
 
@@ -24,11 +22,10 @@ export async function openFolder(
   const { name, logger } = options;
   const onWarning = (err: Error): void => logger.warn({ event: "app.folderWarning", app: name, err }, err.message);
   const log = closers.add(raftLog({ dir, transport, silenceMs: SILENCE_MS, onWarning }));
-  const limit = new FolderLimit(measure(log), memoryOfProcess(), options);
   // The signal ends the wait after `startTimeoutMs`.
   await log.ready({ signal, timeoutMs: DELAY_MAX_MS });
   const { logs } = await log.status();
   logStorage(options, resolve(dir), !Object.hasOwn(logs, name));
   const actors = closers.add(logActors(log));
-  return { transport, log, actors, workflows: undefined, whyFull: () => limit.whyFull() };
+  return { transport, log, actors, workflows: undefined };
 }

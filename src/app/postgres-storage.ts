@@ -77,6 +77,7 @@ export async function openPostgres(
     workflows,
     backlog,
     findDead: () => registration.findDead(),
+    standbys: registration,
     ping: (timeoutMs) => database.heartbeat("select 'true' as json", [], timeoutMs),
     isDown,
     revoked: registration.revoked,

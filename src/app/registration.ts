@@ -3,6 +3,7 @@
  * and would keep taking each other's shards, so only those of one transport may run at a time.
  *
  * Each renewal also lists the replica's pooled connections. Once all of them have closed, the replica has probably died.
+ * A candidate that is not the root has a `standby_since`, and each renewal counts the live candidates that are older.
  *
  * AY1. Connections through a pooler are not listed: the server's end of them says nothing about the replica.
  * AY2. A live replica whose pool has closed all listed connections withdraws the list at once.
@@ -17,6 +18,7 @@ import { PoolBackends } from "../base/postgres/pool-backends.js";
 import { queryJson, type SqlPool, type SqlSession } from "../base/postgres/session.js";
 import { realClock } from "../base/time/real-clock.js";
 import type { ResolvedAppOptions } from "./options.js";
+import type { StandbyList } from "./standby.js";
 
 /** A replica on the other transport whose row has not expired. */
 interface Rival {
@@ -25,10 +27,22 @@ interface Rival {
   readonly renewedAt: string;
 }
 
+interface Renewed {
+  readonly database: DatabaseIdentity;
+  readonly olderStandbys: number;
+}
+
 const RENEWALS_PER_LEASE = 4;
 const POLL_MS = 250;
+/** How many candidates follow the log beside the root. */
+const STANDBYS = 2;
 
-export class Registration {
+/** The crash of one server process ends all sessions and keeps the start time, so an older session must be left (AY3). */
+const HAS_DIED = `(pids is not null and not exists (select from pg_stat_activity where pid = any (pids))
+  and server_started_at = pg_postmaster_start_time()
+  and exists (select from pg_stat_activity where backend_type = 'client backend' and backend_start < renewed_at))`;
+
+export class Registration implements StandbyList {
   /** Resolves if replicas on the other transport have started while this one was silent. */
   readonly revoked: Promise<Error>;
   readonly #database: Database;
@@ -44,6 +58,10 @@ export class Registration {
   #listed: readonly number[] = [];
   /** Ends the wait for the next renewal. */
   #pause = new AbortController();
+  /** The next renewal lists no connections. */
+  #mustWithdraw = false;
+  #isRoot = false;
+  #isSpare = false;
 
   /** `pool` is the one that `database` uses. `onRenewed` learns which database has taken each renewal. */
   constructor(
@@ -56,7 +74,9 @@ export class Registration {
     this.#id = options.path;
     this.#backends = new PoolBackends(pool, () => {
       const { pids } = this.#backends;
-      if (this.#listed.length > 0 && !this.#listed.some((pid) => pids.has(pid))) this.#pause.abort(); // AY2
+      if (this.#listed.length === 0 || this.#listed.some((pid) => pids.has(pid))) return;
+      this.#mustWithdraw = true; // AY2
+      this.#pause.abort();
     });
     this.#database = database;
     this.#options = options;
@@ -75,14 +95,20 @@ export class Registration {
     this.#renewing = this.#keepRenewing();
   }
 
+  get isSpare(): boolean {
+    return this.#isSpare;
+  }
+
+  setRoot(isRoot: boolean): void {
+    if (isRoot === this.#isRoot) return;
+    this.#isRoot = isRoot;
+    this.#pause.abort();
+  }
+
   /** Returns the paths of the replicas whose listed connections have all closed. @throws StateManagerError */
   findDead(): Promise<readonly string[]> {
-    // The crash of one server process ends all sessions and keeps the start time, so an older session must be left (AY3).
     return this.#database.heartbeat<string>(
-      `select to_json(id)::text as json from ${this.#database.schema}.replicas
-       where pids is not null and not exists (select from pg_stat_activity where pid = any (pids))
-         and server_started_at = pg_postmaster_start_time()
-         and exists (select from pg_stat_activity where backend_type = 'client backend' and backend_start < renewed_at)`,
+      `select to_json(id)::text as json from ${this.#database.schema}.replicas where ${HAS_DIED}`,
       [],
       Math.ceil(this.#options.failoverMs),
     );
@@ -138,28 +164,40 @@ export class Registration {
 
   async #keepRenewing(): Promise<void> {
     while (!this.#closed.signal.aborted) {
-      // A pause that was cut short is followed by a whole one, however often the pool closes connections.
-      this.#listed = this.#pause.signal.aborted ? [] : [...this.#backends.pids];
+      // A withdrawal is followed by a whole pause, however often the pool closes connections.
+      this.#listed = this.#mustWithdraw ? [] : [...this.#backends.pids];
+      this.#mustWithdraw = false;
       this.#pause = new AbortController();
-      // The log and the transport report an outage, and the next renewal tries again.
-      const conflict = await this.#renew().catch(() => null);
+      const conflict = await this.#renew().catch(() => {
+        // The log and the transport report an outage, and the next renewal tries again.
+        this.#isSpare = false;
+        return null;
+      });
       if (conflict !== null) return this.#revoke(conflict);
       await sleep(realClock, this.#options.failoverMs / RENEWALS_PER_LEASE, this.#pause.signal);
     }
   }
 
   async #renew(): Promise<Error | null> {
+    const { schema: s } = this.#database;
     // The ids are the server's own if they include that of this session, or one that was accepted before (AY1).
-    const [renewedIn] = await this.#database.heartbeat<DatabaseIdentity>(
-      `update ${this.#database.schema}.replicas
+    // A standby counts until it has missed a renewal.
+    const [renewed] = await this.#database.heartbeat<Renewed>(
+      `update ${s}.replicas as own
        set renewed_at = clock_timestamp(), server_started_at = pg_postmaster_start_time(),
-         pids = case when pg_backend_pid() = any ($2::integer[]) or pids && $2::integer[] then $2::integer[] end
-       where id = $1 returning ${IDENTITY}::text as json`,
-      [this.#id, this.#listed],
+         pids = case when pg_backend_pid() = any ($2::integer[]) or pids && $2::integer[] then $2::integer[] end,
+         standby_since = case when $3::boolean then coalesce(standby_since, clock_timestamp()) end
+       where id = $1
+       returning json_build_object('database', ${IDENTITY}, 'olderStandbys', (
+         select count(*) from ${s}.replicas
+         where standby_since < own.standby_since and not ${HAS_DIED}
+           and renewed_at between clock_timestamp() - lease / 2 and clock_timestamp() + lease))::text as json`,
+      [this.#id, this.#listed, this.#options.canBeRoot && !this.#isRoot],
       Math.ceil(this.#options.failoverMs),
     );
-    if (renewedIn === undefined) return this.#join(this.#closed.signal);
-    this.#onRenewed(renewedIn);
+    this.#isSpare = renewed !== undefined && renewed.olderStandbys >= STANDBYS;
+    if (renewed === undefined) return this.#join(this.#closed.signal);
+    this.#onRenewed(renewed.database);
     return null;
   }
 

@@ -33,6 +33,7 @@ import { type ResolvedAppOptions, workOptionsOf } from "./options.js";
 import { OutageCutoff } from "./outage-cutoff.js";
 import { ReplicaSettings } from "./replica-settings.js";
 import type { RootCandidate } from "./root-candidate.js";
+import { Standby } from "./standby.js";
 import { StartGate } from "./start-gate.js";
 import { Succession } from "./succession.js";
 import { untilReachable } from "./waiting.js";
@@ -45,6 +46,7 @@ export class Replica implements App {
   readonly #options: ResolvedAppOptions;
   readonly #storage: AppStorage;
   readonly #candidate: RootCandidate;
+  readonly #standby: Standby | null;
   readonly #settings: ReplicaSettings;
   readonly #stopStanding = new AbortController();
   readonly #gate = new StartGate();
@@ -56,7 +58,8 @@ export class Replica implements App {
   constructor(options: ResolvedAppOptions, storage: AppStorage, closers: Closers) {
     this.name = options.name;
     this.node = createMember(options, storage);
-    runtimeOf(this.node).core.whyFull = storage.whyFull ?? null;
+    const keepsActorsInLog = options.address.kind === "folder" || options.address.kind === "jetstream";
+    if (keepsActorsInLog) runtimeOf(this.node).core.whyFull = storage.whyFull ?? null;
     outboxOf(this.node);
     const backlog = options.parts.services?.backlog ?? storage.backlog;
     if (backlog !== undefined) tasks(this.node, { backlog });
@@ -67,7 +70,9 @@ export class Replica implements App {
     hints?.attach(this.node);
     if ("open" in storage.log) setLeaderHint(storage.log, () => hearsParent(this.node));
     const isShared = options.address.kind === "postgres" || options.address.kind === "jetstream";
-    const succession = isShared ? new Succession(this.node, storage.transport, options) : null;
+    const { standbys } = storage;
+    this.#standby = standbys === undefined ? null : new Standby(standbys, () => hearsParent(this.node), options);
+    const succession = isShared ? new Succession(this.node, storage.transport, this.#standby, options) : null;
     this.#settings = new ReplicaSettings(this.node, options, isShared);
     this.#candidate = createCandidate(options, storage, hints, succession, this.#settings);
     this.ended = this.node.ended.then(async (reason) => {
@@ -149,7 +154,7 @@ export class Replica implements App {
   }
 
   async #stand(): Promise<void> {
-    const port = { candidate: this.#candidate, transport: this.#storage.transport, hasStarted: () => this.#hasStarted };
+    const port = { candidate: this.#candidate, transport: this.#storage.transport, standby: this.#standby, hasStarted: () => this.#hasStarted };
     try {
       await new Candidacy(port, this.#options).run(this.#stopStanding.signal);
     } catch (error) {

@@ -1,9 +1,12 @@
 /** Opens the transport and the storage of an application, for each of the five set-ups. */
+import { measure } from "../log/footprints.js";
 import { memoryLog } from "../log/memory-log.js";
 import { memoryTransport } from "../tree/transport/memory.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
+import { MemoryLimit } from "./memory-limit.js";
 import type { ResolvedAppOptions } from "./options.js";
+import { memoryOfProcess } from "./process-memory.js";
 import { logStorage } from "./storage-log.js";
 
 /** Each set-up's modules are loaded only when it is used. All that was opened is in `closers`, also after a failure. */
@@ -12,6 +15,12 @@ export async function openStorage(
   closers: Closers,
   signal: AbortSignal,
 ): Promise<AppStorage> {
+  const storage = await openSetUp(options, closers, signal);
+  const limit = new MemoryLimit(measure(storage.log), memoryOfProcess(), options);
+  return { ...storage, whyFull: () => limit.whyFull() };
+}
+
+async function openSetUp(options: ResolvedAppOptions, closers: Closers, signal: AbortSignal): Promise<AppStorage> {
   const { address, name, clock } = options;
   if (address.kind === "postgres") {
     const { openPostgres } = await import("./postgres-storage.js");

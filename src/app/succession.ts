@@ -1,6 +1,7 @@
 /**
  * Chooses the replica that a stopping root resigns to: the newest candidate that has read the log. In a rolling deploy
- * the root then moves once, instead of from one old replica to the next, and the next root can serve at once.
+ * the root then moves once, instead of from one old replica to the next, and the next root can serve at once. If the
+ * newest candidate rests, the root has it read the log first, and leaves the other resting ones alone.
  */
 import { deadlineOf } from "../base/async/deadline.js";
 import { sleep } from "../base/async/sleep.js";
@@ -12,6 +13,7 @@ import { endSubject } from "../tree/protocol/subjects.js";
 import type { HostingReplica } from "../root/hosting.js";
 import type { Transport } from "../tree/transport/transport.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
+import type { Standby } from "./standby.js";
 
 const replicaContract = contract("ft-replica", 1, {
   /**
@@ -21,6 +23,8 @@ const replicaContract = contract("ft-replica", 1, {
   candidateForMs: operation<null, number | null>(),
   /** The same, but a candidate answers when it has read the log. Release 9c5d8c58 rejects it. */
   caughtUpCandidateForMs: operation<null, number | null>(),
+  /** The same time if the replica is a candidate that does not follow the log, and else null. Version 0.2.0 rejects it. */
+  restingForMs: operation<null, number | null>(),
 });
 
 /** How long a stopping root waits for the replicas' answers, in milliseconds. It serves meanwhile. */
@@ -36,7 +40,7 @@ export class Succession implements HostingReplica {
   #election: Election | null = null;
   #successor = "";
 
-  constructor(member: Node, transport: Transport, { name, address, canBeRoot }: ResolvedAppOptions) {
+  constructor(member: Node, transport: Transport, standby: Standby | null, { name, address, canBeRoot }: ResolvedAppOptions) {
     const isLogPolled = address.kind === "postgres";
     this.onRootEnd = isLogPolled ? (listener) => transport.subscribe(endSubject(transport, name), listener) : null;
     const { clock } = member;
@@ -46,13 +50,16 @@ export class Succession implements HostingReplica {
     member.serve(replicaContract, {
       candidateForMs: () => {
         if (isLogPolled && this.#election !== null) checkLog(this.#election); // a handover is near
+        if (this.#isCaughtUp) standby?.prepareForHandover();
         return candidateForMs();
       },
       caughtUpCandidateForMs: async (_, { signal }) => {
         if (!canBeRoot) return null;
+        standby?.prepareForHandover();
         while (!this.#isCaughtUp && !signal.aborted) await sleep(clock, TICK_MS, signal);
         return candidateForMs();
       },
+      restingForMs: () => (standby?.isResting === true ? clock.now() - sinceMs : null),
     });
   }
 
@@ -61,7 +68,7 @@ export class Succession implements HostingReplica {
     return this.#election !== null && this.#election.leader !== null;
   }
 
-  setElection(election: Election): void {
+  setElection(election: Election | null): void {
     this.#election = election;
   }
 
@@ -77,16 +84,35 @@ export class Succession implements HostingReplica {
     const pool = `${root.path}.${REPLICAS}`;
     const rows = await root.tree(pool, { depth: 1, signal: answers.signal }).catch(() => []);
     const members = rows.filter(({ path, link, draining }) => path !== pool && link === "alive" && !draining);
-    const { candidateForMs, caughtUpCandidateForMs } = replicaContract;
-    let shortestMs = Infinity;
+    const { candidateForMs, caughtUpCandidateForMs, restingForMs } = replicaContract;
+    const soon = { signal: answers.signal, urgent: true };
+    const caughtUp = new Newest();
+    const resting = new Newest();
+    const askToCatchUp = async (path: string): Promise<void> => {
+      const forMs = await root.call(path, caughtUpCandidateForMs, null, { signal: catchingUp.signal, urgent: true });
+      caughtUp.add(path, forMs);
+    };
     const ask = async (path: string): Promise<void> => {
-      const forMs =
-        (await root.call(path, candidateForMs, null, { signal: answers.signal, urgent: true })) ??
-        (await root.call(path, caughtUpCandidateForMs, null, { signal: catchingUp.signal, urgent: true }));
-      if (forMs === null || forMs >= shortestMs) return;
-      shortestMs = forMs;
-      this.#successor = lastToken(path);
+      const forMs = await root.call(path, candidateForMs, null, soon);
+      if (forMs !== null) return caughtUp.add(path, forMs);
+      const restingMs = await root.call(path, restingForMs, null, soon).catch(() => null);
+      if (restingMs !== null) return resting.add(path, restingMs);
+      await askToCatchUp(path);
     };
     await Promise.allSettled(members.map(({ path }) => ask(path)));
+    if (resting.path !== null && resting.forMs < caughtUp.forMs) await askToCatchUp(resting.path).catch(() => {});
+    if (caughtUp.path !== null) this.#successor = lastToken(caughtUp.path);
+  }
+}
+
+/** The replica that has been a candidate for the shortest time, among those that were added. */
+class Newest {
+  path: string | null = null;
+  forMs = Infinity;
+
+  add(path: string, forMs: number | null): void {
+    if (forMs === null || forMs >= this.forMs) return;
+    this.path = path;
+    this.forMs = forMs;
   }
 }

@@ -13,6 +13,7 @@ import { RETENTION_ALARMS } from "../../machines/settings/lenient-limits.js";
 import { type AppliedSettings, type Joined, SETTINGS } from "../../machines/settings/requests.js";
 import type { StoreOptions } from "../../machines/store/requests.js";
 import { DECLARED_ALARM } from "../../machines/tasks/limit-changes.js";
+import type { MemoryFacts } from "../../machines/tasks/memory-guard.js";
 import type { TaskRequest } from "../../machines/tasks/requests.js";
 import type { Decide, Decided } from "../log/decisions.js";
 import { BUSY_MS, MachineAlarms } from "../log/machine-alarms.js";
@@ -74,6 +75,8 @@ export interface HostPort {
   readonly ignoreBacklog?: boolean;
   /** For the root of an application. Its values replace `leaseMs`, `store` and the limits of the machines. */
   readonly settings?: RootSettings | undefined;
+  /** Returns why the root's memory has no room for a client's new task, or null. */
+  readonly whyFull?: (() => string | null) | undefined;
 }
 
 /** How many times as long as `leaseMs` a lease may become for a client that gets its answers late. */
@@ -262,11 +265,23 @@ export class Host {
 
   #propose(proposed: Proposed, proposal: Proposal, caller: string | null): Promise<Outcome | Gone> {
     const [, service, bytes] = proposal;
-    if (this.#feeder === null || service !== "tasks")
-      return this.#decide(this.#decisions.propose(proposed, proposal, caller));
+    if (service !== "tasks") return this.#decide(this.#decisions.propose(proposed, proposal, caller));
+    if (this.#feeder === null) return this.#decide(this.#guarded(this.#decisions.propose(proposed, proposal, caller)));
     const request = decodePayload(bytes, "request") as TaskRequest;
-    const propose = this.#decisions.propose(proposed, proposal, caller, request);
+    const propose = this.#guarded(this.#decisions.propose(proposed, proposal, caller, request));
     return this.#feeder.withRows(request, proposed.lease, (withRows) => this.#decide(withRows(propose)));
+  }
+
+  /** Lets the tasks machine know when the root's memory is full. */
+  #guarded<Result>(decide: Decide<Result>): Decide<Result> {
+    const { whyFull } = this.#port;
+    if (whyFull === undefined) return decide;
+    return (tables, facts) => {
+      const reason = whyFull();
+      if (reason === null) return decide(tables, facts);
+      const whenFull: typeof facts & MemoryFacts = { ...facts, whyFull: reason };
+      return decide(tables, whenFull);
+    };
   }
 
   #feederOf(table: BacklogTable): Feeder {

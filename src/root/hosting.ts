@@ -36,8 +36,8 @@ export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtens
 export interface HostingReplica {
   /** Its id in the election. */
   readonly id: string;
-  /** Called at each candidacy, so that the replica can tell whether it has read the log. */
-  setElection(election: Election): void;
+  /** Called at each candidacy, so that the replica can tell whether it has read the log. Null frees what it has read. */
+  setElection(election: Election | null): void;
   /** The id of the replica that is to lead when this root has stopped; empty for any. */
   successor(): string;
   /** Calls back when a root announces its end, which follows its resignation. Null if the log pushes its records. */
@@ -63,7 +63,7 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
 
 /**
  * As `hosting`, for a root in one of several replicas; null for any other. With `source`, the root follows the settings
- * of its application.
+ * of its application. It rejects new tasks while `whyFull` returns a reason.
  *
  * @throws InvalidOptionError
  */
@@ -72,6 +72,7 @@ export function hostingIn(
   on: Log | Term,
   options: HostingOptions,
   source?: SettingsSource,
+  whyFull?: HostPort["whyFull"],
 ): Hosting {
   known("options", options, [
     "leaseMs",
@@ -100,7 +101,14 @@ export function hostingIn(
     const election = "open" in on ? elect(node.path, { log: on, ...candidacy }) : null;
     if (election !== null) replica?.setElection(election);
     const rootEnds = election && replica?.onRootEnd?.(() => checkLog(election));
-    term = election === null ? (on as Term) : await firstTerm(election, signal).finally(() => rootEnds?.unsubscribe());
+    try {
+      term = election === null ? (on as Term) : await firstTerm(election, signal);
+    } catch (error) {
+      replica?.setElection(null);
+      throw error;
+    } finally {
+      rootEnds?.unsubscribe();
+    }
     const host = new Host({
       node,
       term,
@@ -110,6 +118,7 @@ export function hostingIn(
       backlog,
       ignoreBacklog,
       settings,
+      whyFull,
       isAmongReplicas: replica !== null,
     });
     setOwnHost(node, host.handlers);

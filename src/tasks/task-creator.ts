@@ -1,7 +1,7 @@
 /** Creates tasks, each once, whatever becomes of the lease meanwhile. */
 import type { TaskRequest, TaskWish } from "../../machines/tasks/requests.js";
 import { usesFairness, usesFlowControl } from "../../machines/tasks/rows.js";
-import { IdConflictError, RequestRefusedError } from "../base/errors.js";
+import { IdConflictError } from "../base/errors.js";
 import { codeOf } from "../base/mishaps.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import { isManual } from "../base/time/manual-clock.js";
@@ -41,8 +41,6 @@ export class TaskCreator {
 
   /** The client names the task, so that a repeated request finds the one that is there. */
   async #propose(wish: TaskWish, until: AbortSignal | undefined): Promise<Task> {
-    const whyFull = coreOf(this.#board.node)?.whyFull?.() ?? null;
-    if (whyFull !== null) throw new RequestRefusedError({ code: "TOO_MANY_TASKS", message: whyFull });
     for (let task = wish; ;) {
       const line = await this.#board.line();
       if (task.id === "") task = { ...wish, id: line.newId() };

@@ -39,6 +39,12 @@ class Fleet {
   readonly slowEnds: boolean[] = [];
   /** The processes that have become the root, in order. */
   readonly roots: SimulatedHost[] = [];
+  /** The processes that the storage calls spare standbys. */
+  readonly spares = new Set<SimulatedHost>();
+  /** The processes that have the log open. */
+  readonly followers = new Set<SimulatedHost>();
+  /** How often any process has opened the log. */
+  openings = 0;
   lookups = 0;
   isStorageDown = false;
   readonly #server: SimulatedServer;
@@ -77,12 +83,19 @@ class Fleet {
       logger: { ...this.log.logger, info },
       parts: { node: { random }, root: { random } },
     });
-    const log = simulatedLog(this.#server, host, { cutUntilMs: 0 });
+    const log = this.#watched(simulatedLog(this.#server, host, { cutUntilMs: 0 }), host);
+    const { spares } = this;
     const storage = {
       transport,
       log: { ...(readMs === 0 ? log : slowToRead(log, host, readMs)), recordBytesMax: 1_048_576 },
       actors: this.actors,
       workflows: undefined,
+      standbys: {
+        get isSpare(): boolean {
+          return spares.has(host);
+        },
+        setRoot: () => {},
+      },
       findDead: () => this.#findDead(),
       ping: () => (this.isStorageDown ? Promise.reject(new Error("down")) : Promise.resolve()),
     };
@@ -91,6 +104,28 @@ class Fleet {
     this.processes.push({ app, host });
     await this.within(20_000, app.start(new AbortController().signal));
     return { app, host };
+  }
+
+  async startSpare(): Promise<Process> {
+    const spare = await this.start();
+    this.spares.add(spare.host);
+    await this.world.run(1_000);
+    return spare;
+  }
+
+  #watched(log: Log, host: SimulatedHost): Log {
+    const open: Log["open"] = (name, reader) => {
+      const opened = log.open(name, reader);
+      const close = opened.close.bind(opened);
+      this.openings += 1;
+      this.followers.add(host);
+      opened.close = () => {
+        this.followers.delete(host);
+        return close();
+      };
+      return opened;
+    };
+    return { ...log, open };
   }
 
   async within<Value>(withinMs: number, promise: Promise<Value>): Promise<Value> {
@@ -228,6 +263,40 @@ it.each([
   await fleet.within(4_000, root.app.stop());
   await fleet.within(2_000, runTasks(caller));
   expect(fleet.roots.map(({ name }) => name)).toEqual([root.host.name, fleet.processes[next]?.host.name]);
+});
+
+it("leaves spare replicas off the log, also during a failover", async () => {
+  const fleet = new Fleet();
+  const three = await fleet.startThree();
+  const spare = await fleet.startSpare();
+  expect([...fleet.followers]).toEqual(three.map(({ host }) => host));
+  const { openings } = fleet;
+  three[0].host.kill();
+  await fleet.within(8_000, runTasks(spare));
+  await fleet.world.run(10_000);
+  expect(fleet.openings).toBe(openings);
+});
+
+it("lets a spare replica take over when the root and both standbys die, whatever the storage says", async () => {
+  const fleet = new Fleet();
+  const three = await fleet.startThree();
+  const spare = await fleet.startSpare();
+  for (const { host } of three) host.kill();
+  await fleet.within(25_000, runTasks(spare));
+  await fleet.world.run(30_000);
+  expect([spare.app.isRoot, fleet.roots.length]).toEqual([true, 2]);
+});
+
+it("has only the newest spare replica read the log when the root stops, and resigns to it", async () => {
+  const fleet = new Fleet();
+  const [root] = await fleet.startThree();
+  const caller = await fleet.startSpare();
+  const newest = await fleet.startSpare();
+  const { openings } = fleet;
+  expect(await longestTaskDuringStop(fleet, caller, root, 30)).toBeLessThan(400);
+  await fleet.world.run(30_000);
+  expect(fleet.roots).toEqual([root.host, newest.host]);
+  expect(fleet.openings).toBe(openings + 1);
 });
 
 // The old root waited for the retries of its notices, and the new one paused for 500 ms after its first notice had failed.

@@ -80,6 +80,26 @@ it("does not report a replica whose connections have the made-up process ids of 
   expect(await registration.findDead()).toEqual([]);
 });
 
+it("calls a candidate spare while two older ones live that are not the root", async () => {
+  const [root, first, second] = [await register("root"), await register("first"), await register("second")];
+  await eventually(() => expect(second.registration.isSpare).toBe(true));
+  root.registration.setRoot(true);
+  await expectRows("fractal_tree.replicas where id = 'root' and standby_since is null and pids is not null", 1);
+  const isSpare = async (path: string): Promise<boolean> => {
+    const { registration } = await register(path);
+    // Closing waits for the renewal in flight, and leaves the list as it was.
+    await registration.close();
+    return registration.isSpare;
+  };
+  expect(await isSpare("beside two")).toBe(true);
+  await first.kill();
+  expect(await isSpare("beside a dead one")).toBe(false);
+  await register("third");
+  expect(await isSpare("beside two again")).toBe(true);
+  await admin.query("update fractal_tree.replicas set renewed_at = now() - interval '40 minutes' where id = 'third'");
+  expect(await isSpare("beside a silent one")).toBe(false);
+});
+
 it.each([
   ["a restart", () => postgres.restart(0)],
   ["the crash of a server process", crashOwnBackend],

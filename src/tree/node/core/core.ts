@@ -83,7 +83,7 @@ export class NodeCore {
   isOver = false;
   /** For calls that wait: a child with this id is ready, or the parent is there, whose id is empty. */
   onReady: ((id: string) => void) | null = null;
-  /** Returns why the storage takes no new tasks, actors or events, or null. Set only for a storage with a limit. */
+  /** Returns why the storage takes no new actors or events, or null. Set only where actors are kept in memory. */
   whyFull: (() => string | null) | null = null;
   /** Since when the transport is disconnected, as far as this node was told; null while it is not. */
   disconnectedAtMs: number | null = null;

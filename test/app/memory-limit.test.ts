@@ -1,12 +1,13 @@
-/** An application on a folder takes only as much data as its process can load again. */
+/** An application takes only as much data as its process can load again. */
 import v8 from "node:v8";
 import { syncBuiltinESMExports } from "node:module";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createMachine } from "xstate";
 import { Footprint } from "../../machines/log/footprint.js";
 import { actorKind, type App, startApp } from "../../src/app.js";
-import { FolderLimit } from "../../src/app/folder-limit.js";
-import { realClock } from "../../src/base/time/real-clock.js";
+import { MemoryLimit } from "../../src/app/memory-limit.js";
+import { resolveAppOptions } from "../../src/app/options.js";
+import { memoryOfProcess } from "../../src/app/process-memory.js";
 import { scratchFolder } from "../log/raft/folders.js";
 import { double, recorder } from "./shop.js";
 
@@ -36,7 +37,7 @@ async function fill(app: App): Promise<{ readonly stored: number; readonly error
 }
 
 it("warns, then rejects writes, opens again, and takes writes after a deletion", async () => {
-  limitHeap(96 * MIB);
+  limitHeap(48 * MIB);
   using folder = scratchFolder();
   const { logger, warnings } = recorder();
   const options = { name: "archive", storage: `file:${folder.path}`, actors: [scan], logger };
@@ -58,10 +59,43 @@ it("warns, then rejects writes, opens again, and takes writes after a deletion",
   expect((await scans.count()).total).toBe(stored - 1);
 });
 
+it("rejects only new tasks on another storage, and takes them again after a deletion", async () => {
+  limitHeap(48 * MIB);
+  const { logger, warnings } = recorder();
+  await using app = await startApp({ name: "archive", storage: "memory", actors: [scan], logger });
+  const create = (id: number): Promise<unknown> => app.tasks.create({ type: "scan", id: `t-${id}`, input: "x".repeat(60_000) });
+  const fillQueue = async (): Promise<void> => {
+    for (let id = 0; id < 1_000; id++) await create(id);
+  };
+  const message = expect.stringMatching(/memory is full.*--max-old-space-size/) as string;
+  await expect(fillQueue()).rejects.toMatchObject({ reason: "TOO_MANY_TASKS", message });
+  const events = warnings.map(({ event }) => event).filter((event) => event?.startsWith("app."));
+  expect(events).toEqual(["app.memoryNearlyFull", "app.memoryFull"]);
+  expect(await create(0)).toMatchObject({ isNew: false });
+  await app.actors.of(scan).create("elsewhere", image);
+  for (const id of ["t-0", "t-1"]) {
+    await app.tasks.cancel(id);
+    await app.tasks.delete(id);
+  }
+  expect(await create(1_000)).toMatchObject({ isNew: true });
+});
+
+it.each([
+  ["--max-old-space-size=64", 256, 64],
+  ["--max-old-space-size=32 --max_old_space_size=128", 320, 128],
+  ["--max-semi-space-size=128", 512, 128],
+  ["", 260, 208],
+])("leaves the young generation out of the heap with the flags '%s'", (flags, limitMib, oldMib) => {
+  limitHeap(limitMib * MIB);
+  vi.stubEnv("NODE_OPTIONS", flags);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(memoryOfProcess().heapBytes / MIB / oldMib).toBeCloseTo(1, 1);
+});
+
 it("names the memory if that is the smaller limit", () => {
   const footprint = new Footprint();
   const memory = { heapBytes: 4_096 * MIB, totalBytes: 4 * MIB };
-  const limit = new FolderLimit(new Set([footprint]), memory, { name: "archive", clock: realClock, ...recorder() });
+  const limit = new MemoryLimit(new Set([footprint]), memory, resolveAppOptions({ name: "archive", storage: "memory", logger: recorder().logger }));
   const row = [1, "text", { image: new Uint8Array(MIB) }];
   footprint.replace("key", undefined, row);
   expect(limit.whyFull()).toContain("give the process more memory");

@@ -1,0 +1,89 @@
+/**
+ * Keeps an application's logs small enough to be loaded again. Their state is in memory, so the limit follows from the
+ * heap and the memory of the process. Only new calls are rejected: accepted work goes on, and so does deleting.
+ */
+import type { Footprint } from "../../machines/log/footprint.js";
+import { RateLimit } from "../base/time/rate-limit.js";
+import type { ResolvedAppOptions } from "./options.js";
+import type { Memory } from "./process-memory.js";
+
+interface Usage {
+  /** Of the limit. The replica is full at 1. */
+  readonly share: number;
+  readonly remedy: string;
+}
+
+type Options = Pick<ResolvedAppOptions, "name" | "logger" | "clock" | "address">;
+
+/** The program itself. */
+const HEAP_RESERVE_BYTES = 16 * 2 ** 20;
+/** A smaller heap still gets the limit of this one, so that an empty application is never full. */
+const HEAP_MIN_BYTES = 32 * 2 ** 20;
+/** The rest is for awake actors, the records since the last snapshots, and the garbage collector. */
+const HEAP_SHARE = 0.5;
+/** The tables, and the records that they were read from. Without a server, also up to three snapshots. */
+const CONTENT_COPIES = { folder: 6, memory: 6, jetstream: 3, postgres: 3 } as const;
+const WARNING_SHARE = 0.7;
+const WARNING_INTERVAL_MS = 600_000;
+
+export class MemoryLimit {
+  readonly #footprints: ReadonlySet<Footprint>;
+  readonly #memory: Memory;
+  readonly #options: Options;
+  readonly #messages: RateLimit;
+
+  constructor(footprints: ReadonlySet<Footprint>, memory: Memory, options: Options) {
+    this.#footprints = footprints;
+    this.#memory = memory;
+    this.#options = options;
+    this.#messages = new RateLimit(options.clock, WARNING_INTERVAL_MS);
+  }
+
+  /** Returns why a write must be rejected, or null. It also logs that the replica is full, or nearly full. */
+  whyFull(): string | null {
+    const { share, remedy } = this.#usage();
+    if (share < WARNING_SHARE) return null;
+    const percent = Math.floor(100 * share);
+    const advice =
+      this.#options.address.kind === "postgres"
+        ? `delete tasks or keys of the store, lower the limits in parts.services, or ${remedy}`
+        : `delete actors or tasks, shorten their retention, ${remedy}, or move to PostgreSQL`;
+    if (share >= 1) return this.#reportFull(percent, advice);
+    this.#warn(percent, advice);
+    return null;
+  }
+
+  #warn(percent: number, advice: string): void {
+    if (!this.#messages.allows("warn")) return;
+    const { name: app, logger, address } = this.#options;
+    const rest = `holds ${percent} % of the data that this process can load, and rejects writes at 100 %; ${advice}`;
+    if (address.kind === "folder") logger.warn({ event: "app.folderNearlyFull", app, percent }, `the folder ${rest}`);
+    else logger.warn({ event: "app.memoryNearlyFull", app, percent }, `the replica's memory ${rest}`);
+  }
+
+  #reportFull(percent: number, advice: string): string {
+    const { name: app, logger, address } = this.#options;
+    const subject = address.kind === "folder" ? "the folder" : "the replica's memory";
+    const why = `${subject} is full: it holds as much data as this process can load; ${advice}`;
+    if (!this.#messages.allows("error")) return why;
+    if (address.kind === "folder") logger.error({ event: "app.folderFull", app, percent }, why);
+    else logger.error({ event: "app.memoryFull", app, percent }, why);
+    return why;
+  }
+
+  #usage(): Usage {
+    let heapBytes = 0;
+    let contentBytes = 0;
+    for (const footprint of this.#footprints) {
+      heapBytes += footprint.heapBytes;
+      contentBytes += footprint.contentBytes;
+    }
+    // Between two snapshots a log collects as many bytes of records as it has content, and each record is on the heap.
+    const heapMax = HEAP_SHARE * Math.max(this.#memory.heapBytes - HEAP_RESERVE_BYTES, HEAP_MIN_BYTES);
+    const ofHeap = (heapBytes + contentBytes) / heapMax;
+    const copies = CONTENT_COPIES[this.#options.address.kind];
+    const ofMemory = (heapBytes / HEAP_SHARE + copies * contentBytes) / this.#memory.totalBytes;
+    if (ofHeap > ofMemory) return { share: ofHeap, remedy: "raise --max-old-space-size" };
+    return { share: ofMemory, remedy: "give the process more memory" };
+  }
+}
