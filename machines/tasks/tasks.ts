@@ -83,7 +83,11 @@ export function createTasks(options: TasksOptions = {}): TasksMachine {
 }
 
 /** With `backlog`, the machine needs a feeder beside it: see `backlog/contract.ts`. */
-export function tasksMachine(options: TasksOptions, backlog: BacklogLimits | undefined, declared?: DeclaredLimits): TasksMachine {
+export function tasksMachine(
+  options: TasksOptions,
+  backlog: BacklogLimits | undefined,
+  declared?: DeclaredLimits,
+): TasksMachine {
   const reserveMax = Math.floor((options.tasksMax ?? DEFAULTS.tasksMax) / 10);
   const limits: TasksLimits = {
     ...DEFAULTS,

@@ -154,7 +154,12 @@ export class Replica implements App {
   }
 
   async #stand(): Promise<void> {
-    const port = { candidate: this.#candidate, transport: this.#storage.transport, standby: this.#standby, hasStarted: () => this.#hasStarted };
+    const port = {
+      candidate: this.#candidate,
+      transport: this.#storage.transport,
+      standby: this.#standby,
+      hasStarted: () => this.#hasStarted,
+    };
     try {
       await new Candidacy(port, this.#options).run(this.#stopStanding.signal);
     } catch (error) {

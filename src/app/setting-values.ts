@@ -1,6 +1,11 @@
 /** Translates between the options of `startApp` and the named settings that the application records. */
 import { FOREVER_MS } from "../../machines/settings/lenient-limits.js";
-import { type AppliedSettings, DECLARATION, isDeclaration, type SettingValues } from "../../machines/settings/requests.js";
+import {
+  type AppliedSettings,
+  DECLARATION,
+  isDeclaration,
+  type SettingValues,
+} from "../../machines/settings/requests.js";
 import { type ActorKind, type ActorRetention, givenRetention, resolveRetention } from "../actors/kind/actor-kind.js";
 import { type ActorHistoryOptions, resolveHistory } from "../actors/kind/history.js";
 import type { RootLimits } from "../root/root-settings.js";
@@ -68,7 +73,9 @@ export function rootLimitsOf(values: SettingValues, options: ResolvedAppOptions)
   return {
     services: { ...Object.fromEntries(limits), leaseMs },
     backlog: valuesBelow("parts.backlog", values),
-    declared: new Map(declarations.map(([setting, value]) => [setting.slice(DECLARATION.length), value as TaskDefaults])),
+    declared: new Map(
+      declarations.map(([setting, value]) => [setting.slice(DECLARATION.length), value as TaskDefaults]),
+    ),
   };
 }
 

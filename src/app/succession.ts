@@ -40,7 +40,12 @@ export class Succession implements HostingReplica {
   #election: Election | null = null;
   #successor = "";
 
-  constructor(member: Node, transport: Transport, standby: Standby | null, { name, address, canBeRoot }: ResolvedAppOptions) {
+  constructor(
+    member: Node,
+    transport: Transport,
+    standby: Standby | null,
+    { name, address, canBeRoot }: ResolvedAppOptions,
+  ) {
     const isLogPolled = address.kind === "postgres";
     this.onRootEnd = isLogPolled ? (listener) => transport.subscribe(endSubject(transport, name), listener) : null;
     const { clock } = member;

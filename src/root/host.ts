@@ -198,7 +198,8 @@ export class Host {
     const { settings } = this.#port;
     settings?.apply(applied);
     this.#pushes.setLimits(settings?.services.store ?? {});
-    for (const key of [...RETENTION_ALARMS, DECLARED_ALARM]) this.#alarms.ringNow({ service: "tasks", key, afterMs: 0 });
+    for (const key of [...RETENTION_ALARMS, DECLARED_ALARM])
+      this.#alarms.ringNow({ service: "tasks", key, afterMs: 0 });
   }
 
   get #leaseMs(): number {

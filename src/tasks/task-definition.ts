@@ -154,7 +154,10 @@ interface LimitOptions {
 }
 
 /** Returns all limits in the validated options of a task type. */
-export function limitsIn(type: string, { limit, rateLimit, limits = [] }: LimitOptions): readonly (TaskLimit | RateLimit)[] {
+export function limitsIn(
+  type: string,
+  { limit, rateLimit, limits = [] }: LimitOptions,
+): readonly (TaskLimit | RateLimit)[] {
   const all = [...limits];
   if (limit !== undefined) all.push(limit);
   if (rateLimit !== undefined) all.push(toRateLimit(rateLimit, type));
@@ -162,11 +165,7 @@ export function limitsIn(type: string, { limit, rateLimit, limits = [] }: LimitO
 }
 
 /** Merges a declaration's defaults with the options of one task. @throws InvalidOptionError */
-function mergeOptions(
-  { name, defaults }: Declaration,
-  input: unknown,
-  options: DeclaredTaskOptions = {},
-): TaskOptions {
+function mergeOptions({ name, defaults }: Declaration, input: unknown, options: DeclaredTaskOptions = {}): TaskOptions {
   leftOut("", record("options", options), ["type", "input"]);
   const given = Object.entries(options).filter(([, value]) => value !== undefined);
   const retry = defaults.retry && options.retry && { retry: { ...defaults.retry, ...record("retry", options.retry) } };

@@ -92,14 +92,17 @@ it.each(Object.entries(SHAPES))("raises the %s of waiting tasks, and lowers it a
   expect(await concurrency()).toBe(1);
 });
 
-it.each(Object.entries(SHAPES))("lowers the %s of tasks that have passed it and wait for a worker", async (_, shape) => {
-  const web = await start();
-  await create(web, shape(8), 12);
-  await start(declare(shape(2)).handler(run));
-  await create(web, shape(8), 2);
-  await clock.advance(10_000);
-  expect([most, started]).toEqual([2, 14]);
-});
+it.each(Object.entries(SHAPES))(
+  "lowers the %s of tasks that have passed it and wait for a worker",
+  async (_, shape) => {
+    const web = await start();
+    await create(web, shape(8), 12);
+    await start(declare(shape(2)).handler(run));
+    await create(web, shape(8), 2);
+    await clock.advance(10_000);
+    expect([most, started]).toEqual([2, 14]);
+  },
+);
 
 it("applies a shorter period to the starts that still count", async () => {
   const hourly = { rateLimit: { max: 2, perMs: HOUR_MS } };

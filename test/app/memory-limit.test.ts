@@ -63,7 +63,8 @@ it("rejects only new tasks on another storage, and takes them again after a dele
   limitHeap(48 * MIB);
   const { logger, warnings } = recorder();
   await using app = await startApp({ name: "archive", storage: "memory", actors: [scan], logger });
-  const create = (id: number): Promise<unknown> => app.tasks.create({ type: "scan", id: `t-${id}`, input: "x".repeat(60_000) });
+  const create = (id: number): Promise<unknown> =>
+    app.tasks.create({ type: "scan", id: `t-${id}`, input: "x".repeat(60_000) });
   const fillQueue = async (): Promise<void> => {
     for (let id = 0; id < 1_000; id++) await create(id);
   };
@@ -95,7 +96,11 @@ it.each([
 it("names the memory if that is the smaller limit", () => {
   const footprint = new Footprint();
   const memory = { heapBytes: 4_096 * MIB, totalBytes: 4 * MIB };
-  const limit = new MemoryLimit(new Set([footprint]), memory, resolveAppOptions({ name: "archive", storage: "memory", logger: recorder().logger }));
+  const limit = new MemoryLimit(
+    new Set([footprint]),
+    memory,
+    resolveAppOptions({ name: "archive", storage: "memory", logger: recorder().logger }),
+  );
   const row = [1, "text", { image: new Uint8Array(MIB) }];
   footprint.replace("key", undefined, row);
   expect(limit.whyFull()).toContain("give the process more memory");
