@@ -141,6 +141,11 @@ export class MachineSteps<Request, Answer, Told> {
     return { ...decided, changes: [{ table, key }, ...(decided.changes ?? NONE)] };
   }
 
+  /** Does what an alarm with this key does, although none is set. */
+  trigger(tables: Tables, key: string, facts: Facts): Decided<Step<Answer, Told>> {
+    return this.#carryOut(tables, facts, this.#machine.rang(this.#own(tables), key, facts));
+  }
+
   #carryOut(
     tables: Tables,
     facts: Facts,

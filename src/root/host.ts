@@ -198,8 +198,16 @@ export class Host {
     const { settings } = this.#port;
     settings?.apply(applied);
     this.#pushes.setLimits(settings?.services.store ?? {});
-    for (const key of [...RETENTION_ALARMS, DECLARED_ALARM])
-      this.#alarms.ringNow({ service: "tasks", key, afterMs: 0 });
+    for (const key of RETENTION_ALARMS) this.#alarms.ringNow({ service: "tasks", key, afterMs: 0 });
+    this.#applyDeclaredLimits();
+  }
+
+  #applyDeclaredLimits(): void {
+    if (!this.#isOpen) return;
+    this.#decide(this.#decisions.trigger("tasks", DECLARED_ALARM)).catch((error: unknown) => {
+      if (codeOf(error) !== "LOG_BUSY") return unlessOver(error);
+      this.#port.node.clock.setTimeout(() => this.#applyDeclaredLimits(), BUSY_MS);
+    });
   }
 
   get #leaseMs(): number {

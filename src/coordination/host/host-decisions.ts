@@ -231,6 +231,12 @@ export class HostDecisions {
       decisionOf(followed(tables, service, this.#stepsOf(service).rang(tables, key, facts), facts), null);
   }
 
+  /** As `ring`, for an alarm that is not set. */
+  trigger(service: string, key: string): Decide<With<null>> {
+    return (tables, facts) =>
+      decisionOf(followed(tables, service, this.#stepsOf(service).trigger(tables, key, facts), facts), null);
+  }
+
   /** The tree takes the client of a lease for dead. */
   doubt(lease: string): Decide<With<null>> {
     return (tables, facts) => {
