@@ -19,9 +19,11 @@ const ALARM_MAX_MS = 3_600_000;
 export function lenientLimits(tables: Tables): SettingValues {
   const [firstEntry = 0, nextEntry = 0] = (tables.get("tasks.trail span", "") ?? []) as readonly number[];
   const { first = 0, last = 0, pastBytes = 0 } = (tables.get("store.progress", "") ?? {}) as Partial<Progress>;
+  const largeBytes = Array.from(tables.entries("tasks.large totals"), ([, bytes]) => bytes as number);
   return {
     "parts.services.tasks.endedMs": FOREVER_MS,
     "parts.services.tasks.endedMax": tables.size("tasks.ends") + GROWTH_MAX,
+    "parts.services.tasks.endedBytesMax": Math.max(0, ...largeBytes) + GROWTH_BYTES_MAX,
     "parts.services.tasks.deadMs": FOREVER_MS,
     "parts.services.tasks.deadMax": tables.size("tasks.dead") + GROWTH_MAX,
     "parts.services.tasks.trailMs": FOREVER_MS,

@@ -118,6 +118,8 @@ export class Board extends Draft<TaskNotice> {
   readonly loaded: LoadedRows | undefined;
   /** What it has to tell, by lease. */
   readonly news = new Map<string, TaskNotice[]>();
+  /** The tasks whose records this decision outdates: see `backlog/records.ts`. */
+  readonly changed = new Set<string>();
   /** Fast because: to look up tables by their names was a fifth of a decision. */
   readonly tasks = this.table("tasks");
   readonly ends = this.table("ends");
@@ -224,7 +226,7 @@ export class Board extends Draft<TaskNotice> {
   stand(id: string): Stand {
     if (id === this.#standId && this.#stand !== null) return this.#stand;
     this.#standId = id;
-    const row = (this.#stands.get(id) as StandRow | undefined) ?? this.#endRow(id)?.[0];
+    const row = (this.#stands.get(id) as StandRow | undefined) ?? this.endRow(id)?.[0];
     return (this.#stand = row === undefined ? firstStand(this.tasks.get(id) as TaskRow) : toStand(row));
   }
 
@@ -232,12 +234,18 @@ export class Board extends Draft<TaskNotice> {
     // A task of this id may have been forgotten in this decision.
     this.#stand = null;
     this.tasks.set(id, row);
+    this.markChanged(id);
   }
 
   setStand(id: string, stand: Stand): void {
     this.#standId = id;
     this.#stand = stand;
     this.#stands.set(id, toStandRow(stand));
+    this.markChanged(id);
+  }
+
+  markChanged(id: string): void {
+    if (this.window !== null) this.changed.add(id);
   }
 
   worker(id: string): Worker | undefined {
@@ -272,20 +280,22 @@ export class Board extends Draft<TaskNotice> {
     this.tableOf("claims", lease).delete(String(token));
   }
 
-  #endRow(id: string): EndRow | undefined {
+  endRow(id: string): EndRow | undefined {
     return (this.ends.get(id) as EndRow | undefined) ?? this.archived(id)?.[1];
   }
 
   end(id: string): TaskEnd | undefined {
-    const row = this.#endRow(id);
+    const row = this.endRow(id);
     if (row === undefined) return undefined;
     const [stand, message, by, result] = row;
     const { state, round } = toStand(stand);
     return { type: "task.ended", id, state: state as TaskEnd["state"], round, message, by, result };
   }
 
-  setEnd({ id, message, by, result }: TaskEnd): void {
-    const stand = toStandRow(this.stand(id));
+  /** `startedMs` is when the attempt began in which it ended. Only the table of records shows that. */
+  setEnd({ id, message, by, result }: TaskEnd, startedMs: number | null): void {
+    const row = toStandRow(this.stand(id));
+    const stand: StandRow = startedMs === null || this.window === null ? row : [...row, startedMs];
     this.#stands.delete(id);
     this.ends.set(id, (result === undefined ? [stand, message, by] : [stand, message, by, result]) satisfies EndRow);
   }

@@ -55,6 +55,7 @@ export function markReplaced(board: Board, id: string, replacedBy: string): void
   const archived = board.archived(id);
   if (archived === undefined) board.add(id, row);
   else board.dead.set(id, [row, ...archived.slice(1)]);
+  board.markChanged(id);
   board.count(weigh(archived ?? row));
 }
 
@@ -71,6 +72,11 @@ export function endLatest(board: Board, task: Task, isRedrivable: boolean): void
   if (key === null || board.get("latest", key) !== task.id) return;
   board.delete("latest", key);
   if (isRedrivable) board.set(LATEST_ENDED, key, task.id);
+}
+
+export function isLatestEnded(board: Board, id: string): boolean {
+  const key = board.size(LATEST_ENDED) === 0 ? null : keyOf(board.task(id));
+  return key !== null && board.get(LATEST_ENDED, key) === id;
 }
 
 /** Call it when an ended task is deleted. */

@@ -165,6 +165,14 @@ export interface TasksHealth {
   readonly behindOldRate: number;
   /** The few such keys for which the most tasks wait. */
   readonly oldRates: readonly OldRate[];
+  /** The bounds that have lately deleted ended tasks before their time. Absent if none has, and with a backlog. */
+  readonly retentionCuts?: readonly RetentionCut[];
+}
+
+export interface RetentionCut {
+  readonly bound: "endedMax" | "deadMax" | "endedBytesMax";
+  /** For how long the deleted task was kept, in milliseconds. */
+  readonly keptMs: number;
 }
 
 /** One operation of the board's: who did what, and when. */

@@ -41,7 +41,7 @@ export function endTask(board: Board, id: string, { state, message, by = null, r
   const followers = board.followers(id);
   for (const lease of followers) board.notify(lease, shortEnd(board, end));
   if (followers.length > 0) board.delete("follows", id);
-  keepEnd(board, whole);
+  keepEnd(board, whole, stand.state === "running" ? stand.sinceMs : null);
   countUnfinished(board, task.type, -1);
 }
 

@@ -51,7 +51,8 @@ export function describeTask(board: Board, id: string): TaskDescription {
   };
 }
 
-function dueMsOf(board: Board, task: Task, stand: Stand): number {
+/** When the next attempt of a delayed task is due. */
+export function dueMsOf(board: Board, task: Task, stand: Stand): number {
   return stand.attempts === 0 ? stand.dueMs : stand.sinceMs + backoffOf(task, stand, board.failures(task.id).at(-1));
 }
 

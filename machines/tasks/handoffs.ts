@@ -10,6 +10,7 @@
  */
 import { pullToEnd } from "./backlog/intake.js";
 import { rowById } from "./backlog/outbox.js";
+import { markDeleted } from "./backlog/records.js";
 import { type Board, weigh } from "./board.js";
 import { cancelTask, createTask } from "./creation.js";
 import { shortEnd } from "./ends.js";
@@ -137,7 +138,8 @@ export function endHeld(board: Board, { source, ends, confirmed = 0 }: RequestOf
 function release(board: Board, { task: id, isCancel }: HeldTaskEnd): void {
   withdrawResult(board, id);
   board.holds.delete(id);
-  board.drop("kept", id);
+  if (board.drop("kept", id)) markDeleted(board, id);
+  else if (board.end(id) !== undefined) board.markChanged(id);
   const stored = isCancel ? rowById(board, id) : undefined;
   if (stored !== undefined) pullToEnd(board, stored);
   if (board.has(id)) cancelTask(board, id, { reason: "its actor no longer waits for it" });

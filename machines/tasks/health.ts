@@ -7,6 +7,7 @@ import type { OldRate, TasksHealth } from "./descriptions.js";
 import { countAt } from "./limit-lines.js";
 import { throttledTable } from "./rate-limits.js";
 import type { RateLimit } from "./requests.js";
+import { recentCuts } from "./retention-cuts.js";
 
 /** Allowances that return `perMs` after their tasks started. */
 interface Window {
@@ -30,12 +31,14 @@ export function healthOf(board: Board): TasksHealth {
   const reachable = board.window === null ? [] : lanes;
   const behindKeysMax = countBehindKeysMax(board, reachable);
   const behindMemory = findBehindMemory(board, reachable);
+  const retentionCuts = recentCuts(board);
   return {
     unfinished: board.tasks.size - board.ends.size,
     tasksMax: board.limits.tasksMax,
     ...(board.window === null ? stored > 0 && { stranded: stored } : { backlog: stored }),
     ...(behindKeysMax > 0 && { behindKeysMax }),
     ...(behindMemory !== null && { behindMemory }),
+    ...(retentionCuts.length > 0 && { retentionCuts }),
     behindOldRate: oldRates.reduce((sum, { waiting }) => sum + waiting, 0),
     oldRates: oldRates.toSorted((one, other) => other.waiting - one.waiting).slice(0, OLD_RATES_MAX),
   };

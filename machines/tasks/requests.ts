@@ -532,6 +532,11 @@ export interface TasksOptions {
   readonly endedMs?: number;
   /** How many ended tasks are kept. A result above 1 KB stays for at least 10 s, so that its creator can fetch it. @default 10_000 */
   readonly endedMax?: number;
+  /**
+   * Without a backlog, how many bytes the ended tasks above 1 KB may take together. Dead tasks may take as many again.
+   * @default 67_108_864
+   */
+  readonly endedBytesMax?: number;
   /** How long dead tasks are kept, in milliseconds. @default seven days, or `endedMs` if that is longer */
   readonly deadMs?: number;
   /** How many dead tasks are kept in addition to `endedMax`. @default 100_000 */

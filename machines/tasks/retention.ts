@@ -5,36 +5,65 @@
  * of its own, so successes cannot evict it. To a root that does not know these tables it is simply forgotten.
  *
  * A task that is to be forgotten while an actor holds it moves whole into `kept`, until the actor releases it.
+ *
+ * With a backlog, memory has only the latest ended tasks, and the root purges the others. A task that memory forgets
+ * leaves a tombstone, so that its record goes too (BKL5).
  */
+import { markDeleted } from "./backlog/records.js";
 import { type Board, weigh } from "./board.js";
 import { forgetLatest } from "./coalescing.js";
+import { countBytes, oldestBeyondBytes, uncountBytes } from "./ended-bytes.js";
 import { holdOf } from "./holds.js";
 import { INLINE_BYTES_MAX, type TaskEnd } from "./requests.js";
+import { forgetCuts, noteCut } from "./retention-cuts.js";
 import { type DeadRow, type EndRow, toStand } from "./rows.js";
 
 /** How long a result that no notice holds is kept beyond `endedMax`. */
-const FETCH_MS = 10_000;
+export const FETCH_MS = 10_000;
 
-export function keepEnd(board: Board, end: TaskEnd): void {
+export function keepEnd(board: Board, end: TaskEnd, startedMs: number | null): void {
   const { endedMax, endedMs, deadMs } = board.limits;
-  board.setEnd(end);
+  board.setEnd(end, startedMs);
+  countBytes(board, end);
+  keepWithinBytes(board, end);
   if (end.state === "dead" && deadMs < endedMs) return evict(board, end.id);
   if (board.ends.size === 1) board.wakeAt("forget", board.nowMs + endedMs);
   // Two for one: the limit may have been lowered.
   for (let rest = 2; rest > 0 && board.ends.size > endedMax; rest -= 1) {
     const oldest = board.ends.first() ?? "";
     if (isToStay(board, oldest)) return;
+    if (board.stand(oldest).state !== "dead") noteCut(board, "endedMax", oldest);
     evict(board, oldest);
+  }
+}
+
+/** Forgets the oldest large tasks: two in any case, and more while the decision has room. */
+function keepWithinBytes(board: Board, { id: newest, state }: TaskEnd): void {
+  for (let count = 0; count < 2 || !board.isFull; count += 1) {
+    const id = oldestBeyondBytes(board, state);
+    if (id === undefined || id === newest) return;
+    const end = board.kept.get(id) === undefined ? board.endRow(id) : undefined;
+    if (end === undefined) {
+      uncountBytes(board, id);
+      continue;
+    }
+    const isHeld = holdOf(board, id) !== undefined;
+    if ((isHeld && board.isFull) || mayBeFetched(board, end)) return;
+    noteCut(board, "endedBytesMax", id);
+    const row = wholeRow(board, id, end);
+    removeEnded(board, id);
+    if (isHeld) keep(board, id, row);
   }
 }
 
 /** Its creator may still have to fetch the result, or moving it would overfill the record. */
 function isToStay(board: Board, id: string): boolean {
-  const [[state, sinceMs], , , result] = board.ends.get(id) as EndRow;
-  if (board.isFull && holdOf(board, id) !== undefined) return true;
-  return state === "dead"
-    ? board.isFull
-    : weigh(result) > INLINE_BYTES_MAX && board.nowMs - board.past(sinceMs) < FETCH_MS;
+  const isMoved = holdOf(board, id) !== undefined || board.stand(id).state === "dead";
+  return (isMoved && board.isFull) || mayBeFetched(board, board.ends.get(id) as EndRow);
+}
+
+function mayBeFetched(board: Board, [stand, , , result]: EndRow): boolean {
+  return weigh(result) > INLINE_BYTES_MAX && board.nowMs - board.past(toStand(stand).sinceMs) < FETCH_MS;
 }
 
 /** One alarm is set as long as there are ended tasks. */
@@ -46,6 +75,7 @@ export function forgetInTime(board: Board): void {
     if (untilMs > board.nowMs || board.isFull) return board.wakeAt("forget", untilMs);
     evict(board, id);
   }
+  forgetCuts(board);
 }
 
 function evict(board: Board, id: string): void {
@@ -56,15 +86,23 @@ function evict(board: Board, id: string): void {
   if (end[0][0] === "dead") archive(board, id, end, key);
   else {
     forgetLatest(board, id, board.row(id));
+    expire(board, id);
     if (holdOf(board, id) !== undefined) keep(board, id, wholeRow(board, id, end));
   }
   dropEnded(board, id, key);
 }
 
-/** Removes an ended task that no actor holds from all tables. */
+/** Deletes an ended task that no actor holds, wherever it is. */
 export function forgetTask(board: Board, id: string): void {
+  removeEnded(board, id);
+  markDeleted(board, id);
+}
+
+/** Removes an ended task that no actor holds from all tables of the log. */
+export function removeEnded(board: Board, id: string): void {
   const row = board.row(id);
   const isArchived = board.archived(id) !== undefined;
+  uncountBytes(board, id);
   dropDead(board, id);
   board.drop("kept", id);
   if (isArchived) return;
@@ -77,6 +115,12 @@ function dropEnded(board: Board, id: string, key: string | null): void {
   board.tasks.delete(id);
   board.ends.delete(id);
   for (const table of ["failures", "progress", "interrupted"]) board.drop(table, id);
+}
+
+/** Call it when a task's retention is over. One that an actor holds keeps its record. */
+function expire(board: Board, id: string): void {
+  uncountBytes(board, id);
+  if (holdOf(board, id) === undefined) markDeleted(board, id);
 }
 
 function keep(board: Board, id: string, row: DeadRow): void {
@@ -105,6 +149,8 @@ export function forgetDead(board: Board): void {
     const diedMs = toStand((board.dead.get(id) as DeadRow)[1][0]).sinceMs;
     const untilMs = board.dead.size > deadMax ? board.nowMs : board.past(diedMs) + deadMs;
     if (untilMs > board.nowMs || board.isFull) return board.wakeAt("dead", untilMs);
+    if (board.dead.size > deadMax) noteCut(board, "deadMax", id);
+    expire(board, id);
     if (holdOf(board, id) !== undefined) keep(board, id, board.dead.get(id) as DeadRow);
     dropDead(board, id);
   }
@@ -119,9 +165,11 @@ function dropDead(board: Board, id: string): void {
   board.dead.delete(id);
 }
 
-/** Moves an archived task back, so that it can be redriven. Does nothing for any other task. */
+/** Prepares an ended task for a redrive: its record no longer counts, and an archived one moves back. */
 export function restore(board: Board, id: string): void {
   const row = board.archived(id);
+  markDeleted(board, id);
+  uncountBytes(board, id);
   if (row === undefined) return;
   const [task, end, failures] = row;
   const key = task[1]?.idempotencyKey ?? null;

@@ -138,7 +138,8 @@ export interface Stand {
   readonly round: number;
 }
 
-export type StandRow = ReturnType<typeof toStandRow>;
+/** Only an ended task has `startedMs`. Older roots ignore it. */
+export type StandRow = readonly [...stand: ReturnType<typeof toStandRow>, startedMs?: number];
 
 export function toStandRow(stand: Stand) {
   const { state, sinceMs, dueMs, queue, worker, token, lease, attempts, interruptions, avoids, round } = stand;
@@ -235,6 +236,10 @@ export function toClaim(lease: string, token: number, row: ClaimRow): Claim {
 }
 
 export type EndRow = readonly [stand: StandRow, message: string, by: string | null, result?: unknown];
+
+export function startedMsOf([stand]: EndRow): number | null {
+  return stand[11] ?? null;
+}
 
 /** An archived dead task: see `retention.ts`. */
 export type DeadRow = readonly [task: TaskRow, end: EndRow, failures: readonly TaskFailure[], progress?: unknown];

@@ -21,12 +21,14 @@
  * TK17. A limit that a task has from its declaration has the `max` and `perMs` of the type's published declaration.
  */
 import type { Decision, Facts, LogMachine, Tables } from "../state/log-machine.js";
+import { STORE_HOST } from "../store/requests.js";
 import { ring } from "./alarms.js";
 import { claimByHand, ownWorker, report, reportRunning, settle } from "./attempts.js";
 import { answerWithBacklog } from "./backlog/client-requests.js";
 import type { BacklogFacts, BacklogLimits, FeederRequest } from "./backlog/contract.js";
 import { answerFeeder } from "./backlog/feeder-requests.js";
 import { rowByKey } from "./backlog/outbox.js";
+import { changedTasks } from "./backlog/records.js";
 import { reportBlocker, reportWorkerBlocker } from "./blockers.js";
 import { Board, type TasksLimits, weigh } from "./board.js";
 import { sweep } from "./bulk.js";
@@ -59,6 +61,7 @@ const DEFAULTS: TasksLimits = {
   interruptionsMax: 5,
   endedMs: 3_600_000,
   endedMax: 10_000,
+  endedBytesMax: 67_108_864,
   deadMs: 604_800_000,
   deadMax: 100_000,
   trailMax: 50_000,
@@ -130,6 +133,8 @@ function concluded(board: Board): Board {
   if (!board.counters.isEmpty) board.set("counters", "", board.counters.addedTo(board));
   for (const [lease, notices] of board.news)
     if (notices.length > 0) board.tell(lease, { type: "batch", notices: notices.map(shortNotice) });
+  // No client gets this notice, so it is no part of the public type.
+  if (board.changed.size > 0) board.tell(STORE_HOST, changedTasks(board, board.changed) as unknown as TaskNotice);
   return board;
 }
 

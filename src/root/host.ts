@@ -389,6 +389,7 @@ export class Host {
     for (const notice of own) {
       this.#pushes.take(notice);
       this.#schedules.take(notice);
+      this.#feeder?.take(notice);
       if (notice.service === SETTINGS) this.#settingsChanged(notice.content as { readonly applied: AppliedSettings });
     }
     this.#queue.changed();

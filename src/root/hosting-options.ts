@@ -75,6 +75,7 @@ const LIMITS: Readonly<Record<Service, readonly string[]>> = {
     "ageingMs",
     "interruptionsMax",
     "endedMax",
+    "endedBytesMax",
     "deadMax",
     ...TASK_DELAYS,
     ...TASK_RETENTIONS,

@@ -12,6 +12,7 @@ import { hosting, type HostingOptions, type RunningTask, type Tasks, tasks } fro
 import type { MachineCalls } from "../../src/tasks/backlog/machine-calls.js";
 import { TableWriter } from "../../src/tasks/backlog/table-writer.js";
 import { partsOf } from "../../src/tasks/backlog/table.js";
+import { SimulatedClock } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
 import { createMany, queueConformance, resultsOf } from "../tasks/backlog/conformance.js";
 import { eventually } from "../support/eventually.js";
@@ -333,14 +334,17 @@ it.for(["before", "after"])("inserts each row once if a former root writes %s th
   await using backlog = postgresBacklog({ connectionString: storage, schema: `late_${when}` });
   const { table } = partsOf(backlog);
   const outbox: NewRow[] = [];
-  const pending = { flushed: 0, rows: outbox, receipts: [] };
-  const machine = { peek: () => true, decide: () => Promise.resolve(pending) } as unknown as MachineCalls;
-  const writer = new TableWriter({ log: "shop", term: 2, table, machine, rebuilt: () => {}, willWake: () => {} });
-  const former = await table.position("shop");
+  const nothing = { receipts: [], records: [], absent: [], deleted: [] };
+  const pending = { flushed: 0, rows: outbox, ...nothing };
+  const peek = ({ type }: { readonly type: string }) => type !== "backlog.tasks" || { unfinished: [], ended: [] };
+  const machine = { peek, decide: () => Promise.resolve(pending) } as unknown as MachineCalls;
+  const port = { clock: new SimulatedClock(), log: "shop", term: 2, table, machine };
+  const writer = new TableWriter({ ...port, rebuilt: () => {}, willWake: () => {} });
   if (when === "after") await writer.flush();
+  const former = await table.position("shop");
   for (const number of [1, 2, 3])
     outbox.push({ lane: 1, number, id: `m${number}`, task: ["mail", null, null, "", 1, null], wakeMs: null });
-  await table.write(former, { flushed: 2, rows: outbox.slice(0, 2), receipts: [] });
+  await table.write(former, { flushed: 2, rows: outbox.slice(0, 2), ...nothing });
   await writer.flush();
   expect((await table.readLanes([{ lane: 1, after: 0, limit: 9 }])).map(({ id }) => id)).toEqual(["m1", "m2", "m3"]);
 });

@@ -132,7 +132,7 @@ it("reads few rows of large tables with the plans that it has made for empty one
   await admin.query(`vacuum analyze ${tables.join(", ")}`);
   const log = new LogTable(new Database({ pool, schema: "grown" }, LOG_LEDGER, 0), "shop");
   const backlog = new PostgresTable(new Database({ pool, schema: "grown" }, BACKLOG_LEDGER, 0));
-  const position = await backlog.position("shop");
+  let position = await backlog.position("shop");
   const runAll = async (number: number): Promise<void> => {
     await log.read((await log.append([Buffer.from("a")], "stamp")).sequence);
     await backlog.find(["id"], ["key"]);
@@ -143,7 +143,9 @@ it("reads few rows of large tables with the plans that it has made for empty one
       [1, number],
       [INBOX, number],
     ] as const;
-    expect(await backlog.write(position, { flushed: position.flushed, rows: [], receipts })).toBe(true);
+    const change = { flushed: position.flushed, rows: [], receipts, records: [], absent: ["a"], deleted: ["b"] };
+    expect(await backlog.write(position, change)).toBe(true);
+    position = { ...position, recorded: position.recorded + 1 };
   };
   await runAll(1);
   await admin.query(`update grown.logs set last = 10000;

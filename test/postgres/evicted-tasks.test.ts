@@ -52,7 +52,7 @@ async function insert(schema: string, evicted: Evicted, nowMs: number): Promise<
   const task: TaskRow = [type, key === undefined ? null : { idempotencyKey: key }, null, "0", createdMs, null, input];
   const stand = toStandRow({ ...firstStand(task), state, sinceMs: endedMs });
   const end = state === "completed" ? ([stand, "", null, 42] as const) : ([stand, "it failed", null] as const);
-  const outcome = encodeOutcome({ id, task, stand, end, failures: [] });
+  const outcome = encodeOutcome({ end, failures: [] });
   const names = [id, key, type].map((name) => (name === undefined ? null : Buffer.from(name)));
   await admin.query(
     `insert into ${schema}.task_records (id, key, type, state, term, number, attempts, created_ms, due_ms, ended_ms, task, outcome)

@@ -30,7 +30,7 @@ export const SLOW = [
   "test/operations/observe/services.test.ts",
   "test/package/{docstrings,required-programs,site}.test.ts",
   "test/postgres/{actor-state,cached-statements,connect-app,going-back,idle,live,log,long-snapshot}.test.ts",
-  "test/postgres/{mixed-releases,moves,same-as-test-app,server-limit,settings,transport,workflows}.test.ts",
+  "test/postgres/{mixed-releases,moves,record-writes,same-as-test-app,server-limit,settings,transport,workflows}.test.ts",
   "test/schedules/schedules.test.ts",
   "test/simulation/clients/simulation.test.ts",
   "test/simulation/{determinism,rollouts}.test.ts",

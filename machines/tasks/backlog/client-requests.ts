@@ -28,7 +28,7 @@ type Sweep = RequestOf<"task.sweep">;
 const SWEEP_ROWS_MAX = 400;
 
 /** Returns null if the request can be decided at once, as nearly all can. */
-export function lookupOf(board: Board, request: TaskRequest, lease: string): Lookup | null {
+export function lookupOf(board: Board, request: TaskRequest, lease: string, isBehind: boolean): Lookup | null {
   const requests = request.type === "batch" ? request.requests.map(fullRequest) : [request];
   const creations = requests.map(wishesOf).filter((wishes) => wishes !== null);
   const followsInbox = creations.some((wishes) => wishes.some((wish) => serialLimitOf(wish) !== undefined));
@@ -44,7 +44,7 @@ export function lookupOf(board: Board, request: TaskRequest, lease: string): Loo
   };
   const ownIds = `${Number(lease).toString(36)}.`;
   for (const each of requests) addNeeds(board, each, ownIds, lookup);
-  const mustWait = followsInbox || (isOutboxFull(board) && creations.length > 0);
+  const mustWait = followsInbox || ((isBehind || isOutboxFull(board)) && creations.length > 0);
   return mustWait || lookup.needsInbox || lookup.ids.length + lookup.keys.length > 0 ? lookup : null;
 }
 

@@ -11,7 +11,7 @@
 import type { Facts } from "../../state/log-machine.js";
 import type { TaskFailure } from "../descriptions.js";
 import type { PageWish, TaskRequest } from "../requests.js";
-import type { DeadRow, EndRow, StandRow, TaskRow } from "../rows.js";
+import type { DeadRow, EndRow, TaskRow } from "../rows.js";
 import type { Position } from "../sequences.js";
 import type { TaskState } from "../task.js";
 
@@ -40,13 +40,53 @@ export interface NewRow extends StoredRow {
 export interface TaskRecord {
   readonly id: string;
   readonly task: TaskRow;
-  readonly stand: StandRow;
   /** Null while the task is unfinished. */
   readonly end: EndRow | null;
   readonly failures: readonly TaskFailure[];
   readonly progress?: unknown;
+  readonly type: string;
+  /** Its idempotency key. */
+  readonly key: string | null;
+  /** The labels of the capabilities that it needs. */
+  readonly needs: readonly string[];
+  readonly state: TaskState;
+  readonly attempts: number;
+  readonly createdMs: number;
+  readonly dueMs: number;
+  /** When the attempt began that runs, or in which the task ended. */
+  readonly startedMs: number | null;
+  readonly endedMs: number | null;
+  /** About how large it is. */
+  readonly bytes: number;
   /** The task has ended, but has to stay in memory. */
-  readonly isPinned?: true;
+  readonly isPinned: boolean;
+}
+
+/** Tells the root whose records a decision has outdated. */
+export interface ChangedTasks {
+  readonly type: "backlog.changed";
+  readonly unfinished: readonly string[];
+  readonly ended: readonly string[];
+}
+
+/** Asks for the records of all `required` tasks, and of the first `ids` up to about `bytesMax`. */
+export interface RecordsRequest {
+  readonly required: readonly string[];
+  readonly ids: readonly string[];
+  readonly bytesMax: number;
+}
+
+export interface PendingRecords {
+  readonly records: readonly TaskRecord[];
+  /** Those of the `ids` that memory does not have. */
+  readonly absent: readonly string[];
+  readonly deleted: readonly Tombstone[];
+}
+
+/** For how long ended tasks are kept, and how many. */
+export interface Retention {
+  readonly keepMs: number;
+  readonly countMax: number;
 }
 
 /** Marks a task whose record is to be deleted. The token tells two deletions of one id apart. */
@@ -162,14 +202,10 @@ export interface BacklogFacts extends Facts {
 }
 
 /** What the table lacks. `flushed` is the number of the last row that the log knows to be in the table. */
-export interface Pending {
+export interface Pending extends PendingRecords {
   readonly flushed: number;
   readonly rows: readonly NewRow[];
   readonly receipts: readonly Receipt[];
-  readonly records?: readonly TaskRecord[];
-  /** The ids that were asked for, and that memory does not have. */
-  readonly absent?: readonly string[];
-  readonly deleted?: readonly Tombstone[];
 }
 
 export interface Plan {
@@ -183,20 +219,34 @@ export interface Plan {
 export interface FeederCalls {
   /** The first of a term. */
   readonly "backlog.open": { readonly request: object; readonly answer: void };
-  readonly "backlog.isPending": { readonly request: object; readonly answer: boolean };
-  readonly "backlog.pending": { readonly request: object; readonly answer: Pending };
-  /** The table has the outbox up to `flushed`, and no longer has the rows of the receipts. */
+  /** `deferred` of the receipts can wait. */
+  readonly "backlog.isPending": { readonly request: { readonly deferred: number }; readonly answer: boolean };
+  readonly "backlog.pending": { readonly request: RecordsRequest; readonly answer: Pending };
+  /** The table has the outbox up to `flushed`, and no longer has the rows of the receipts or the tombstones' records. */
   readonly "backlog.written": {
-    readonly request: { readonly flushed: number; readonly receipts: readonly Receipt[] };
+    readonly request: {
+      readonly flushed: number;
+      readonly receipts: readonly Receipt[];
+      readonly deleted: readonly Tombstone[];
+    };
     readonly answer: void;
   };
+  /** Lists all tasks in memory. */
+  readonly "backlog.tasks": { readonly request: object; readonly answer: ChangedTasks };
+  /** The table has the records of these ended tasks. The answer has those that stay in memory all the same. */
+  readonly "backlog.evict": {
+    readonly request: { readonly ids: readonly string[] };
+    readonly answer: readonly string[];
+  };
+  readonly "backlog.retention": { readonly request: object; readonly answer: Record<"dead" | "other", Retention> };
   /** The table has no rows of these lanes. */
   readonly "backlog.recount": { readonly request: { readonly lanes: readonly number[] }; readonly answer: void };
   /** The table has no rows at all. The answer is its new position. */
   readonly "backlog.reset": { readonly request: object; readonly answer: number };
   readonly "backlog.plan": { readonly request: object; readonly answer: Plan };
   readonly "backlog.lookup": {
-    readonly request: { readonly request: TaskRequest; readonly lease: string };
+    /** With `isBehind`, too many ended tasks wait for their records, and new tasks wait with them. */
+    readonly request: { readonly request: TaskRequest; readonly lease: string; readonly isBehind: boolean };
     readonly answer: Lookup | null;
   };
   readonly "backlog.admit": { readonly request: RowsRequest; readonly answer: Taken };

@@ -1,23 +1,31 @@
 /** Decides the requests of the root's feeder. */
 import type { Board } from "../board.js";
 import { lookupOf } from "./client-requests.js";
-import type { FeederRequest } from "./contract.js";
+import type { FeederRequest, Retention } from "./contract.js";
 import { admitRows, ingestRows, markWoken, wakeRows } from "./intake.js";
 import { isPending, markWritten, pendingOf, recount, reset } from "./outbox.js";
 import { planReads } from "./plan.js";
+import { evictTasks, pendingRecords } from "./record-copies.js";
+import { allTasks, dropTombstones, hasTombstones } from "./records.js";
 import { windowOf } from "./room.js";
 import { pruneOverflow } from "./stored-order.js";
 
 export function answerFeeder(board: Board, request: FeederRequest): unknown {
   switch (request.type) {
     case "backlog.lookup":
-      return lookupOf(board, request.request, request.lease);
+      return lookupOf(board, request.request, request.lease, request.isBehind);
     case "backlog.plan":
       return planReads(board);
     case "backlog.isPending":
-      return isPending(board);
+      return isPending(board, request.deferred) || hasTombstones(board);
     case "backlog.pending":
-      return pendingOf(board);
+      return { ...pendingOf(board), ...pendingRecords(board, request) };
+    case "backlog.tasks":
+      return allTasks(board);
+    case "backlog.evict":
+      return evictTasks(board, request.ids);
+    case "backlog.retention":
+      return retentionOf(board);
     case "backlog.admit":
       return admitRows(board, request.rows);
     case "backlog.wake":
@@ -27,6 +35,7 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
     case "backlog.ingest":
       return ingestRows(board, request.rows);
     case "backlog.written":
+      dropTombstones(board, request.deleted);
       return markWritten(board, request.flushed, request.receipts);
     case "backlog.recount":
       return recount(board, request.lanes);
@@ -36,6 +45,13 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
       pruneOverflow(board);
       return recountWindow(board);
   }
+}
+
+function retentionOf({ limits }: Board): Record<"dead" | "other", Retention> {
+  return {
+    dead: { keepMs: limits.deadMs, countMax: limits.deadMax },
+    other: { keepMs: limits.endedMs, countMax: limits.endedMax },
+  };
 }
 
 /** The previous root may have had other limits, or no backlog. */

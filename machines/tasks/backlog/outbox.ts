@@ -93,15 +93,15 @@ export function take(board: Board, { lane: number, ...row }: StoredRow, change?:
   setLane(board, { ...lane, ...change, count: lane.count - 1, blocked: null });
 }
 
-export function isPending(board: Board): boolean {
-  return board.size(OUTBOX) + board.size(RECEIPTS) > 0;
+export function isPending(board: Board, deferredReceipts: number): boolean {
+  return board.size(OUTBOX) > 0 || board.size(RECEIPTS) > deferredReceipts;
 }
 
 export function isOutboxFull(board: Board): boolean {
   return numberOf(board, "bytes") > OUTBOX_BYTES_MAX;
 }
 
-export function pendingOf(board: Board): Pending {
+export function pendingOf(board: Board): Pick<Pending, "flushed" | "rows" | "receipts"> {
   return {
     flushed: numberOf(board, "flushed"),
     rows: outboxRows(board),

@@ -11,6 +11,7 @@
 import {
   type BacklogFacts,
   type EndedCount,
+  type ChangedTasks,
   INBOX,
   type LoadedRows,
   type Lookup,
@@ -23,6 +24,7 @@ import type { TaskRequest } from "../../../machines/tasks/requests.js";
 import { GroupCommit } from "../../base/async/group-commit.js";
 import { SerialQueue } from "../../base/async/serial-queue.js";
 import { sleep } from "../../base/async/sleep.js";
+import type { Push } from "../../coordination/host/host-contract.js";
 import type { Decide } from "../../log/decisions.js";
 import { codeOf } from "../../base/mishaps.js";
 import { evictedCounts, indexed, mergedLookup, type Need, rowsIn, shareOf } from "./needs.js";
@@ -31,7 +33,8 @@ import { MachineCalls, type MachinePort } from "./machine-calls.js";
 import type { Found } from "./table.js";
 import { TableWriter, type TableWriterPort } from "./table-writer.js";
 
-export interface FeederPort extends MachinePort, Pick<TableWriterPort, "log" | "term" | "table" | "rebuilt"> {
+export interface FeederPort
+  extends MachinePort, Pick<TableWriterPort, "log" | "term" | "table" | "rebuilt" | "recordLimits"> {
   /** The table cannot be used. The feeder tries again. */
   failed(error: unknown): void;
   conflicted?(id: string, type: string, existing: string): void;
@@ -103,6 +106,11 @@ export class Feeder {
     this.#idle?.abort();
   }
 
+  /** Call it with each notice to the root itself, once its decision counts. */
+  take({ service, content }: Push): void {
+    if (service === "tasks") this.#writer.tracker.changed(content as ChangedTasks);
+  }
+
   /** Call it after each decision. */
   changed(): void {
     this.#hasChanged = true;
@@ -120,7 +128,9 @@ export class Feeder {
     decide: (withRows: <Value>(decision: Decide<Value>) => Decide<Value>) => Promise<Result>,
   ): Promise<Result> {
     if (!this.#isOpen) return Promise.reject(new BacklogUnavailableError());
-    const lookUp = (): Lookup | null => this.#machine.peek({ type: "backlog.lookup", request, lease });
+    const { tracker } = this.#writer;
+    const lookUp = (): Lookup | null =>
+      this.#machine.peek({ type: "backlog.lookup", request, lease, isBehind: tracker.isBehind });
     const first = lookUp();
     if (first === null) return decide((decision) => decision);
     const decideWith = async (loaded: LoadedRows): Promise<Result> =>
@@ -143,6 +153,7 @@ export class Feeder {
   /** The queue is held until the decisions are made, but not until they count (BKF1). */
   async #serve(needs: readonly Need[]): Promise<readonly void[]> {
     const loaded = await this.#load(needs);
+    for (const rows of [loaded.byId.values(), ...loaded.pages.values()]) this.#writer.tracker.expect(rows);
     return needs.map((need) => need.use(loaded));
   }
 
@@ -177,7 +188,9 @@ export class Feeder {
     this.#closed.signal.throwIfAborted();
     let batches = INBOX_BATCHES_MAX;
     for (;;) {
-      await (needs.some(({ first }) => first.needsCounts) ? this.#writer.drain("ended") : this.#writer.flush());
+      // A lookup by name can pass over rows that were taken, but a page would be filled with them.
+      await this.#writer.flush({ mayDefer: needs.every(({ first }) => !first.needsInbox) });
+      if (needs.some(({ first }) => first.needsCounts)) await this.#writer.drain("ended");
       const lookup = mergedLookup(needs);
       const found = await this.#find(lookup.ids, lookup.keys);
       const committed = rowsIn(found).filter(({ lane }) => lane === INBOX);
@@ -196,7 +209,7 @@ export class Feeder {
 
   async #countEvicted(): Promise<readonly EndedCount[]> {
     const inTable = await this.#port.table.countEnded();
-    return evictedCounts(inTable, this.#writer.tracker.writtenCounts());
+    return evictedCounts(inTable, this.#writer.cache.counts());
   }
 
   async #find(ids: readonly string[], keys: readonly string[]): Promise<readonly Found[]> {
@@ -215,13 +228,17 @@ export class Feeder {
         this.#report(error);
         await sleep(clock, RETRY_MS, signal);
       }
-      const idleMs = this.#isPollDue ? 0 : Math.min(this.#wakeMs - clock.wallNow(), IDLE_MAX_MS);
-      if (!this.#hasChanged && !this.#hasInbox && !signal.aborted && idleMs > 0)
-        await sleep(clock, idleMs, (this.#idle = new AbortController()).signal);
+      const idleMs = this.#idleMs();
+      if (idleMs > 0) await sleep(clock, idleMs, (this.#idle = new AbortController()).signal);
       this.#idle = null;
       // A poll that paused would miss the statement that it shares with the other parts.
       if (this.#hasChanged || !this.#isPollDue) await sleep(clock, PAUSE_MS + this.#lanes * PAUSE_PER_LANE_MS, signal);
     }
+  }
+
+  #idleMs(): number {
+    if (this.#isPollDue || this.#hasChanged || this.#hasInbox || this.#closed.signal.aborted) return 0;
+    return Math.min(this.#wakeMs - this.#port.clock.wallNow(), this.#writer.dueInMs, IDLE_MAX_MS);
   }
 
   async #poll(): Promise<void> {
@@ -243,20 +260,24 @@ export class Feeder {
 
   async #round(): Promise<void> {
     const { clock } = this.#port;
-    await this.#writer.flush();
+    await this.#writer.keepUp();
     if (this.#isPollDue) await this.#poll();
     const plan = this.#machine.peek({ type: "backlog.plan" });
     await this.#admit(plan);
     if (this.#hasInbox) this.#hasInbox = (await this.#ingest()).length > 0;
     if (this.#wakeMs <= clock.wallNow()) await this.#wake();
     if (plan.wakeMs !== null && plan.wakeMs <= clock.wallNow()) await this.#reportWoken();
+    await this.#writer.purge();
   }
 
   async #admit({ reads, lanes }: Plan): Promise<void> {
     this.#lanes = lanes;
     if (reads.length === 0) return;
     const rows = await this.#port.table.readLanes(reads);
-    if (rows.length > 0) return this.#take("backlog.admit", rows);
+    if (rows.length > 0) {
+      await this.#take("backlog.admit", rows);
+      return this.#writer.tracker.defer(rows);
+    }
     // The lanes' rows are still in the outbox, or were deleted by hand.
     await this.#machine.decide({ type: "backlog.recount", lanes: reads.map(({ lane }) => lane) });
   }
@@ -291,6 +312,7 @@ export class Feeder {
 
   /** Has the machine deal with all rows, in as many decisions as that takes. */
   async #take(type: RowsCall, all: readonly StoredRow[], loaded = NO_ROWS): Promise<void> {
+    this.#writer.tracker.expect(all);
     for (let rows = all; rows.length > 0;) {
       const { count, full, conflicts = [], rejections = [] } = await this.#takeFirst(type, rows, loaded);
       for (const conflict of conflicts) this.#port.conflicted?.(...conflict);

@@ -3,20 +3,19 @@ import {
   type EndedCount,
   INBOX,
   type LaneRead,
-  type NewRow,
   type PageRead,
-  type Pending,
   type StoredRow,
 } from "../../../machines/tasks/backlog/contract.js";
 import { InvalidOptionError } from "../../base/errors.js";
-import { BinaryArray } from "../../base/postgres/binary-array.js";
 import type { CachedStatement } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
 import { GENERATION } from "../../base/postgres/generation.js";
 import { type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
 import { countEnded, endedRecordOf, READ_COUNTS, type SelectedRecord, selectEnded } from "./postgres-record-reads.js";
-import { decodeRow, encodeRow } from "./row-codec.js";
-import type { BacklogTable, FindScope, Found, Position, TableStatus } from "./table.js";
+import { bigints, byteas, utf8 } from "./postgres-arrays.js";
+import { IS_AT, positionValues, PURGE, purgeValues, selectUnfinished, WRITE, writeValues } from "./postgres-writes.js";
+import { decodeRow } from "./row-codec.js";
+import type { BacklogTable, FindScope, Found, Position, Purge, Purged, TableChange, TableStatus } from "./table.js";
 
 type Selected = readonly [lane: number, number: number, id: string, task: string];
 
@@ -30,28 +29,6 @@ const COLUMNS = "lane, number, id, task";
 const INBOX_COLUMNS = `${INBOX}::bigint as lane, number, id, task`;
 /** `max: 1` in MessagePack. Every row with a limit of 1 has these bytes. */
 const SERIAL_BYTES = "decode('a36d617801', 'hex')";
-/** The types of what `columnsOf` returns. */
-const ROW_ARRAYS = ["bigint[]", "bigint[]", "bigint[]", "bigint[]", "bytea[]", "bytea[]", "bytea[]"];
-const IS_AT = `flushed = $1 and ${GENERATION} = $2`;
-
-/** Each receipt is looked up by its key: with outdated statistics, a join would scan the table. */
-const WRITE: CachedStatement = {
-  name: "backlog_write",
-  parameters: ["bigint", "text", "bigint", ...ROW_ARRAYS, "bigint[]", "bigint[]", "bigint[]"],
-  sql: (s) => `
-    with moved as (update ${s}.task_backlog_position set flushed = $3 where ${IS_AT} returning 1),
-    inserted as (
-      insert into ${s}.task_backlog select lane, number, created_ms, wake_ms, id, nullif(key, ''), task
-      from unnest($4::bigint[], $5::bigint[], $6::bigint[], $7::bigint[], $8::bytea[], $9::bytea[], $10::bytea[])
-        as added (lane, number, created_ms, wake_ms, id, key, task)
-      where exists (select from moved)),
-    deleted as (
-      delete from ${s}.task_backlog where exists (select from moved) and ctid = any (array(
-        select (select ctid from ${s}.task_backlog b where b.lane = r.lane and b.number = r.number)
-        from unnest($11::bigint[], $12::bigint[]) as r (lane, number)))),
-    read as (delete from ${s}.task_inbox where exists (select from moved) and number = any ($13::bigint[]))
-    select 'true' as json from moved`,
-};
 
 const FIND: Readonly<Record<FindScope, CachedStatement>> = { all: findIn("all"), backlog: findIn("backlog") };
 
@@ -74,7 +51,7 @@ const READ_INBOX: CachedStatement = {
     firstRows(`select ${INBOX_COLUMNS} from ${s}.task_inbox where ${IS_READABLE} order by number limit $1`, "number"),
 };
 
-export const BACKLOG_STATEMENTS = [WRITE, FIND.all, FIND.backlog, READ_LANES, READ_INBOX, READ_COUNTS];
+export const BACKLOG_STATEMENTS = [WRITE, PURGE, FIND.all, FIND.backlog, READ_LANES, READ_INBOX, READ_COUNTS];
 
 export class PostgresTable implements BacklogTable {
   readonly #database: Database;
@@ -91,13 +68,13 @@ export class PostgresTable implements BacklogTable {
 
   async position(log: string): Promise<Position> {
     this.#mayHaveChanged();
-    const [[owner, flushed, generation]] = (await this.#database.rows(
+    const [[owner, flushed, recorded, generation]] = (await this.#database.rows(
       `insert into ${this.#s}.task_backlog_position as p values (true, $1, 0)
        on conflict (is_only) do update set log = p.log
-       returning json_build_array(log, flushed, ${GENERATION})::text as json`,
+       returning json_build_array(log, flushed, recorded, ${GENERATION})::text as json`,
       [log],
-    )) as [[string, number, string]];
-    if (owner === log) return { flushed, recorded: 0, generation };
+    )) as [[string, number, number, string]];
+    if (owner === log) return { flushed, recorded, generation };
     throw new InvalidOptionError(
       "schema",
       this.#s,
@@ -105,22 +82,23 @@ export class PostgresTable implements BacklogTable {
     );
   }
 
-  async write(from: Position, { flushed, rows, receipts }: Pending): Promise<boolean> {
+  async write(from: Position, change: TableChange): Promise<boolean> {
     this.#mayHaveChanged();
-    const own = receipts.filter(([lane]) => lane !== INBOX);
-    const moved = await this.#database.rows(WRITE, [
-      from.flushed,
-      from.generation,
-      flushed,
-      ...columnsOf(rows),
-      bigints(own.map(([lane]) => lane)),
-      bigints(own.map(([, number]) => number)),
-      bigints(receipts.flatMap(([lane, number]) => (lane === INBOX ? number : []))),
-    ]);
+    const moved = await this.#database.rows(WRITE, writeValues(from, change));
     return moved.length > 0;
   }
 
-  async moveToInbox({ flushed, generation }: Position): Promise<number> {
+  async purge(at: Position, purge: Purge): Promise<Purged | null> {
+    const [purged = null] = await this.#database.rows<Purged>(PURGE, purgeValues(at, purge));
+    return purged;
+  }
+
+  async unfinishedIds(): Promise<readonly string[]> {
+    const ids = await this.#database.rows<string>(selectUnfinished(this.#s));
+    return ids.map((id) => Buffer.from(id, "base64").toString());
+  }
+
+  async moveToInbox(at: Position): Promise<number> {
     const s = this.#s;
     const [count = 0] = await this.#database.rows<number>(
       `with held as (select from ${s}.task_backlog_position where ${IS_AT} for update),
@@ -129,7 +107,7 @@ export class PostgresTable implements BacklogTable {
            select ctid from ${s}.task_backlog order by lane, number limit ${MOVED_ROWS_MAX})) returning *),
        inserted as (insert into ${s}.task_inbox (id, key, task) select id, key, task from deleted order by number)
        select count(*)::text as json from deleted`,
-      [flushed, generation],
+      positionValues(at),
     );
     return count;
   }
@@ -249,28 +227,4 @@ function firstOfEach(select: string, order = ""): string {
     `select found.* from unnest((select ${values}::bytea[])) wanted,
        lateral (${select} ${column} = wanted ${order} limit 1) found`;
   return `${by("id", "$1")} union ${by("key", "$2")}`;
-}
-
-function columnsOf(rows: readonly NewRow[]): readonly (Buffer | null)[] {
-  return [
-    bigints(rows.map(({ lane }) => lane)),
-    bigints(rows.map(({ number }) => number)),
-    bigints(rows.map(({ task }) => Math.floor(task[4]))),
-    bigints(rows.map(({ wakeMs }) => (wakeMs === null ? null : Math.ceil(wakeMs)))),
-    byteas(rows.map(({ id }) => utf8(id))),
-    byteas(rows.map(({ task }) => utf8(task[1]?.idempotencyKey ?? ""))),
-    byteas(rows.map(({ task }) => encodeRow(task))),
-  ];
-}
-
-function bigints(values: readonly (number | null)[]): Buffer | null {
-  return values.reduce((array, value) => array.bigint(value), new BinaryArray("bigint")).take();
-}
-
-function byteas(values: readonly Uint8Array[]): Buffer | null {
-  return values.reduce((array, value) => array.bytea(value), new BinaryArray("bytea")).take();
-}
-
-function utf8(text: string): Uint8Array {
-  return Buffer.from(text);
 }

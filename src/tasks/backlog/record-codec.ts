@@ -7,7 +7,11 @@ import { decodeRow } from "./row-codec.js";
 
 type Outcome = readonly [end: EndRow | null, failures: readonly TaskFailure[], progress?: unknown];
 
-export function encodeOutcome({ end, failures, progress }: TaskRecord): Uint8Array {
+export function encodeOutcome({
+  end,
+  failures,
+  progress,
+}: Pick<TaskRecord, "end" | "failures" | "progress">): Uint8Array {
   const outcome: Outcome = progress === undefined ? [end, failures] : [end, failures, progress];
   return encodePayload(outcome, "task");
 }

@@ -4,11 +4,14 @@ import type {
   EndedCount,
   EndedRecord,
   LaneRead,
+  NewRow,
   PageRead,
-  Pending,
+  Receipt,
   StoredRow,
+  TaskRecord,
 } from "../../../machines/tasks/backlog/contract.js";
 import type { TaskWish } from "../../../machines/tasks/requests.js";
+import type { TaskState } from "../../../machines/tasks/task.js";
 import { InvalidOptionError } from "../../base/errors.js";
 
 export interface Position {
@@ -18,6 +21,45 @@ export interface Position {
   readonly recorded: number;
   /** Names this run of the server. After another one has begun, commits may be missing. */
   readonly generation: string;
+}
+
+/** A record keeps the number of its first write. */
+export interface NumberedRecord {
+  readonly record: TaskRecord;
+  readonly number: number;
+}
+
+export interface TableChange {
+  readonly flushed: number;
+  readonly rows: readonly NewRow[];
+  /** The rows to delete. */
+  readonly receipts: readonly Receipt[];
+  readonly records: readonly NumberedRecord[];
+  /** The records to delete if they are unfinished. An ended one belongs to an evicted task. */
+  readonly absent: readonly string[];
+  /** The records to delete. None of them is among `records`. */
+  readonly deleted: readonly string[];
+}
+
+/** Of the records in `states`, it deletes the oldest: those that ended by `untilMs`, and those beyond `countMax`. */
+export interface Purge {
+  readonly states: readonly TaskState[];
+  /** No record to delete has ended earlier. */
+  readonly fromMs: number;
+  readonly untilMs: number;
+  readonly nowMs: number;
+  readonly countMax: number;
+  /** These stay. */
+  readonly inMemory: readonly string[];
+  readonly limit: number;
+}
+
+export interface Purged {
+  readonly count: number;
+  /** When the oldest remaining task ended that is not in memory. */
+  readonly oldestMs: number | null;
+  /** There are still more than `countMax`. */
+  readonly isOverCount: boolean;
 }
 
 export interface TableStatus {
@@ -35,8 +77,12 @@ export type Found = StoredRow | EndedRecord;
 export interface BacklogTable {
   /** Records the log that the table belongs to. @throws InvalidOptionError if that is another one */
   position(log: string): Promise<Position>;
-  /** Inserts and deletes rows. Returns false, and does nothing, unless the table is at `from`. */
-  write(from: Position, change: Pending): Promise<boolean>;
+  /** Changes rows and records. Returns false, and does nothing, unless the table is at `from`. */
+  write(from: Position, change: TableChange): Promise<boolean>;
+  /** Returns null, and does nothing, unless the table is at `at`. */
+  purge(at: Position, purge: Purge): Promise<Purged | null>;
+  /** Returns the ids of the records of unfinished tasks. */
+  unfinishedIds(): Promise<readonly string[]>;
   /** Moves the first rows to the inbox, and returns how many. Does nothing unless the table is at `at`. */
   moveToInbox(at: Position): Promise<number>;
   status(): Promise<TableStatus>;

@@ -32,6 +32,44 @@ it("deadMax evicts the oldest dead tasks", () => {
   expect(["1", "2", "3", "4"].map((id) => board.view.has(id))).toEqual([false, true, true, true]);
 });
 
+function complete(board: TaskBoard, id: string, input: unknown): void {
+  board.create(id, { input });
+  board.complete("a", board.given("a")[0]?.token ?? 0);
+}
+
+it("endedBytesMax deletes the oldest large tasks, keeps the small ones, and is reported", () => {
+  const board = withDead({ endedBytesMax: 5_000 });
+  complete(board, "small", "x");
+  for (const id of ["1", "2"]) complete(board, id, "x".repeat(2_000));
+  expect(board.ask("", { type: "task.health" })).not.toHaveProperty("health.retentionCuts");
+  board.pass(700);
+  complete(board, "3", "x".repeat(2_000));
+  expect(["small", "1", "2", "3"].map((id) => board.view.has(id))).toEqual([true, false, true, true]);
+  const retentionCuts = [{ bound: "endedBytesMax", keptMs: 700 }];
+  expect(board.ask("", { type: "task.health" })).toMatchObject({ health: { retentionCuts } });
+  board.pass(DAY_MS);
+  expect(board.tables.names.filter((name) => /^(large|retention)/.test(name))).toEqual([]);
+});
+
+it("dead tasks have their own endedBytesMax, which a redrive frees", () => {
+  const board = withDead({ endedBytesMax: 5_000 });
+  const die = (id: string): void => {
+    board.create(id, { input: "x".repeat(2_000) });
+    board.fail("a", board.given("a")[0]?.token ?? 0, true);
+  };
+  for (const id of ["1", "2", "3"]) die(id);
+  for (const id of ["4", "5", "6"]) complete(board, id, "x".repeat(2_000));
+  expect(["1", "2", "3"].map((id) => board.view.has(id))).toEqual([false, true, true]);
+  board.ask("boss", { type: "task.redrive", id: "3" });
+  expect(board.tables.size("large dead")).toBe(1);
+});
+
+it("endedMax is reported when it deletes a task before its time", () => {
+  const board = withDead({ endedMax: 1 });
+  for (const id of ["1", "2"]) complete(board, id, null);
+  expect(board.ask("", { type: "task.health" })).toMatchObject({ health: { retentionCuts: [{ bound: "endedMax" }] } });
+});
+
 it("an id that an older root has reused hides the archived task", () => {
   const board = withDead({ endedMax: 1 }, "x", "y");
   board.tables.apply({ table: "tasks", key: "x", value: ["t", { delayMs: DAY_MS }, null, "boss", board.nowMs, null] });

@@ -17,8 +17,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "unconfirmed-write",
     bug: "rows are deleted before the decision that admits them counts",
     file: WRITER,
-    find: 'await machine.decide({ type: "backlog.pending" })',
-    replace: 'machine.peek({ type: "backlog.pending" })',
+    find: 'await machine.decide({ type: "backlog.pending",',
+    replace: 'machine.peek({ type: "backlog.pending",',
   },
   {
     name: "inbox-by-cursor",

@@ -38,6 +38,7 @@ interface Root {
 const LIMITS = { windowSize: 2, windowBytes: 1_000, keysMax: 3 };
 /** Ended tasks are forgotten at once, so that their ids hide no second admission. */
 const TASKS = { endedMax: 1, trailMax: 0, tasksMax: 48 };
+const RECORD_LIMITS = { cachedMax: 2, cachedBytesMax: Infinity, batchMax: 3 };
 const NO_BYTES = new Uint8Array();
 
 const ignore = (): void => {};
@@ -74,7 +75,8 @@ export class Roots {
     const decisions = new HostDecisions([tasksMachine(TASKS, LIMITS), createStore()]);
     const decide = <Result>(decision: Decide<With<Result>>): Promise<Result> => this.#decide(root, decision);
     const rebuilt = (): void => this.#port.breaks("a root took the table for one that does not fit the log");
-    const feeder = new Feeder({ clock, decisions, decide, log: "shop", term, table, failed: ignore, rebuilt });
+    const port = { clock, decisions, decide, log: "shop", term, table, failed: ignore, rebuilt };
+    const feeder = new Feeder({ ...port, recordLimits: RECORD_LIMITS });
     const root: Root = { tables, decisions, feeder, latest: Promise.resolve() };
     this.#root = root;
     const begin = decisions.begin("shop", { number: term, follows: term - 1 });
@@ -126,6 +128,7 @@ export class Roots {
       const batch = content.content as Extract<TaskNotice, { readonly type: "batch" }>;
       for (const notice of batch.notices) this.#port.told(fullNotice(notice));
     }
+    for (const notice of consequences.own) root.feeder.take(notice);
     for (const alarm of consequences.alarms) {
       const ring = (): void => void this.#decide(root, root.decisions.ring(alarm)).catch(ignore);
       if (alarm.afterMs !== null && alarm.key !== "forget") this.#port.clock.setTimeout(ring, alarm.afterMs);

@@ -5,13 +5,21 @@ import {
   type LaneRead,
   type NewRow,
   type PageRead,
-  type Pending,
   type StoredRow,
 } from "../../../../machines/tasks/backlog/contract.js";
 import { serialLimitOf } from "../../../../machines/tasks/sequences.js";
 import { sleep } from "../../../../src/base/async/sleep.js";
 import type { Random } from "../../../../src/index.js";
-import type { BacklogTable, FindScope, Position, TableStatus } from "../../../../src/tasks/backlog/table.js";
+import type {
+  BacklogTable,
+  FindScope,
+  NumberedRecord,
+  Position,
+  Purge,
+  Purged,
+  TableChange,
+  TableStatus,
+} from "../../../../src/tasks/backlog/table.js";
 import type { Clock } from "../../../../src/base/time/clock.js";
 
 export class SimulatedTable implements BacklogTable {
@@ -19,9 +27,11 @@ export class SimulatedTable implements BacklogTable {
   rows: NewRow[] = [];
   /** The committed rows, by number. */
   inbox: StoredRow[] = [];
+  readonly records = new Map<string, NumberedRecord>();
   readonly #clock: Clock;
   readonly #random: Random;
   #flushed = 0;
+  #recorded = 0;
   #inboxNumber = 0;
 
   constructor(clock: Clock, random: Random) {
@@ -40,25 +50,57 @@ export class SimulatedTable implements BacklogTable {
   }
 
   position(): Promise<Position> {
-    return this.#run(() => ({ flushed: this.#flushed, recorded: 0, generation: "" }));
+    return this.#run(() => ({ flushed: this.#flushed, recorded: this.#recorded, generation: "" }));
   }
 
-  write(from: Position, { flushed, rows, receipts }: Pending): Promise<boolean> {
+  write(from: Position, change: TableChange): Promise<boolean> {
+    const { flushed, rows, receipts } = change;
     const stays = (row: StoredRow): boolean =>
       !receipts.some(([lane, number]) => lane === row.lane && number === row.number);
     return this.#run(() => {
-      if (from.flushed !== this.#flushed) return false;
+      if (!this.#isAt(from)) return false;
       if (rows.some(({ number }) => this.rows.some((row) => row.number === number))) throw new Error("duplicate key");
       this.#flushed = flushed;
       this.rows = [...this.rows.filter(stays), ...rows].toSorted(byNumber);
       this.inbox = this.inbox.filter(stays);
+      this.#recorded += 1;
+      this.#writeRecords(change);
       return true;
     });
   }
 
+  #isAt({ flushed, recorded }: Position): boolean {
+    return flushed === this.#flushed && recorded === this.#recorded;
+  }
+
+  #writeRecords({ records, absent, deleted }: TableChange): void {
+    for (const id of absent) if (this.records.get(id)?.record.end === null) this.records.delete(id);
+    for (const id of deleted) this.records.delete(id);
+    for (const { record, number } of records)
+      this.records.set(record.id, { record, number: this.records.get(record.id)?.number ?? number });
+  }
+
+  purge(at: Position, { states, fromMs, untilMs, countMax, inMemory, limit }: Purge): Promise<Purged | null> {
+    return this.#run(() => {
+      if (!this.#isAt(at)) return null;
+      const all = [...this.records.values()].map(({ record }) => record).filter(({ state }) => states.includes(state));
+      const evicted = all
+        .filter(({ id, endedMs }) => !inMemory.includes(id) && Number(endedMs) >= fromMs)
+        .toSorted((one, other) => Number(one.endedMs) - Number(other.endedMs));
+      const excess = all.length - countMax;
+      const gone = evicted.filter(({ endedMs }, place) => Number(endedMs) <= untilMs || place < excess).slice(0, limit);
+      for (const { id } of gone) this.records.delete(id);
+      return { count: gone.length, oldestMs: evicted[gone.length]?.endedMs ?? null, isOverCount: excess > gone.length };
+    });
+  }
+
+  unfinishedIds(): Promise<readonly string[]> {
+    return this.#run(() => [...this.records].flatMap(([id, { record }]) => (record.end === null ? id : [])));
+  }
+
   moveToInbox(at: Position): Promise<number> {
     return this.#run(() => {
-      const moved = at.flushed === this.#flushed ? this.rows.splice(0, 3) : [];
+      const moved = this.#isAt(at) ? this.rows.splice(0, 3) : [];
       for (const row of moved) this.insert(row)();
       return moved.length;
     });

@@ -1,0 +1,120 @@
+/** How the root writes and purges the table of records. */
+import { Pool } from "pg";
+import { beforeAll, expect, it } from "vitest";
+import type { TaskRecord } from "../../machines/tasks/backlog/contract.js";
+import { type App, startApp } from "../../src/app.js";
+import { postgresBacklog } from "../../src/postgres.js";
+import { partsOf, type TableChange } from "../../src/tasks/backlog/table.js";
+import { eventually } from "../support/eventually.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
+
+const NO_CHANGE: TableChange = { flushed: 0, rows: [], receipts: [], records: [], absent: [], deleted: [] };
+
+let storage: string;
+let admin: Pool;
+
+beforeAll(async () => {
+  const postgres = await startPostgres(await findPostgres());
+  storage = postgres.connectionString;
+  admin = new Pool({ connectionString: storage }).on("error", () => {});
+  return async () => {
+    await admin.end();
+    await postgres[Symbol.asyncDispose]();
+  };
+});
+
+function start(schema: string): Promise<App> {
+  return startApp({ name: "shop", storage, schema });
+}
+
+async function statesIn(schema: string): Promise<Record<string, string>> {
+  const { rows } = await admin.query<{ id: Buffer; state: string }>(`select id, state from ${schema}.task_records`);
+  return Object.fromEntries(rows.map(({ id, state }) => [id.toString(), state]));
+}
+
+function recordOf(id: string, endedMs: number | null, result?: string): TableChange["records"][number] {
+  const state = endedMs === null ? "waiting" : "completed";
+  const stand = [state, endedMs ?? 1, 1, null, null, null, null, 0, 0, null, 0] as const;
+  const record: TaskRecord = {
+    id,
+    task: ["mail", null, null, "", 1, null],
+    end: endedMs === null ? null : [stand, "", null, result],
+    failures: [],
+    type: "mail",
+    key: null,
+    needs: [],
+    state,
+    attempts: 0,
+    createdMs: 1,
+    dueMs: 1,
+    startedMs: null,
+    endedMs,
+    bytes: 1,
+    isPinned: false,
+  };
+  return { record, number: 1 };
+}
+
+it("a record follows its task until it is deleted", async () => {
+  await using app = await start("follows");
+  const created = await app.tasks.create({ type: "mail", id: "a", needs: { 'g"p\\u': true } });
+  await app.tasks.create({ type: "other", id: "b" });
+  await eventually(async () => expect(await statesIn("follows")).toEqual({ a: "waiting", b: "waiting" }));
+  await app.tasks.work({ mail: () => "sent" }, { capabilities: ['g"p\\u'] });
+  await created.result;
+  await eventually(async () => expect(await statesIn("follows")).toEqual({ a: "completed", b: "waiting" }));
+  const { rows } = await admin.query(
+    "select needs, started_ms between created_ms and ended_ms as started from follows.task_records where id = 'a'",
+  );
+  expect(rows).toEqual([{ needs: [Buffer.from('g"p\\u')], started: true }]);
+  await app.tasks.delete("a");
+  await eventually(async () => expect(await statesIn("follows")).toEqual({ b: "waiting" }));
+});
+
+it("a new root writes the records that are missing, and deletes the unfinished ones whose tasks are gone", async () => {
+  {
+    await using first = await start("resync");
+    await first.tasks.create({ type: "mail", id: "a" });
+    await eventually(async () => expect(await statesIn("resync")).toEqual({ a: "waiting" }));
+  }
+  await admin.query("update resync.task_records set id = 'stale'");
+  await using _second = await start("resync");
+  await eventually(async () => expect(await statesIn("resync")).toEqual({ a: "waiting" }));
+});
+
+it("a write from an earlier position changes no record, and an absent task keeps its ended record", async () => {
+  await using backlog = postgresBacklog({ connectionString: storage, schema: "fenced" });
+  const { table } = partsOf(backlog);
+  const former = await table.position("shop");
+  await table.write(former, { ...NO_CHANGE, records: [recordOf("a", 5), recordOf("b", null)] });
+  expect(await table.write(former, { ...NO_CHANGE, records: [recordOf("a", null)], deleted: ["b"] })).toBe(false);
+  expect(await table.unfinishedIds()).toEqual(["b"]);
+  await table.write(await table.position("shop"), { ...NO_CHANGE, absent: ["a", "b"] });
+  expect(await statesIn("fenced")).toEqual({ a: "completed" });
+});
+
+it("a purge deletes the oldest records by time and by number, but not those in memory or with a fresh large result", async () => {
+  await using backlog = postgresBacklog({ connectionString: storage, schema: "purged" });
+  const { table } = partsOf(backlog);
+  const former = await table.position("shop");
+  const records = [1, 2, 3, 4, 6].map((endedMs) => recordOf(`t${endedMs}`, endedMs));
+  await table.write(former, { ...NO_CHANGE, records: [...records, recordOf("large", 5, "x".repeat(2_000))] });
+  const at = await table.position("shop");
+  const purge = {
+    states: ["completed"],
+    fromMs: 0,
+    untilMs: 3,
+    nowMs: 9,
+    countMax: 9,
+    inMemory: ["t1"],
+    limit: 1,
+  } as const;
+  expect(await table.purge(former, purge)).toBeNull();
+  expect(await table.purge(at, purge)).toEqual({ count: 1, oldestMs: 3, isOverCount: false });
+  expect(await table.purge(at, { ...purge, countMax: 2, limit: 9 })).toEqual({
+    count: 2,
+    oldestMs: 5,
+    isOverCount: true,
+  });
+  expect(Object.keys(await statesIn("purged")).toSorted()).toEqual(["large", "t1", "t6"]);
+});
