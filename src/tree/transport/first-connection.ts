@@ -4,9 +4,10 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { withDeadline } from "../../base/async/deadline.js";
-import { callUser, codeOf, propertyOf, surface, textOf, toError } from "../../base/mishaps.js";
+import { callUser, surface, toError } from "../../base/mishaps.js";
 import { realClock } from "../../base/time/real-clock.js";
 import type { Transport } from "./transport.js";
+import { isUnreachable } from "./unreachable.js";
 
 export interface FirstConnectionOptions {
   /** Whether to try again while no server can be reached. */
@@ -18,19 +19,6 @@ export interface FirstConnectionOptions {
 /** The pause between attempts is one to two times this. */
 const RETRY_MS = 250;
 const REPORT_INTERVAL_MS = 60_000;
-
-/** The client passes these on from the socket or the resolver. A service's name may not resolve until it runs. */
-const NETWORK_CODES: ReadonlySet<unknown> = new Set([
-  "EADDRNOTAVAIL",
-  "EAI_AGAIN",
-  "ECONNREFUSED",
-  "ECONNRESET",
-  "EHOSTUNREACH",
-  "ENETUNREACH",
-  "ENOTFOUND",
-  "EPIPE",
-  "ETIMEDOUT",
-]);
 
 /** Calls `connect` until it succeeds, fails for a reason that waiting does not fix, or the signal aborts. */
 export function connectFirst(connect: () => Promise<Transport>, options: FirstConnectionOptions): Promise<Transport> {
@@ -66,13 +54,4 @@ async function keepTrying(connect: () => Promise<Transport>, options: FirstConne
 function reportWaiting(error: Error, onWaiting: (error: Error) => void): void {
   error.message = `waiting for the first connection: ${error.message}`;
   callUser(onWaiting, error, (thrown) => surface(thrown, "onError of a NATS transport failed"));
-}
-
-/** Whether `connectNats` failed because no server answered, and not because one rejected the connection. */
-export function isUnreachable(error: unknown): boolean {
-  if (codeOf(error) !== "TRANSPORT_UNAVAILABLE") return false;
-  const cause = propertyOf(error, "cause");
-  if (/certificate|SSL|'tls'/.test(textOf(cause))) return false;
-  const name = propertyOf(cause, "name");
-  return name === "ConnectionError" || name === "TimeoutError" || NETWORK_CODES.has(codeOf(cause));
 }
