@@ -133,7 +133,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   /** Why no calls reach it, for people; empty while they do. */
   get absence(): string {
     if (this.isAttached) return this.#port.core.outage || silenceOf(`child ${this.id}`, this.channel);
-    const state = `child ${this.id} is ${this.state}`;
+    const state = this.state === "left" ? `child ${this.id} has left` : `child ${this.id} is ${this.state}`;
     if (this.isOpen) return this.report === null ? state : `${state}: it is ${STATES[this.report.state]}`;
     return `${state}: ${this.endedWhy === "" ? `no process has announced itself as ${this.path}` : this.endedWhy}`;
   }

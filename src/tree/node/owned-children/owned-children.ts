@@ -297,7 +297,7 @@ export class OwnedChildren {
     const fields = { event: `supervision.${decision.decision}`, path: core.path, ...event };
     const { exit, reason } = decision;
     const isLeftDown = decision.decision === "finished" && exit !== null && isFailure({ kind: exit, reason });
-    const outcome = isLeftDown ? "failed and is not restarted" : decision.decision;
+    const outcome = isLeftDown ? "failed and is not restarted" : wordsFor(decision);
     const text = `child ${decision.id} ${outcome}${reason === "" ? "" : `: ${reason}`}`;
     if (isLeftDown || LOUD.has(decision.decision)) core.log.warn(fields, text);
     else core.log.info(fields, text);
@@ -305,6 +305,11 @@ export class OwnedChildren {
     this.#port.decided(link, decision);
     core.emitter.emit("supervision.decided", event);
   }
+}
+
+/** `started` is decided before the starter runs, which may still fail. */
+function wordsFor({ decision }: SupervisionDecision): string {
+  return decision === "started" ? "is starting" : decision;
 }
 
 const ENDED: ReadonlySet<LinkState> = new Set<LinkState>(["dead", "failed", "left"]);
