@@ -35,14 +35,16 @@ export const nodes: Bench = {
 
 function goals(): Readonly<Record<string, Goal | readonly Goal[]>> {
   const linear: Goal = { of: "ratio", is: "<=", limit: 1.2, against: nameOf(10_000) };
+  const stop: readonly Goal[] = [
+    { of: "value", is: "<=", limit: 300 },
+    { ...linear, against: supervisedName(500) },
+  ];
   const large = nameOf(100_000);
   return {
     [`${large}, heap per leaf`]: linear,
     [`${large}, creation to SYNCHRONIZED, per leaf`]: linear,
-    [`${supervisedName(2_000)}, CPU to stop a child`]: [
-      { of: "value", is: "<=", limit: 300 },
-      { ...linear, against: supervisedName(500) },
-    ],
+    [`${supervisedName(2_000)}, CPU to stop a child`]: stop,
+    [`${supervisedName(2_000)}, CPU to stop a machine child`]: stop,
   };
 }
 

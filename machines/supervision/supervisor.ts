@@ -62,6 +62,11 @@ export class Supervisor {
     return this.#order.hasActive;
   }
 
+  /** Whether any child is starting or stopping. */
+  get isChanging(): boolean {
+    return this.#order.isChanging;
+  }
+
   get(id: string): SupervisedChild | undefined {
     return this.#order.get(id);
   }

@@ -10,6 +10,7 @@ export class TurnOrder {
   readonly #toStart = new Set<SupervisedChild>();
   /** Alive, but to end. */
   readonly #toStop = new Set<SupervisedChild>();
+  #starting = 0;
   #stopping = 0;
   #active = 0;
   /** Nothing is started. */
@@ -25,6 +26,10 @@ export class TurnOrder {
 
   get hasActive(): boolean {
     return this.#active > 0;
+  }
+
+  get isChanging(): boolean {
+    return this.#starting + this.#stopping > 0;
   }
 
   get(id: string): SupervisedChild | undefined {
@@ -55,6 +60,7 @@ export class TurnOrder {
   apply(child: SupervisedChild, event: SupervisedEvent["type"]): void {
     const next = supervisedChildTable[child.state][event];
     if (next === undefined) return;
+    this.#starting += Number(next === "starting") - Number(child.state === "starting");
     this.#stopping += Number(next === "stopping") - Number(child.state === "stopping");
     this.#active -= Number(isActive(child));
     child.state = next;

@@ -122,7 +122,8 @@ export class ParentInbox implements UplinkPort {
   }
 
   #stop(remainingMs: number, reason: string): void {
-    this.#port.uplink?.send({ kind: "ack.shutdown", seq: 0 });
+    // The farewell ends the session, so the parent would drop what follows it, and answer that too.
+    if (!this.#port.ending.departure.hasTakenLeave) this.#port.uplink?.send({ kind: "ack.shutdown", seq: 0 });
     this.#port.shutDown(Math.max(1, remainingMs), reason);
   }
 

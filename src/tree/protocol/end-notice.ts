@@ -35,7 +35,7 @@ export const END_SPEAKERS = ["node", "parent", "silence"] as const;
 const NOTICE_VERSION = 1;
 
 /** Largest notice that is read, bytes: an epoch and a reason of the greatest length. */
-const NOTICE_BYTES_MAX = 16_384;
+export const NOTICE_BYTES_MAX = 16_384;
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true, int64AsType: "auto", useToJSON: false } as object);
 

@@ -267,9 +267,7 @@ export class Supervision {
   #holdDate(): void {
     const { clock, path } = this.#port;
     if (!isManual(clock)) return;
-    const isChanging =
-      !this.#isClosed &&
-      Array.from(this.#machine.all()).some(({ state }) => state === "starting" || state === "stopping");
+    const isChanging = !this.#isClosed && this.#machine.isChanging;
     if (isChanging) this.#work ??= clock.beginWork(`the start or stop of a child of ${path}`);
     else {
       this.#work?.end();

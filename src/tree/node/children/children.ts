@@ -208,7 +208,8 @@ export class Children
     const { channel } = link;
     if (channel === null) return;
     this.strangers.noteFarewell(channel.session, channel.receivedSeq);
-    channel.acknowledge();
+    // A child in our thread waits for no acknowledgement.
+    if (!link.isLocal) channel.acknowledge();
     channel.flush();
     link.close("child.left", reason);
     // Its next process may be on its way, and takes over what waits for it.

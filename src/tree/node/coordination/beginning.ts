@@ -1,5 +1,6 @@
 /**
- * How a node begins: its machine's first snapshot, and what comes of the first request to coordinate.
+ * How a node begins: its machine's first snapshot, and what comes of the first request to coordinate. Nodes that
+ * have seen nothing else since also end alike.
  *
  * Fast because: thousands of leaves that are made alike begin alike, so that the machine, which never acts and knows no time,
  * is asked once for all of them (decision 31).
@@ -39,6 +40,8 @@ export class Beginning {
   readonly input: CoordinationInput;
   readonly snapshot: Snapshot;
   #latest: (Step & { readonly request: Request }) | null = null;
+  /** What comes of a shutdown in the state that the latest request led to. */
+  #shutdown: (Step & { readonly from: Snapshot }) | null = null;
 
   private constructor(input: CoordinationInput) {
     this.input = input;
@@ -56,6 +59,10 @@ export class Beginning {
 
   /** What comes of an event in the node's present state. */
   step(present: Snapshot, event: CoordinationEvent): Step {
+    if (event.type === "shutdown.requested" && present === this.#latest?.snapshot) {
+      if (this.#shutdown?.from !== present) this.#shutdown = { ...stepOf(present, event), from: present };
+      return this.#shutdown;
+    }
     if (present !== this.snapshot || event.type !== "coordination.requested") return stepOf(present, event);
     if (this.#latest === null || !isAlike(this.#latest.request, event))
       this.#latest = { ...stepOf(present, event), request: event };

@@ -15,7 +15,7 @@ import { endSubject } from "../../protocol/subjects.js";
 import type { Channel } from "../../session/channel.js";
 import type { Carried, FrameLetter } from "../../session/frame-letter.js";
 import { randomId } from "../../../base/time/clock.js";
-import type { Route, Subscription } from "../../transport/transport.js";
+import type { Letter, Route, Subscription } from "../../transport/transport.js";
 import type { Logger, ResolvedNodeOptions } from "../options/options.js";
 import { NodeEmitter } from "./events.js";
 import { KeepingLogger, type LoggedEvent } from "./last-events.js";
@@ -190,6 +190,17 @@ export class NodeCore {
   publishBytes(subject: string, bytes: Uint8Array, ttlMs: number): void {
     try {
       this.options.transport.publish(subject, bytes, { ttlMs });
+    } catch (error) {
+      this.#notPublished(error);
+    }
+  }
+
+  /** As `publishBytes`. Within one thread, the letter is encoded only if somebody listens. */
+  publishLetter(subject: string, letter: Letter, ttlMs: number): void {
+    const outlet = this.outlet(subject);
+    if (typeof outlet === "string") return this.publishBytes(subject, letter.toBytes(), ttlMs);
+    try {
+      outlet.post(letter);
     } catch (error) {
       this.#notPublished(error);
     }

@@ -70,6 +70,8 @@ export class Departure {
   why = "";
   /** Everything below is to end, too. */
   isTree = false;
+  /** The parent was told that the node has ended. */
+  hasTakenLeave = false;
   #startedAtMs = 0;
   #deadlineAtMs = Infinity;
 
@@ -253,6 +255,7 @@ export class Departure {
     const isOwing = uplink.channel.acknowledgedSeq < uplink.channel.sentSeq;
     if (reason === "shutdown") uplink.send({ kind: "complete.shutdown", seq: 0 });
     else uplink.send({ kind: "status.leaving", seq: 0, reason: why });
+    this.hasTakenLeave = true;
     // Of what is sent after the farewell, such as refusals, nothing is acknowledged any more.
     await untilHeard(core, uplink, this.#lastPatience(isOwing));
   }

@@ -9,7 +9,7 @@
  */
 import { compareEpochs, type Epoch } from "../../../../machines/node/epoch.js";
 import type { SupervisedExit, SupervisionDecision } from "../../../../machines/supervision/supervision.js";
-import { encodeEndNotice, type EndNotice } from "../../protocol/end-notice.js";
+import { encodeEndNotice, type EndNotice, NOTICE_BYTES_MAX } from "../../protocol/end-notice.js";
 import { endSubject } from "../../protocol/subjects.js";
 import { exitOfEnd } from "../../supervision/exit.js";
 import type { Timer } from "../../../base/time/clock.js";
@@ -113,8 +113,8 @@ export class EndNotices {
 
   #publish({ path, notice, atMs }: Omit<Told, "next">, nowMs: number): void {
     const { transport } = this.#core.options;
-    const bytes = encodeEndNotice({ ...notice, ageMs: nowMs - atMs });
-    this.#core.publishBytes(endSubject(transport, path), bytes, NOTICE_TTL_MS);
+    const toBytes = (): Uint8Array => encodeEndNotice({ ...notice, ageMs: nowMs - atMs });
+    this.#core.publishLetter(endSubject(transport, path), { bytesMax: NOTICE_BYTES_MAX, toBytes }, NOTICE_TTL_MS);
   }
 
   #schedule(): void {

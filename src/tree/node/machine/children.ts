@@ -55,7 +55,7 @@ export function withStarter(
     within: (parent, link) =>
       inProcess(({ path, args = input }) => {
         const node = create({ ...inherited(parent), path, machine, machineOptions, input: args });
-        keepLastView(link, node);
+        keepLastView(parent, link, node);
         return node;
       }),
   };
@@ -72,8 +72,9 @@ export function inherited({ core }: NodeRuntime): Omit<AllNodeOptions, "path"> {
     random,
     treeId,
     version,
-    heartbeat,
-    failureDetector,
+    // Frozen, so that all such children of a parent share their resolved options.
+    heartbeat: Object.freeze(heartbeat),
+    failureDetector: Object.freeze(failureDetector),
     commandTimeoutMs,
     revealPayloads,
     ...(logger && { logger }),

@@ -12,13 +12,16 @@ import type { FollowAnswer } from "./operations.js";
 const lastViews = new WeakMap<ChildLink, Uint8Array>();
 
 /** Keeps the last view of the child's machine once the child has ended, unless that view cannot be sent. */
-export function keepLastView(link: ChildLink, child: StartableNode): void {
+export function keepLastView(parent: OperatedNode, link: ChildLink, child: StartableNode): void {
   const core = coreOf(child);
   const history = core && historyOf(core);
   lastViews.delete(link);
-  child.ended
-    .then(() => history?.latest && lastViews.set(link, encodeKept(history.sendable(history.latest), "view")))
-    .catch(() => {});
+  const keep = (): void => {
+    // A child that ends with its parent never counts as gone, so nobody is given its view.
+    if (parent.core.isLeaving && parent.owned.owns(link.id)) return;
+    if (history?.latest) lastViews.set(link, encodeKept(history.sendable(history.latest), "view"));
+  };
+  child.ended.then(keep).catch(() => {});
 }
 
 export function answerForAbsent({ owned, coordinator }: OperatedNode, link: ChildLink): FollowAnswer {

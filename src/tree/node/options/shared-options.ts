@@ -3,7 +3,7 @@
  * checked ten thousand times.
  *
  * What a user can change after it was given never counts as the same: handlers are compared one by one with those that
- * were given before, and with other objects inside nothing is shared.
+ * were given before, and with other objects inside nothing is shared, unless they are frozen and hold only numbers.
  */
 import type { NodeOptions, ResolvedNodeOptions } from "./options.js";
 
@@ -25,6 +25,8 @@ const COPIED: ReadonlySet<string> = new Set([
   "heartbeat",
   "failureDetector",
 ]);
+/** Copied options that hold only numbers. A machine child is given its parent's, which are frozen. */
+const TIMINGS: ReadonlySet<string> = new Set(["heartbeat", "failureDetector"]);
 const HANDLERS: ReadonlySet<string> = new Set(["commands", "requests"]);
 
 /** What options that are alike were resolved to. */
@@ -35,7 +37,7 @@ export function sharedOptions(options: NodeOptions): ResolvedNodeOptions | undef
 
 export function shareOptions(options: NodeOptions, resolved: ResolvedNodeOptions): void {
   const given = entriesOf(options);
-  if (given.some(([name, value]) => COPIED.has(name) && !isNothing(value))) return;
+  if (given.some(([name, value]) => mayChange(name, value) && !isNothing(value))) return;
   const known = kinds.get(options.transport) ?? [];
   known.unshift({ given: Object.fromEntries(given), resolved });
   known.length = Math.min(known.length, KINDS_MAX);
@@ -58,8 +60,12 @@ function entriesOf(options: NodeOptions): readonly (readonly [name: string, valu
 }
 
 function isSame(name: string, value: unknown, before: unknown): boolean {
-  if (COPIED.has(name)) return isNothing(value);
+  if (mayChange(name, value)) return isNothing(value);
   return HANDLERS.has(name) ? hasSameEntries(before as object, value) : Object.is(before, value);
+}
+
+function mayChange(name: string, value: unknown): boolean {
+  return COPIED.has(name) && !(TIMINGS.has(name) && Object.isFrozen(value));
 }
 
 function isNothing(value: unknown): boolean {
