@@ -108,7 +108,8 @@ describe("supervision.decided", () => {
       expect(fields).toEqual({ event: `supervision.${decision.decision}`, path: "shop", ...decision });
       expect(level).toBe(["restarting", "cooling", "killed"].includes(decision.decision) ? "warn" : "info");
       const why = decision.reason === "" ? "" : `: ${decision.reason}`;
-      expect(message).toBe(`child ${decision.id} ${decision.decision}${why}`);
+      const outcome = decision.decision === "started" ? "is starting" : decision.decision;
+      expect(message).toBe(`child ${decision.id} ${outcome}${why}`);
     }
   });
 
