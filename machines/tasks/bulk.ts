@@ -43,7 +43,7 @@ function countSkipped(board: Board, { filter }: Sweep, untilMs: number): Record<
   return counts;
 }
 
-function whySkipped(board: Board, id: string): TaskRefusalCode | undefined {
+export function whySkipped(board: Board, id: string): TaskRefusalCode | undefined {
   if (successorOf(board, board.task(id)) !== undefined) return "REPLACED";
   return (refuseDeadLetter(board, id) ?? refuseGivenUp(board, id))?.code;
 }

@@ -77,7 +77,14 @@ export interface SweepRest {
   readonly next?: readonly [id: string, round: number];
   /** The operation is still at the tasks in the backlog. Those at the root follow. */
   readonly isInBacklog?: true;
+  /** The last record that a redrive has dealt with. */
+  readonly after?: EndedCursor;
+  /** How many tasks that redrive has skipped so far, by the code of the rejection. */
+  readonly skipped?: Readonly<Record<string, number>>;
 }
+
+/** The place of a record among those of the ended tasks. */
+export type EndedCursor = readonly [endedMs: number, number: number];
 
 /** Why an operation is requested, and by which person or program. */
 export interface Signed {

@@ -27,7 +27,7 @@ import { Alarm } from "../base/time/alarm.js";
 import { Feeder } from "../tasks/backlog/feeder.js";
 import { assertEmptyBacklog } from "../tasks/backlog/missing-backlog.js";
 import { backlogReports } from "../tasks/backlog/reports.js";
-import type { BacklogTable } from "../tasks/backlog/table.js";
+import type { BacklogParts } from "../tasks/backlog/table.js";
 import { clockReports } from "./clock-reports.js";
 import {
   type Gone,
@@ -71,7 +71,7 @@ export interface HostPort {
   readonly store: StoreOptions;
   /** Whether the clients are the replicas of an application, which promises a bound on the time of a failover. */
   readonly isAmongReplicas: boolean;
-  readonly backlog?: BacklogTable | undefined;
+  readonly backlog?: BacklogParts | undefined;
   readonly ignoreBacklog?: boolean;
   /** For the root of an application. Its values replace `leaseMs`, `store` and the limits of the machines. */
   readonly settings?: RootSettings | undefined;
@@ -293,13 +293,14 @@ export class Host {
     };
   }
 
-  #feederOf(table: BacklogTable): Feeder {
+  #feederOf({ table, recordLimits }: BacklogParts): Feeder {
     const { node, term } = this.#port;
     return new Feeder({
       clock: node.clock,
       log: term.log,
       term: term.number,
       table,
+      recordLimits,
       decisions: this.#decisions,
       decide: (decide) => this.#decide(decide),
       declared: (type) => this.#port.settings?.declared(type),

@@ -93,7 +93,7 @@ export function hostingIn(
   const leaseMs = delay("leaseMs", options.leaseMs ?? on.leaseMs);
   const { machines, settings } = machinesOf(options, processOfLog(on), source);
   const onSurety = callable("onSurety", options.onSurety ?? (() => {}));
-  const backlog = options.backlog === undefined ? undefined : partsOf(options.backlog).table;
+  const backlog = options.backlog === undefined ? undefined : partsOf(options.backlog);
   const ignoreBacklog = flag("ignoreBacklog", options.ignoreBacklog ?? false);
   let term: Term | null = null;
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {

@@ -198,7 +198,7 @@ export interface Tasks {
   owner(id: string, wait?: HostWaitOptions): Promise<string | null>;
   /** Returns a task's input, and its result if it has completed. @throws RequestRefusedError (`UNKNOWN_TASK`) */
   values(id: string, wait?: HostWaitOptions): Promise<{ readonly input: unknown; readonly result: unknown }>;
-  /** Lists tasks in order of creation. With a `state` that has ended, the order is that of their ends. Tasks in a backlog count as the newest. */
+  /** Lists tasks in order of creation. With a `state` that has ended, the order is that of their ends. */
   list(options?: TaskListOptions, wait?: HostWaitOptions): Promise<readonly TaskSummary[]>;
   /** Counts the waiting tasks by type and needs: first those that no worker can run, then the longest queues. */
   queues(options?: QueueListOptions, wait?: HostWaitOptions): Promise<readonly TaskQueue[]>;

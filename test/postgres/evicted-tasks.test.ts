@@ -105,3 +105,51 @@ it("counts evicted tasks by type and state", async () => {
   expect((await tasks.stats()).tasks).toMatchObject({ completed: 3, dead: 1 });
   expect((await tasks.stats({ type: "print" })).tasks).toMatchObject({ completed: 1, dead: 0 });
 });
+
+it("redrives and deletes an evicted task", async () => {
+  const { tasks } = await startWith([
+    { id: "failed", state: "dead", input: 7 },
+    { id: "secret", key: "invoice" },
+  ]);
+  await tasks.redrive("failed");
+  expect(await tasks.delete("secret")).toBe(true);
+  expect(await tasks.get("secret")).toBeNull();
+  expect((await tasks.stats()).tasks).toMatchObject({ completed: 0, dead: 0, waiting: 1 });
+  expect(await tasks.create({ type: "print", idempotencyKey: "invoice" })).toMatchObject({ isNew: true });
+  await tasks.work({ mail: ({ input }) => input });
+  expect(await tasks.result("failed")).toBe(7);
+});
+
+it("lists evicted tasks, those in memory and those in the backlog in the order of their creation", async () => {
+  const { tasks } = await startWith([
+    { id: "forgotten", ageMs: 2 * HOUR_MS },
+    { id: "b", state: "dead" },
+    { id: "a", ageMs: 5_000 },
+  ]);
+  for (const id of ["c", "d", "e"]) await tasks.create({ type: "mail", id });
+  // The type has room in memory, unlike the task before it.
+  const createdMs = Date.now();
+  await expect.poll(() => Date.now()).toBeGreaterThan(createdMs);
+  await tasks.create({ type: "print", id: "f" });
+  const list = async (options: object): Promise<string> => (await tasks.list(options)).map(({ id }) => id).join("");
+  expect(await list({})).toBe("abcdef");
+  expect(await list({ order: "newest", offset: 1, limit: 4 })).toBe("edcb");
+  expect(await list({ state: "waiting", type: "mail" })).toBe("cde");
+  await tasks.cancel("f");
+  expect(await tasks.list({ state: "cancelled" })).toMatchObject([{ id: "f", type: "print" }]);
+  expect(await tasks.list({ state: "dead" })).toMatchObject([{ id: "b", type: "mail", state: "dead" }]);
+});
+
+it("lists and redrives more evicted tasks than one read returns, and reports those that it skips", async () => {
+  const input = new Uint8Array(60_000);
+  const large = Array.from({ length: 40 }, (_, index): Evicted => ({ id: `t${index}`, state: "cancelled", input }));
+  const step: Evicted = { id: "run.abcdefghijkl", type: "step:send", state: "cancelled", ageMs: 5_000 };
+  const { tasks } = await startWith([step, ...large]);
+  await tasks.create({ type: "mail", id: "cached" });
+  await tasks.cancel("cached");
+  const listed = await tasks.list({ state: "cancelled" });
+  expect(listed.map(({ id }) => id)).toEqual([step.id, ...large.map(({ id }) => id), "cached"]);
+  expect(listed[0]).toMatchObject({ isAwaited: false });
+  expect(await tasks.redriveMany({ state: "cancelled" })).toEqual({ count: 41, skipped: 1, reasons: { GIVEN_UP: 1 } });
+  expect((await tasks.stats()).tasks).toMatchObject({ waiting: 41, cancelled: 1 });
+});

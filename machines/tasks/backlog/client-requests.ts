@@ -8,20 +8,13 @@ import type { RequestOf, TaskOutcome, TaskRequest, TaskWish } from "../requests.
 import { serialLimitOf } from "../sequences.js";
 import { fullRequest } from "../short-forms.js";
 import { counted, statsOf } from "../stats.js";
+import { endedReadOf, redrivePage } from "./bulk-redrive.js";
 import type { Lookup, StoredRow } from "./contract.js";
 import { pullToEnd, pullToStart } from "./intake.js";
 import { countIn, matchingLanes } from "./lanes.js";
+import { listLoaded, listReadOf } from "./listing.js";
 import { isOutboxFull, outboxRows, rowById, untaken } from "./outbox.js";
-import {
-  describeRow,
-  headReadsOf,
-  listWithBacklog,
-  pageReadOf,
-  queuesWithBacklog,
-  statsWithBacklog,
-  summaryOfRow,
-  taskRowOf,
-} from "./views.js";
+import { describeRow, headReadsOf, queuesWithBacklog, statsWithBacklog, summaryOfRow, taskRowOf } from "./views.js";
 
 type Sweep = RequestOf<"task.sweep">;
 
@@ -36,6 +29,7 @@ export function lookupOf(board: Board, request: TaskRequest, lease: string, isBe
     ids: [],
     keys: [],
     pages: new Map(),
+    endedPages: new Map(),
     list: null,
     heads: [],
     needsInbox: false,
@@ -89,12 +83,14 @@ function addNeeds(board: Board, request: TaskRequest, ownIds: string, lookup: Lo
 }
 
 function addListNeeds(board: Board, request: TaskRequest, lookup: Lookup): void {
-  if (request.type === "task.list" || request.type === "task.latest") lookup.list = pageReadOf(board, request);
+  if (request.type === "task.list" || request.type === "task.latest") lookup.list = listReadOf(board, request);
+  else if (request.type === "task.sweep" && request.action === "redrive")
+    lookup.endedPages.set(pageNameOf(request), endedReadOf(board, request));
   else if (request.type === "task.sweep" && isInBacklog(request)) {
     const lanes = matchingLanes(board, request.filter).map(({ number }) => number);
     const untilMs = request.rest?.untilMs ?? Number.MAX_SAFE_INTEGER;
     const limit = Math.min(request.limit, SWEEP_ROWS_MAX);
-    if (lanes.length > 0) lookup.pages.set(pageNameOf(request), { lanes, offset: 0, limit, order: "any", untilMs });
+    if (lanes.length > 0) lookup.pages.set(pageNameOf(request), { lanes, limit, untilMs });
   } else if (request.type === "queue.list") lookup.heads.push(...headReadsOf(board));
   else if (request.type === "task.stats") lookup.needsCounts = true;
   else return;
@@ -111,13 +107,13 @@ export function answerWithBacklog(board: Board, request: TaskRequest): TaskOutco
   switch (request.type) {
     case "task.list":
     case "task.latest":
-      return listWithBacklog(board, request);
+      return board.loaded?.list === undefined ? null : listLoaded(board, board.loaded.list);
     case "queue.list":
       return queuesWithBacklog(board, request);
     case "task.stats":
       return counted(statsWithBacklog(board, statsOf(board, request.taskType), request.taskType), request.taskType);
     case "task.sweep":
-      return isInBacklog(request) ? cancelRows(board, request) : null;
+      return sweepWithBacklog(board, request);
     default: {
       const id = namedId(request);
       const stored = id === null || board.has(id) ? undefined : rowById(board, id);
@@ -168,12 +164,18 @@ function followRow(board: Board, { id, taskType }: RequestOf<"task.follow">, sto
   return { type: "task.followed", round: 0, end: null };
 }
 
+function sweepWithBacklog(board: Board, request: Sweep): TaskOutcome | null {
+  if (request.action === "cancel") return isInBacklog(request) ? cancelRows(board, request) : null;
+  const page = board.loaded?.endedPages?.get(pageNameOf(request));
+  return page === undefined ? null : redrivePage(board, request, page);
+}
+
 function isInBacklog({ action, rest }: Sweep): boolean {
   return action === "cancel" && (rest === null || rest.isInBacklog === true);
 }
 
 function pageNameOf({ filter, rest }: Sweep): string {
-  return JSON.stringify([filter, rest?.untilMs]);
+  return JSON.stringify([filter, rest?.untilMs, rest?.after]);
 }
 
 /** The requests before it in its batch may have created them. */

@@ -10,7 +10,7 @@
  */
 import type { Facts } from "../../state/log-machine.js";
 import type { TaskFailure } from "../descriptions.js";
-import type { PageWish, TaskRequest } from "../requests.js";
+import type { EndedCursor, Page, PageWish, TaskFilter, TaskRequest } from "../requests.js";
 import type { DeadRow, EndRow, TaskRow } from "../rows.js";
 import type { Position } from "../sequences.js";
 import type { TaskState } from "../task.js";
@@ -153,12 +153,51 @@ export interface LaneRead {
   readonly limit: number;
 }
 
-/** Asks for rows of several lanes, in the order of their numbers. */
-export interface PageRead extends PageWish {
+/** Asks for any rows of several lanes. */
+export interface PageRead {
   readonly lanes: readonly number[];
-  readonly order: "oldest" | "newest" | "any";
+  readonly limit: number;
   /** Leaves out tasks that were created later. */
   readonly untilMs: number;
+}
+
+export interface RecordFilter extends TaskFilter {
+  readonly keptAfter: KeptAfter;
+}
+
+/**
+ * Asks for the matching records and the rows of these lanes, in the order of their creation. If the filter names a state
+ * that has ended, the order is that of their ends.
+ */
+export interface ListRead extends PageWish {
+  readonly filter: RecordFilter;
+  readonly lanes: readonly number[];
+  readonly isNewestFirst: boolean;
+}
+
+export interface ListedRecord {
+  readonly id: string;
+  readonly type: string;
+  readonly state: TaskState;
+  readonly sinceMs: number;
+  /** Null if the task is unfinished, or the record is damaged. */
+  readonly ended: DeadRow | null;
+}
+
+/** Asks for the matching records that come after a cursor, in the order of their ends. */
+export interface EndedRead {
+  readonly filter: RecordFilter;
+  readonly after: EndedCursor | null;
+  /** Leaves out tasks that ended later. */
+  readonly untilMs: number;
+  readonly limit: number;
+}
+
+export interface EndedPage {
+  /** `ended` is null if the record is damaged. */
+  readonly records: readonly { readonly id: string; readonly ended: DeadRow | null; readonly cursor: EndedCursor }[];
+  /** How many records match. Null if the read had a cursor. */
+  readonly total: number | null;
 }
 
 /** What has to happen before a client's request is decided. */
@@ -167,8 +206,10 @@ export interface Lookup {
   readonly keys: string[];
   /** The rows of bulk operations, by a name under which each finds them again. */
   readonly pages: Map<string, PageRead>;
-  /** The rows of a list, which are only shown. */
-  list: PageRead | null;
+  /** The records of bulk redrives, by such a name. */
+  readonly endedPages: Map<string, EndedRead>;
+  /** The tasks of a list, which are only shown. */
+  list: ListRead | null;
   /** The lanes whose first rows are needed. */
   readonly heads: LaneRead[];
   /** The answer covers all tasks, so the inbox is read first. */
@@ -185,8 +226,9 @@ export interface LoadedRows {
   readonly byKey: ReadonlyMap<string, StoredRow>;
   readonly pages: ReadonlyMap<string, readonly StoredRow[]>;
   readonly heads: readonly StoredRow[];
-  /** Some may have been admitted since. */
-  readonly list: readonly StoredRow[];
+  readonly endedPages?: ReadonlyMap<string, EndedPage>;
+  /** Its tasks may have moved on since. */
+  readonly list?: Page<StoredRow | ListedRecord>;
   /** The records of ended tasks, by id. */
   readonly ended?: ReadonlyMap<string, DeadRow>;
   /** Their ids, by idempotency key. */

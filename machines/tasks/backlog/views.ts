@@ -2,22 +2,17 @@
 import { Board } from "../board.js";
 import type { TaskDescription, TasksStats, TaskSummary } from "../descriptions.js";
 import { describeTask } from "../explaining.js";
-import { matching } from "../filters.js";
-import { countQueues, firstOfEachGroup, listQueues, listTasks } from "../lists.js";
+import { countQueues, firstOfEachGroup, listQueues } from "../lists.js";
 import { ownerOf } from "../owners.js";
 import { findObstacle } from "../obstacles.js";
 import type { RequestOf, TaskAnswer } from "../requests.js";
 import { type TaskRow, toTask } from "../rows.js";
-import { type LaneRead, NO_CREATOR, type PageRead, type StoredRow } from "./contract.js";
+import { type LaneRead, NO_CREATOR, type StoredRow } from "./contract.js";
 import { allLanes, blockingLimitOf, countIn, type Lane, laneAt, matchingLanes, sampleOf, stateOf } from "./lanes.js";
 import { dueMsOf } from "./outbox.js";
 import { describeMemoryBound, findMemoryBound } from "./room.js";
 import { groupOf } from "./window.js";
 
-type ListRequest = RequestOf<"task.list" | "task.latest">;
-type Listed<Type> = Extract<TaskAnswer, { readonly type: Type }>;
-
-const PAGE_ROWS_MAX = 200;
 const HEADS_MAX = 200;
 
 /** A row that cannot be read is shown with what its lane knows, until its turn makes it a dead letter. */
@@ -57,34 +52,6 @@ function describePlace(board: Board, lane: Lane | undefined): string {
   const key = blockingLimitOf(board, lane);
   const first = key === undefined ? "" : `, and the first of them waits for the limit ${key}`;
   return `it is in the backlog, in one line with ${others} other tasks because its type has more keys than keysMax${first}`;
-}
-
-/** The tasks at the root count as older than those in the backlog. */
-export function pageReadOf(board: Board, request: ListRequest): PageRead | null {
-  const lanes = matchingLanes(board, request);
-  if (lanes.length === 0) return null;
-  const isNewestFirst = request.type === "task.latest";
-  const offset = request.offset - (isNewestFirst ? 0 : Array.from(matching(board, request, false)).length);
-  const limit = Math.min(request.limit + Math.min(offset, 0), PAGE_ROWS_MAX);
-  if (limit <= 0 || offset >= countIn(lanes)) return null;
-  const order = isNewestFirst ? "newest" : "oldest";
-  const numbers = lanes.map(({ number }) => number);
-  return { lanes: numbers, offset: Math.max(offset, 0), limit, order, untilMs: Number.MAX_SAFE_INTEGER };
-}
-
-export function listWithBacklog(board: Board, request: ListRequest): TaskAnswer {
-  const rows = (board.loaded?.list ?? []).map((row) => summaryOfRow(board, row));
-  const count = countIn(matchingLanes(board, request));
-  if (request.type === "task.latest") {
-    if (rows.length > 0) return { type: "task.listed", items: rows, hasMore: true };
-    return listTasks(board, { ...request, offset: Math.max(0, request.offset - count) });
-  }
-  const own = listTasks(board, request) as Listed<"task.listed">;
-  if (own.hasMore) return own;
-  // A row may have been admitted since it was read.
-  const listed = new Set(own.items.map(({ id }) => id));
-  const items = [...own.items, ...rows.filter(({ id }) => !listed.has(id))].slice(0, request.limit);
-  return { type: "task.listed", items, hasMore: count > 0 && items.length > 0 };
 }
 
 export function statsWithBacklog(board: Board, own: TasksStats, taskType?: string): TasksStats {

@@ -20,6 +20,8 @@ const FILTER = {
 
 /** To count or to filter, the root may look at every task: it is asked to look at no more than so many a millisecond. */
 const TASKS_PER_MS = 20;
+/** The same for the database, which filters the tasks of a root with a backlog. */
+const ROWS_PER_MS = 500;
 
 export const TASK_READINGS = {
   board: reading({}, statsOf),
@@ -31,7 +33,7 @@ export const TASK_READINGS = {
     const window = await source.memo.get(
       ["tasks", wanted],
       () => readWindow(wanted, list),
-      () => keptMs(stats),
+      () => sizeOf(stats) / (stats.backlog === undefined ? TASKS_PER_MS : ROWS_PER_MS),
     );
     return { ...mapped(window, withActions), total: (wanted.type ?? wanted.capability) === undefined ? inState : null };
   }),
@@ -172,15 +174,22 @@ export async function describeTask({ endpoint }: Source, id: string) {
 }
 
 function statsOf({ endpoint, memo }: Source): Promise<TasksStats> {
-  return memo.get(["board"], () => tasks(endpoint).stats(), keptMs);
+  return memo.get(
+    ["board"],
+    () => tasks(endpoint).stats(),
+    (stats) => countVisited(stats) / TASKS_PER_MS,
+  );
 }
 
 function sizeOf(stats: TasksStats): number {
   return Object.values(stats.tasks).reduce((sum, count) => sum + count, 0);
 }
 
-function keptMs(stats: TasksStats): number {
-  return sizeOf(stats) / TASKS_PER_MS;
+/** A root with a backlog has counts of the tasks there and of the ended ones, and visits only the rest. */
+function countVisited(stats: TasksStats): number {
+  if (stats.backlog === undefined) return sizeOf(stats);
+  const { delayed, limited, waiting, running } = stats.tasks;
+  return delayed + limited + waiting + running - stats.backlog;
 }
 
 /** Adds what its state allows. */

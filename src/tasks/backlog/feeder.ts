@@ -12,7 +12,9 @@ import {
   type BacklogFacts,
   type EndedCount,
   type ChangedTasks,
+  type EndedPage,
   INBOX,
+  type ListRead,
   type LoadedRows,
   type Lookup,
   type Plan,
@@ -27,7 +29,7 @@ import { sleep } from "../../base/async/sleep.js";
 import type { Push } from "../../coordination/host/host-contract.js";
 import type { Decide } from "../../log/decisions.js";
 import { codeOf } from "../../base/mishaps.js";
-import { evictedCounts, indexed, mergedLookup, type Need, rowsIn, shareOf } from "./needs.js";
+import { endedIn, evictedCounts, indexed, mergedLookup, type Need, readsAllEnded, rowsIn, shareOf } from "./needs.js";
 import type { Declaration } from "../task-definition.js";
 import { MachineCalls, type MachinePort } from "./machine-calls.js";
 import type { Found } from "./table.js";
@@ -60,7 +62,7 @@ const ROWS_MAX = 500;
 /** How many batches of the inbox are read in their order before a row that a request names. */
 const INBOX_BATCHES_MAX = 20;
 
-const NO_ROWS: LoadedRows = { byId: new Map(), byKey: new Map(), pages: new Map(), heads: [], list: [] };
+const NO_ROWS: LoadedRows = { byId: new Map(), byKey: new Map(), pages: new Map(), heads: [] };
 
 export class Feeder {
   readonly #port: FeederPort;
@@ -174,8 +176,9 @@ export class Feeder {
   /** A page with a large offset takes long, and holds up no admission. */
   async #loadList(first: Lookup, lookUp: () => Lookup | null): Promise<LoadedRows> {
     await this.#meet({ first, lookUp, use: () => {} });
-    const read = lookUp()?.list ?? null;
-    return { ...NO_ROWS, list: read === null ? [] : await this.#port.table.readPage(read) };
+    await this.#inTurn(() => this.#writer.drain("all"));
+    const list = await this.#port.table.readList(lookUp()?.list as ListRead);
+    return { ...NO_ROWS, ...indexed(endedIn(list.items)), list };
   }
 
   #unavailable(error: unknown): never {
@@ -190,7 +193,7 @@ export class Feeder {
     for (;;) {
       // A lookup by name can pass over rows that were taken, but a page would be filled with them.
       await this.#writer.flush({ mayDefer: needs.every(({ first }) => !first.needsInbox) });
-      if (needs.some(({ first }) => first.needsCounts)) await this.#writer.drain("ended");
+      if (needs.some(readsAllEnded)) await this.#writer.drain("ended");
       const lookup = mergedLookup(needs);
       const found = await this.#find(lookup.ids, lookup.keys);
       const committed = rowsIn(found).filter(({ lane }) => lane === INBOX);
@@ -203,7 +206,10 @@ export class Feeder {
       for (const [name, read] of lookup.pages) pages.set(name, await table.readPage(read));
       const heads = lookup.heads.length === 0 ? [] : await table.readLanes(lookup.heads);
       const counts = lookup.needsCounts ? await this.#countEvicted() : [];
-      return { ...indexed(found), pages, heads, list: [], counts };
+      const endedPages = new Map<string, EndedPage>();
+      for (const [name, read] of lookup.endedPages) endedPages.set(name, await table.readEnded(read));
+      const paged = [...endedPages.values()].flatMap(({ records }) => endedIn(records));
+      return { ...indexed([...found, ...paged]), pages, endedPages, heads, counts };
     }
   }
 

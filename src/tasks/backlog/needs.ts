@@ -6,7 +6,7 @@ import type {
   Lookup,
   StoredRow,
 } from "../../../machines/tasks/backlog/contract.js";
-import { endedKeyOf, endedStandOf } from "../../../machines/tasks/rows.js";
+import { type DeadRow, endedKeyOf, endedStandOf } from "../../../machines/tasks/rows.js";
 import type { Found } from "./table.js";
 
 export interface Need {
@@ -20,9 +20,10 @@ export interface Need {
 /** How many ids and keys one read looks for, unless a single request has more. */
 const NAMES_MAX = 200;
 
-/** A request that reads whole pages or lanes goes alone. */
-export function shareOf({ first: { ids, keys, pages, heads } }: Need): number {
-  return pages.size + heads.length > 0 ? 1 : Math.max(1, ids.length + keys.length) / NAMES_MAX;
+/** A request that reads whole pages or lanes goes alone. So does a count, which a redrive beside it would outdate. */
+export function shareOf({ first: { ids, keys, pages, endedPages, heads, needsCounts } }: Need): number {
+  const goesAlone = needsCounts || pages.size + endedPages.size + heads.length > 0;
+  return goesAlone ? 1 : Math.max(1, ids.length + keys.length) / NAMES_MAX;
 }
 
 export function mergedLookup(needs: readonly Need[]): Omit<Lookup, "list" | "needsInbox" | "followsInbox"> {
@@ -32,9 +33,22 @@ export function mergedLookup(needs: readonly Need[]): Omit<Lookup, "list" | "nee
     ids: lookups.flatMap(({ ids }) => ids),
     keys: lookups.flatMap(({ keys }) => keys),
     pages: new Map(lookups.flatMap(({ pages }) => [...pages])),
+    endedPages: new Map(lookups.flatMap(({ endedPages }) => [...endedPages])),
     heads: [...heads.values()],
     needsCounts: lookups.some(({ needsCounts }) => needsCounts),
   };
+}
+
+/** Whether the request reads the records of the ended tasks in memory too. */
+export function readsAllEnded({ first }: Need): boolean {
+  return first.needsCounts || first.endedPages.size > 0;
+}
+
+/** Returns those items of a page that are ended tasks. */
+export function endedIn(
+  items: readonly { readonly id: string; readonly ended?: DeadRow | null }[],
+): readonly EndedRecord[] {
+  return items.flatMap(({ id, ended = null }) => (ended === null ? [] : { id, ended }));
 }
 
 export function rowsIn(found: readonly Found[]): readonly StoredRow[] {

@@ -1,4 +1,4 @@
-/** The root's reads of the table of records. */
+/** The root's reads of single records, and of their counts. */
 import type { EndedCount, EndedRecord } from "../../../machines/tasks/backlog/contract.js";
 import type { CachedStatement } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
@@ -11,7 +11,7 @@ export interface SelectedRecord {
   readonly outcome: string | null;
 }
 
-const RECORD_FIELDS =
+export const RECORD_FIELDS =
   "'id', encode(id, 'base64'), 'task', encode(task, 'base64'), 'outcome', encode(outcome, 'base64')";
 
 export const READ_COUNTS: CachedStatement = {
@@ -45,6 +45,6 @@ export async function countEnded(database: Database): Promise<readonly EndedCoun
   return counts.map((each) => ({ ...each, type: textOf(each.type) }));
 }
 
-function textOf(base64: string): string {
+export function textOf(base64: string): string {
   return Buffer.from(base64, "base64").toString();
 }

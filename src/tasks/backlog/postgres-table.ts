@@ -1,26 +1,40 @@
 /** The root's statements on the backlog in PostgreSQL. */
 import {
   type EndedCount,
+  type EndedPage,
+  type EndedRead,
   INBOX,
   type LaneRead,
+  type ListedRecord,
+  type ListRead,
   type PageRead,
   type StoredRow,
 } from "../../../machines/tasks/backlog/contract.js";
+import type { Page } from "../../../machines/tasks/requests.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import type { CachedStatement } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
 import { GENERATION } from "../../base/postgres/generation.js";
 import { type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
+import { readEnded, readList } from "./postgres-record-pages.js";
 import { countEnded, endedRecordOf, READ_COUNTS, type SelectedRecord, selectEnded } from "./postgres-record-reads.js";
 import { bigints, byteas, utf8 } from "./postgres-arrays.js";
 import { IS_AT, positionValues, PURGE, purgeValues, selectUnfinished, WRITE, writeValues } from "./postgres-writes.js";
 import { decodeRow } from "./row-codec.js";
-import type { BacklogTable, FindScope, Found, Position, Purge, Purged, TableChange, TableStatus } from "./table.js";
+import {
+  type BacklogTable,
+  type FindScope,
+  type Found,
+  type Position,
+  type Purge,
+  type Purged,
+  READ_BYTES_MAX,
+  type TableChange,
+  type TableStatus,
+} from "./table.js";
 
 type Selected = readonly [lane: number, number: number, id: string, task: string];
 
-/** A read ends with the row that exceeds this. */
-const READ_BYTES_MAX = 2_097_152;
 const MOVED_ROWS_MAX = 2_000;
 /** The latest format of the inbox that this release reads. */
 const IS_READABLE = "format <= 1";
@@ -146,22 +160,23 @@ export class PostgresTable implements BacklogTable {
     return this.#read(READ_LANES, columns);
   }
 
-  /** Only the lanes whose first rows come first can have rows of the page. The inputs are read last. */
-  readPage({ lanes, offset, limit, order, untilMs }: PageRead): Promise<readonly StoredRow[]> {
-    const by = order === "newest" ? "number desc" : "number";
-    const sorted = order === "any" ? "" : `order by ${by}`;
-    const end = "$2::bigint + $3::bigint";
+  /** The inputs are read last. */
+  readPage({ lanes, limit, untilMs }: PageRead): Promise<readonly StoredRow[]> {
     const select = `select found.* from (
-         select keys.lane, keys.number from (
-           select lane from unnest($1::bigint[]) wanted,
-             lateral (select lane, number from ${this.#s}.task_backlog where lane = wanted order by ${by} limit 1) head
-           ${order === "any" ? "" : `${sorted} limit ${end}`}
-         ) heads, lateral (
-           select lane, number from ${this.#s}.task_backlog where lane = heads.lane and created_ms <= $4
-           order by ${by} limit ${end}) keys
-         ${sorted} offset $2 limit $3) page,
+         select keys.* from unnest($1::bigint[]) wanted, lateral (
+           select lane, number from ${this.#s}.task_backlog where lane = wanted and created_ms + 0 <= $3
+           order by number limit $2) keys
+         limit $2) page,
        lateral (select ${COLUMNS} from ${this.#s}.task_backlog where lane = page.lane and number = page.number limit 1) found`;
-    return this.#read(firstRows(select, by), [bigints(lanes), offset, limit, untilMs]);
+    return this.#read(firstRows(select, "number"), [bigints(lanes), limit, untilMs]);
+  }
+
+  readList(read: ListRead): Promise<Page<StoredRow | ListedRecord>> {
+    return readList(this.#database, read);
+  }
+
+  readEnded(read: EndedRead): Promise<EndedPage> {
+    return readEnded(this.#database, read);
   }
 
   readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]> {

@@ -10,9 +10,14 @@ export interface CachedTask {
   readonly bytes: number;
 }
 
-export interface CacheLimits {
+interface CacheLimits {
   readonly cachedMax: number;
   readonly cachedBytesMax: number;
+}
+
+export interface RecordLimits extends CacheLimits {
+  /** How many due records one statement writes. */
+  readonly batchMax: number;
 }
 
 export class RecordCache {

@@ -14,15 +14,10 @@ import type { Pending, Receipt } from "../../../machines/tasks/backlog/contract.
 import type { TaskState } from "../../../machines/tasks/task.js";
 import type { Clock } from "../../base/time/clock.js";
 import type { MachineCalls } from "./machine-calls.js";
-import { type CacheLimits, RecordCache } from "./record-cache.js";
+import { RecordCache, type RecordLimits } from "./record-cache.js";
 import { RecordPurge } from "./record-purge.js";
 import { type Batch, RecordTracker } from "./record-tracker.js";
 import type { BacklogTable, Position, TableChange } from "./table.js";
-
-export interface RecordLimits extends CacheLimits {
-  /** How many due records one statement writes. */
-  readonly batchMax: number;
-}
 
 export interface TableWriterPort {
   readonly clock: Clock;
@@ -30,7 +25,7 @@ export interface TableWriterPort {
   readonly term: number;
   readonly table: BacklogTable;
   readonly machine: MachineCalls;
-  readonly recordLimits?: RecordLimits;
+  readonly recordLimits?: RecordLimits | undefined;
   /** The table did not fit the log, and this many rows were moved to the inbox. */
   rebuilt(rows: number): void;
   /** A row was inserted that has to be read again at this time. */

@@ -2,17 +2,22 @@
 import type {
   BacklogLimits,
   EndedCount,
+  EndedPage,
+  EndedRead,
   EndedRecord,
   LaneRead,
+  ListedRecord,
+  ListRead,
   NewRow,
   PageRead,
   Receipt,
   StoredRow,
   TaskRecord,
 } from "../../../machines/tasks/backlog/contract.js";
-import type { TaskWish } from "../../../machines/tasks/requests.js";
+import type { Page, TaskWish } from "../../../machines/tasks/requests.js";
 import type { TaskState } from "../../../machines/tasks/task.js";
 import { InvalidOptionError } from "../../base/errors.js";
+import type { RecordLimits } from "./record-cache.js";
 
 export interface Position {
   /** The number of the last row that a root has written. It is negative from a rebuild until the next row. */
@@ -71,6 +76,9 @@ export interface TableStatus {
 /** `backlog` leaves out the inbox. */
 export type FindScope = "all" | "backlog";
 
+/** A read ends with the row that exceeds this. */
+export const READ_BYTES_MAX = 2_097_152;
+
 export type Found = StoredRow | EndedRecord;
 
 /** Reads other than `find` may return only the first of the rows, if these are large. */
@@ -94,6 +102,8 @@ export interface BacklogTable {
   /** Returns the rows in the order of the reads. */
   readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]>;
   readPage(read: PageRead): Promise<readonly StoredRow[]>;
+  readList(read: ListRead): Promise<Page<StoredRow | ListedRecord>>;
+  readEnded(read: EndedRead): Promise<EndedPage>;
   readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]>;
   readInbox(limit: number): Promise<readonly StoredRow[]>;
   /** Returns the inbox's last number, or null. With `serial`, it may leave out the rows that have no limit of 1. */
@@ -114,6 +124,8 @@ export interface BacklogParts {
   readonly limits: BacklogLimits;
   readonly table: BacklogTable;
   readonly inbox: BacklogInbox;
+  /** For simulations, whose roots have to evict after a few tasks. */
+  readonly recordLimits?: RecordLimits;
   /** Checks the server and the tables. @throws StateManagerError */
   open(): Promise<void>;
 }

@@ -1,18 +1,24 @@
 /** The backlog's tables in memory. A statement takes time, may arrive very late, and may fail before or after it has run. */
 import {
   type EndedCount,
+  type EndedPage,
+  type EndedRead,
   INBOX,
   type LaneRead,
+  type ListedRecord,
+  type ListRead,
   type NewRow,
   type PageRead,
   type StoredRow,
 } from "../../../../machines/tasks/backlog/contract.js";
+import type { Page } from "../../../../machines/tasks/requests.js";
 import { serialLimitOf } from "../../../../machines/tasks/sequences.js";
 import { sleep } from "../../../../src/base/async/sleep.js";
 import type { Random } from "../../../../src/index.js";
 import type {
   BacklogTable,
   FindScope,
+  Found,
   NumberedRecord,
   Position,
   Purge,
@@ -21,6 +27,7 @@ import type {
   TableStatus,
 } from "../../../../src/tasks/backlog/table.js";
 import type { Clock } from "../../../../src/base/time/clock.js";
+import { countEnded, findEnded, readEnded, readList } from "./simulated-reads.js";
 
 export class SimulatedTable implements BacklogTable {
   isCalm = false;
@@ -113,14 +120,17 @@ export class SimulatedTable implements BacklogTable {
     });
   }
 
-  find(ids: readonly string[], keys: readonly string[], scope: FindScope = "all"): Promise<readonly StoredRow[]> {
+  find(ids: readonly string[], keys: readonly string[], scope: FindScope = "all"): Promise<readonly Found[]> {
     const isWanted = ({ id, task }: StoredRow): boolean =>
       ids.includes(id) || keys.includes(task?.[1]?.idempotencyKey ?? "");
-    return this.#run(() => [...this.rows, ...(scope === "all" ? this.inbox : [])].filter(isWanted));
+    return this.#run(() => [
+      ...[...this.rows, ...(scope === "all" ? this.inbox : [])].filter(isWanted),
+      ...findEnded(this.records, ids, keys),
+    ]);
   }
 
   countEnded(): Promise<readonly EndedCount[]> {
-    return this.#run(() => []);
+    return this.#run(() => countEnded(this.records));
   }
 
   readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]> {
@@ -131,11 +141,18 @@ export class SimulatedTable implements BacklogTable {
     );
   }
 
-  readPage({ lanes, offset, limit, order, untilMs }: PageRead): Promise<readonly StoredRow[]> {
-    return this.#read(() => {
-      const rows = this.rows.filter(({ lane, task }) => lanes.includes(lane) && task[4] <= untilMs);
-      return (order === "newest" ? rows.toReversed() : rows).slice(offset, offset + limit);
-    });
+  readPage({ lanes, limit, untilMs }: PageRead): Promise<readonly StoredRow[]> {
+    return this.#read(() =>
+      this.rows.filter(({ lane, task }) => lanes.includes(lane) && task[4] <= untilMs).slice(0, limit),
+    );
+  }
+
+  readList(read: ListRead): Promise<Page<StoredRow | ListedRecord>> {
+    return this.#run(() => readList(this.records, this.rows, read));
+  }
+
+  readEnded(read: EndedRead): Promise<EndedPage> {
+    return this.#run(() => readEnded(this.records, read));
   }
 
   readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]> {

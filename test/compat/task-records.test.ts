@@ -1,0 +1,67 @@
+/** The previous release knows no records. A deploy and a rollback must run every task once, and forget none. */
+import { afterAll, expect, test } from "vitest";
+import type { Tasks } from "../../src/services.js";
+import { stopPostgres, writeDump } from "./postgres-dumps.js";
+import { loadRelease, PREVIOUS } from "./releases.js";
+import { withQueue } from "./stored-backlog.js";
+import { dataFolder } from "./stored-formats.js";
+
+/** More ended tasks than a root keeps in memory. */
+const FLOOD = 2_200;
+
+afterAll(stopPostgres);
+
+/** With a window of 1, the first of these is in memory and the others are in the backlog. */
+function idsOf(type: string): readonly string[] {
+  return ["a", "b", "c"].map((letter) => `${type}-${letter}`);
+}
+
+test(`from ${PREVIOUS}, back and forth again, waiting and retrying tasks run once, and ended ones stay`, async () => {
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+  const created: string[] = [];
+  const runs: string[] = [];
+
+  async function finish(tasks: Tasks, type: string): Promise<void> {
+    await tasks.work({ [type]: ({ id }) => (runs.push(id), id) });
+    for (const id of idsOf(type)) expect(await tasks.result(id)).toBe(id);
+  }
+
+  async function leaveTasks(tasks: Tasks, stage: number): Promise<void> {
+    for (const type of [`ended${stage}`, `retrying${stage}`, `waiting${stage}`]) {
+      for (const id of idsOf(type)) await tasks.create({ type, id, retry: { initialDelayMs: 1_000 } });
+      created.push(...idsOf(type));
+    }
+    await finish(tasks, `ended${stage}`);
+    await using worker = await tasks.work({}, { types: [`retrying${stage}`] });
+    for (const id of idsOf(`retrying${stage}`)) await (await worker.claim(id))?.fail("not yet");
+  }
+
+  async function finishTasks(tasks: Tasks, stage: number): Promise<void> {
+    await Promise.all([finish(tasks, `retrying${stage}`), finish(tasks, `waiting${stage}`)]);
+  }
+
+  await using data = await dataFolder();
+  await writeDump(data.path, async (database) => {
+    await withQueue(previous, database, (tasks) => leaveTasks(tasks, 1));
+    await withQueue(current, database, async (tasks) => {
+      await finishTasks(tasks, 1);
+      await Promise.all(Array.from({ length: FLOOD }, () => tasks.create({ type: "spam" })));
+      await tasks.cancelMany({ type: "spam" });
+      await leaveTasks(tasks, 2);
+    });
+    await withQueue(previous, database, async (tasks) => {
+      expect(await tasks.result("ended2-c")).toBe("ended2-c");
+      await finishTasks(tasks, 2);
+      await leaveTasks(tasks, 3);
+    });
+    await withQueue(current, database, async (tasks) => {
+      await finishTasks(tasks, 3);
+      for (const id of created) expect(await tasks.result(id)).toBe(id);
+      expect(await tasks.create({ type: "ended1", id: "ended1-a" })).toMatchObject({ isNew: false });
+      const counts = { completed: created.length, cancelled: FLOOD, waiting: 0, delayed: 0 };
+      expect((await tasks.stats()).tasks).toMatchObject(counts);
+      expect(await tasks.list({ limit: 2 * FLOOD })).toHaveLength(created.length + FLOOD);
+    });
+  });
+  expect(runs.toSorted()).toEqual(created.toSorted());
+});
