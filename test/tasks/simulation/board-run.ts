@@ -11,6 +11,8 @@ import type { SeedReport } from "../../simulation/seed-worker.js";
 import { Candidates } from "../../coordination/simulation/candidates.js";
 import { Harm, type Place } from "../../coordination/simulation/harm.js";
 import { type Leaf, pick, type Stage } from "../../coordination/simulation/stage.js";
+import { simulatedBacklog } from "../backlog/simulation/simulated-backlog.js";
+import { SimulatedTable } from "../backlog/simulation/simulated-table.js";
 import { BoardUsers } from "./board-users.js";
 import { ENDED_MAX } from "./flow-users.js";
 import { AGEING_MS } from "./orders.js";
@@ -50,6 +52,8 @@ export class BoardRun implements Stage {
   readonly #network: SimulatedNetwork;
   readonly #server: SimulatedServer;
   readonly #users: BoardUsers;
+  /** The roots of every fourth seed have a backlog, and keep their ended tasks there. */
+  readonly #table: SimulatedTable | null;
   /** The latest at each path. */
   readonly #leaves = new Map<string, Leaf>();
   readonly #broken: { invariant: string; what: string; atMs: number }[] = [];
@@ -63,7 +67,9 @@ export class BoardRun implements Stage {
     this.#server = new SimulatedServer(this.#clock, this.random, this.#truth);
     const hasOrders = seed % 3 === 0;
     const tasks = { endedMax: ENDED_MAX, ...(hasOrders && { ageingMs: AGEING_MS }) };
-    this.#candidates = new Candidates(this, this.#truth, { leaseMs: 2_000, tasks });
+    this.#table = seed % 4 === 2 ? new SimulatedTable(this.#clock, seededRandom(-seed)) : null;
+    const backlog = this.#table !== null && { backlog: simulatedBacklog(this.#table) };
+    this.#candidates = new Candidates(this, this.#truth, { leaseMs: 2_000, tasks, ...backlog });
     this.#users = new BoardUsers(this, { hasOrders });
   }
 
@@ -98,6 +104,7 @@ export class BoardRun implements Stage {
       await this.#pass(this.random() * calmMs);
     }
     harm.end();
+    if (this.#table !== null) this.#table.isCalm = true;
     this.#users.isClosing = true;
     await this.#conclude(harm);
     const clockFault = this.#seed % 4 === 0 ? await wrongClock(this.#seed) : null;

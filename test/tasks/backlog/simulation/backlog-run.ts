@@ -1,10 +1,11 @@
 /**
  * One seed: tasks are created directly and in transactions that end out of order, and are read and cancelled, while the
  * root changes and the table's statements are late or fail. Each accepted task must start once, unless it is cancelled.
- * Tasks under one limit keep their order, and the worker is not left idle while a task is due.
+ * Tasks under one limit keep their order, and the worker is not left idle while a task is due. Some attempts fail, and
+ * `EndedUsers` uses the tasks that have ended.
  */
 import { NO_CREATOR, NOT_CREATED } from "../../../../machines/tasks/backlog/contract.js";
-import type { SweepRest, TaskAnswer, TaskNotice, TaskRequest, TaskWish } from "../../../../machines/tasks/requests.js";
+import type { SweepRest, TaskNotice, TaskRequest, TaskWish } from "../../../../machines/tasks/requests.js";
 import { termsOf } from "../../../../machines/tasks/rows.js";
 import { sleep } from "../../../../src/base/async/sleep.js";
 import type { Random } from "../../../../src/index.js";
@@ -12,6 +13,8 @@ import type { Outcome } from "../../../../src/coordination/host/host-contract.js
 import { seededRandom, SimulatedClock } from "../../../../src/testing/index.js";
 import type { BrokenRule, SeedReport } from "../../../simulation/seed-worker.js";
 import { pick } from "../../../coordination/simulation/stage.js";
+import { EndedUsers } from "./ended-users.js";
+import { type Accepted, answerIn } from "./model.js";
 import { comesBefore, type Creation } from "./order.js";
 import { Roots } from "./roots.js";
 import { SimulatedTable } from "./simulated-table.js";
@@ -22,17 +25,9 @@ import { SimulatedTable } from "./simulated-table.js";
  */
 type TaskType = "mail" | "note" | "held" | "bulk";
 
-interface Accepted {
-  readonly type: string;
-  readonly creation: Creation;
-  /** The tasks of one lane that were created directly start in order. */
-  readonly lane: string | null;
-  readonly dueMs: number;
-  starts: number;
-  fate: "runs" | "cancelled" | "either";
-}
-
 const OPERATIONS = 40;
+/** Half of them are beside the other operations, and the rest follow. */
+const ENDED_OPERATIONS = 40;
 /** Above what the windows of all lanes and the tasks that were fetched out of turn can hold. */
 const HELD_MAX = 30;
 const REST_MS = 20_000;
@@ -49,8 +44,11 @@ export class BacklogRun {
   readonly #clock = new SimulatedClock();
   readonly #table: SimulatedTable;
   readonly #roots: Roots;
+  readonly #ended: EndedUsers;
   readonly #accepted = new Map<string, Accepted>();
   readonly #broken: BrokenRule[] = [];
+  /** The failures that have been sent. Null once attempts no longer fail. */
+  #failures: Promise<unknown>[] | null = [];
   #ids = 0;
   #sweeps = 0;
   #events = 0;
@@ -65,6 +63,13 @@ export class BacklogRun {
     this.#table = new SimulatedTable(clock, random);
     const port = { clock, random, table: this.#table, breaks: (what: string) => this.breaks(what) };
     this.#roots = new Roots({ ...port, told: (notice) => this.#told(notice) });
+    this.#ended = new EndedUsers({
+      ...port,
+      roots: this.#roots,
+      accepted: this.#accepted,
+      note: (what) => this.#note(what),
+      revive: (task) => this.#revive(task),
+    });
   }
 
   breaks(what: string): void {
@@ -80,7 +85,13 @@ export class BacklogRun {
     if (!(await this.#clock.runUntil(() => isOver || this.#broken.length > 0, { withinMs: 10 * REST_MS })))
       this.breaks("a request is never answered");
     const { terms } = this.#roots;
-    const counts = { steps: this.#clock.steps, nodes: terms, calls: OPERATIONS, handovers: terms - 1, recoveryMs: 0 };
+    const counts = {
+      steps: this.#clock.steps,
+      nodes: terms,
+      calls: OPERATIONS + ENDED_OPERATIONS,
+      handovers: terms - 1,
+      recoveryMs: 0,
+    };
     return { seed: this.#seed, broken: this.#broken, ...counts };
   }
 
@@ -90,8 +101,10 @@ export class BacklogRun {
     await this.#register("w1", ["mail", "note", "held"]);
     const reminders = await this.#remind(this.#random() < 0.2 ? REMINDERS : 0);
     const operations: Promise<void>[] = [];
-    for (let count = 0; count < OPERATIONS; count += 1) {
-      operations.push(this.#operate().catch((error: unknown) => this.breaks(String(error))));
+    for (let count = 0; count < OPERATIONS + ENDED_OPERATIONS / 2; count += 1) {
+      const fail = (error: unknown): void => this.breaks(String(error));
+      if (count < OPERATIONS) operations.push(this.#operate().catch(fail));
+      if (count >= OPERATIONS - ENDED_OPERATIONS / 2) operations.push(this.#ended.operate().catch(fail));
       await sleep(this.#clock, this.#random() ** 3 * 120);
       if (this.#roots.held > HELD_MAX + reminders.length) this.breaks("the root holds too many tasks");
       if (this.#random() > 0.12) continue;
@@ -99,6 +112,10 @@ export class BacklogRun {
       this.#roots.elect();
     }
     await Promise.all(operations);
+    const failures = this.#failures ?? [];
+    this.#failures = null;
+    await Promise.all(failures);
+    await this.#ended.redriveDead();
     this.#table.isCalm = true;
     this.#idleSinceMs = this.#clock.now();
     await this.#drain(SERVED);
@@ -109,6 +126,7 @@ export class BacklogRun {
     await this.#until("the backlog is not empty", () => this.#table.rows.length + this.#roots.held === 0);
     const counted = answerIn<"task.counted">(await this.#roots.send({ type: "task.stats" }));
     if (counted?.stats.backlog !== 0) this.breaks("the root counts rows that the table lacks");
+    await this.#until("the records differ from the tasks", () => this.#ended.isRecorded());
   }
 
   /** Creates tasks that stay at the root and are due tomorrow, and returns their ids. */
@@ -185,7 +203,16 @@ export class BacklogRun {
     this.#note(`${id} is accepted: ${JSON.stringify(creation)}`);
     const dueMs = Math.max(sinceMs + delayMs, runAtMs - this.#clock.wallNow() + this.#clock.now()) - 1;
     const fate = type === "bulk" && this.#sweeps > 0 ? "either" : "runs";
-    if (!this.#accepted.has(id)) this.#accepted.set(id, { type, creation, lane, dueMs, starts: 0, fate });
+    if (!this.#accepted.has(id))
+      this.#accepted.set(id, { type, creation, lane, dueMs, starts: 0, fate, end: null, isRetrying: false });
+  }
+
+  #revive(task: Accepted): void {
+    task.end = null;
+    task.starts = 0;
+    task.fate = "runs";
+    task.lane = null;
+    task.dueMs = 0;
   }
 
   #any(types: readonly string[]): readonly [string, Accepted] | undefined {
@@ -205,6 +232,7 @@ export class BacklogRun {
 
   async #find(request: TaskRequest, id: string, task: Accepted): Promise<void> {
     await this.#roots.send(request, (outcome) => {
+      if (answerIn<"task.cancelled">(outcome)?.state === "cancelled") task.end = "cancelled";
       if (task.starts > 0 || task.fate !== "runs") return;
       if (outcome.status === "refused") this.breaks(`${id} is not found`);
       else if (request.type === "task.cancel") task.fate = "cancelled";
@@ -237,6 +265,13 @@ export class BacklogRun {
   /** Some tasks with a limit are given back, as at a stop. */
   async #settle(id: string, token: number): Promise<void> {
     const task = this.#accepted.get(id);
+    if (
+      task?.type === "mail" &&
+      task.creation.wish.limit === undefined &&
+      this.#failures !== null &&
+      this.#random() < 0.3
+    )
+      return void this.#failures.push(this.#fail(id, task, token));
     const isReleased = task?.creation.wish.limit !== undefined && this.#random() < 0.15;
     const request: TaskRequest = isReleased
       ? { type: "task.release", token, isDeclined: false }
@@ -244,9 +279,25 @@ export class BacklogRun {
     await this.#roots.send(request, (outcome) => {
       this.#running -= 1;
       this.#idleSinceMs = this.#clock.now();
-      if (!isReleased || answerIn(outcome)?.type !== "claim.noted") return;
-      this.#note(`${id} is released`);
-      task.starts -= 1;
+      if (task === undefined || answerIn(outcome)?.type !== "claim.noted") return;
+      this.#note(`${id} is ${isReleased ? "released" : "completed"}`);
+      if (isReleased) task.starts -= 1;
+      else task.end = "completed";
+    });
+  }
+
+  /** A task is retried at most once, so that it has attempts left. */
+  #fail(id: string, task: Accepted, token: number): Promise<unknown> {
+    const isFinal = task.isRetrying || this.#random() < 0.6;
+    const error = { name: "Error", code: "FAILED", message: "it failed" };
+    return this.#roots.send({ type: "task.fail", token, error, isFinal }, (outcome) => {
+      this.#running -= 1;
+      this.#idleSinceMs = this.#clock.now();
+      if (answerIn(outcome)?.type !== "claim.noted") return;
+      this.#note(`${id} ${isFinal ? "dies" : "fails"}`);
+      task.isRetrying = !isFinal;
+      if (isFinal) task.end = "dead";
+      else this.#revive(task);
     });
   }
 
@@ -267,7 +318,7 @@ export class BacklogRun {
     const sinceMs = this.#clock.now() - IDLE_MAX_MS;
     if (this.#running > 0 || this.#idleSinceMs > sinceMs) return;
     for (const [id, task] of this.#accepted)
-      if (SERVED.includes(task.type) && isWaiting(task) && task.dueMs < sinceMs && isDueKnown(task))
+      if (SERVED.includes(task.type) && isWaiting(task) && task.dueMs < sinceMs && !task.isRetrying && isDueKnown(task))
         return this.breaks(`${id} is due, and its worker is idle`);
   }
 
@@ -301,8 +352,4 @@ function isWaiting({ starts, fate }: Accepted): boolean {
 /** A delay counts from the decision that creates the task, which faults may hold up. */
 function isDueKnown({ creation }: Accepted): boolean {
   return creation.wish.delayMs === undefined;
-}
-
-function answerIn<Type extends TaskAnswer["type"]>(outcome: Outcome): Extract<TaskAnswer, { type: Type }> | undefined {
-  return outcome.status === "answered" ? (outcome.answer as Extract<TaskAnswer, { type: Type }>) : undefined;
 }

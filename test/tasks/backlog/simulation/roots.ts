@@ -36,8 +36,8 @@ interface Root {
 }
 
 const LIMITS = { windowSize: 2, windowBytes: 1_000, keysMax: 3 };
-/** Ended tasks are forgotten at once, so that their ids hide no second admission. */
-const TASKS = { endedMax: 1, trailMax: 0, tasksMax: 48 };
+const TASKS = { trailMax: 0, tasksMax: 48 };
+/** Ended tasks leave memory almost at once, so that their ids hide no second admission. */
 const RECORD_LIMITS = { cachedMax: 2, cachedBytesMax: Infinity, batchMax: 3 };
 const NO_BYTES = new Uint8Array();
 
