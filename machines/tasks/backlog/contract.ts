@@ -280,6 +280,7 @@ export interface FeederCalls {
     readonly request: { readonly ids: readonly string[] };
     readonly answer: readonly string[];
   };
+  readonly "backlog.tombstones": { readonly request: object; readonly answer: readonly Tombstone[] };
   readonly "backlog.retention": { readonly request: object; readonly answer: Record<"dead" | "other", Retention> };
   /** The table has no rows of these lanes. */
   readonly "backlog.recount": { readonly request: { readonly lanes: readonly number[] }; readonly answer: void };

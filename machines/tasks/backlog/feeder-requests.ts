@@ -6,7 +6,7 @@ import { admitRows, ingestRows, markWoken, wakeRows } from "./intake.js";
 import { isPending, markWritten, pendingOf, recount, reset } from "./outbox.js";
 import { planReads } from "./plan.js";
 import { evictTasks, pendingRecords } from "./record-copies.js";
-import { allTasks, dropTombstones, hasTombstones } from "./records.js";
+import { allTasks, dropTombstones, hasTombstones, tombstonesOf } from "./records.js";
 import { windowOf } from "./room.js";
 import { pruneOverflow } from "./stored-order.js";
 
@@ -24,6 +24,8 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
       return allTasks(board);
     case "backlog.evict":
       return evictTasks(board, request.ids);
+    case "backlog.tombstones":
+      return tombstonesOf(board);
     case "backlog.retention":
       return retentionOf(board);
     case "backlog.admit":

@@ -40,12 +40,13 @@ export class RecordCache {
     }
   }
 
-  /** Removes and returns the oldest tasks beyond the limits. */
-  takeExcess(): readonly CachedTask[] {
+  /** Removes and returns the oldest tasks beyond the limits. A deleted task stays for as long as the table counts it. */
+  takeExcess(deleted: ReadonlySet<string>): readonly CachedTask[] {
     const { cachedMax, cachedBytesMax } = this.#limits;
     const excess: CachedTask[] = [];
     for (const task of this.#evictable.values()) {
       if (this.#evictable.size <= cachedMax && this.#evictableBytes <= cachedBytesMax) break;
+      if (deleted.has(task.id)) continue;
       this.#remove(task.id);
       excess.push(task);
     }

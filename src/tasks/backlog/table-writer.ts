@@ -190,7 +190,8 @@ export class TableWriter {
   /** It does not wait for the log. A task that stays in memory is written again, which brings it back into the cache. */
   #evict(): void {
     const { machine } = this.#port;
-    const excess = this.cache.takeExcess();
+    const deleted = new Set(machine.peek({ type: "backlog.tombstones" }).map(([id]) => id));
+    const excess = this.cache.takeExcess(deleted);
     for (const purge of this.#purges) purge.grown(excess);
     const evictions: Promise<void>[] = [];
     for (let start = 0; start < excess.length; start += EVICTED_MAX) {
