@@ -13,6 +13,7 @@ import {
   type LiveReceipt,
   type LiveReport,
   REPLACE_WAIT_MS,
+  type Repetition,
   REPORT_LIVE,
   takeFitting,
 } from "../../tree/node/directory/live-protocol.js";
@@ -34,7 +35,7 @@ export class Registrar {
   readonly #closed = new AbortController();
   readonly #changed = new Set<string>();
   /** Keys that the root has asked for again. */
-  readonly #repeated = new Set<string>();
+  readonly #repeated = new Map<string, Repetition>();
   readonly #awaited = new Map<string, Set<() => void>>();
   readonly #changedAwaited = new Set<string>();
   /** The starts that wait for their registration, the oldest first. */
@@ -195,14 +196,17 @@ export class Registrar {
     }
   }
 
-  #accept({ registration, repeat }: LiveReceipt, actors: readonly LiveActor[], sentAtMs: number): void {
+  #accept(receipt: LiveReceipt, actors: readonly LiveActor[], sentAtMs: number): void {
+    const { registration } = receipt;
     this.#registration = registration;
-    const undecided = new Set(repeat);
+    const undecided = new Set(receipt.repeat);
+    const rootAheadMs = receipt.sentAtMs - this.#runtime.core.now();
     for (const actor of registration === null ? [] : actors) {
       const key = keyOf(actor);
+      const count = (this.#repeated.get(key)?.count ?? 0) + 1;
       this.#repeated.delete(key);
       if (undecided.has(key) && actor.end === null) {
-        this.#repeated.add(key);
+        this.#repeated.set(key, { count, earliestMs: actor.createdAtMs + rootAheadMs });
         this.#changed.add(key);
       } else {
         actor.registeredAtMs ??= sentAtMs;
@@ -235,7 +239,7 @@ export class Registrar {
       // Rounding must not make a start look older than a registration that it follows.
       startedAgoMs: Math.max(0, nowMs - actor.createdAtMs - 1),
       registeredAgoMs: actor.registeredAtMs === null ? null : nowMs - actor.registeredAtMs,
-      isRepeated: this.#repeated.has(key),
+      repetition: this.#repeated.get(key) ?? null,
     };
   }
 

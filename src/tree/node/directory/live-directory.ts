@@ -16,6 +16,7 @@ import type { Children } from "../children/children.js";
 import type { OpenLink } from "../children/pool-entrance.js";
 import type { NodeCore } from "../core/core.js";
 import { InvalidInput, type PreparedHandler } from "../handlers/executor.js";
+import type { Pulse } from "../heartbeat/pulse.js";
 import {
   FIND_LIVE,
   type LiveClaim,
@@ -32,7 +33,7 @@ import {
 } from "./live-protocol.js";
 import { ListedReplica, type ListedReplicaPort } from "./live-replica.js";
 
-type Root = Pick<ListedReplicaPort, "core" | "caller"> & { readonly children: Children };
+type Root = Pick<ListedReplicaPort, "core" | "caller"> & { readonly children: Children; readonly pulse: Pulse };
 
 interface Entry {
   readonly replica: ListedReplica;
@@ -48,6 +49,9 @@ const REBUILD_SHARE = 0.4;
 const REBUILD_MIN_MS = 1_000;
 /** The share of `deadMs` after which a silent replica's actors are gone. Callers need the rest to learn of it. */
 const SILENCE_SHARE = 0.9;
+const START_PRECISION_MS = 5;
+/** A longer stall of the root may have outlasted the wait of a `start`. */
+const STALL_MAX_MS = 1_000;
 
 const directories = new WeakMap<NodeCore, LiveDirectory>();
 const expectations = new WeakMap<NodeCore, { readonly paths: readonly string[]; readonly sinceMs: number }>();
@@ -56,6 +60,11 @@ const reconnections = new WeakMap<NodeCore, number>();
 /** Tells a node that its transport is connected again. Only a root takes note (LD5). */
 export function noteReconnection(core: NodeCore): void {
   if (core.parentPath === null) reconnections.set(core, core.now());
+}
+
+/** Tells a node that its heartbeat is late. For a root, a long stall is an outage (LD5). */
+export function noteLateness(core: NodeCore, latenessMs: number): void {
+  if (latenessMs > STALL_MAX_MS) noteReconnection(core);
 }
 
 /**
@@ -77,6 +86,7 @@ export function liveDirectoryHandler(root: Root, name: string): PreparedHandler 
 export function answerLive(root: Root, name: string, input: unknown, caller: string | null): unknown {
   const directory = directories.get(root.core) ?? new LiveDirectory(root);
   directories.set(root.core, directory);
+  noteLateness(root.core, root.pulse.latenessMs(root.core.now()));
   if (name === FIND_LIVE) return directory.find(toLiveQuestion(input));
   if (caller === null) throw new InvalidInput("a node between the replica and the root is too old to name the caller");
   return directory.report(caller, toLiveReport(input));
@@ -136,7 +146,7 @@ class LiveDirectory implements ListedReplicaPort {
 
   async report(path: string, report: LiveReport): Promise<LiveReceipt> {
     const replica = this.#reporter(path, report);
-    if (replica === null) return { registration: null, repeat: [] };
+    if (replica === null) return { registration: null, repeat: [], sentAtMs: this.core.now() };
     replica.reportNumber = report.number;
     replica.isComplete = report.status === "complete";
     if (report.status === "leaving") this.#remove(replica);
@@ -155,7 +165,7 @@ class LiveDirectory implements ListedReplicaPort {
       else if (loser !== null) losers.add(loser);
     }
     await Promise.all(Array.from(losers, (loser) => loser.notified())); // LD2
-    return { registration: replica.identity?.registration ?? null, repeat };
+    return { registration: replica.identity?.registration ?? null, repeat, sentAtMs: this.core.now() };
   }
 
   /** A replica that lives after all reports again when it gets this notice, or a new session. */
@@ -241,8 +251,7 @@ class LiveDirectory implements ListedReplicaPort {
     const isLater = wallMs === other.wallMs ? replica.path > other.replica.path : wallMs > other.wallMs;
     const follows = entry.startedAtMs >= other.registeredAtMs;
     const precedes = claim.registeredAgoMs !== null && other.startedAtMs >= registeredAtMs;
-    // A report that was held up on its way makes its starts look younger than they are.
-    if (follows && !isLater && !claim.isRepeated) return "undecided";
+    if (follows && !isLater && !isSureToFollow(claim, entry, other)) return "undecided";
     const wins = follows || (isLater && !precedes);
     const loser = wins ? other : entry;
     loser.replica.tellReplaced(key, loser.serial);
@@ -269,6 +278,16 @@ class LiveDirectory implements ListedReplicaPort {
     if (replica.entries > 0) for (const key of this.#entries.keys()) this.#withdraw(key, replica);
     if (this.#replicas.get(replica.path) === replica) this.#replicas.delete(replica.path);
   }
+}
+
+/**
+ * A report that was held up on its way makes its starts look younger than they are. A repeated claim also has the earliest
+ * time of its start. The two times may differ more with each repetition, so that a slow link gets a decision too.
+ */
+function isSureToFollow({ repetition }: LiveClaim, entry: Entry, other: Entry): boolean {
+  if (repetition === null) return false;
+  if (repetition.earliestMs >= other.registeredAtMs) return true;
+  return entry.startedAtMs - repetition.earliestMs <= repetition.count * START_PRECISION_MS;
 }
 
 function rebuildMsOf({ options }: NodeCore): number {

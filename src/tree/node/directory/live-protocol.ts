@@ -26,8 +26,15 @@ export interface LiveClaim {
   readonly startedAgoMs: number;
   /** Null unless a root has registered this start before. */
   readonly registeredAgoMs: number | null;
-  /** Whether the root has asked for this claim again. */
-  readonly isRepeated: boolean;
+  /** Null unless the root has asked for this claim again. */
+  readonly repetition: Repetition | null;
+}
+
+export interface Repetition {
+  /** How often the root has asked. */
+  readonly count: number;
+  /** The earliest time at which the start can have happened, by the root's monotonic clock. */
+  readonly earliestMs: number;
 }
 
 /** The changes of one replica since its last receipt. */
@@ -54,6 +61,8 @@ export interface LiveReceipt {
   readonly registration: string | null;
   /** Keys whose claims the replica must send again. */
   readonly repeat: readonly string[];
+  /** The root's monotonic clock. */
+  readonly sentAtMs: number;
 }
 
 export interface LiveQuestion {

@@ -13,6 +13,14 @@ it("reports a killed replica's actor as gone without waiting for a call to that 
   expect((await new LiveRun(36).run()).broken).toEqual([]);
 });
 
+it("lets the later start win although the earlier one's report is held up twice", async () => {
+  expect((await new LiveRun(20_216).run()).broken).toEqual([]);
+});
+
+it("finds an actor that started while the root was paused", async () => {
+  expect((await new LiveRun(20_668).run()).broken).toEqual([]);
+});
+
 it("replays a seed exactly", async () => {
   const [first, second] = [new LiveRun(9), new LiveRun(9)];
   expect(await first.run()).toEqual(await second.run());

@@ -115,7 +115,9 @@ export class Workload {
     if (act === "end") {
       history.note(`${nameOf(start)} is to end`);
       start.stopCalledMs = Math.min(start.stopCalledMs, history.now());
-      (dice.chance(0.7) ? handle.stop() : handle.send({ type: "hangUp" })).catch(() => {});
+      // An event waits for the end of a restart's backoff, so only a stop ends the actor then.
+      const stops = dice.chance(0.7) || start.invocations === 0;
+      (stops ? handle.stop() : handle.send({ type: "hangUp" })).catch(() => {});
     } else if (start.end !== null || start.invocations === 0) return;
     else if (act === "arm") handle.send({ type: "arm", number: start.timers.length }).catch(() => {});
     else this.#call("here", member, start.id, (number) => handle.send({ type: "add", number }).then(answerOf));
