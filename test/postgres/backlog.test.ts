@@ -232,13 +232,20 @@ it("rejects a transaction that it cannot join, and leaves it usable", async () =
   expect(await count("joined.task_inbox")).toBe(0);
 });
 
+/** Leaves the check of an input's size to the root, as before the first one has started. */
+async function forgetLimit(schema: string): Promise<void> {
+  await eventually(async () => expect(await count(`${schema}.task_queue_status`)).toBe(1));
+  await admin.query(`delete from ${schema}.task_queue_status`);
+}
+
 it("makes dead letters of rows that it cannot admit, and leaves those of a newer format", async () => {
   await using app = await start({ schema: "bad", parts: { services: { tasks: { valueBytesMax: 100 } } } });
   const stored = await createMany(app, (index) => ({ type: "mail", id: `m${index}` }), 6);
   await eventually(async () => expect(await count("bad.task_backlog")).toBe(4));
+  await forgetLimit("bad");
   const transaction = await begin();
   await transaction.query("update bad.task_backlog set task = 'junk' where id = 'm3'");
-  await transaction.query("insert into bad.task_inbox (id, task, format) values ('junk', '', 1), ('new', '', 2)");
+  await transaction.query("insert into bad.task_inbox (id, task, format) values ('junk', '', 1), ('new', '', 3)");
   await app.tasks.create({ type: "mail", id: "large", input: "x".repeat(500), transaction });
   const good = await app.tasks.create({ type: "mail", input: "good", transaction });
   await transaction.query("commit");
@@ -252,6 +259,7 @@ it("makes dead letters of rows that it cannot admit, and leaves those of a newer
 
 it("redrives an oversized row only once valueBytesMax allows it", async () => {
   await using first = await start({ schema: "large", parts: { services: { tasks: { valueBytesMax: 100 } } } });
+  await forgetLimit("large");
   const transaction = await begin();
   await first.tasks.create({ type: "mail", id: "large", input: "x".repeat(500), transaction });
   await first.tasks.create({ type: "mail", id: "refused", ifUnrunnable: "refuse", transaction });

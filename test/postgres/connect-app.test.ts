@@ -112,6 +112,7 @@ describe("without a replica", () => {
 
   it("logs a task that is dead because its input is too large", async () => {
     await prepare("oversized");
+    await queryOnce(postgres, "delete from oversized.task_queue_status"); // as if no root had recorded its limit
     await using shop = await connectApp({ name: "shop", storage, schema: "oversized" });
     await shop.tasks.create(email, "x".repeat(100_000), { id: "o-1" });
     const warnings: object[] = [];

@@ -130,7 +130,7 @@ describe("post", () => {
     await newTill("ended");
     const client = await begin();
     const query = async (text: string, values?: unknown[]) => {
-      if (text.includes("insert into")) await client.query("rollback");
+      if (/insert into|task_insert\(/.test(text)) await client.query("rollback");
       return client.query(text, values);
     };
     const tills = app.actors.of(till);

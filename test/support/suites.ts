@@ -31,6 +31,7 @@ export const SLOW = [
   "test/package/{docstrings,required-programs,site}.test.ts",
   "test/postgres/{actor-state,cached-statements,connect-app,going-back,idle,live,log,long-snapshot}.test.ts",
   "test/postgres/{mixed-releases,moves,record-writes,same-as-test-app,server-limit,settings,transport,workflows}.test.ts",
+  "test/postgres/tasks-in-sql.test.ts",
   "test/schedules/schedules.test.ts",
   "test/simulation/clients/simulation.test.ts",
   "test/simulation/{determinism,rollouts}.test.ts",

@@ -28,6 +28,10 @@ export interface StoredRow {
   readonly lane: number;
   readonly id: string;
   readonly task: TaskRow | null;
+  /** A row of `create_task`. The feeder replaces this by its `task`. */
+  readonly json?: string;
+  /** Why the feeder has rejected such a row. Its task is dead from the start. */
+  readonly rejection?: string;
 }
 
 export interface NewRow extends StoredRow {
@@ -286,6 +290,8 @@ export interface FeederCalls {
   readonly "backlog.recount": { readonly request: { readonly lanes: readonly number[] }; readonly answer: void };
   /** The table has no rows at all. The answer is its new position. */
   readonly "backlog.reset": { readonly request: object; readonly answer: number };
+  readonly "backlog.valueBytesMax": { readonly request: object; readonly answer: number };
+  readonly "backlog.limitedLanes": { readonly request: object; readonly answer: readonly number[] };
   readonly "backlog.plan": { readonly request: object; readonly answer: Plan };
   readonly "backlog.lookup": {
     /** With `isBehind`, too many ended tasks wait for their records, and new tasks wait with them. */

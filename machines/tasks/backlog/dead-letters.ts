@@ -4,6 +4,7 @@ import { refuseValue, type TaskRefusal } from "../refusals.js";
 
 const NOT_ADMITTED = "it could not be admitted: ";
 export const UNREADABLE = "its row cannot be read";
+export const INVALID = "its input or options are invalid";
 export const UNSENDABLE = "the task is too large to reach the root";
 
 export function notAdmittedMessage(reason: string): string {
@@ -14,7 +15,9 @@ export function notAdmittedMessage(reason: string): string {
 export function refuseDeadLetter(board: Board, id: string): TaskRefusal | null {
   const ending = board.end(id)?.message ?? "";
   if (!ending.startsWith(NOT_ADMITTED)) return null;
-  const isIncomplete = [UNREADABLE, UNSENDABLE].some((reason) => ending.startsWith(notAdmittedMessage(reason)));
+  const isIncomplete = [UNREADABLE, UNSENDABLE, INVALID].some((reason) =>
+    ending.startsWith(notAdmittedMessage(reason)),
+  );
   if (!isIncomplete) return refuseValue(board, "input", board.row(id)[6]);
   const message = `task ${id} cannot be retried, because its input and options could not be read: create a new task`;
   return { code: "UNREADABLE_TASK", message, details: { id } };

@@ -3,6 +3,7 @@ import type { Board } from "../board.js";
 import { lookupOf } from "./client-requests.js";
 import type { FeederRequest, Retention } from "./contract.js";
 import { admitRows, ingestRows, markWoken, wakeRows } from "./intake.js";
+import { matchingLanes } from "./lanes.js";
 import { isPending, markWritten, pendingOf, recount, reset } from "./outbox.js";
 import { planReads } from "./plan.js";
 import { evictTasks, pendingRecords } from "./record-copies.js";
@@ -16,6 +17,10 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
       return lookupOf(board, request.request, request.lease, request.isBehind);
     case "backlog.plan":
       return planReads(board);
+    case "backlog.valueBytesMax":
+      return board.limits.valueBytesMax;
+    case "backlog.limitedLanes":
+      return matchingLanes(board, { state: "limited" }).map(({ number }) => number);
     case "backlog.isPending":
       return isPending(board, request.deferred) || hasTombstones(board);
     case "backlog.pending":

@@ -89,13 +89,15 @@ export function ingestRows(board: Board, rows: readonly StoredRow[]): Taken {
     take(board, stored);
     const createdMs = task.createdMs === NOT_CREATED ? board.nowMs : task.createdMs;
     const wish = { ...row[1], id, type, input } as TaskWish;
-    const outcome = createTask(board, wish, null, { by, creator, createdMs });
-    if ("refusal" in outcome) {
-      const { code, message } = outcome.refusal;
-      const reason = `${message} (${code})`;
+    const reject = (reason: string): boolean => {
       bury(board, id, [type, row[1], by, creator, createdMs, null, input], reason);
       rejections.push({ id, type, reason });
-    } else if (outcome.type === "task.known" && outcome.otherType !== undefined)
+      return true;
+    };
+    if (stored.rejection !== undefined) return reject(stored.rejection);
+    const outcome = createTask(board, wish, null, { by, creator, createdMs });
+    if ("refusal" in outcome) return reject(`${outcome.refusal.message} (${outcome.refusal.code})`);
+    if (outcome.type === "task.known" && outcome.otherType !== undefined)
       conflicts.push([outcome.id, type, outcome.otherType]);
     return true;
   });

@@ -14,6 +14,8 @@ interface Catalog {
   readonly identity: DatabaseIdentity;
   /** Of the schema's tables and functions. */
   readonly names: readonly string[];
+  /** Of the functions that this role may execute. */
+  readonly executable: readonly string[];
   /** The tables that list migrations, as far as this role may read them. */
   readonly ledgers: readonly string[];
 }
@@ -29,6 +31,7 @@ const CATALOG = `select json_build_object(
   'names', array(
     select relname from pg_class where relnamespace = space and relkind = 'r' union all
     select proname from pg_proc where pronamespace = space),
+  'executable', array(select proname from pg_proc where pronamespace = space and has_function_privilege(oid, 'execute')),
   'ledgers', array(
     select relname from pg_class c join pg_attribute on attrelid = c.oid and attname = 'oldest_reader'
     where relnamespace = space and relname ~ '^[a-z_]+_migrations$' and has_table_privilege(c.oid, 'select')))::text as json
@@ -41,6 +44,7 @@ export class PreparedDatabase extends Database {
   readonly #claim: SchemaClaim;
   #identity: DatabaseIdentity | undefined;
   #names = new Set<string>();
+  #executable = new Set<string>();
   #ledgers: Records["ledgers"] = {};
   #isStale = false;
 
@@ -59,12 +63,17 @@ export class PreparedDatabase extends Database {
 
   /** @throws StateManagerError if the schema is not prepared; InvalidOptionError if it is another application's */
   async inspect(onSend?: () => void): Promise<void> {
-    const [{ identity, names, ledgers }] = (await this.rows(CATALOG, [this.schema.slice(1, -1)], onSend)) as [Catalog];
+    const [{ identity, names, executable, ledgers }] = (await this.rows(
+      CATALOG,
+      [this.schema.slice(1, -1)],
+      onSend,
+    )) as [Catalog];
     if (!PREPARED.every((table) => names.includes(table))) throw this.#notPrepared();
     const [records] = (await this.rows(this.#recordsStatement(ledgers))) as [Records];
     if (records.claim !== null) checkClaim(this.schema, this.#claim, records.claim);
     this.#identity = identity;
     this.#names = new Set(names);
+    this.#executable = new Set(executable);
     this.#ledgers = records.ledgers;
     this.#isStale = false;
   }
@@ -77,6 +86,10 @@ export class PreparedDatabase extends Database {
   /** Whether the schema had this table or function when it was last seen. */
   has(name: string): boolean {
     return this.#names.has(name);
+  }
+
+  mayExecute(routine: string): boolean {
+    return this.#executable.has(routine);
   }
 
   isBehind({ table, migrations }: Ledger): boolean {

@@ -84,7 +84,7 @@ export class Writer {
 
   async #attempt(write: Write, isFirst: boolean): Promise<void> {
     const { database } = this;
-    const session = new Autocommit(database, (needs, onSend) => database.provide(needs, onSend));
+    const session = new Autocommit(database);
     try {
       await write.run(session);
     } catch (error) {

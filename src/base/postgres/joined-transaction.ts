@@ -22,6 +22,8 @@ export interface TransactionNeeds {
   readonly tables: Readonly<Record<string, "select" | "insert">>;
   /** A function that a later migration than that of the tables creates. */
   readonly routine?: string;
+  /** Instead of `routine`: one that the caller can do without. It is used only if it exists, and the role may execute it. */
+  readonly optionalRoutine?: string;
   /** Applied on the library's own connection if one of the tables or the function is missing. */
   readonly ledger: Ledger;
 }
@@ -31,6 +33,7 @@ export interface TransactionNeeds {
  * convert other types differently.
  */
 export interface JoinedTransaction extends SqlSession {
+  readonly hasOptionalRoutine: boolean;
   /**
    * Runs a statement as `queryJson` does. The statement must write and return nothing unless the SQL condition `isOpen`
    * holds, and at least one row if it does (JT2). @throws WrongStateError if the transaction has ended
@@ -43,7 +46,8 @@ interface Inspection {
   /** Names the transaction. The first inspection sets it. */
   readonly marker: string;
   readonly isReadOnly: boolean;
-  readonly lacksRoutine: boolean;
+  /** Whether the role may execute the needed function; null if that does not exist. */
+  readonly mayExecute: boolean | null;
   /** For each needed table that exists, whether the role has the privilege. */
   readonly tables: Readonly<Record<string, boolean>> | null;
 }
@@ -56,8 +60,8 @@ const INSPECTION = `select json_build_object(
   'identity', ${IDENTITY},
   'marker', coalesce(nullif(${MARKER}, ''), set_config('fractal_tree.transaction', $1::text, true)),
   'isReadOnly', current_setting('transaction_read_only')::boolean,
-  'lacksRoutine', $4::text <> '' and not exists (
-    select from pg_namespace n, pg_proc p
+  'mayExecute', (
+    select bool_and(has_function_privilege(p.oid, 'execute')) from pg_namespace n, pg_proc p
     where n.nspname = $2::text::name and p.pronamespace = n.oid and p.proname = $4::text::name),
   'tables', (
     select json_object_agg(t.key, has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, t.value))
@@ -70,23 +74,28 @@ const MIGRATE_MS = 10_000;
 
 const queues = new WeakMap<SqlSession, Promise<unknown>>();
 
+interface InspectedDatabase extends Pick<Database, "rows"> {
+  /** Creates the tables that are missing. */
+  provide(needs: TransactionNeeds, onSend: () => void): Promise<void>;
+  mayExecute(routine: string): boolean;
+}
+
 /** Stands in for a transaction. Each statement runs on the library's own connection, and commits by itself. */
 export class Autocommit implements JoinedTransaction {
   /** Whether a statement may have reached the server. */
   hasSent = false;
   /** Whether a write may have reached the server. */
   hasWritten = false;
-  readonly #database: Database;
-  readonly #provide: (needs: TransactionNeeds, onSend: () => void) => Promise<void>;
+  hasOptionalRoutine = false;
+  readonly #database: InspectedDatabase;
 
-  /** `provide` creates the tables that are missing. */
-  constructor(database: Database, provide: (needs: TransactionNeeds, onSend: () => void) => Promise<void>) {
+  constructor(database: InspectedDatabase) {
     this.#database = database;
-    this.#provide = provide;
   }
 
   async join(needs: TransactionNeeds): Promise<this> {
-    await this.#provide(needs, () => (this.hasSent = true));
+    await this.#database.provide(needs, () => (this.hasSent = true));
+    this.hasOptionalRoutine = needs.optionalRoutine !== undefined && this.#database.mayExecute(needs.optionalRoutine);
     return this;
   }
 
@@ -115,10 +124,11 @@ export async function joinTransaction(
 ): Promise<JoinedTransaction> {
   if (transaction instanceof Autocommit) return await transaction.join(needs);
   const session = toSession(transaction);
-  const marker = await inTurn(session, () => check(database, withTextRows(session), needs));
+  const { marker, mayExecute } = await inTurn(session, () => check(database, withTextRows(session), needs));
   const query: SqlSession["query"] = (text, values) => inTurn(session, () => withTextRows(session).query(text, values));
   return {
     query,
+    hasOptionalRoutine: needs.optionalRoutine !== undefined && mayExecute === true,
     async write<Row>(statementOf: (isOpen: string) => string, values: readonly unknown[]): Promise<Row[]> {
       const statement = statementOf(`${MARKER} = $${values.length + 1}::text`);
       const rows = await queryJson<Row>({ query }, statement, [...values, marker]);
@@ -168,12 +178,13 @@ function inTurn<Result>(session: SqlSession, work: () => Promise<Result>): Promi
   return result;
 }
 
-/** Returns the marker of the transaction (JT1). */
-async function check(database: Database, session: SqlSession, needs: TransactionNeeds): Promise<string> {
+/** Returns what it has found before any migration (JT1). */
+async function check(database: Database, session: SqlSession, needs: TransactionNeeds): Promise<Inspection> {
   const proposed = randomUUID();
-  const values = [proposed, database.schema.slice(1, -1), JSON.stringify(needs.tables), needs.routine ?? ""];
+  const routine = needs.routine ?? needs.optionalRoutine ?? "";
+  const values = [proposed, database.schema.slice(1, -1), JSON.stringify(needs.tables), routine];
   const [inspection] = (await queryJson(session, INSPECTION, values)) as [Inspection];
-  const { identity, marker, isReadOnly, lacksRoutine, tables } = inspection;
+  const { identity, marker, isReadOnly, mayExecute, tables } = inspection;
   if (marker === proposed) await requireBegun(session, marker);
   const hasTables = Object.keys(tables ?? {}).length === Object.keys(needs.tables).length;
   if (!(await isSameDatabase(database, identity, hasTables)))
@@ -184,8 +195,9 @@ async function check(database: Database, session: SqlSession, needs: Transaction
     const rule = `of a role with usage on the schema ${database.schema} and ${needs.tables[table]} on its table ${table}`;
     throw rejection(rule, "got one of a role that lacks a privilege");
   }
+  const lacksRoutine = needs.routine !== undefined && mayExecute === null;
   if (!hasTables || lacksRoutine) await withinMigration(database.include(needs.ledger));
-  return marker;
+  return inspection;
 }
 
 /** Without BEGIN each statement commits by itself, and the marker ends with it. */

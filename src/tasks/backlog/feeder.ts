@@ -29,9 +29,11 @@ import { sleep } from "../../base/async/sleep.js";
 import type { Push } from "../../coordination/host/host-contract.js";
 import type { Decide } from "../../log/decisions.js";
 import { codeOf } from "../../base/mishaps.js";
+import { withTaskOfJson } from "./json-row.js";
 import { endedIn, evictedCounts, indexed, mergedLookup, type Need, readsAllEnded, rowsIn, shareOf } from "./needs.js";
 import type { Declaration } from "../task-definition.js";
 import { MachineCalls, type MachinePort } from "./machine-calls.js";
+import { StatusPublisher } from "./status-publisher.js";
 import type { Found } from "./table.js";
 import { TableWriter, type TableWriterPort } from "./table-writer.js";
 
@@ -68,6 +70,7 @@ export class Feeder {
   readonly #port: FeederPort;
   readonly #machine: MachineCalls;
   readonly #writer: TableWriter;
+  readonly #publisher: StatusPublisher;
   readonly #serial = new SerialQueue();
   readonly #requests = new SerialQueue();
   readonly #needs = new GroupCommit<Need, void>({
@@ -88,6 +91,7 @@ export class Feeder {
   constructor(port: FeederPort) {
     this.#port = port;
     this.#machine = new MachineCalls(port);
+    this.#publisher = new StatusPublisher(port.clock, this.#machine, port.table);
     this.#writer = new TableWriter({
       ...port,
       machine: this.#machine,
@@ -273,6 +277,7 @@ export class Feeder {
     if (this.#hasInbox) this.#hasInbox = (await this.#ingest()).length > 0;
     if (this.#wakeMs <= clock.wallNow()) await this.#wake();
     if (plan.wakeMs !== null && plan.wakeMs <= clock.wallNow()) await this.#reportWoken();
+    await this.#publisher.update();
     await this.#writer.purge();
   }
 
@@ -309,7 +314,8 @@ export class Feeder {
     return rows;
   }
 
-  async #create(rows: readonly StoredRow[]): Promise<void> {
+  async #create(read: readonly StoredRow[]): Promise<void> {
+    const rows = read.map((row) => withTaskOfJson(row, (type) => this.#port.declared?.(type)));
     const ids = rows.map(({ id }) => id);
     const keys = rows.flatMap(({ task }) => task?.[1]?.idempotencyKey ?? []);
     const found = await this.#port.table.find(ids, keys, "backlog");

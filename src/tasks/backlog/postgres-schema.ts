@@ -1,6 +1,31 @@
 /** The tables of the task backlog in PostgreSQL. */
 import type { Ledger } from "../../base/postgres/migrations.js";
+import { createTaskFunctions } from "./postgres-create-task.js";
+import { decoders } from "./postgres-decoders.js";
+import { optionChecks } from "./postgres-option-checks.js";
 import { BACKLOG_STATEMENTS } from "./postgres-table.js";
+import { tasksView } from "./postgres-view.js";
+
+/**
+ * Every role may execute these, also where the default privileges say otherwise: the view and `create_task` call them,
+ * and they give no access to a task.
+ */
+const PUBLIC_FUNCTIONS = [
+  "task_text",
+  "task_date",
+  "task_json",
+  "task_value",
+  "task_parse",
+  "task_due_ms",
+  "task_require",
+  "task_length",
+  "task_check",
+  "task_check_input",
+  "task_check_conflicts",
+  "task_bytes_max",
+  "task_insert",
+  "create_task",
+];
 
 /**
  * Only the root writes `task_backlog` and its one row in `task_backlog_position`. Users' transactions write
@@ -12,6 +37,7 @@ import { BACKLOG_STATEMENTS } from "./postgres-table.js";
  *
  * `task_records` has a copy of each task in the root's memory, and the ended tasks that have left it. `task_counts` says
  * how many ended records each type has in each state. Triggers keep it, so no statement that changes records counts.
+ * The one row of `task_queue_status` has what the view and `create_task` cannot know without the root.
  */
 export const BACKLOG_LEDGER: Ledger = {
   table: "backlog_migrations",
@@ -53,8 +79,10 @@ export const BACKLOG_LEDGER: Ledger = {
     {
       name: "records",
       oldestReader: 1,
-      // Release 0.2.0 inserts by position, so new columns come last and are optional.
+      // Release 0.2.0 inserts by position, so new columns come last and are optional. The locks are taken together,
+      // before an index is built, so that a running root's statements wait instead of causing a deadlock.
       sql: (s) => `
+        lock table ${s}.task_backlog_position, ${s}.task_backlog, ${s}.task_inbox;
         create table ${s}.task_records (
           id bytea primary key,
           key bytea,
@@ -81,12 +109,27 @@ export const BACKLOG_LEDGER: Ledger = {
           primary key (type, state)
         ) with (fillfactor = 20);
         ${countingTriggers(s)}
-        alter table ${s}.task_backlog_position
-          add recorded bigint not null default 0, add value_bytes_max integer, add limited_lanes bigint[];
+        alter table ${s}.task_backlog_position add recorded bigint not null default 0;
         alter table ${s}.task_backlog add type bytea, add due_ms bigint;
         create index task_backlog_created on ${s}.task_backlog (created_ms, number);
         alter table ${s}.task_inbox add created_at timestamptz;
         alter table ${s}.task_inbox alter created_at set default clock_timestamp();`,
+    },
+    {
+      name: "tasks in SQL",
+      oldestReader: 1,
+      sql: (s) => `
+        alter table ${s}.task_inbox add type bytea, add due_ms bigint;
+        create table ${s}.task_queue_status (
+          is_only boolean primary key check (is_only),
+          value_bytes_max integer not null,
+          limited_lanes bigint[] not null
+        );
+        ${decoders(s)}
+        ${tasksView(s)}
+        ${optionChecks(s)}
+        ${createTaskFunctions(s)}
+        grant execute on function ${PUBLIC_FUNCTIONS.map((name) => `${s}.${name}`).join(", ")} to public;`,
     },
   ],
 };

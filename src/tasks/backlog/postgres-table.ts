@@ -16,6 +16,7 @@ import type { CachedStatement } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
 import { GENERATION } from "../../base/postgres/generation.js";
 import { type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
+import { isJsonRow } from "./json-row.js";
 import { readEnded, readList } from "./postgres-record-pages.js";
 import { countEnded, endedRecordOf, READ_COUNTS, type SelectedRecord, selectEnded } from "./postgres-record-reads.js";
 import { bigints, byteas, utf8 } from "./postgres-arrays.js";
@@ -28,6 +29,7 @@ import {
   type Position,
   type Purge,
   type Purged,
+  type QueueStatus,
   READ_BYTES_MAX,
   type TableChange,
   type TableStatus,
@@ -37,11 +39,11 @@ type Selected = readonly [lane: number, number: number, id: string, task: string
 
 const MOVED_ROWS_MAX = 2_000;
 /** The latest format of the inbox that this release reads. */
-const IS_READABLE = "format <= 1";
+const IS_READABLE = "format <= 2";
 const ROW = "json_build_array(lane, number, encode(id, 'base64'), encode(task, 'base64'))::text as json";
 const COLUMNS = "lane, number, id, task";
 const INBOX_COLUMNS = `${INBOX}::bigint as lane, number, id, task`;
-/** `max: 1` in MessagePack. Every row with a limit of 1 has these bytes. */
+/** `max: 1` in MessagePack. Every row of format 1 with a limit of 1 has these bytes. */
 const SERIAL_BYTES = "decode('a36d617801', 'hex')";
 
 const FIND: Readonly<Record<FindScope, CachedStatement>> = { all: findIn("all"), backlog: findIn("backlog") };
@@ -141,6 +143,14 @@ export class PostgresTable implements BacklogTable {
     return { hasInbox: question.read(inbox) !== null, wakeMs };
   }
 
+  async publish({ valueBytesMax, limitedLanes }: QueueStatus): Promise<void> {
+    await this.#database.rows(
+      `insert into ${this.#s}.task_queue_status values (true, $1, $2::bigint[])
+       on conflict (is_only) do update set value_bytes_max = excluded.value_bytes_max, limited_lanes = excluded.limited_lanes`,
+      [valueBytesMax, `{${limitedLanes.join()}}`],
+    );
+  }
+
   nextPoll(signal: AbortSignal): Promise<void> {
     return this.#database.poll.next(signal);
   }
@@ -191,7 +201,8 @@ export class PostgresTable implements BacklogTable {
 
   /** The scan may skip rows, so the poll must not learn from its answer. */
   async lastInInbox(rows: "any" | "serial"): Promise<number | null> {
-    const filter = rows === "any" ? IS_READABLE : `${IS_READABLE} and position(${SERIAL_BYTES} in task) > 0`;
+    const filter =
+      rows === "any" ? IS_READABLE : `${IS_READABLE} and (format = 2 or position(${SERIAL_BYTES} in task) > 0)`;
     const { expression } = this.#inbox.ask(`(select max(number) from ${this.#s}.task_inbox where ${filter})`);
     const [answer] = await this.#database.rows<InboxAnswer<number>>(`select ${expression}::text as json`);
     return answer?.[1] ?? null;
@@ -208,7 +219,11 @@ export class PostgresTable implements BacklogTable {
 }
 
 function storedRowOf([lane, number, id, task]: Selected): StoredRow {
-  return { lane, number, id: Buffer.from(id, "base64").toString(), task: decodeRow(Buffer.from(task, "base64")) };
+  return { lane, number, id: Buffer.from(id, "base64").toString(), ...contentOf(lane, Buffer.from(task, "base64")) };
+}
+
+function contentOf(lane: number, bytes: Buffer): Pick<StoredRow, "task" | "json"> {
+  return lane === INBOX && isJsonRow(bytes) ? { task: null, json: bytes.toString() } : { task: decodeRow(bytes) };
 }
 
 /** Selects as many of the rows as fit into `READ_BYTES_MAX`. */

@@ -73,6 +73,13 @@ export interface TableStatus {
   readonly wakeMs: number | null;
 }
 
+/** What SQL cannot know without the root. */
+export interface QueueStatus {
+  readonly valueBytesMax: number;
+  /** The lanes whose tasks wait for a limit. */
+  readonly limitedLanes: readonly number[];
+}
+
 /** `backlog` leaves out the inbox. */
 export type FindScope = "all" | "backlog";
 
@@ -94,6 +101,8 @@ export interface BacklogTable {
   /** Moves the first rows to the inbox, and returns how many. Does nothing unless the table is at `at`. */
   moveToInbox(at: Position): Promise<number>;
   status(): Promise<TableStatus>;
+  /** A table that no SQL reads lacks it. */
+  publish?(status: QueueStatus): Promise<void>;
   /** Resolves when `status` is to be read again, or the signal aborts. */
   nextPoll(signal: AbortSignal): Promise<void>;
   /** Returns the rows of the backlog and of the inbox, and the ended records, that have one of these ids or idempotency keys. */
@@ -115,7 +124,7 @@ export interface BacklogInbox {
   /**
    * Returns a function that tells whether the transaction has ended.
    *
-   * @throws InvalidOptionError before anything is written
+   * @throws InvalidOptionError, RequestRefusedError before anything is written
    */
   add(transaction: unknown, wish: TaskWish, by: string): Promise<() => Promise<boolean>>;
 }

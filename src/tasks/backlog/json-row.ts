@@ -1,0 +1,69 @@
+/** Makes tasks of the inbox's rows of format 2, which `create_task` writes as JSON. */
+import { NO_CREATOR, NOT_CREATED, type StoredRow } from "../../../machines/tasks/backlog/contract.js";
+import { INVALID } from "../../../machines/tasks/backlog/dead-letters.js";
+import { type TaskRow, termsOf } from "../../../machines/tasks/rows.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import { textOf } from "../../base/mishaps.js";
+import { type Declaration, type DeclaredTaskOptions, specOf } from "../task-definition.js";
+import { taskName } from "../task-names.js";
+import { packValue } from "../task-values.js";
+
+interface JsonTask {
+  readonly type: string;
+  readonly input?: unknown;
+  readonly options: DeclaredTaskOptions;
+}
+
+const OPENING_BRACE = 0x7b;
+
+/** No `TaskRow` begins with this byte, so reads need not select the format. */
+export function isJsonRow(bytes: Uint8Array): boolean {
+  return bytes[0] === OPENING_BRACE;
+}
+
+/** Gives a JSON row its task, with the type's declared options as defaults. Other rows stay as they are. */
+export function withTaskOfJson(stored: StoredRow, declared: (type: string) => Declaration | undefined): StoredRow {
+  if (stored.json === undefined) return stored;
+  const { json, ...row } = stored;
+  const task = parse(json);
+  if (task === null) return row;
+  try {
+    return { ...row, task: toRow(task, declared(task.type) ?? { name: task.type, defaults: {} }) };
+  } catch (error) {
+    return { ...row, task: rowOf(task.type, null, packOrDrop(task.input)), rejection: `${INVALID}: ${textOf(error)}` };
+  }
+}
+
+function parse(json: string): JsonTask | null {
+  try {
+    const task = JSON.parse(json) as JsonTask;
+    taskName("type", task.type);
+    return task;
+  } catch {
+    return null;
+  }
+}
+
+/** @throws InvalidOptionError, UnsupportedPayloadError, OversizedError */
+function toRow({ type, input, options }: JsonTask, declaration: Declaration): TaskRow {
+  const spec = specOf(declaration, input, options);
+  for (const name of ["debounce", "replace"] as const) {
+    if (spec[name] === undefined) continue;
+    const rule = "left out of a type that create_task creates";
+    throw new InvalidOptionError(name, spec[name], rule, "because the root must decide it at once");
+  }
+  return rowOf(type, termsOf(spec), spec.input);
+}
+
+function rowOf(type: string, terms: TaskRow[1], input: unknown): TaskRow {
+  const head = [type, terms, null, NO_CREATOR, NOT_CREATED, null] as const;
+  return input === undefined ? head : [...head, input];
+}
+
+function packOrDrop(input: unknown): unknown {
+  try {
+    return packValue("input", input);
+  } catch {
+    return undefined;
+  }
+}

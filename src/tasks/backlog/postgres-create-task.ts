@@ -1,0 +1,114 @@
+/**
+ * The SQL functions that write the inbox. They are part of a migration, and `create_task` is a public interface.
+ *
+ * They run with their caller's privileges, of which they need only `insert` on the inbox. `create_task` writes a row of
+ * format 2, which is JSON: the root adds the declared options of the type when it reads the row (`json-row.ts`).
+ */
+
+/** A UUID of version 4. PostgreSQL 12 has no function for one, and `md5` is missing in FIPS mode. */
+const SEED = "convert_to(concat_ws(' ', random(), clock_timestamp(), pg_backend_pid(), txid_current()), 'UTF8')";
+const NEW_ID = `overlay(overlay(left(encode(sha256(${SEED}), 'hex'), 32) placing '4' from 13) placing '8' from 17)::uuid::text`;
+
+export function createTaskFunctions(s: string): string {
+  return [inboxInsert(s), inputCheck(s), conflictCheck(s), createTask(s)].join("\n");
+}
+
+/**
+ * `task_insert` returns null once it has inserted the row, or else the limit that the input exceeds. It raises no error
+ * for that, so that a client's transaction stays usable. Until a root has published its limit, `assumed_max` applies.
+ */
+function inboxInsert(s: string): string {
+  return `
+    create function ${s}.task_bytes_max() returns integer language plpgsql stable
+    security definer set search_path = pg_catalog, pg_temp as $body$
+    begin
+      return (select value_bytes_max from ${s}.task_queue_status where is_only);
+    end $body$;
+
+    create function ${s}.task_insert(
+      format integer, id bytea, key bytea, type bytea, task bytea,
+      run_at_ms numeric, delay_ms numeric, input_bytes integer, assumed_max integer
+    ) returns integer language plpgsql as $body$
+    declare
+      bytes_max integer := coalesce(${s}.task_bytes_max(), assumed_max);
+      called_at timestamptz := clock_timestamp();
+      called_ms bigint := floor(extract(epoch from called_at) * 1000);
+    begin
+      if input_bytes > bytes_max then return bytes_max; end if;
+      insert into ${s}.task_inbox (format, id, key, type, task, created_at, due_ms)
+      values (format, id, key, type, task, called_at, ceil(greatest(run_at_ms, called_ms + coalesce(delay_ms, 0))));
+      return null;
+    end $body$;`;
+}
+
+/** Rejects what a payload cannot hold, and a large number whose digits JavaScript would change. */
+function inputCheck(s: string): string {
+  return `
+    create function ${s}.task_check_input(input jsonb) returns void language plpgsql strict set extra_float_digits = 1 as $body$
+    begin
+      perform ${s}.task_require(
+        not jsonb_path_exists(input, 'strict $.**{127} ? (@.type() == "object" || @.type() == "array")'),
+        'input', 'nested at most 127 levels deep');
+      perform ${s}.task_require(
+        not jsonb_path_exists(input, 'strict $.** ? (exists (@."__proto__"))'), 'input', 'without the property __proto__');
+      perform ${s}.task_require(
+        case when abs(large::numeric) <= 1.7976931348623157e308 then large::numeric::float8::text::numeric = large::numeric end,
+        'input', 'without numbers that JavaScript would round: cast a large id to text')
+      from jsonb_path_query(input, 'strict $.** ? (@.type() == "number" && @.abs() > 9007199254740991)') large;
+    end $body$;`;
+}
+
+function conflictCheck(s: string): string {
+  const notBoth = (option: string, other: string): string => {
+    const isGiven = (path: string): string => `options #> '{${path.replace(".", ",")}}' is not null`;
+    return `perform ${s}.task_require(not (${isGiven(option)} and ${isGiven(other)}), '${other}', 'left out when ${option} is given');`;
+  };
+  return `
+    create function ${s}.task_check_conflicts(type text, options jsonb) returns void language plpgsql as $body$
+    begin
+      ${notBoth("timeoutMs", "runMs")}
+      ${notBoth("retry.maxAttempts", "attempts")}
+      ${notBoth("retry.initialDelayMs", "backoffMs")}
+      ${notBoth("runAt", "delayMs")}
+      perform ${s}.task_require(coalesce(options #> '{retry,maxDelayMs}' >= options #> '{retry,initialDelayMs}', true),
+        'retry.maxDelayMs', '>= retry.initialDelayMs');
+      if not options ? 'limits' then return; end if;
+      perform ${s}.task_require(false, 'limits', 'limits of which no two have the same kind and key')
+      from jsonb_array_elements(options -> 'limits' || jsonb_build_array(options -> 'limit', options -> 'rateLimit')) given
+      where given <> 'null' group by given ? 'perMs', coalesce(given ->> 'key', type) having count(*) > 1;
+    end $body$;`;
+}
+
+/** `runAt` is stored in milliseconds, because a time without a zone means that of the caller's session. */
+function createTask(s: string): string {
+  return `
+    create function ${s}.create_task(type text, input jsonb default null, options jsonb default '{}') returns text
+    language plpgsql as $body$
+    declare
+      id text;
+      task jsonb;
+      bytes_max integer;
+    begin
+      options := coalesce(options, '{}');
+      if options ->> 'runAt' ~ '^[0-9]{4}-[0-9]{2}-[0-9]{2}' then
+        begin
+          options := options || jsonb_build_object('runAt', ceil(extract(epoch from (options ->> 'runAt')::timestamptz) * 1000));
+        exception when data_exception then null; -- task_check rejects it
+        end;
+      end if;
+      perform ${s}.task_check('type', to_jsonb(type), 'name');
+      perform ${s}.task_check('options', options, 'options');
+      perform ${s}.task_check_conflicts(type, options);
+      perform ${s}.task_check_input(input);
+      id := coalesce(options ->> 'id', ${NEW_ID});
+      task := jsonb_build_object('type', type, 'options', options - 'id');
+      if input is not null then task := task || jsonb_build_object('input', input); end if;
+      bytes_max := ${s}.task_insert(
+        2, convert_to(id, 'UTF8'), convert_to(options ->> 'idempotencyKey', 'UTF8'), convert_to(type, 'UTF8'),
+        convert_to(task::text, 'UTF8'), (options ->> 'runAt')::numeric, (options ->> 'delayMs')::numeric,
+        octet_length(input::text), 65536);
+      perform ${s}.task_require(bytes_max is null, 'input',
+        format('at most %s bytes (valueBytesMax), but is too large: store it in a table, and pass a reference', bytes_max));
+      return id;
+    end $body$;`;
+}

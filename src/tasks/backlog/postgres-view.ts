@@ -1,0 +1,109 @@
+/**
+ * The view `tasks`, which shows each task once: from the backlog, else from its record, else from the inbox. It is part
+ * of a migration, and its columns are a public interface.
+ *
+ * Its shape is made for the planner. The parts of the union have no `where`, and say in `is_shown` which rows count:
+ * only then does a join with a user's table reach their indexes. Values are decoded outside the union, so only for the
+ * rows that a query returns.
+ */
+
+const NOW_MS = "(select floor(extract(epoch from statement_timestamp()) * 1000)::bigint)";
+
+/** The places in the stored tuples. */
+const TASK = { type: 0, terms: 1, createdMs: 4, input: 6 } as const;
+const OUTCOME = { end: 0, failures: 1 } as const;
+const END = { message: 1, result: 3 } as const;
+const STAND = { attempts: 7 } as const;
+
+export function tasksView(s: string): string {
+  const terms = `(case when is_json then ${s}.task_parse(task)->'options' else ${s}.task_json(task, ${TASK.terms}) end)`;
+  const end = `${s}.task_json(outcome, ${OUTCOME.end})`;
+  const failure = `coalesce(${s}.task_json(outcome, ${OUTCOME.failures}), ${terms}->'retried'->'failures')->-1`;
+  const time = (column: string): string => `to_timestamp(${column} / 1000::float8)`;
+  return `
+    ${dueTime(s)}
+    create index task_records_text on ${s}.task_records (${s}.task_text(id));
+    create index task_backlog_text on ${s}.task_backlog (${s}.task_text(id));
+    create view ${s}.tasks as select
+      id, type, state,
+      coalesce(attempts, (${terms}->'retried'->'stand'->>${STAND.attempts})::integer, 0) as attempts,
+      coalesce((${terms}->>'priority')::integer, 0) as priority,
+      ${terms}->>'fairKey' as fair_key,
+      ${terms}->'actor' as actor,
+      case when is_json then ${s}.task_parse(task)->'input'
+        else ${s}.task_value(${s}.task_json(task, ${TASK.input})) end as input,
+      case when state = 'completed' then ${s}.task_value(${end}->${END.result}) end as result,
+      case
+        when state = 'completed' then null
+        when ended_ms is null or (state = 'dead' and ${failure}->'atMs' = to_jsonb(ended_ms)) then ${failure}->>'message'
+        else ${end}->>${END.message} end as error,
+      ${time("created_ms")} as created_at, ${time("due_ms")} as due_at,
+      ${time("started_ms")} as started_at, ${time("ended_ms")} as ended_at
+    from (${[...recordRows(s), backlogRows(s), inboxRows(s)].join(" union all ")}) stored
+    where is_shown;`;
+}
+
+/** For rows without the column `due_ms`: those of release 0.2.0, and of a rebuild. */
+function dueTime(s: string): string {
+  return `
+    create function ${s}.task_due_ms(task bytea, created_ms bigint) returns bigint language plpgsql immutable cost 20 as $body$
+    declare terms jsonb := ${s}.task_json(task, ${TASK.terms});
+    begin
+      return ceil(greatest((terms->>'runAtMs')::numeric, created_ms + coalesce((terms->>'delayMs')::numeric, 0)));
+    exception when data_exception then return created_ms;
+    end $body$;`;
+}
+
+/** A delayed task becomes due without a root. It has its own part, so that other states are found by their index. */
+function recordRows(s: string): readonly string[] {
+  const rows = (state: string, condition: string): string => `
+    select ${s}.task_text(r.id) as id, ${textOf(s, "r.type")} as type, ${state} as state, r.attempts,
+      r.created_ms, r.due_ms, r.started_ms, r.ended_ms, false as is_json, r.task, r.outcome,
+      ${condition} and not exists (select from ${s}.task_backlog b where b.id = r.id) as is_shown
+    from ${s}.task_records r`;
+  return [
+    rows("r.state", "r.state <> 'delayed'"),
+    rows(`case when r.due_ms > ${NOW_MS} then 'delayed' else 'waiting' end`, "r.state = 'delayed'"),
+  ];
+}
+
+function backlogRows(s: string): string {
+  const due = `coalesce(b.due_ms, ${s}.task_due_ms(b.task, b.created_ms))`;
+  const state = `case
+    when ${due} > ${NOW_MS} then 'delayed'
+    when b.lane in (select unnest(limited_lanes) from ${s}.task_queue_status where is_only) then 'limited'
+    else 'waiting' end`;
+  return `
+    select ${s}.task_text(b.id), ${typeOf(s, "b")}, ${state}, null::integer,
+      b.created_ms, ${due}, null::bigint, null::bigint, false, b.task, null::bytea, true
+    from ${s}.task_backlog b`;
+}
+
+/**
+ * A row whose id or key is taken will create no task. A row of a rebuild has its own time of creation. The inbox has no
+ * index on `task_text`, which every role that inserts would have to execute.
+ */
+function inboxRows(s: string): string {
+  const rebuilt = `case when i.type is null then nullif(${s}.task_json(i.task, ${TASK.createdMs}), '0')::bigint end`;
+  const created = `coalesce(${rebuilt}, floor(extract(epoch from i.created_at) * 1000)::bigint)`;
+  const due = `coalesce(i.due_ms, ${s}.task_due_ms(i.task, ${created}))`;
+  const isFree = (column: string): string => `
+    not exists (select from ${s}.task_records r where r.${column} = i.${column})
+    and not exists (select from ${s}.task_backlog b where b.${column} = i.${column})
+    and not exists (select from ${s}.task_inbox e where e.${column} = i.${column} and e.number + 0 < i.number)`;
+  return `
+    select ${textOf(s, "i.id")}, ${typeOf(s, "i")}, case when ${due} > ${NOW_MS} then 'delayed' else 'waiting' end, null::integer,
+      ${created}, ${due}, null::bigint, null::bigint, i.format = 2, i.task, null::bytea,
+      ${isFree("id")} and (i.key is null or ${isFree("key")})
+    from ${s}.task_inbox i`;
+}
+
+function typeOf(s: string, row: string): string {
+  return `coalesce(${textOf(s, `${row}.type`)}, ${s}.task_json(${row}.task, ${TASK.type}) #>> '{}')`;
+}
+
+/** As `task_text`, but saves the call for nearly all rows. `convert_from` has the collation C, which fits no index. */
+function textOf(s: string, column: string): string {
+  const hasNul = `position(decode('00', 'hex') in ${column}) > 0`;
+  return `case when ${hasNul} then ${s}.task_text(${column}) else convert_from(${column}, 'UTF8') collate "default" end`;
+}
