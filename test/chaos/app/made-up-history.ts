@@ -82,7 +82,7 @@ export function execute(fromMs: number, toMs: number, work: string, details: Det
 }
 
 export function storedTask(state: string, value: unknown = null, interruptions = 0): StoredTask {
-  return { state, value, interruptions, explanation: "" };
+  return { state, value, attempts: 0, interruptions, explanation: "" };
 }
 
 /** A visit of the actor `p`, with a deadline two seconds after `sentMs`. */

@@ -171,6 +171,7 @@ export interface Outcome {
 }
 
 export interface StoredTask extends Outcome {
+  readonly attempts: number;
   readonly interruptions: number;
   readonly explanation: string;
 }
@@ -197,6 +198,8 @@ export interface Stored {
   readonly effects: readonly Effect[] | null;
   /** The tasks that the root counts in the backlog, and the rows of the backlog and its inbox. */
   readonly backlog: { readonly counted: number; readonly rows: number };
+  /** Where the view `tasks` disagrees with the API. Absent without PostgreSQL. */
+  readonly viewDifferences?: readonly string[];
 }
 
 /** A row that a step has written in the transaction that completed it. The table has no unique key. */

@@ -4,6 +4,7 @@ import { judge, unexercisedIn } from "./judge.js";
 import { at, create, enter, execute, fault, leave, runWith, storedTask, visitOf, worker } from "./made-up-history.js";
 import { type Release, RELEASES } from "./plan.js";
 import { type AppRecord, receiptOf } from "./records.js";
+import { viewDifferences } from "./view.js";
 
 type Pair = readonly [message: string, history: (isBroken: boolean) => AppRecord[]];
 
@@ -61,6 +62,14 @@ const PAIRS: Record<number, readonly Pair[]> = {
       "the backlog still has 1 rows",
       (isBroken) =>
         runWith([create(1_000, "t"), execute(1_100, 1_200, "t")], { backlog: { counted: 0, rows: isBroken ? 1 : 0 } }),
+    ],
+    [
+      "t is missing in the view",
+      (isBroken) => {
+        const view = isBroken ? [] : [{ id: "t", state: "completed", attempts: 0, result: null }];
+        const stored = { viewDifferences: viewDifferences(view, { t: storedTask("completed") }) };
+        return runWith([create(1_000, "t"), execute(1_100, 1_200, "t")], stored);
+      },
     ],
     [
       "a bug",

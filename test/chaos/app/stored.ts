@@ -13,6 +13,7 @@ import {
   type WaitingActor,
   WAITS,
 } from "./records.js";
+import { readView, viewDifferences } from "./view.js";
 
 const BACKLOG_ROWS = "select from fractal_tree.task_backlog union all select from fractal_tree.task_inbox";
 const READS_AT_ONCE = 50;
@@ -26,13 +27,17 @@ export async function readStored(caller: Caller, records: readonly AppRecord[]):
     return Object.values(views).flatMap((view) => view.context.ids);
   };
   const taskIds = new Set(recordsOf(records, "created").map(({ id }) => id));
+  const view = plan.storage === "postgres" ? await readView(storage) : null;
+  const ids = new Set([...taskIds, ...(view ?? []).map(({ id }) => id)]);
+  const tasks = await readEach([...ids], (id) => readTask(caller, id));
   return {
     committed: (await query<{ id: string }>("select id from commits"))?.map(({ id }) => id) ?? [],
     backlog: { counted: (await app.tasks.stats()).backlog ?? 0, rows: (await query(BACKLOG_ROWS))?.length ?? 0 },
     events: await idsIn(account, [...ACTORS, ...recordsOf(records, "begun").map(({ id }) => id)]),
     notes: await idsIn(ledger, ACTORS),
     waiting: await readWaiting(caller),
-    tasks: await readEach([...taskIds], (id) => readTask(caller, id)),
+    tasks: Object.fromEntries(Object.entries(tasks).filter(([id]) => taskIds.has(id))),
+    ...(view !== null && { viewDifferences: viewDifferences(view, tasks) }),
     runs: await readEach(idsOf(records, "submitted", "run"), (id) => readRun(caller, id)),
     effects: await query<Effect>("select run, step, execution from effects"),
   };
@@ -41,7 +46,8 @@ export async function readStored(caller: Caller, records: readonly AppRecord[]):
 async function readTask({ app }: Caller, id: string): Promise<StoredTask | null> {
   const task = await app.tasks.get(id);
   if (task === null) return null;
-  return { state: task.state, value: task.result, interruptions: task.interruptions, explanation: task.explanation };
+  const { state, result, attempts, interruptions, explanation } = task;
+  return { state, value: result, attempts, interruptions, explanation };
 }
 
 async function readRun(caller: Caller, id: string): Promise<Outcome | null> {

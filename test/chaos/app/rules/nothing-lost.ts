@@ -18,6 +18,7 @@ export function* nothingLost(history: History): Iterable<Finding> {
   yield* checkTasks(history, stored);
   yield* checkReceipts(history, stored.events);
   yield* checkBacklog(stored);
+  yield* checkView(stored);
   if (restore !== null) yield* checkRestore(history, restore);
 }
 
@@ -65,6 +66,12 @@ function isForTomorrow({ dueMs = 0, creating }: Task): boolean {
 function* checkBacklog({ backlog: { counted, rows } }: Stored): Iterable<Finding> {
   const what = `the backlog still has ${rows} rows, and the root counts ${counted}`;
   if (counted + rows > 0) yield unfinished("the backlog at the end", what);
+}
+
+/** The view lags, so a difference counts only if it outlasts the repeated reads at the end. */
+function* checkView({ viewDifferences }: Stored): Iterable<Finding> {
+  if (viewDifferences?.length === 0) yield held("the view of tasks");
+  for (const what of viewDifferences ?? []) yield unfinished("the view of tasks", what);
 }
 
 function* checkRestore(history: History, { backup, records, stored }: Restore): Iterable<Finding> {
