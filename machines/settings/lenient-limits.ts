@@ -15,17 +15,19 @@ const GROWTH_BYTES_MAX = 67_108_864;
 
 const ALARM_MAX_MS = 3_600_000;
 
-/** Returns limits that keep all that the log has now. `tables` are those of the whole log. */
-export function lenientLimits(tables: Tables): SettingValues {
+/** Returns limits that keep all that the log has now, and with a backlog all its records. `tables` are those of the whole log. */
+export function lenientLimits(tables: Tables, hasBacklog: boolean): SettingValues {
   const [firstEntry = 0, nextEntry = 0] = (tables.get("tasks.trail span", "") ?? []) as readonly number[];
   const { first = 0, last = 0, pastBytes = 0 } = (tables.get("store.progress", "") ?? {}) as Partial<Progress>;
   const largeBytes = Array.from(tables.entries("tasks.large totals"), ([, bytes]) => bytes as number);
+  const tasksMaxOf = (table: string): number =>
+    hasBacklog ? Number.MAX_SAFE_INTEGER : tables.size(table) + GROWTH_MAX;
   return {
     "parts.services.tasks.endedMs": FOREVER_MS,
-    "parts.services.tasks.endedMax": tables.size("tasks.ends") + GROWTH_MAX,
+    "parts.services.tasks.endedMax": tasksMaxOf("tasks.ends"),
     "parts.services.tasks.endedBytesMax": Math.max(0, ...largeBytes) + GROWTH_BYTES_MAX,
     "parts.services.tasks.deadMs": FOREVER_MS,
-    "parts.services.tasks.deadMax": tables.size("tasks.dead") + GROWTH_MAX,
+    "parts.services.tasks.deadMax": tasksMaxOf("tasks.dead"),
     "parts.services.tasks.trailMs": FOREVER_MS,
     "parts.services.tasks.trailMax": nextEntry - firstEntry + GROWTH_MAX,
     "parts.services.store.historyMax": last - first + GROWTH_MAX,

@@ -537,7 +537,10 @@ export interface TasksOptions {
   readonly interruptionsMax?: number;
   /** How long ended tasks are kept, in milliseconds. Dead ones follow `deadMs`. @default 3_600_000 */
   readonly endedMs?: number;
-  /** How many ended tasks are kept. A result above 1 KB stays for at least 10 s, so that its creator can fetch it. @default 10_000 */
+  /**
+   * How many ended tasks are kept. A result above 1 KB stays for at least 10 s, so that its creator can fetch it.
+   * @default no limit with a backlog, 10_000 without
+   */
   readonly endedMax?: number;
   /**
    * Without a backlog, how many bytes the ended tasks above 1 KB may take together. Dead tasks may take as many again.
@@ -546,7 +549,7 @@ export interface TasksOptions {
   readonly endedBytesMax?: number;
   /** How long dead tasks are kept, in milliseconds. @default seven days, or `endedMs` if that is longer */
   readonly deadMs?: number;
-  /** How many dead tasks are kept in addition to `endedMax`. @default 100_000 */
+  /** How many dead tasks are kept in addition to `endedMax`. @default no limit with a backlog, 100_000 without */
   readonly deadMax?: number;
   /** How many entries the audit log keeps; 0 turns it off. @default 50_000 */
   readonly trailMax?: number;

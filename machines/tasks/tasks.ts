@@ -68,6 +68,9 @@ const DEFAULTS: TasksLimits = {
   trailMs: 604_800_000,
 };
 
+/** With a backlog, ended tasks need no memory. */
+const RETAINED_BY_TIME = { endedMax: Number.MAX_SAFE_INTEGER, deadMax: Number.MAX_SAFE_INTEGER };
+
 /** The layout with rate limits, pauses, debounce, replace and retry policies. A log has it once one of them is used. */
 const FLOW_CONTROL_VERSION = 3;
 /** The layout with tasks that are held for actors. A log has it once an actor has started a task. */
@@ -94,6 +97,7 @@ export function tasksMachine(
   const reserveMax = Math.floor((options.tasksMax ?? DEFAULTS.tasksMax) / 10);
   const limits: TasksLimits = {
     ...DEFAULTS,
+    ...(backlog !== undefined && RETAINED_BY_TIME),
     reserveMax,
     deadMs: Math.max(DEFAULTS.deadMs, options.endedMs ?? 0),
     ...options,

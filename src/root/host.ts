@@ -177,7 +177,7 @@ export class Host {
   /** Adds the settings to the first decision, and applies them before the second one is made. */
   #withSettings({ changes = [], result: estate }: Decided<Estate>, settings: RootSettings): Decide<Estate> {
     return (tables, facts) => {
-      const request = settings.beginRequest(tables);
+      const request = settings.beginRequest(tables, this.#feeder !== null);
       const own = this.#decisions.own({ service: SETTINGS, request })(tables, facts);
       const replicas = request.leases.map(([, path]) => path);
       expectReplicas(coreOf(this.#port.node) as NodeCore, replicas);

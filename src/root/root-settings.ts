@@ -59,9 +59,9 @@ export class RootSettings {
   }
 
   /** `tables` are those of the whole log, before the term's first decision. */
-  beginRequest(tables: Tables): BeginRequest {
+  beginRequest(tables: Tables, hasBacklog: boolean): BeginRequest {
     const { path: replica, pool, isShared } = this.#source;
-    this.#lenient = lenientLimits(tables);
+    this.#lenient = lenientLimits(tables, hasBacklog);
     const leases = Array.from(isShared ? allLeases(tables) : []).flatMap(([lease, { path }]) =>
       path?.startsWith(`${pool}.`) === true ? [[lease, path] as const] : [],
     );

@@ -32,7 +32,7 @@ export interface TableWriterPort {
   willWake(wakeMs: number): void;
 }
 
-const RECORD_LIMITS: RecordLimits = { cachedMax: Infinity, cachedBytesMax: Infinity, batchMax: 2_000 };
+const RECORD_LIMITS: RecordLimits = { cachedMax: 2_000, cachedBytesMax: 8_388_608, batchMax: 2_000 };
 /** So that the decision fits into a record of the log (TK7). */
 const EVICTED_MAX = 200;
 const NO_CHANGE = { rows: [], receipts: [], records: [], absent: [], deleted: [] } as const;
