@@ -55,8 +55,8 @@ async function insert(schema: string, evicted: Evicted, nowMs: number): Promise<
   const outcome = encodeOutcome({ end, failures: [] });
   const names = [id, key, type].map((name) => (name === undefined ? null : Buffer.from(name)));
   await admin.query(
-    `insert into ${schema}.task_records (id, key, type, state, term, number, attempts, created_ms, due_ms, ended_ms, task, outcome)
-     values ($1, $2, $3, $4, 0, $5, 0, $6, $6, $7, $8, $9)`,
+    `insert into ${schema}.task_records (id, key, type, state, number, attempts, created_ms, due_ms, ended_ms, task, outcome)
+     values ($1, $2, $3, $4, $5, 0, $6, $6, $7, $8, $9)`,
     [...names, state, ++numbers, createdMs, endedMs, encodeRow(task), outcome],
   );
 }

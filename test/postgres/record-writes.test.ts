@@ -32,7 +32,7 @@ async function statesIn(schema: string): Promise<Record<string, string>> {
   return Object.fromEntries(rows.map(({ id, state }) => [id.toString(), state]));
 }
 
-function recordOf(id: string, endedMs: number | null, result?: string): TableChange["records"][number] {
+function recordOf(id: string, endedMs: number | null, result = ""): TableChange["records"][number] {
   const state = endedMs === null ? "waiting" : "completed";
   const stand = [state, endedMs ?? 1, 1, null, null, null, null, 0, 0, null, 0] as const;
   const record: TaskRecord = {
@@ -80,6 +80,21 @@ it("a new root writes the records that are missing, and deletes the unfinished o
   await admin.query("update resync.task_records set id = 'stale'");
   await using _second = await start("resync");
   await eventually(async () => expect(await statesIn("resync")).toEqual({ a: "waiting" }));
+});
+
+it("the records of evicted tasks are purged when a shorter retention begins", async () => {
+  {
+    await using first = await start("shortened");
+    await first.tasks.work({ mail: () => {} });
+    const input = "x".repeat(60_000);
+    const created = await Promise.all(Array.from({ length: 160 }, () => first.tasks.create({ type: "mail", input })));
+    await Promise.all(created.map(({ result }) => result));
+    expect((await first.tasks.stats()).tasks.completed).toBe(160);
+  }
+  expect(Object.keys(await statesIn("shortened"))).toHaveLength(160);
+  const parts = { services: { tasks: { endedMs: 1 } } };
+  await using _second = await startApp({ name: "shop", storage, schema: "shortened", parts });
+  await eventually(async () => expect(await statesIn("shortened")).toEqual({}));
 });
 
 it("a write from an earlier position changes no record, and an absent task keeps its ended record", async () => {

@@ -88,7 +88,6 @@ export const BACKLOG_LEDGER: Ledger = {
           key bytea,
           type bytea not null,
           state text not null,
-          term bigint not null,
           number bigint not null,
           attempts integer not null,
           needs bytea[],

@@ -61,8 +61,8 @@ export const WRITE: CachedStatement = {
       insert into ${s}.task_backlog (${ROW_COLUMNS})
       select * from ${unnest(10, ROW_TYPES)} where exists (select from moved)),
     copied as (
-      insert into ${s}.task_records as r (${RECORD_COLUMNS}, number, needs, term)
-      select ${RECORD_COLUMNS}, number, needs::bytea[], 0
+      insert into ${s}.task_records as r (${RECORD_COLUMNS}, number, needs)
+      select ${RECORD_COLUMNS}, number, needs::bytea[]
       from ${unnest(10 + ROW_TYPES.length, RECORD_TYPES)} as added (${RECORD_COLUMNS}, number, needs)
       where exists (select from moved)
       on conflict (id) do update set (${COPIED.join(", ")}, needs, number) = (${copiedOf("excluded")}, excluded.needs,

@@ -21,6 +21,27 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     replace: 'machine.peek({ type: "backlog.pending",',
   },
   {
+    name: "no-tombstone",
+    bug: "the record of a deleted task stays",
+    file: "machines/tasks/backlog/records.ts",
+    find: "if (board.window !== null) board.set(DELETED",
+    replace: "if (false) board.set(DELETED",
+  },
+  {
+    name: "no-resync",
+    bug: "a new root does not write the records that the former one had not written",
+    file: WRITER,
+    find: "await this.#resync();",
+    replace: "this.#written = null;",
+  },
+  {
+    name: "records-unwritten",
+    bug: "a task is evicted although the write of its record has failed",
+    file: WRITER,
+    find: "table.write(from, change)",
+    replace: "table.write(from, change).catch(() => true)",
+  },
+  {
     name: "inbox-by-cursor",
     bug: "the inbox is read after the last number that was seen",
     file: FEEDER,
