@@ -1,5 +1,6 @@
 /** What the board does by itself: when a time is over, or where one record could not hold all. */
-import { admit, freeAllowances, placePermitted, placeThrottled } from "./admission.js";
+import { freeAllowances, placePermitted, placeThrottled } from "./admission.js";
+import { becomeDue } from "./backlog/inbox-order.js";
 import type { Board } from "./board.js";
 import { fill } from "./claims.js";
 import { markWorkers } from "./doubts.js";
@@ -28,7 +29,7 @@ const RINGS: Readonly<Record<string, Ring>> = {
   [DECLARED_ALARM]: applyDeclaredLimits,
   pause: parkWaiting,
   resume: assignResumed,
-  due: ofTask(admit),
+  due: ofTask(becomeDue),
   wait: ofTask(expire),
   run: ofTask(askOverdue),
 };

@@ -237,6 +237,13 @@ export class Board extends Draft<TaskNotice> {
     this.markChanged(id);
   }
 
+  /** Removes an unfinished task's row and stand. */
+  remove(id: string): void {
+    this.#stand = null;
+    this.tasks.delete(id);
+    this.#stands.delete(id);
+  }
+
   setStand(id: string, stand: Stand): void {
     this.#standId = id;
     this.#stand = stand;

@@ -2,9 +2,11 @@
 import { admit, isKeyed, limitWait } from "./admission.js";
 import type { StoredRow } from "./backlog/contract.js";
 import { refuseDeadLetter } from "./backlog/dead-letters.js";
+import { creationMsOf, mustAwaitInbox, positionAt } from "./backlog/inbox-order.js";
 import { evictedIdOfKey } from "./backlog/loaded-records.js";
-import { laneFor, rowById, rowByKey, spill } from "./backlog/outbox.js";
-import { isRootBound } from "./backlog/window.js";
+import { delayedLaneFor, dueMsOf, laneFor, rowById, rowByKey, spill } from "./backlog/outbox.js";
+import { addRow } from "./backlog/retries.js";
+import { mayLeaveRoot } from "./backlog/window.js";
 import { type Board, weigh } from "./board.js";
 import { place } from "./claims.js";
 import {
@@ -32,11 +34,12 @@ import { CREATED } from "./short-forms.js";
 const VERSION = /@\d+$/;
 
 /** Who created a task and when, if that was not the asker just now. */
-type Origin = Pick<Task, "by" | "creator" | "createdMs">;
+export type Origin = Pick<Task, "by" | "creator" | "createdMs">;
 
 /** A worker that is not to run it, if there is another one, is told by `avoids`. */
 export function createTask(board: Board, wish: TaskWish, avoids: string | null = null, origin?: Origin): TaskOutcome {
-  const { by = board.asker.caller, creator = board.asker.lease, createdMs = board.nowMs } = origin ?? {};
+  const { by = board.asker.caller, creator = board.asker.lease } = origin ?? {};
+  const createdMs = creationMsOf(board, wish, origin?.createdMs);
   const terms = withPosition(board, termsOf(withPushTimeout(board, withDelay(wish, createdMs))), createdMs);
   const task = toTask(wish.id, [wish.type, terms, by, creator, createdMs, null, wish.input]);
   const { id, idempotencyKey } = task;
@@ -52,8 +55,10 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
     return knownTask(board, earlier, task.type);
   }
   const obstacle = findObstacle(board, task);
-  const row = avoids === null && mayLeaveRoot(board, terms) ? toTaskRow(task, terms, null) : null;
-  const lane = row === null ? null : laneFor(board, task, row);
+  const mayLeave = board.window !== null && avoids === null && mayLeaveRoot(terms, creator);
+  const row = mayLeave ? toTaskRow(task, terms, null) : null;
+  const awaitsInbox = avoids === null && mustAwaitInbox(board, wish, terms, creator);
+  const lane = row && (awaitsInbox ? delayedLaneFor(board, task) : laneFor(board, task, row));
   const refusal = refuseTask(board, task) ?? refuseNamedWorker(board, task);
   if (refusal !== null && (row === null || refusal.code !== "TOO_MANY_TASKS")) return { refusal };
   if (obstacle !== null && task.ifUnrunnable === "refuse") return { refusal: obstacle };
@@ -64,6 +69,7 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
   }
   board.note("task.created", id, task.worker);
   if (row !== null && lane !== null) spill(board, lane, task, row);
+  else if (awaitsInbox) addDelayed(board, task, terms);
   else startTask(board, task, terms, avoids);
   return obstacle === null ? CREATED : { type: "task.created", obstacle: obstacle.message };
 }
@@ -76,25 +82,27 @@ export function startTask(board: Board, task: Task, terms: TaskRow[1], avoids: s
   begin(board, task, queueId);
 }
 
+/** Leaves the task to its timer, even if it is due. */
+function addDelayed(board: Board, task: Task, terms: TaskRow[1]): void {
+  addTask(board, task, terms, null);
+  wakeWhenDue(board, task.id, dueMsOf(task));
+}
+
 export function addTask(board: Board, task: Task, terms: TaskRow[1], queueId: string | null): void {
   const row = toTaskRow(task, terms, queueId);
-  board.add(task.id, row);
+  addRow(board, task.id, row);
   countUnfinished(board, task.type, 1);
   if (usesFairness(task)) board.usesFairness = true;
   board.window?.moved(row, null, queueId === null ? "delayed" : "waiting");
   if (task.idempotencyKey !== null) board.set("keys", task.idempotencyKey, task.id);
 }
 
-/** Schedules find their ticks without a look at the backlog. */
-function mayLeaveRoot({ window, asker }: Board, terms: TaskRow[1]): boolean {
-  return window !== null && !isRootBound(terms) && asker.lease !== "$schedules";
-}
-
-/** A task that is due at once takes the log's time, which never goes back. A rebuilt row keeps its position. */
+/** A rebuilt row keeps its position. */
 function withPosition(board: Board, terms: TaskRow[1], createdMs: number): TaskRow[1] {
   if (terms === null || terms.position !== undefined || serialLimitOf(terms) === undefined) return terms;
   const { delayMs = 0 } = terms;
-  return { ...terms, position: [delayMs > 0 ? Math.ceil(createdMs + delayMs) : board.logMs, board.token()] };
+  if (delayMs > 0) return { ...terms, position: [Math.ceil(createdMs + delayMs), board.token()] };
+  return { ...terms, position: positionAt(board, createdMs) };
 }
 
 function knownRow(board: Board, { id, task }: StoredRow, requested: Task): TaskOutcome {

@@ -1,5 +1,6 @@
 /** How tasks end or are tried again. */
 import { admit, freePermit, limitWait, passAgain, withdraw } from "./admission.js";
+import { mustSpillRetry, spillRetry } from "./backlog/retries.js";
 import { backoffOf, isRetryable } from "./backoff.js";
 import { type Board, weigh } from "./board.js";
 import { refill } from "./claims.js";
@@ -115,10 +116,13 @@ export function failAttempt(board: Board, task: Task, { error, isFinal }: Failur
   }
   board.note("task.failed", id, stand.worker, { message: error.message });
   if (cancelIfReplaced(board, task)) return;
-  takeBack(board, task, { avoids: null });
   const delayMs = backoffOf(task, board.stand(id), error);
-  if (delayMs === 0) admit(board, task);
-  else board.wakeAt(board.alarmOf("due", id), board.nowMs + delayMs);
+  const dueMs = board.nowMs + delayMs;
+  const mustSpill = delayMs > 0 && mustSpillRetry(board, task, dueMs);
+  takeBack(board, task, { avoids: null });
+  if (mustSpill) spillRetry(board, task, dueMs);
+  else if (delayMs === 0) admit(board, task);
+  else board.wakeAt(board.alarmOf("due", id), dueMs);
 }
 
 /** Ends a running task instead of queueing it again, if it has a successor (TK11). Returns whether it did. */

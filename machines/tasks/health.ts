@@ -1,6 +1,6 @@
 /** Finds the limits that hold up the task queue, for the root's log, for metrics and for `doctor`. */
 import { allLanes, blockingLimitOf, countIn, type Lane } from "./backlog/lanes.js";
-import { describeMemoryBound, findMemoryBound } from "./backlog/room.js";
+import { describeFullMemory, isMemoryFullFor } from "./backlog/room.js";
 import { stalledGates } from "./backlog/stored-order.js";
 import type { Board } from "./board.js";
 import type { OldRate, TasksHealth } from "./descriptions.js";
@@ -60,10 +60,9 @@ function findBehindMemory(board: Board, lanes: readonly Lane[]): NonNullable<Tas
   let waiting = 0;
   let reason: string | null = null;
   for (const { sort, type, count } of lanes) {
-    const bound = sort === "delayed" || board.isPaused(type) ? null : findMemoryBound(board, type);
-    if (bound === null) continue;
+    if (sort === "delayed" || board.isPaused(type) || !isMemoryFullFor(board, type)) continue;
     waiting += count;
-    reason ??= describeMemoryBound(board, type, bound);
+    reason ??= describeFullMemory(board, type);
   }
   return reason === null ? null : { waiting, reason };
 }

@@ -2,7 +2,7 @@
 import type { Facts } from "../state/log-machine.js";
 import type { Board } from "./board.js";
 import { createTask } from "./creation.js";
-import { isKnown } from "./enqueues.js";
+import { isKnown } from "./late-arrivals.js";
 import type { TaskOutcome, TaskWish } from "./requests.js";
 
 export interface MemoryFacts extends Facts {

@@ -34,7 +34,19 @@ type Terms = Partial<Omit<TaskTerms, "input">> & {
   readonly actor?: TaskActor;
   /** Its place among the tasks with its limit of 1: see `sequences.ts`. Older roots ignore it. */
   readonly position?: SortKey;
+  /** The row in the backlog waits for a retry: see `backlog/retries.ts`. Older roots ignore it. */
+  readonly retried?: Retried;
 };
+
+/** What has happened to a task before its retry, and the terms that it had until then. */
+export interface Retried {
+  readonly stand: StandRow;
+  readonly failures: readonly TaskFailure[];
+  readonly progress?: unknown;
+  readonly delayMs?: number;
+  readonly hasDate?: true;
+  readonly position?: SortKey;
+}
 
 export const NO_NEEDS: Needs = Object.freeze({});
 const NO_TERMS: Terms = {};

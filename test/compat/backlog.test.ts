@@ -1,9 +1,10 @@
 /** A root of release 13405a03 knows no backlog. It shares a log until a task has gone there, and then stands back. */
 import { afterAll, expect, test } from "vitest";
 import { stopPostgres, writeDump } from "./postgres-dumps.js";
-import { loadRelease } from "./releases.js";
+import { loadRelease, PREVIOUS } from "./releases.js";
 import { dataFolder } from "./stored-formats.js";
 import { withQueue } from "./stored-backlog.js";
+import { leaveRetries } from "./stored-retries.js";
 
 afterAll(stopPostgres);
 
@@ -29,5 +30,18 @@ test("release 13405a03 leads while the queue is short, and not once the backlog 
       expect((await tasks.stats()).backlog).toBe(1);
     });
     await expect(runInPrevious()).rejects.toMatchObject({ cause: { code: "LOG_TOO_NEW" } });
+  });
+});
+
+test("the previous release runs a retry from the backlog when it is due", async () => {
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+  await using data = await dataFolder();
+  await writeDump(data.path, async (connectionString) => {
+    await withQueue(current, connectionString, leaveRetries);
+    await withQueue(previous, connectionString, async (tasks) => {
+      await tasks.work({ mail: ({ input }) => input });
+      expect(await tasks.result("soon")).toEqual({ id: "soon" });
+      expect((await tasks.explain("later")).state).toBe("delayed");
+    });
   });
 });

@@ -5,6 +5,7 @@
  * With `--enqueues`, it writes the tasks of `enqueueTask` to test/compat/frozen-enqueues/NAME.
  * With `--transactions`, it writes waiting posts and signals to test/compat/frozen-transactions/NAME.
  * With `--creations`, it writes a waiting creation of an actor to test/compat/frozen-creations/NAME.
+ * With `--retries`, it writes tasks that wait in the backlog for a retry to test/compat/frozen-retries/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -17,6 +18,7 @@ import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
 import { ACTOR_FORMATS, dataFolder, type Origin } from "./stored-formats.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
+import { RETRY_FORMATS } from "./stored-retries.js";
 import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
 import { importWithoutStacks } from "./without-stacks.js";
 
@@ -30,10 +32,11 @@ const FORMATS = {
   enqueues: ENQUEUE_FORMATS,
   history: HISTORY_FORMATS,
   handoffs: HANDOFF_FORMATS,
+  retries: RETRY_FORMATS,
   transactions: TRANSACTION_FORMATS,
 };
 const samples =
-  (["backlog", "creations", "enqueues", "history", "handoffs", "transactions"] as const).find((each) =>
+  (["backlog", "creations", "enqueues", "history", "handoffs", "retries", "transactions"] as const).find((each) =>
     process.argv.includes(`--${each}`),
   ) ?? "actors";
 const frozen = fileURLToPath(new URL(`frozen-${samples}/${name}`, import.meta.url));

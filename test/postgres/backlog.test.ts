@@ -159,13 +159,14 @@ it("runs a due task although replaceable tasks for tomorrow have filled tasksMax
   expect(await resultsOf(await createMany(app, { type: "mail" }, 3))).toEqual([0, 1, 2]);
 });
 
-it("names tasksMax while retries keep a type's due tasks in the backlog", async () => {
+it("names tasksMax while tasks in memory keep a type's due tasks in the backlog", async () => {
   const { logger, warnings } = recorder();
-  await using app = await start({ logger, parts: { services: { tasks: { tasksMax: 16 } } } });
-  const failing = await createMany(app, { type: "mail", retry: { initialDelayMs: 3_600_000 } }, 12);
-  await app.tasks.work({ mail: () => Promise.reject(new Error("the partner is down")) });
+  await using app = await start({ logger, parts: { services: { tasks: { tasksMax: 16, reserveMax: 0 } } } });
+  await createMany(app, (index) => ({ type: "mail", delayMs: 86_400_000, replace: { key: `cart-${index}` } }), 16);
+  const due = await app.tasks.create({ type: "mail" });
+  await app.tasks.work({ mail: echo });
   await eventually(async () => {
-    expect((await app.tasks.explain(failing[11]?.id ?? "")).explanation).toMatch(/wait for a retry.*tasksMax \(16\)/);
+    expect((await app.tasks.explain(due.id)).explanation).toContain("have reached tasksMax (16)");
     expect(await checkTaskLimits(app.node)).toMatchObject([{ found: expect.stringContaining("tasksMax keeps") }]);
     expect(warnings).toContainEqual(expect.objectContaining({ event: "tasks.heldUp", bound: "tasksMax" }));
   });

@@ -27,12 +27,15 @@ async function inboxNamed(table: string) {
   await writer.query(`create table ${table} (number bigint generated always as identity primary key)`);
   const inbox = new InboxPoll(table, "number");
   const poll = async (times: number): Promise<number | null> => {
-    const question = inbox.ask<number>(`(select min(number) from ${table})`);
+    const question = inbox.ask<number>(
+      (floor) => `(select min(number) from ${table} where number >= ${floor})`,
+      (first) => first,
+    );
     const { rows } = await reader.query(`select ${question.expression} as answer`);
     const found = question.read(rows[0].answer as InboxAnswer<number>);
     return times === 1 ? found : await poll(times - 1);
   };
-  return { reader, writer, poll };
+  return { reader, writer, inbox, poll };
 }
 
 it("the first poll after a commit finds its row, however long the transaction was open", async () => {
@@ -46,6 +49,25 @@ it("the first poll after a commit finds its row, however long the transaction wa
   expect(await poll(5)).toBeNull();
   await writer.query("insert into slow_inbox default values");
   expect(await poll(1)).toBe(2);
+});
+
+it("the floor rises while transactions overlap, and never past a row that may still commit or that waits", async () => {
+  const { writer, inbox, poll } = await inboxNamed("busy_inbox");
+  const other = await connect();
+  await writer.query("insert into busy_inbox default values; delete from busy_inbox");
+  await writer.query("begin; insert into busy_inbox default values");
+  expect(await poll(5)).toBeNull();
+  await other.query("begin; insert into busy_inbox default values");
+  await writer.query("commit");
+  expect([await poll(3), inbox.floor.number]).toEqual([2, 2]);
+  await writer.query("insert into busy_inbox default values; delete from busy_inbox");
+  expect([await poll(5), inbox.floor.number]).toEqual([null, 2]);
+  await other.query("commit");
+  expect([await poll(5), inbox.floor.number]).toEqual([3, 3]);
+  await writer.query("delete from busy_inbox");
+  expect([await poll(5), inbox.floor.number]).toEqual([null, 5]);
+  await writer.query("truncate busy_inbox restart identity; insert into busy_inbox default values");
+  expect(await poll(1)).toBe(1);
 });
 
 it("a role that may not read the sequence finds rows too", async () => {
@@ -78,7 +100,9 @@ it("an idle application stops scanning its inboxes and its backlog, and still fi
   await work(1);
   const latestPollOf = (table: string) => statements.findLast((text) => text.includes(`.${table}', '`)) ?? "";
   for (const table of ["actor_inbox", "task_inbox", "workflow_signals"])
-    await eventually(() => expect(latestPollOf(table)).toMatch(/case when mark = '\w+' then null/));
+    await eventually(() =>
+      expect(latestPollOf(table)).toMatch(/case when mark = '\w+' and value = [1-9]\d* then null/),
+    );
   expect(latestPollOf("task_inbox")).not.toContain("task_backlog");
   await work(2);
 });

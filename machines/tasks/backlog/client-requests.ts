@@ -165,7 +165,8 @@ function followRow(board: Board, { id, taskType }: RequestOf<"task.follow">, sto
 }
 
 function sweepWithBacklog(board: Board, request: Sweep): TaskOutcome | null {
-  if (request.action === "cancel") return isInBacklog(request) ? cancelRows(board, request) : null;
+  if (request.action === "cancel")
+    return isInBacklog(request) ? cancelRows(board, request) : cancelAtRoot(board, request);
   const page = board.loaded?.endedPages?.get(pageNameOf(request));
   return page === undefined ? null : redrivePage(board, request, page);
 }
@@ -184,6 +185,16 @@ function matchesInOutbox(board: Board, { filter, limit }: Sweep, untilMs: number
   return outboxRows(board)
     .filter((row) => lanes.has(row.lane) && row.task[4] <= untilMs && untaken(board, row) !== undefined)
     .slice(0, limit);
+}
+
+/** A task that has failed since the backlog was swept may have left the root, so the sweep begins again when it is done. */
+function cancelAtRoot(board: Board, request: Sweep): TaskOutcome {
+  const outcome = sweep(board, request);
+  const { filter, rest } = request;
+  const matchesRetries = filter.state === null || filter.state === "delayed";
+  if (!matchesRetries || rest === null || "refusal" in outcome) return outcome;
+  if (outcome.type !== "task.swept" || outcome.rest !== null) return outcome;
+  return { ...outcome, rest: { untilMs: rest.untilMs, count: 0, isInBacklog: true } };
 }
 
 /** Cancels in the backlog first and at the root afterwards, so that a task which is admitted meanwhile is still found. */

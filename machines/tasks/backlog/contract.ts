@@ -32,6 +32,8 @@ export interface StoredRow {
   readonly json?: string;
   /** Why the feeder has rejected such a row. Its task is dead from the start. */
   readonly rejection?: string;
+  /** When a row of the inbox was written: by the database's clock as it is read, and by the root's in a decision. */
+  readonly insertedMs?: number;
 }
 
 export interface NewRow extends StoredRow {
@@ -143,7 +145,7 @@ export interface LaneOrder {
 
 /** The lane of the rows that users' transactions have written. */
 export const INBOX = 0;
-/** The `createdMs` of such a row: its task is created when the root reads it. */
+/** The `createdMs` of such a row: its task counts as created at the row's `insertedMs`. */
 export const NOT_CREATED = 0;
 /** The creator of such a task. No client has this lease. */
 export const NO_CREATOR = "$inbox";
@@ -243,6 +245,8 @@ export interface LoadedRows {
 
 export interface BacklogFacts extends Facts {
   readonly loaded?: LoadedRows;
+  /** When the request reached the root, if the inbox has been read for it since then. */
+  readonly calledMs?: number;
   /** Only the feeder may send a `FeederRequest`. */
   readonly isFeeder?: true;
 }
@@ -257,8 +261,14 @@ export interface Pending extends PendingRecords {
 export interface Plan {
   readonly reads: readonly LaneRead[];
   readonly lanes: number;
-  /** From this time on, sequences wait for `backlog.woken`. Null if no delayed row belongs to one. */
-  readonly wakeMs: number | null;
+}
+
+/** The tasks of sequences that start only after the inbox has been read: see `inbox-order.ts`. */
+export interface DueInSequences {
+  /** The due tasks at the root. */
+  readonly ids: readonly string[];
+  /** From this time on, sequences wait for `backlog.woken`. Infinity if no delayed row belongs to one. */
+  readonly wakeMs: number;
 }
 
 /** The feeder's requests with their answers. */
@@ -293,6 +303,8 @@ export interface FeederCalls {
   readonly "backlog.valueBytesMax": { readonly request: object; readonly answer: number };
   readonly "backlog.limitedLanes": { readonly request: object; readonly answer: readonly number[] };
   readonly "backlog.plan": { readonly request: object; readonly answer: Plan };
+  readonly "backlog.due": { readonly request: object; readonly answer: DueInSequences };
+  readonly "backlog.inboxRead": { readonly request: { readonly ids: readonly string[] }; readonly answer: void };
   readonly "backlog.lookup": {
     /** With `isBehind`, too many ended tasks wait for their records, and new tasks wait with them. */
     readonly request: { readonly request: TaskRequest; readonly lease: string; readonly isBehind: boolean };
@@ -300,8 +312,11 @@ export interface FeederCalls {
   };
   readonly "backlog.admit": { readonly request: RowsRequest; readonly answer: Taken };
   readonly "backlog.wake": { readonly request: RowsRequest; readonly answer: Taken };
-  /** `next` is the row of the table that wakes first, or null if none does. */
-  readonly "backlog.woken": { readonly request: { readonly next: StoredRow | null }; readonly answer: void };
+  /** `next` is the row of the table that wakes first, or null if none does. No row wakes that is due after `untilMs`. */
+  readonly "backlog.woken": {
+    readonly request: { readonly next: StoredRow | null; readonly untilMs: number };
+    readonly answer: void;
+  };
   readonly "backlog.ingest": { readonly request: RowsRequest; readonly answer: Taken };
 }
 

@@ -2,6 +2,7 @@
 import type { Board } from "../board.js";
 import { lookupOf } from "./client-requests.js";
 import type { FeederRequest, Retention } from "./contract.js";
+import { admitAwaiting, awaitingInbox } from "./inbox-order.js";
 import { admitRows, ingestRows, markWoken, wakeRows } from "./intake.js";
 import { matchingLanes } from "./lanes.js";
 import { isPending, markWritten, pendingOf, recount, reset } from "./outbox.js";
@@ -9,7 +10,7 @@ import { planReads } from "./plan.js";
 import { evictTasks, pendingRecords } from "./record-copies.js";
 import { allTasks, dropTombstones, hasTombstones, tombstonesOf } from "./records.js";
 import { windowOf } from "./room.js";
-import { pruneOverflow } from "./stored-order.js";
+import { firstDelayedMs, pruneOverflow } from "./stored-order.js";
 
 export function answerFeeder(board: Board, request: FeederRequest): unknown {
   switch (request.type) {
@@ -38,7 +39,11 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
     case "backlog.wake":
       return wakeRows(board, request.rows);
     case "backlog.woken":
-      return markWoken(board, request.next);
+      return markWoken(board, request.next, request.untilMs);
+    case "backlog.due":
+      return { ids: awaitingInbox(board), wakeMs: firstDelayedMs(board) ?? Infinity };
+    case "backlog.inboxRead":
+      return admitAwaiting(board, request.ids);
     case "backlog.ingest":
       return ingestRows(board, request.rows);
     case "backlog.written":

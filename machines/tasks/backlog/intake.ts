@@ -1,8 +1,9 @@
 /** Makes tasks of the rows that the feeder has read, and of those that a request names. */
 import { isBefore } from "../../state/sorted-set.js";
 import { type Board, weigh } from "../board.js";
-import { addTask, createTask, startTask } from "../creation.js";
+import { addTask, startTask } from "../creation.js";
 import { endTask } from "../ends.js";
+import { createLate, expireAt } from "../late-arrivals.js";
 import type { TaskWish } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { Position } from "../sequences.js";
@@ -61,14 +62,14 @@ export function wakeRows(board: Board, rows: readonly StoredRow[]): Taken {
  * Tells the sequences how far the delayed rows have woken. Due rows of the outbox that come before the table's `next`
  * row wake here, or a steady stream of new tasks would keep each other in the delayed lanes.
  */
-export function markWoken(board: Board, next: StoredRow | null): void {
+export function markWoken(board: Board, next: StoredRow | null, untilMs: number): void {
   const first = next === null ? null : wakePositionOf(board, next);
   const unwritten = outboxRows(board)
     .filter((row) => laneAt(board, row.lane)?.sort === "delayed" && untaken(board, row) !== undefined)
     .map((row) => ({ row, position: wakePositionOf(board, row) }))
     .filter(({ position }) => first === null || isBefore(position, first))
     .toSorted((one, other) => (isBefore(one.position, other.position) ? -1 : 1));
-  const due = unwritten.filter(({ position }) => position[0] <= board.nowMs).map(({ row }) => row);
+  const due = unwritten.filter(({ position }) => position[0] <= untilMs).map(({ row }) => row);
   const { count } = wakeRows(board, due);
   advanceDelayed(board, unwritten[count]?.position ?? first);
 }
@@ -87,7 +88,8 @@ export function ingestRows(board: Board, rows: readonly StoredRow[]): Taken {
   const rejections: Rejection[] = [];
   const taken = eachRow(board, rows, (stored, { id, type, input, by, creator, ...task }, row) => {
     take(board, stored);
-    const createdMs = task.createdMs === NOT_CREATED ? board.nowMs : task.createdMs;
+    const createdMs =
+      task.createdMs === NOT_CREATED ? Math.min(stored.insertedMs ?? Infinity, board.nowMs) : task.createdMs;
     const wish = { ...row[1], id, type, input } as TaskWish;
     const reject = (reason: string): boolean => {
       bury(board, id, [type, row[1], by, creator, createdMs, null, input], reason);
@@ -95,7 +97,7 @@ export function ingestRows(board: Board, rows: readonly StoredRow[]): Taken {
       return true;
     };
     if (stored.rejection !== undefined) return reject(stored.rejection);
-    const outcome = createTask(board, wish, null, { by, creator, createdMs });
+    const outcome = createLate(board, wish, { by, creator, createdMs });
     if ("refusal" in outcome) return reject(`${outcome.refusal.message} (${outcome.refusal.code})`);
     if (outcome.type === "task.known" && outcome.otherType !== undefined)
       conflicts.push([outcome.id, type, outcome.otherType]);
@@ -134,9 +136,7 @@ function restore(board: Board, task: Task, row: TaskRow): void {
   const { id, waitMs } = task;
   if (board.has(id)) return;
   startTask(board, task, row[1]);
-  const { state } = board.stand(id);
-  if (waitMs !== null && (state === "waiting" || state === "limited"))
-    board.wakeAt(board.alarmOf("wait", id), dueMsOf(task) + waitMs);
+  if (waitMs !== null) expireAt(board, id, dueMsOf(task) + waitMs);
 }
 
 /** Brings a task to the root out of turn. Does nothing if the backlog does not have it. */

@@ -5,11 +5,10 @@
  * of each taken row by its number, and `backlog` the last number that was written and the bytes of the outbox.
  */
 import { type Board, weigh } from "../board.js";
-import { hasRoomFor } from "../reserve.js";
 import type { Task, TaskRow } from "../rows.js";
 import { INBOX, type LaneSort, type NewRow, OUTBOX, type Pending, type Receipt, type StoredRow } from "./contract.js";
 import { allLanes, findLane, hasKeys, type Lane, laneAt, mayOpenLane, openLane, setLane } from "./lanes.js";
-import { fitsAtOnce, roomOf, windowOf } from "./room.js";
+import { fitsAtOnce, hasRoomForDelayed, roomOf } from "./room.js";
 import { addDelayed, addToLane, hasEarlierDelayed, takeFromLane } from "./stored-order.js";
 
 type OutboxRow = readonly [number: number, lane: number, wakeMs: number | null, task: TaskRow];
@@ -28,15 +27,16 @@ export function dueMsOf({ createdMs, delayMs }: Task): number {
 
 /** Returns the sort of lane in which a task has to wait, or null if it stays at the root. */
 export function laneFor(board: Board, task: Task, row: TaskRow): LaneSort | null {
-  const window = windowOf(board);
-  if (task.delayMs > 0 && dueMsOf(task) > board.nowMs)
-    return window.load("delayed", task.type) < window.limits.windowSize && hasRoomFor(board, task.type)
-      ? null
-      : "delayed";
+  if (task.delayMs > 0 && dueMsOf(task) > board.nowMs) return delayedLaneFor(board, task);
   const sort = wokenLaneFor(board, task, row);
   const position = row[1]?.position;
   // TK14: it joins its lane after the delayed rows that were due before it.
   return sort !== null && position !== undefined && hasEarlierDelayed(board, position, board.nowMs) ? "delayed" : sort;
+}
+
+/** As `laneFor`, for a task that cannot start yet. */
+export function delayedLaneFor(board: Board, { type }: Task): LaneSort | null {
+  return hasRoomForDelayed(board, type) ? null : "delayed";
 }
 
 /** As `laneFor`, for a due task that is not behind any delayed row. */
@@ -163,5 +163,5 @@ function numberOf(board: Board, name: "bytes" | "flushed"): number {
 }
 
 function bytesOf(row: TaskRow): number {
-  return ROW_BYTES + weigh(row[6]);
+  return ROW_BYTES + weigh(row[6]) + weigh(row[1]?.retried);
 }

@@ -3,7 +3,7 @@ import type { Board } from "../board.js";
 import type { LaneRead, Plan } from "./contract.js";
 import { allLanes, type Lane, mayOpenLane, sampleOf } from "./lanes.js";
 import { fitsInTurn, isCrowded, type Room, roomOf, windowOf } from "./room.js";
-import { firstDelayedMs, stalledGates } from "./stored-order.js";
+import { stalledGates } from "./stored-order.js";
 import { groupOf } from "./window.js";
 
 interface Candidate extends Room {
@@ -35,7 +35,7 @@ export function planReads(board: Board): Plan {
     if (limit > 0) reads.push({ lane: lane.number, after: lane.after, limit });
     rest -= limit;
   }
-  return { reads, lanes: lanes.length, wakeMs: firstDelayedMs(board) };
+  return { reads, lanes: lanes.length };
 }
 
 /** A lane for which a gate has stalled is read without room, because later tasks of its sequence may have all of it. */

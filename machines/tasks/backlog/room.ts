@@ -12,9 +12,6 @@ const BLOCKED_WINDOWS = 10;
 /** A lane may bring this share of a window into a group that is full, so that a new key does not wait for the others. */
 const RESERVE = 1 / 50;
 
-/** `retries`: the retrying tasks of the type have their share of `tasksMax`. */
-type MemoryBound = "tasksMax" | "retries";
-
 export interface Room {
   /** The size of a window now. */
   readonly size: number;
@@ -34,7 +31,7 @@ export function windowOf(board: Board): Window {
 export function roomOf(board: Board, task: Task, terms: TaskRow[1]): Room | null {
   const window = windowOf(board);
   const { windowSize } = window.limits;
-  if (findMemoryBound(board, task.type) !== null) return null;
+  if (isMemoryFullFor(board, task.type)) return null;
   const limited = countLimited(board, task);
   const mustStart = isCrowded(board) || !hasRoomFor(board, task.type);
   if (mustStart && (limited > 0 || board.isPaused(task.type) || findObstacle(board, task) !== null)) return null;
@@ -53,20 +50,21 @@ export function isCrowded(board: Board): boolean {
   return window.load("total") >= Math.min(BLOCKED_WINDOWS * window.limits.windowSize, board.limits.tasksMax / 4);
 }
 
-/** Returns the bound that keeps all of a type's tasks in the backlog, or null. */
-export function findMemoryBound(board: Board, type: string): MemoryBound | null {
+/** Whether a task of this type that is not due may wait at the root. */
+export function hasRoomForDelayed(board: Board, type: string): boolean {
   const window = windowOf(board);
-  const { tasksMax, reserveMax } = board.limits;
-  // Retries stay at the root, so a type whose tasks all fail would fill it.
-  if (window.load("delayed", type) >= Math.max(tasksMax / 4, 2 * window.limits.windowSize)) return "retries";
-  // Due tasks may use half of the reserve, even if tasks of their own type have filled the root.
-  return unfinishedOf(board) < tasksMax + reserveMax / 2 || hasRoomFor(board, type) ? null : "tasksMax";
+  return window.load("delayed", type) < window.limits.windowSize && hasRoomFor(board, type);
 }
 
-export function describeMemoryBound({ limits: { tasksMax } }: Board, type: string, bound: MemoryBound): string {
-  return bound === "retries"
-    ? `the tasks of the type ${type} that wait for a retry fill their quarter of tasksMax (${tasksMax})`
-    : `the tasks in memory have reached tasksMax (${tasksMax}) and leave no room for the type ${type}`;
+/** Whether `tasksMax` keeps all of a type's tasks in the backlog. */
+export function isMemoryFullFor(board: Board, type: string): boolean {
+  const { tasksMax, reserveMax } = board.limits;
+  // Due tasks may use half of the reserve, even if tasks of their own type have filled the root.
+  return unfinishedOf(board) >= tasksMax + reserveMax / 2 && !hasRoomFor(board, type);
+}
+
+export function describeFullMemory({ limits: { tasksMax } }: Board, type: string): string {
+  return `the tasks in memory have reached tasksMax (${tasksMax}) and leave no room for the type ${type}`;
 }
 
 /** For a task whose lane has no rows. */

@@ -6,11 +6,12 @@ import { countQueues, firstOfEachGroup, listQueues } from "../lists.js";
 import { ownerOf } from "../owners.js";
 import { findObstacle } from "../obstacles.js";
 import type { RequestOf, TaskAnswer } from "../requests.js";
-import { type TaskRow, toTask } from "../rows.js";
+import { type TaskRow, toStand, toTask } from "../rows.js";
 import { type LaneRead, NO_CREATOR, type StoredRow } from "./contract.js";
 import { allLanes, blockingLimitOf, countIn, type Lane, laneAt, matchingLanes, sampleOf, stateOf } from "./lanes.js";
 import { dueMsOf } from "./outbox.js";
-import { describeMemoryBound, findMemoryBound } from "./room.js";
+import { addRow } from "./retries.js";
+import { describeFullMemory, isMemoryFullFor } from "./room.js";
 import { groupOf } from "./window.js";
 
 const HEADS_MAX = 200;
@@ -26,21 +27,23 @@ export function summaryOfRow(board: Board, stored: StoredRow): TaskSummary {
   const task = toTask(stored.id, row);
   const lane = laneAt(board, stored.lane);
   const state = lane === undefined ? "waiting" : stateOf(board, lane);
-  const sinceMs = state === "delayed" ? task.createdMs : dueMsOf(task);
-  return { id: task.id, type: task.type, state, sinceMs, worker: null, ...ownerOf(board, task.id, row) };
+  const retried = row[1]?.retried;
+  const failed = retried === undefined ? null : toStand(retried.stand);
+  const sinceMs = state === "delayed" ? (failed?.sinceMs ?? task.createdMs) : dueMsOf(task);
+  const worker = failed?.worker ?? null;
+  return { id: task.id, type: task.type, state, sinceMs, worker, ...ownerOf(board, task.id, row) };
 }
 
 /** Describes the task on a draft that is thrown away. */
 export function describeRow(board: Board, stored: StoredRow): TaskDescription {
   const { id, type, state, sinceMs } = summaryOfRow(board, stored);
   const draft = new Board(board, board.context);
-  draft.add(id, taskRowOf(board, stored));
+  addRow(draft, id, taskRowOf(board, stored));
   draft.setStand(id, { ...draft.stand(id), state, sinceMs });
   const described = describeTask(draft, id);
   const place = describePlace(board, laneAt(board, stored.lane));
-  const bound = state === "delayed" ? null : findMemoryBound(board, type);
-  if (bound !== null && described.obstacle === null && !board.isPaused(type))
-    return { ...described, explanation: `${place}: ${describeMemoryBound(board, type, bound)}` };
+  if (state !== "delayed" && isMemoryFullFor(board, type) && described.obstacle === null && !board.isPaused(type))
+    return { ...described, explanation: `${place}: ${describeFullMemory(board, type)}` };
   const hasReason = state !== "waiting" || described.obstacle !== null || board.isPaused(type);
   const explanation = hasReason ? `${described.explanation}; ${place}` : `${place}: it waits for its turn`;
   return { ...described, explanation };

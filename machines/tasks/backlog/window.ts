@@ -16,12 +16,20 @@ type Terms = TaskRow[1];
 /** By type, the delayed tasks. By group, the waiting ones. By lane and in total, the waiting and the limited ones. */
 const TABLES = { delayed: "window delayed", group: "window groups", lane: "window lanes", total: "window" } as const;
 
+/** The creator of the ticks of schedules. */
+export const SCHEDULES = "$schedules";
+
 const GROUP_TERMS = ["needs", "cost", "priority"] as const;
 const LANE_TERMS = ["fairKey", "limit", "rateLimit", "limits"] as const;
 
 /** Whether the root must find the task without a look at the backlog: it is for one worker, or it coalesces. */
-export function isRootBound(terms: Terms): boolean {
+function isRootBound(terms: Terms): boolean {
   return terms !== null && (terms.worker ?? terms.debounce ?? terms.replace ?? null) !== null;
+}
+
+/** Schedules find their ticks without a look at the backlog, too. */
+export function mayLeaveRoot(terms: Terms, creator: string): boolean {
+  return !isRootBound(terms) && creator !== SCHEDULES;
 }
 
 export function groupOf(type: string, terms: Terms): string {

@@ -4,7 +4,7 @@
  *
  * BKF1. A row is read and decided on without a flush in between, so it is still in the table or has a receipt. One
  *       serial queue orders the reads and the flushes.
- * BKF2. The inbox is always read from its start, because transactions commit out of the order of their rows.
+ * BKF2. The inbox is always read from its first row that can exist, because transactions commit out of order.
  * BKF3. Clients' requests enter that queue one group at a time, and a group shares its reads. So a crowd of requests
  *       holds up neither due tasks nor the next request.
  */
@@ -32,6 +32,7 @@ import { codeOf } from "../../base/mishaps.js";
 import { withTaskOfJson } from "./json-row.js";
 import { endedIn, evictedCounts, indexed, mergedLookup, type Need, readsAllEnded, rowsIn, shareOf } from "./needs.js";
 import type { Declaration } from "../task-definition.js";
+import { InboxClock } from "./inbox-clock.js";
 import { MachineCalls, type MachinePort } from "./machine-calls.js";
 import { StatusPublisher } from "./status-publisher.js";
 import type { Found } from "./table.js";
@@ -50,6 +51,15 @@ export interface FeederPort
 /** A client's request cannot be decided now, and the client is to send it again. */
 class BacklogUnavailableError extends Error {
   readonly code = "BACKLOG_UNAVAILABLE";
+}
+
+/** A read of the inbox that due tasks of sequences wait for. It may take several rounds. */
+interface InboxRead {
+  readonly beganMs: number;
+  /** The tasks at the root that were due then. */
+  readonly ids: readonly string[];
+  /** The last row that may belong to a sequence. */
+  readonly last: number | null;
 }
 
 type RowsCall = "backlog.admit" | "backlog.wake" | "backlog.ingest";
@@ -71,6 +81,7 @@ export class Feeder {
   readonly #machine: MachineCalls;
   readonly #writer: TableWriter;
   readonly #publisher: StatusPublisher;
+  readonly #inboxClock: InboxClock;
   readonly #serial = new SerialQueue();
   readonly #requests = new SerialQueue();
   readonly #needs = new GroupCommit<Need, void>({
@@ -81,6 +92,7 @@ export class Feeder {
   readonly #closed = new AbortController();
   /** Ends the wait for the next poll. */
   #idle: AbortController | null = null;
+  #inboxRead: InboxRead | null = null;
   #isOpen = false;
   #hasChanged = false;
   #hasInbox = false;
@@ -92,6 +104,7 @@ export class Feeder {
     this.#port = port;
     this.#machine = new MachineCalls(port);
     this.#publisher = new StatusPublisher(port.clock, this.#machine, port.table);
+    this.#inboxClock = new InboxClock(port.clock, port.table);
     this.#writer = new TableWriter({
       ...port,
       machine: this.#machine,
@@ -139,8 +152,9 @@ export class Feeder {
       this.#machine.peek({ type: "backlog.lookup", request, lease, isBehind: tracker.isBehind });
     const first = lookUp();
     if (first === null) return decide((decision) => decision);
+    const called = first.followsInbox && { calledMs: Math.floor(this.#port.clock.wallNow()) };
     const decideWith = async (loaded: LoadedRows): Promise<Result> =>
-      await decide((decision) => (tables, facts) => decision(tables, { ...facts, loaded } as BacklogFacts));
+      await decide((decision) => (tables, facts) => decision(tables, { ...facts, ...called, loaded } as BacklogFacts));
     const unavailable = (error: unknown): never => this.#unavailable(error);
     if (request.type === "task.list" || request.type === "task.latest")
       return this.#loadList(first, lookUp).then(decideWith, unavailable);
@@ -269,14 +283,11 @@ export class Feeder {
   }
 
   async #round(): Promise<void> {
-    const { clock } = this.#port;
     await this.#writer.keepUp();
     if (this.#isPollDue) await this.#poll();
-    const plan = this.#machine.peek({ type: "backlog.plan" });
-    await this.#admit(plan);
+    await this.#admit(this.#machine.peek({ type: "backlog.plan" }));
     if (this.#hasInbox) this.#hasInbox = (await this.#ingest()).length > 0;
-    if (this.#wakeMs <= clock.wallNow()) await this.#wake();
-    if (plan.wakeMs !== null && plan.wakeMs <= clock.wallNow()) await this.#reportWoken();
+    await this.#startDue();
     await this.#publisher.update();
     await this.#writer.purge();
   }
@@ -293,17 +304,46 @@ export class Feeder {
     await this.#machine.decide({ type: "backlog.recount", lanes: reads.map(({ lane }) => lane) });
   }
 
-  async #wake(): Promise<void> {
+  /** A task of a sequence that has become due comes after those that were committed before then (TK14). */
+  async #startDue(): Promise<void> {
+    const nowMs = Math.floor(this.#port.clock.wallNow());
+    const read = (this.#inboxRead ??= await this.#beginInboxRead(nowMs));
+    const isRead = read !== null && (read.last === null || reaches(await this.#ingest(), read.last));
+    if (!isRead) return await this.#wakeOthers(nowMs);
+    this.#inboxRead = null;
+    if (read.ids.length > 0) await this.#machine.decide({ type: "backlog.inboxRead", ids: read.ids });
+    await this.#wake(read.beganMs);
+    if (this.#sequenceWakeMs() <= read.beganMs) await this.#reportWoken(read.beganMs);
+  }
+
+  /** Returns null if no task of a sequence is due. */
+  async #beginInboxRead(beganMs: number): Promise<InboxRead | null> {
+    const { ids, wakeMs } = this.#machine.peek({ type: "backlog.due" });
+    if (ids.length === 0 && wakeMs > beganMs) return null;
+    return { beganMs, ids, last: await this.#port.table.lastInInbox("serial") };
+  }
+
+  /** Wakes the rows that are due before any of a sequence. */
+  async #wakeOthers(nowMs: number): Promise<void> {
+    if (this.#wakeMs <= nowMs) await this.#wake(Math.min(nowMs, Math.ceil(this.#sequenceWakeMs()) - 1));
+  }
+
+  #sequenceWakeMs(): number {
+    return this.#machine.peek({ type: "backlog.due" }).wakeMs;
+  }
+
+  async #wake(untilMs: number): Promise<void> {
+    if (this.#wakeMs > untilMs) return;
     await this.#writer.flush();
-    const rows = await this.#port.table.readWoken(Math.floor(this.#port.clock.wallNow()), ROWS_MAX);
+    const rows = await this.#port.table.readWoken(untilMs, ROWS_MAX);
     if (rows.length === 0) this.#wakeMs = Infinity;
     await this.#take("backlog.wake", rows);
   }
 
-  async #reportWoken(): Promise<void> {
+  async #reportWoken(untilMs: number): Promise<void> {
     await this.#writer.flush();
     const [next = null] = await this.#port.table.readWoken(Number.MAX_SAFE_INTEGER, 1);
-    await this.#machine.decide({ type: "backlog.woken", next });
+    await this.#machine.decide({ type: "backlog.woken", next, untilMs });
   }
 
   /** Returns the rows that it has read. */
@@ -319,7 +359,7 @@ export class Feeder {
     const ids = rows.map(({ id }) => id);
     const keys = rows.flatMap(({ task }) => task?.[1]?.idempotencyKey ?? []);
     const found = await this.#port.table.find(ids, keys, "backlog");
-    await this.#take("backlog.ingest", rows, { ...NO_ROWS, ...indexed(found) });
+    await this.#take("backlog.ingest", await this.#inboxClock.convert(rows), { ...NO_ROWS, ...indexed(found) });
   }
 
   /** Has the machine deal with all rows, in as many decisions as that takes. */

@@ -15,7 +15,7 @@ import { InvalidOptionError } from "../../base/errors.js";
 import type { CachedStatement } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
 import { GENERATION } from "../../base/postgres/generation.js";
-import { type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
+import { floorSql, type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
 import { isJsonRow } from "./json-row.js";
 import { readEnded, readList } from "./postgres-record-pages.js";
 import { countEnded, endedRecordOf, READ_COUNTS, type SelectedRecord, selectEnded } from "./postgres-record-reads.js";
@@ -35,14 +35,14 @@ import {
   type TableStatus,
 } from "./table.js";
 
-type Selected = readonly [lane: number, number: number, id: string, task: string];
+type Selected = readonly [lane: number, number: number, id: string, task: string, insertedMs: number | null];
 
 const MOVED_ROWS_MAX = 2_000;
 /** The latest format of the inbox that this release reads. */
 const IS_READABLE = "format <= 2";
-const ROW = "json_build_array(lane, number, encode(id, 'base64'), encode(task, 'base64'))::text as json";
-const COLUMNS = "lane, number, id, task";
-const INBOX_COLUMNS = `${INBOX}::bigint as lane, number, id, task`;
+const ROW = "json_build_array(lane, number, encode(id, 'base64'), encode(task, 'base64'), inserted_ms)::text as json";
+const COLUMNS = "lane, number, id, task, null::bigint as inserted_ms";
+const INBOX_COLUMNS = `${INBOX}::bigint as lane, number, id, task, ${msOf("created_at")} as inserted_ms`;
 /** `max: 1` in MessagePack. Every row of format 1 with a limit of 1 has these bytes. */
 const SERIAL_BYTES = "decode('a36d617801', 'hex')";
 
@@ -62,9 +62,14 @@ const READ_LANES: CachedStatement = {
 
 const READ_INBOX: CachedStatement = {
   name: "backlog_read_inbox",
-  parameters: ["bigint"],
+  parameters: ["bigint", "text", "bigint"],
   sql: (s) =>
-    firstRows(`select ${INBOX_COLUMNS} from ${s}.task_inbox where ${IS_READABLE} order by number limit $1`, "number"),
+    firstRows(
+      `select ${INBOX_COLUMNS} from ${s}.task_inbox
+       where ${IS_READABLE} and number >= ${floorSql(`${s}.task_inbox`, "number", "$2::text", "$3::bigint")}
+       order by number limit $1`,
+      "number",
+    ),
 };
 
 export const BACKLOG_STATEMENTS = [WRITE, PURGE, FIND.all, FIND.backlog, READ_LANES, READ_INBOX, READ_COUNTS];
@@ -84,6 +89,7 @@ export class PostgresTable implements BacklogTable {
 
   async position(log: string): Promise<Position> {
     this.#mayHaveChanged();
+    this.#inbox.forget();
     const [[owner, flushed, recorded, generation]] = (await this.#database.rows(
       `insert into ${this.#s}.task_backlog_position as p values (true, $1, 0)
        on conflict (is_only) do update set log = p.log
@@ -129,7 +135,10 @@ export class PostgresTable implements BacklogTable {
   }
 
   async status(): Promise<TableStatus> {
-    const question = this.#inbox.ask<number>(`(select min(number) from ${this.#s}.task_inbox where ${IS_READABLE})`);
+    const question = this.#inbox.ask<number>(
+      (floor) => `(select min(number) from ${this.#s}.task_inbox where ${IS_READABLE} and number >= ${floor})`,
+      (first) => first,
+    );
     const firstWake = this.#firstWake;
     const wake = firstWake.ms === undefined ? `(select min(wake_ms) from ${this.#s}.task_backlog)` : firstWake.ms;
     const database = this.#database;
@@ -195,17 +204,24 @@ export class PostgresTable implements BacklogTable {
     return this.#read(firstRows(select, "wake_ms, number"), [nowMs, limit]);
   }
 
-  readInbox(limit: number): Promise<readonly StoredRow[]> {
-    return this.#read(READ_INBOX, [limit]);
+  async now(): Promise<number> {
+    const [nowMs] = await this.#database.rows<number>(`select ${msOf("clock_timestamp()")}::text as json`);
+    return nowMs as number;
   }
 
-  /** The scan may skip rows, so the poll must not learn from its answer. */
+  readInbox(limit: number): Promise<readonly StoredRow[]> {
+    const { mark, number } = this.#inbox.floor;
+    return this.#read(READ_INBOX, [limit, mark, number]);
+  }
+
   async lastInInbox(rows: "any" | "serial"): Promise<number | null> {
     const filter =
       rows === "any" ? IS_READABLE : `${IS_READABLE} and (format = 2 or position(${SERIAL_BYTES} in task) > 0)`;
-    const { expression } = this.#inbox.ask(`(select max(number) from ${this.#s}.task_inbox where ${filter})`);
-    const [answer] = await this.#database.rows<InboxAnswer<number>>(`select ${expression}::text as json`);
-    return answer?.[1] ?? null;
+    const scan = this.#inbox.peek(
+      (floor) => `(select max(number) from ${this.#s}.task_inbox where ${filter} and number >= ${floor})`,
+    );
+    const [[last]] = (await this.#database.rows(`select json_build_array(${scan})::text as json`)) as [[number | null]];
+    return last;
   }
 
   #mayHaveChanged(): void {
@@ -218,12 +234,22 @@ export class PostgresTable implements BacklogTable {
   }
 }
 
-function storedRowOf([lane, number, id, task]: Selected): StoredRow {
-  return { lane, number, id: Buffer.from(id, "base64").toString(), ...contentOf(lane, Buffer.from(task, "base64")) };
+function storedRowOf([lane, number, id, task, insertedMs]: Selected): StoredRow {
+  const row = {
+    lane,
+    number,
+    id: Buffer.from(id, "base64").toString(),
+    ...contentOf(lane, Buffer.from(task, "base64")),
+  };
+  return insertedMs === null ? row : { ...row, insertedMs };
 }
 
 function contentOf(lane: number, bytes: Buffer): Pick<StoredRow, "task" | "json"> {
   return lane === INBOX && isJsonRow(bytes) ? { task: null, json: bytes.toString() } : { task: decodeRow(bytes) };
+}
+
+function msOf(timestamp: string): string {
+  return `(extract(epoch from ${timestamp}) * 1000)::bigint`;
 }
 
 /** Selects as many of the rows as fit into `READ_BYTES_MAX`. */

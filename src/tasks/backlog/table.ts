@@ -114,6 +114,8 @@ export interface BacklogTable {
   readList(read: ListRead): Promise<Page<StoredRow | ListedRecord>>;
   readEnded(read: EndedRead): Promise<EndedPage>;
   readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]>;
+  /** Returns the time on the clock that stamps the inbox's rows, in milliseconds since 1970. */
+  now(): Promise<number>;
   readInbox(limit: number): Promise<readonly StoredRow[]>;
   /** Returns the inbox's last number, or null. With `serial`, it may leave out the rows that have no limit of 1. */
   lastInInbox(rows: "any" | "serial"): Promise<number | null>;

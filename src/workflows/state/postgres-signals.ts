@@ -6,7 +6,7 @@
  * migration. Older releases never see it.
  */
 import type { Database } from "../../base/postgres/database.js";
-import { type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
+import { floorSql, type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
 import { joinTransaction, type TransactionNeeds } from "../../base/postgres/joined-transaction.js";
 import type { Ledger } from "../../base/postgres/migrations.js";
 import { queryJson, type SqlSession } from "../../base/postgres/session.js";
@@ -72,7 +72,10 @@ export class PostgresSignals implements SignalQueue {
   probe(): SignalProbe {
     if (!this.#hasTable) return this.#probeTable();
     this.#hasTable = false;
-    const question = this.#inbox.ask<number>(`(select min(ordinal) from ${this.#table})`);
+    const question = this.#inbox.ask<number>(
+      (floor) => `(select min(ordinal) from ${this.#table} where ordinal >= ${floor})`,
+      (first) => first,
+    );
     const read = (value: unknown): boolean => {
       this.#hasTable = true;
       return question.read(value as InboxAnswer<number>) !== null;
@@ -108,13 +111,15 @@ export class PostgresSignals implements SignalQueue {
   }
 
   async next(exceptRuns: readonly string[]): Promise<readonly StoredSignal[]> {
+    const { mark, number } = this.#inbox.floor;
     const rows = await this.#database.rows<[string, QueuedSignal]>(
       `select json_build_array(ordinal::text, signal)::text as json from (
          select *, sum(bytes) over (order by ordinal) - bytes as earlier_bytes from (
-           select * from ${this.#table} where workflow_id <> all($1)
+           select * from ${this.#table}
+           where workflow_id <> all($1) and ordinal >= ${floorSql(this.#table, "ordinal", "$2::text", "$3::bigint")}
            order by ordinal limit ${PAGE_MAX}) page) sized
        where earlier_bytes < ${PAGE_BYTES_MAX} order by ordinal`,
-      [exceptRuns],
+      [exceptRuns, mark, number],
     );
     return rows.map(([key, signal]) => ({ ...signal, key }));
   }

@@ -53,8 +53,8 @@ function heldUp(atMs: number, message: string): AppRecord {
   return at(atMs, { type: "logged", event: "tasks.heldUp", message });
 }
 
-function retriesOf(type: string): string {
-  const reason = `the tasks of the type ${type} that wait for a retry fill their quarter of tasksMax (200)`;
+function noRoomFor(type: string): string {
+  const reason = `the tasks in memory have reached tasksMax (200) and leave no room for the type ${type}`;
   return `7 due tasks stay in the backlog, because ${reason}: cancel tasks, or raise tasksMax`;
 }
 
@@ -144,23 +144,39 @@ describe("a task that runs alone", () => {
 });
 
 describe.each([{ inTransaction: true }, { isConnected: true }] as const)("a task in the inbox, with %o", (how) => {
-  const overtakenAt = (dueMs: number, createdMs = 500): AppRecord[] => [
-    ...create(1_000, "a", { ...LANE, ...how }),
-    ...create(createdMs, "b", { ...LANE, dueMs }),
-    ...execute(15_100, 15_200, "b"),
-    ...execute(15_300, 15_400, "a"),
-  ];
-
   itJudges(4, "b overtook a", [
-    ["is overtaken only until the root has read it", (isBroken) => runWith([overtakenAt(isBroken ? 15_000 : 1_500)])],
     [
-      "stays unread for as long as a fault lasts",
-      (isBroken) => runWith([fault(1_100, isBroken ? 2_000 : 14_000), overtakenAt(15_000)]),
+      "is overtaken only by a task that was due before, however long a fault keeps the root from reading it",
+      (isBroken) =>
+        runWith([
+          fault(1_100, 14_000),
+          create(500, "b", { ...LANE, dueMs: isBroken ? 1_500 : 800 }),
+          create(1_000, "a", { ...LANE, ...how }),
+          execute(15_100, 15_200, "b"),
+          execute(15_300, 15_400, "a"),
+        ]),
     ],
-    ["is overtaken only by a delayed task", (isBroken) => runWith([overtakenAt(isBroken ? 100 : 1_500, 1_200)])],
+  ]);
+});
+
+describe("a task whose transaction commits late", () => {
+  const committedAt3s = (calledMs: number): AppRecord[] => [
+    ...create(calledMs, "a", { ...LANE, inTransaction: true }).slice(0, 2),
+    at(3_000, { type: "committing", id: "a" }),
+    at(3_001, { type: "committed", id: "a" }),
+  ];
+  const starts = [...execute(4_000, 4_100, "a"), ...execute(4_200, 4_300, "b")];
+
+  itJudges(4, "a overtook b", [
     [
-      "has been read once it has started",
-      (isBroken) => runWith([overtakenAt(2_000), isBroken ? execute(1_300, 1_400, "a", { outcome: "aborted" }) : []]),
+      "precedes only a delayed task that became due after its call",
+      (isBroken) =>
+        runWith([create(500, "b", { ...LANE, dueMs: 2_000 }), committedAt3s(isBroken ? 2_500 : 1_000), starts]),
+    ],
+    [
+      "precedes no task that was due at once",
+      (isBroken) =>
+        runWith([create(1_500, "b", isBroken ? LANE : { ...LANE, dueMs: 2_000 }), committedAt3s(1_000), starts]),
     ],
   ]);
 });
@@ -169,11 +185,11 @@ describe("the warning tasks.heldUp", () => {
   itJudges(3, "t was due for", [
     [
       "must name a bound",
-      (isBroken) => runWith([waiting(1_000, 30_000), heldUp(2_000, isBroken ? "anything" : retriesOf("job"))]),
+      (isBroken) => runWith([waiting(1_000, 30_000), heldUp(2_000, isBroken ? "anything" : noRoomFor("job"))]),
     ],
     [
       "must name the task's type for tasksMax",
-      (isBroken) => runWith([waiting(1_000, 30_000), heldUp(2_000, retriesOf(isBroken ? "mail" : "job"))]),
+      (isBroken) => runWith([waiting(1_000, 30_000), heldUp(2_000, noRoomFor(isBroken ? "mail" : "job"))]),
     ],
     [
       "may name the type of an earlier task with the same key",
@@ -182,7 +198,7 @@ describe("the warning tasks.heldUp", () => {
           create(900, "earlier", { taskType: "mail", limitKey: isBroken ? "other" : "lane" }),
           execute(29_800, 29_900, "earlier"),
           waiting(1_000, 30_000, LANE),
-          heldUp(2_000, retriesOf("mail")),
+          heldUp(2_000, noRoomFor("mail")),
         ]),
     ],
     [
@@ -198,11 +214,11 @@ describe("the warning tasks.heldUp", () => {
   itJudges(3, "receipt of e waited", [
     [
       "must name the type of a receipt",
-      (isBroken) => lateReceipt(heldUp(2_000, retriesOf(isBroken ? "job" : "receipt"))),
+      (isBroken) => lateReceipt(heldUp(2_000, noRoomFor(isBroken ? "job" : "receipt"))),
     ],
     [
       "explains a receipt's wait for a minute",
-      (isBroken) => lateReceipt(heldUp(isBroken ? -50_000 : 500, retriesOf("receipt"))),
+      (isBroken) => lateReceipt(heldUp(isBroken ? -50_000 : 500, noRoomFor("receipt"))),
     ],
   ]);
 });

@@ -183,6 +183,38 @@ export function queueConformance(start: StartQueue): void {
     expect((await app.tasks.stats()).tasks).toMatchObject({ expired: MANY, completed: MANY });
   });
 
+  it("keeps the history of tasks that wait for a retry, and runs other tasks of their type", async () => {
+    const mail = ({ input, progress }: RunningTask): unknown =>
+      input === "healthy" ? input : progress(input).then(() => Promise.reject(new Error("the partner is down")));
+    const app = await open({ tasks: { mail } });
+    const retry = { initialDelayMs: HOUR_MS };
+    const failing = await createMany(app, (index) => ({ type: "mail", idempotencyKey: `k${index}`, retry }));
+    await eventually(async () => expect((await app.tasks.stats()).tasks.delayed).toBe(MANY));
+    expect(await (await app.tasks.create({ type: "mail", input: "healthy" })).result).toBe("healthy");
+    const { id } = await app.tasks.create({ type: "mail", idempotencyKey: "k11" });
+    expect(id).toBe(failing[11]?.id);
+    const history = { attempts: 1, progress: 11, failures: [{ message: "the partner is down" }] };
+    const delayed = await app.tasks.explain(id);
+    expect(delayed).toMatchObject({ ...history, state: "delayed", dueMs: delayed.sinceMs + HOUR_MS });
+    expect(await app.tasks.cancelMany({ type: "mail" })).toEqual({ count: MANY });
+    expect(await app.tasks.explain(id)).toMatchObject({ ...history, state: "cancelled", createdMs: delayed.createdMs });
+  });
+
+  it("counts the attempts of tasks that fail again and again", async () => {
+    const attempts: number[] = [];
+    const mail = ({ attempt }: RunningTask): Promise<void> => {
+      attempts.push(attempt);
+      return Promise.reject(new Error(`failure ${attempt}`));
+    };
+    const app = await open({ tasks: { mail } });
+    await createMany(app, { type: "mail", delayMs: HOUR_MS });
+    const retry = { maxAttempts: 3, initialDelayMs: 5 };
+    const { id, result } = await app.tasks.create({ type: "mail", retry, limit: { key: "one", max: 1 } });
+    await expect(result).rejects.toMatchObject({ code: "TASK_FAILED" });
+    expect(attempts).toEqual([1, 2, 3]);
+    expect((await app.tasks.explain(id)).failures).toMatchObject(attempts.map((n) => ({ message: `failure ${n}` })));
+  });
+
   it("gives actors their tasks' results, and cancels the task of an actor that has left the state", async () => {
     const render = task("render", operation<number, number>());
     const invoke = { src: fromTask(render), input: () => 1, onDone: "done" };

@@ -1,7 +1,9 @@
 /** The feeder shares its table between the admission of tasks and the requests of clients. */
 import { expect, it, vi } from "vitest";
 import { NO_CREATOR, NOT_CREATED } from "../../../machines/tasks/backlog/contract.js";
-import type { TaskNotice } from "../../../machines/tasks/requests.js";
+import type { SweepRest, TaskNotice, TaskWish } from "../../../machines/tasks/requests.js";
+import { termsOf } from "../../../machines/tasks/rows.js";
+import { sleep } from "../../../src/base/async/sleep.js";
 import { seededRandom, SimulatedClock } from "../../../src/testing/index.js";
 import { Roots } from "./simulation/roots.js";
 import { SimulatedTable } from "./simulation/simulated-table.js";
@@ -94,4 +96,93 @@ it("counts all tasks of a committed import, however many batches it takes", asyn
   void roots.begin().then(async () => (answer = await roots.send({ type: "task.stats" })));
   await clock.runUntil(() => answer !== undefined, { withinMs: 60_000 });
   expect(answer).toMatchObject({ answer: { stats: { tasks: { waiting: 200 } } } });
+});
+
+/** Writes tasks to the inbox, one a second, while no root can read it. Returns the tasks that start afterwards. */
+async function startsAfterOutage(direct: readonly TaskWish[], written: readonly TaskWish[]): Promise<string[]> {
+  const clock = new SimulatedClock();
+  const random = seededRandom(1);
+  const table = new SimulatedTable(clock, random);
+  table.isCalm = true;
+  const starts: string[] = [];
+  let running = 0;
+  const told = (notice: TaskNotice): void => {
+    if (notice.type !== "task.assigned") return;
+    const { id, token } = notice.assignment;
+    starts.push(running > 0 ? `${id} beside another` : id);
+    running += 1;
+    clock.setTimeout(() => void roots.send({ type: "task.complete", token }, () => (running -= 1)), 100);
+  };
+  const roots: Roots = new Roots({ clock, random, table, told, breaks: (what) => expect.fail(what) });
+  const play = async (): Promise<void> => {
+    await roots.begin();
+    const worker = { worker: "w", types: ["mail"], capabilities: {}, slots: 5, isPulling: false };
+    await roots.send({ type: "worker.register", ...worker });
+    for (const task of direct) await roots.send({ type: "task.create", task });
+    const outage = vi.spyOn(table, "readInbox").mockRejectedValue(new Error("the connection was lost"));
+    for (const wish of written) {
+      table.insert({ id: wish.id, task: [wish.type, termsOf(wish), null, NO_CREATOR, NOT_CREATED, null] })();
+      await sleep(clock, 1_000);
+    }
+    await sleep(clock, 60_000);
+    outage.mockRestore();
+    await sleep(clock, 5_000);
+  };
+  let isOver = false;
+  void play().then(() => (isOver = true));
+  await clock.runUntil(() => isOver, { withinMs: 600_000 });
+  return starts;
+}
+
+const mail = (id: string, terms: Partial<TaskWish> = {}): TaskWish => ({ id, type: "mail", limit, ...terms });
+
+it("counts a delay and a wait from the call that wrote the task to the inbox", async () => {
+  const written = [
+    mail("expired", { waitMs: 30_000 }),
+    mail("in time", { waitMs: 90_000 }),
+    mail("overdue", { delayMs: 30_000, waitMs: 60_000 }),
+    mail("not due", { delayMs: 90_000 }),
+  ];
+  expect(await startsAfterOutage([], written)).toEqual(["in time", "overdue"]);
+});
+
+it.each([1, 5])("starts %i delayed tasks of a key after one that was committed before they were due", async (count) => {
+  const delayed = Array.from({ length: count }, (_, n) => mail(`renew ${n}`, { delayMs: 20_000 + n }));
+  const ids = delayed.map(({ id }) => id);
+  expect(await startsAfterOutage(delayed, [mail("cancel")])).toEqual(["cancel", ...ids]);
+  expect(await startsAfterOutage([], [...delayed, mail("cancel")])).toEqual(["cancel", ...ids]);
+});
+
+it("cancels in bulk a task that leaves the root for its retry meanwhile", async () => {
+  const clock = new SimulatedClock();
+  const random = seededRandom(1);
+  const table = new SimulatedTable(clock, random);
+  table.isCalm = true;
+  let token = 0;
+  const told = (notice: TaskNotice): void => {
+    if (notice.type === "task.assigned") token = notice.assignment.token;
+  };
+  const roots = new Roots({ clock, random, table, told, breaks: (what) => expect.fail(what) });
+  const cancelOne = async (rest: SweepRest | null): Promise<SweepRest | null> => {
+    const filter = { state: null };
+    const outcome = await roots.send({ type: "task.sweep", action: "cancel", filter, reason: "", limit: 1, rest });
+    return (outcome as { readonly answer: { readonly rest: SweepRest | null } }).answer.rest;
+  };
+  let left: unknown;
+  const play = async (): Promise<void> => {
+    await roots.begin();
+    const worker = { worker: "w", types: ["mail"], capabilities: {}, slots: 1, isPulling: false };
+    await roots.send({ type: "worker.register", ...worker });
+    await roots.send({ type: "task.create", task: { id: "failing", type: "mail", backoffMs: 60_000 } });
+    for (const id of ["d1", "d2"])
+      await roots.send({ type: "task.create", task: { id, type: "mail", delayMs: 60_000 } });
+    await roots.send({ type: "task.create", task: { id: "newest", type: "print" } });
+    let rest = await cancelOne(null);
+    await roots.send({ type: "task.fail", token, error: { message: "no paper" }, isFinal: false });
+    while (rest !== null) rest = await cancelOne(rest);
+    left = await roots.send({ type: "task.stats" });
+  };
+  void play();
+  await clock.runUntil(() => left !== undefined, { withinMs: 30_000 });
+  expect(left).toMatchObject({ answer: { stats: { backlog: 0, tasks: { delayed: 0 } } } });
 });

@@ -18,7 +18,7 @@ export interface PostClaim {
 
 interface Take extends PostQuery, Omit<PostClaim, "ended"> {}
 
-type PostedShards = readonly (readonly [kind: string, shard: number])[];
+type PostedShards = readonly (readonly [kind: string, shard: number, firstOrdinal: number])[];
 type PageRow = readonly [hasMore: boolean, posts: readonly (readonly [sequence: number, id: string, data: string])[]];
 
 /** While the database has never had a post. */
@@ -90,7 +90,10 @@ export class PostReader {
     const sql = this.#sql;
     this.#hasTable ||= await sql.ask<boolean>(`to_json(to_regclass('${sql.schema}.actor_inbox') is not null)`);
     if (!this.#hasTable) return [];
-    const question = this.#inbox.ask<PostedShards>(`nullif(${sql.schema}.actors_posted_shards(), '[]')::json`);
+    const question = this.#inbox.ask<PostedShards>(
+      (floor) => postedShardsSql(sql.schema, floor),
+      (shards) => shards.reduce((first, [, , ordinal]) => Math.min(first, ordinal), Infinity),
+    );
     return question.read(await sql.ask<InboxAnswer<PostedShards>>(question.expression)) ?? [];
   }
 
@@ -105,6 +108,17 @@ export class PostReader {
     )) as [readonly (PageRow | null)[]];
     return pages.map((page) => (page === null ? NOTHING : pageOf(page)));
   }
+}
+
+/** Reads one row for each shard, however many posts wait. The index rules out those below the floor without the table. */
+function postedShardsSql(s: string, floor: string): string {
+  const first = (condition: string): string =>
+    `select kind, shard, ordinal from ${s}.actor_inbox where ${condition} and ordinal >= ${floor}
+     order by kind, shard, ordinal limit 1`;
+  return `(with recursive seen as (
+      (${first("true")}) union all
+      select later.* from seen, lateral (${first("(kind, shard) > (seen.kind, seen.shard)")}) later)
+    select json_agg(json_build_array(kind, shard, ordinal)) from seen)`;
 }
 
 function nameOf(kind: string, shard: number): string {

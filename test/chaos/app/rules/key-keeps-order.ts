@@ -1,5 +1,5 @@
 /** Promise 4: tasks under one limit of 1 start in the order in which they became due, and then of their creation. */
-import { CALM_MS, overlaps, type Span } from "../calm.js";
+import { overlaps, type Span } from "../calm.js";
 import { groupBy } from "../check.js";
 import { broken, type Finding, held, undecided } from "../finding.js";
 import type { Execution, History, Task } from "../history.js";
@@ -20,13 +20,13 @@ function* checkTask(history: History, task: Task, lane: readonly Task[]): Iterab
   const situation =
     task.executions.length > 1 ? "an interrupted task with others behind it" : "a task with others behind it";
   const others = lane.filter((each) => each !== task && each.storedIn[0] < last.span[0]);
-  const behind = others.filter((each) => comesBefore(history, task, each));
+  const behind = others.filter((each) => comesBefore(task, each));
   const overtaker = behind.find(({ executions }) => executions.some((each) => startsBefore(each, last)));
   const mayBeCreatedAgain = task.storedIn[1] > (task.executions[0]?.span[0] ?? 0) + history.plan.tasks.endedMs;
   const isPaused = pausesOf(history, task).some((pause) => overlaps(pause, [task.creating.atMs, last.span[0]]));
   if (overtaker === undefined) {
     if (behind.length > 0) yield held(situation);
-    else if (others.some((each) => !comesBefore(history, each, task))) yield undecided(situation);
+    else if (others.some((each) => !comesBefore(each, task))) yield undecided(situation);
   } else if (isPaused || mayBeCreatedAgain) {
     yield undecided(situation);
   } else {
@@ -44,32 +44,19 @@ function startsBefore({ start: one }: Execution, { start: other }: Execution): b
   return one.atMs < other.atMs && (one.token ?? 0) < (other.token ?? 0);
 }
 
-function comesBefore(history: History, one: Task, other: Task): boolean {
+function comesBefore(one: Task, other: Task): boolean {
   // Of two open transactions, the database does not show which committed first.
   const otherFromMs = one.inTransaction === true ? other.creating.atMs : other.storedIn[0];
   const isCreatedFirst = one.storedIn[1] < otherFromMs;
   if (one.dueMs !== undefined && one.dueMs === other.dueMs) return isCreatedFirst;
-  const isFromInbox = one.inTransaction === true || one.isConnected === true;
-  if (isFromInbox && one.dueMs === undefined && isDelayed(other)) return readByMs(history, one) < dueIn(other)[0];
   const areBothDueAtOnce = one.dueMs === undefined && other.dueMs === undefined;
   return areBothDueAtOnce ? isCreatedFirst : dueIn(one)[1] < dueIn(other)[0];
 }
 
-function isDelayed({ storedIn, dueMs = -Infinity }: Task): boolean {
-  return dueMs + CLOCK_ERROR_MS > storedIn[0];
-}
-
 /**
- * Against a delayed task, a task in the inbox counts from when the root reads it. No journal shows that time, but the
- * root has read the task once it starts, or once the run has been calm for long enough.
+ * A `runAt` in the past means the time of the creation. Against a due time, a task from a transaction counts from its
+ * call at the earliest, and from its commit at the latest.
  */
-function readByMs({ calm }: History, { storedIn, executions }: Task): number {
-  const calmFromMs = calm.longStretchIn([storedIn[1], Infinity])?.[0] ?? Infinity;
-  const startMs = executions[0]?.span[0] ?? Infinity;
-  return Math.max(storedIn[1], Math.min(calmFromMs + CALM_MS, startMs));
-}
-
-/** A `runAt` in the past means the time of the creation. */
-function dueIn({ storedIn: [fromMs, toMs], dueMs = -Infinity }: Task): Span {
-  return [Math.max(fromMs, dueMs - CLOCK_ERROR_MS), Math.max(toMs, dueMs + CLOCK_ERROR_MS)];
+function dueIn({ creating, storedIn, dueMs = -Infinity }: Task): Span {
+  return [Math.max(creating.atMs, dueMs - CLOCK_ERROR_MS), Math.max(storedIn[1], dueMs + CLOCK_ERROR_MS)];
 }

@@ -2,7 +2,7 @@
  * One seed: tasks are created directly and in transactions that end out of order, and are read and cancelled, while the
  * root changes and the table's statements are late or fail. Each accepted task must start once, unless it is cancelled.
  * Tasks under one limit keep their order, and the worker is not left idle while a task is due. Some attempts fail, and
- * `EndedUsers` uses the tasks that have ended.
+ * their tasks keep count of them wherever they wait. `EndedUsers` uses the tasks that have ended.
  */
 import { NO_CREATOR, NOT_CREATED } from "../../../../machines/tasks/backlog/contract.js";
 import type { SweepRest, TaskNotice, TaskRequest, TaskWish } from "../../../../machines/tasks/requests.js";
@@ -35,6 +35,7 @@ const REST_MS = 20_000;
 const IDLE_MAX_MS = 1_200;
 /** A quarter of `tasksMax`. */
 const REMINDERS = 12;
+const RETRIES_MAX = 2;
 const SERVED = ["mail", "note"];
 
 export class BacklogRun {
@@ -188,6 +189,7 @@ export class BacklogRun {
   async #transact(): Promise<void> {
     const wish = this.#wish();
     const creation = this.#begin(wish, true);
+    const calledMs = this.#clock.now();
     const commit = this.#table.insert({
       id: wish.id,
       task: [wish.type, termsOf(wish), null, NO_CREATOR, NOT_CREATED, null],
@@ -195,16 +197,18 @@ export class BacklogRun {
     await sleep(this.#clock, this.#random() ** 2 * 800);
     if (this.#random() < 0.2) return;
     commit();
-    this.#accept(creation(), null, this.#clock.now());
+    this.#accept(creation(), null, Math.max(calledMs, this.#clock.now() - (wish.delayMs ?? 0)));
   }
 
   #accept(creation: Creation, lane: string | null, sinceMs: number): void {
     const { id, type, delayMs = 0, runAtMs = 0 } = creation.wish;
     this.#note(`${id} is accepted: ${JSON.stringify(creation)}`);
     const dueMs = Math.max(sinceMs + delayMs, runAtMs - this.#clock.wallNow() + this.#clock.now()) - 1;
+    // The delay of a direct creation counts from its decision, which faults may hold up.
+    const dueByMs = creation.isTransaction ? dueMs : Math.max(dueMs, this.#clock.now() + delayMs);
     const fate = type === "bulk" && this.#sweeps > 0 ? "either" : "runs";
     if (!this.#accepted.has(id))
-      this.#accepted.set(id, { type, creation, lane, dueMs, starts: 0, fate, end: null, isRetrying: false });
+      this.#accepted.set(id, { type, creation, lane, dueMs, dueByMs, starts: 0, failures: 0, fate, end: null });
   }
 
   #revive(task: Accepted): void {
@@ -213,6 +217,8 @@ export class BacklogRun {
     task.fate = "runs";
     task.lane = null;
     task.dueMs = 0;
+    task.dueByMs = 0;
+    task.failures = 0;
   }
 
   #any(types: readonly string[]): readonly [string, Accepted] | undefined {
@@ -255,9 +261,9 @@ export class BacklogRun {
 
   #told(notice: TaskNotice): void {
     if (notice.type !== "task.assigned") return;
-    const { id, token } = notice.assignment;
+    const { id, token, attempt } = notice.assignment;
     this.#note(`${id} starts`);
-    this.#checkStart(id);
+    this.#checkStart(id, attempt);
     this.#running += 1;
     this.#clock.setTimeout(() => void this.#settle(id, token), this.#random() * (this.#table.isCalm ? 5 : 150));
   }
@@ -265,13 +271,12 @@ export class BacklogRun {
   /** Some tasks with a limit are given back, as at a stop. */
   async #settle(id: string, token: number): Promise<void> {
     const task = this.#accepted.get(id);
-    if (
-      task?.type === "mail" &&
-      task.creation.wish.limit === undefined &&
-      this.#failures !== null &&
-      this.#random() < 0.3
-    )
-      return void this.#failures.push(this.#fail(id, task, token));
+    if (task !== undefined && this.#failures !== null && this.#random() < 0.3) {
+      const mayDie = task.type === "mail" && task.creation.wish.limit === undefined;
+      const mayRetry = SERVED.includes(task.type) && task.failures < RETRIES_MAX;
+      const isFinal = mayDie && (!mayRetry || this.#random() < 0.5);
+      if (isFinal || mayRetry) return void this.#failures.push(this.#fail(task, token, isFinal));
+    }
     const isReleased = task?.creation.wish.limit !== undefined && this.#random() < 0.15;
     const request: TaskRequest = isReleased
       ? { type: "task.release", token, isDeclined: false }
@@ -286,31 +291,38 @@ export class BacklogRun {
     });
   }
 
-  /** A task is retried at most once, so that it has attempts left. */
-  #fail(id: string, task: Accepted, token: number): Promise<unknown> {
-    const isFinal = task.isRetrying || this.#random() < 0.6;
-    const error = { name: "Error", code: "FAILED", message: "it failed" };
-    return this.#roots.send({ type: "task.fail", token, error, isFinal }, (outcome) => {
+  async #fail(task: Accepted, token: number, isFinal: boolean): Promise<void> {
+    const retryAfterMs = 1 + Math.floor(this.#random() * 1_500);
+    const dueMs = this.#clock.now() + retryAfterMs - 1;
+    const error = { message: "no paper", retryAfterMs };
+    await this.#roots.send({ type: "task.fail", token, error, isFinal }, (outcome) => {
       this.#running -= 1;
       this.#idleSinceMs = this.#clock.now();
       if (answerIn(outcome)?.type !== "claim.noted") return;
-      this.#note(`${id} ${isFinal ? "dies" : "fails"}`);
-      task.isRetrying = !isFinal;
-      if (isFinal) task.end = "dead";
-      else this.#revive(task);
+      this.#note(`${task.creation.wish.id} ${isFinal ? "dies" : `fails for ${retryAfterMs} ms`}`);
+      if (isFinal) {
+        task.end = "dead";
+        return;
+      }
+      task.starts -= 1;
+      task.failures += 1;
+      task.dueMs = dueMs;
+      task.dueByMs = this.#clock.now() + retryAfterMs;
     });
   }
 
-  #checkStart(id: string): void {
+  #checkStart(id: string, attempt: number): void {
     const task = this.#accepted.get(id);
     if (task === undefined) return this.breaks(`${id} starts, but was never accepted`);
     if (task.fate === "cancelled") this.breaks(`${id} starts after it was cancelled`);
     if (this.#clock.now() < task.dueMs) this.breaks(`${id} starts before it is due`);
-    const waits = (each: Accepted): boolean => each.lane === task.lane && isWaiting(each);
+    if (attempt !== task.failures + 1) this.breaks(`${id} starts with the wrong attempt`);
+    const waits = (each: Accepted): boolean => each.lane === task.lane && isInLine(each);
     if (++task.starts > 1) return this.breaks(`${id} starts twice`);
+    if (task.failures > 0) return;
     const all = [...this.#accepted.values()];
     if (task.lane !== null && all.slice(0, all.indexOf(task)).some(waits)) this.breaks(`${id} overtakes its lane`);
-    const passed = all.find((each) => isWaiting(each) && comesBefore(each.creation, task.creation));
+    const passed = all.find((each) => isInLine(each) && comesBefore(each.creation, task.creation));
     if (passed !== undefined) this.breaks(`${id} overtakes an earlier task of its limit`);
   }
 
@@ -318,7 +330,7 @@ export class BacklogRun {
     const sinceMs = this.#clock.now() - IDLE_MAX_MS;
     if (this.#running > 0 || this.#idleSinceMs > sinceMs) return;
     for (const [id, task] of this.#accepted)
-      if (SERVED.includes(task.type) && isWaiting(task) && task.dueMs < sinceMs && !task.isRetrying && isDueKnown(task))
+      if (SERVED.includes(task.type) && isWaiting(task) && task.dueByMs < sinceMs)
         return this.breaks(`${id} is due, and its worker is idle`);
   }
 
@@ -349,7 +361,7 @@ function isWaiting({ starts, fate }: Accepted): boolean {
   return starts === 0 && fate === "runs";
 }
 
-/** A delay counts from the decision that creates the task, which faults may hold up. */
-function isDueKnown({ creation }: Accepted): boolean {
-  return creation.wish.delayMs === undefined;
+/** A retry may be overtaken. */
+function isInLine(task: Accepted): boolean {
+  return isWaiting(task) && task.failures === 0;
 }

@@ -8,13 +8,15 @@ export interface Accepted {
   readonly creation: Creation;
   /** The tasks of one lane that were created directly start in order. */
   lane: string | null;
+  /** The earliest and the latest time at which its next attempt may be due. */
   dueMs: number;
+  dueByMs: number;
+  /** Not counting attempts that were released, or that a retry follows. */
   starts: number;
   fate: "runs" | "cancelled" | "either";
   /** Null while it is unfinished, and after a bulk cancellation, whose answers name no tasks. */
   end: "completed" | "dead" | "cancelled" | "deleted" | null;
-  /** An attempt has failed, and another one follows. */
-  isRetrying: boolean;
+  failures: number;
 }
 
 export function answerIn<Type extends TaskAnswer["type"]>(

@@ -85,6 +85,27 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     replace: "if (false)",
   },
   {
+    name: "due-task-overtakes-inbox",
+    bug: "a delayed task with a limit of 1 starts before the committed rows of the inbox",
+    file: FEEDER,
+    find: 'last: await this.#port.table.lastInInbox("serial") }',
+    replace: "last: null }",
+  },
+  {
+    name: "late-commit-overtakes",
+    bug: "a task whose transaction commits late goes before one that was accepted meanwhile",
+    file: "machines/tasks/backlog/inbox-order.ts",
+    find: 'if (placedMs > latestMs) board.set(LATEST_CALL, "", placedMs);',
+    replace: "",
+  },
+  {
+    name: "retry-forgets-attempts",
+    bug: "a retry from the backlog counts its attempts afresh",
+    file: "machines/tasks/backlog/retries.ts",
+    find: "  board.setStand(id, toStand(stand));",
+    replace: "",
+  },
+  {
     name: "overtakes-other-lane",
     bug: "a task passes its limit of 1 although another type has an earlier row",
     file: "machines/tasks/predecessors.ts",

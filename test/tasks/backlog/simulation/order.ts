@@ -12,14 +12,18 @@ export interface Creation {
   readonly countedMs: number;
 }
 
+/** The root knows the database's clock as well as a quick statement shows it. */
+const CLOCK_ERROR_MS = 26;
+
 /** Whether `one` must start before `other`. False if that cannot be known. */
 export function comesBefore(one: Creation, other: Creation): boolean {
   const key = one.wish.limit?.key;
   if (key === undefined || key !== other.wish.limit?.key) return false;
   const hasDelay = (one.wish.delayMs ?? other.wish.delayMs) !== undefined;
   if (!hasDelay && one.wish.runAtMs === other.wish.runAtMs) return isCreatedFirst(one, other);
-  // A row of the inbox is compared with due times from when the root reads it.
-  return !one.isTransaction && dueMsOf(one.wish, one.countedMs) + 1 < dueMsOf(other.wish, other.beganMs);
+  return (
+    dueMsOf(one.wish, one.countedMs) + (one.isTransaction ? CLOCK_ERROR_MS : 1) < dueMsOf(other.wish, other.beganMs)
+  );
 }
 
 /** The table does not show which of two open transactions committed first. */

@@ -16,7 +16,7 @@ import { Feeder } from "../../../../src/tasks/backlog/feeder.js";
 import type { BacklogTable } from "../../../../src/tasks/backlog/table.js";
 import type { Outcome } from "../../../../src/coordination/host/host-contract.js";
 import { HostDecisions, type With } from "../../../../src/coordination/host/host-decisions.js";
-import type { Clock } from "../../../../src/base/time/clock.js";
+import type { Clock, Timer } from "../../../../src/base/time/clock.js";
 
 export interface RootsPort {
   readonly clock: Clock;
@@ -31,6 +31,8 @@ interface Root {
   readonly tables: LogTables;
   readonly decisions: HostDecisions;
   readonly feeder: Feeder;
+  /** By the keys of their alarms. */
+  readonly timers: Map<string, Timer>;
   /** Resolves when its latest decision has come back. */
   latest: Promise<unknown>;
 }
@@ -77,7 +79,7 @@ export class Roots {
     const rebuilt = (): void => this.#port.breaks("a root took the table for one that does not fit the log");
     const port = { clock, decisions, decide, log: "shop", term, table, failed: ignore, rebuilt };
     const feeder = new Feeder({ ...port, recordLimits: RECORD_LIMITS });
-    const root: Root = { tables, decisions, feeder, latest: Promise.resolve() };
+    const root: Root = { tables, decisions, feeder, timers: new Map(), latest: Promise.resolve() };
     this.#root = root;
     const begin = decisions.begin("shop", { number: term, follows: term - 1 });
     decide((all, facts) => {
@@ -111,6 +113,7 @@ export class Roots {
     const facts = { nowMs: Math.floor(clock.wallNow()), token: () => ++this.#token };
     const { changes = [], result: step } = decide(root.tables, facts);
     for (const change of changes) root.tables.apply(change, 0);
+    for (const { key } of step.consequences.alarms) this.#clearTimer(root, key);
     const storing = Promise.all([root.latest, sleep(clock, random() < 0.02 ? 100 * random() : 5 * random())]);
     const counting = storing.then(() => {
       if (root !== this.#root) throw new TermOverError("shop");
@@ -131,8 +134,16 @@ export class Roots {
     for (const notice of consequences.own) root.feeder.take(notice);
     for (const alarm of consequences.alarms) {
       const ring = (): void => void this.#decide(root, root.decisions.ring(alarm)).catch(ignore);
-      if (alarm.afterMs !== null && alarm.key !== "forget") this.#port.clock.setTimeout(ring, alarm.afterMs);
+      this.#clearTimer(root, alarm.key);
+      if (alarm.afterMs !== null && alarm.key !== "forget")
+        root.timers.set(alarm.key, this.#port.clock.setTimeout(ring, alarm.afterMs));
     }
     root.feeder.changed();
+  }
+
+  #clearTimer({ timers }: Root, key: string): void {
+    const timer = timers.get(key);
+    if (timer !== undefined) this.#port.clock.clearTimeout(timer);
+    timers.delete(key);
   }
 }

@@ -29,6 +29,9 @@ import type {
 import type { Clock } from "../../../../src/base/time/clock.js";
 import { countEnded, findEnded, readEnded, readList } from "./simulated-reads.js";
 
+/** The database's clock is wrong by this much. */
+const CLOCK_OFFSET_MS = -90_000;
+
 export class SimulatedTable implements BacklogTable {
   isCalm = false;
   rows: NewRow[] = [];
@@ -48,7 +51,7 @@ export class SimulatedTable implements BacklogTable {
 
   /** Numbers a row now, and returns the function that commits it. */
   insert({ id, task }: Pick<StoredRow, "id" | "task">): () => void {
-    const row = { lane: INBOX, number: ++this.#inboxNumber, id, task };
+    const row = { lane: INBOX, number: ++this.#inboxNumber, id, task, insertedMs: this.#nowMs() };
     return () => void (this.inbox = [...this.inbox, row].toSorted(byNumber));
   }
 
@@ -164,6 +167,10 @@ export class SimulatedTable implements BacklogTable {
     );
   }
 
+  now(): Promise<number> {
+    return this.#run(() => this.#nowMs());
+  }
+
   readInbox(limit: number): Promise<readonly StoredRow[]> {
     return this.#read(() => this.inbox.slice(0, limit));
   }
@@ -171,6 +178,10 @@ export class SimulatedTable implements BacklogTable {
   lastInInbox(rows: "any" | "serial"): Promise<number | null> {
     const counts = ({ task }: StoredRow): boolean => rows === "any" || serialLimitOf(task?.[1] ?? null) !== undefined;
     return this.#run(() => this.inbox.findLast(counts)?.number ?? null);
+  }
+
+  #nowMs(): number {
+    return this.#clock.wallNow() + CLOCK_OFFSET_MS;
   }
 
   /** Sometimes returns only the first row, as if it were large. */
