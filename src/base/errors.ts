@@ -684,10 +684,13 @@ export class IdConflictError extends FractalTreeError {
 export class TaskRevokedError extends FractalTreeError {
   override readonly name = "TaskRevokedError";
   readonly task: string;
+  /** `timeout` if the attempt has exceeded `timeoutMs`. `cancelled` if the task was cancelled, replaced or resolved. */
+  readonly reason?: "cancelled" | "timeout";
 
-  constructor(id: string, message: string) {
+  constructor(id: string, message: string, reason: "cancelled" | "timeout" = "cancelled") {
     super("TASK_REVOKED", `task ${id} was taken back: ${message}`);
     this.task = id;
+    this.reason = reason;
   }
 }
 

@@ -269,7 +269,7 @@ export class Claim implements ClaimedTask {
 
   /** The root hears of it before anything that the aborted handler reports. */
   #timeOut(message: string): void {
-    const error = new TaskRevokedError(this.id, message);
+    const error = new TaskRevokedError(this.id, message, "timeout");
     if (!this.#isRevoked && this.#closing === null)
       logFailure(this.#port.crew.board.node, this.#port.assignment, error, { message });
     this.#isOverdue = true;

@@ -8,11 +8,11 @@
 import type { Assignment } from "../../machines/tasks/requests.js";
 import { sleepForLimit } from "../base/async/sleep.js";
 import { Registry } from "../tree/calls/registry.js";
+import { graceMsOf } from "../tree/node/core/abandoned-handlers.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../tree/node/node.js";
 import { firstOf } from "../base/shared-listeners.js";
 
-const HUNG_MIN_MS = 5_000;
 const OUTCOMES_MAX = 1_000;
 
 export interface LocalAttempt {
@@ -29,11 +29,6 @@ export interface Outcome {
 }
 
 type KeptOutcome = Outcome & Pick<LocalAttempt, "token" | "attempt">;
-
-/** Returns how long an attempt of a task or a step waits for an earlier one that ignores its signal and may never end. */
-export function hungAfterMs(timeoutMs = 0): number {
-  return Math.max(HUNG_MIN_MS, timeoutMs);
-}
 
 export class LocalAttempts<Attempt extends LocalAttempt> {
   readonly #node: Endpoint;
@@ -83,7 +78,7 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
   /** Returns null if no earlier handler of the task runs. The wait also ends when the attempt's signal aborts. */
   turnOf(attempt: Attempt, { runMs }: Assignment): Promise<void> | null {
     if (this.#started.get(attempt.id) === undefined) return null;
-    return this.#awaitEarlier(attempt, hungAfterMs(runMs));
+    return this.#awaitEarlier(attempt, graceMsOf(runMs));
   }
 
   async #awaitEarlier({ id, attempt, signal }: Attempt, waitMs: number): Promise<void> {

@@ -51,9 +51,15 @@ export function pollAt(clock: Clock, atMs = 0): void {
   if (isManual(clock) && atMs < Infinity) clock.pollAt(atMs);
 }
 
-/** Runs a user's function as work that lasts until its result has settled. */
-export function runAsWork<Result>(clock: ManualClock, name: string, code: () => Result): Promise<Awaited<Result>> {
+/** Runs a user's function as work that lasts until its result has settled, or until `abandoned` aborts. */
+export function runAsWork<Result>(
+  clock: ManualClock,
+  name: string,
+  code: () => Result,
+  abandoned?: AbortSignal,
+): Promise<Awaited<Result>> {
   const work = clock.beginWork(name);
+  abandoned?.addEventListener("abort", () => work.end());
   const result = work.run(async (): Promise<Awaited<Result>> => await code());
   return result.finally(() => work.end());
 }

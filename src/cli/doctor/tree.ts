@@ -9,6 +9,7 @@ import { formatCounted } from "../format.js";
 import { rewordSilence } from "../storage.js";
 import { checkActors } from "./actors.js";
 import { type Finding, judged } from "./finding.js";
+import { checkHandlers } from "./handlers.js";
 import { checkSchedules, checkTaskLimits } from "./jobs.js";
 import { checkRoutes, type RoutesCheck } from "./routes.js";
 import { checkRuns } from "./runs.js";
@@ -38,6 +39,7 @@ export async function checkTree(
   return [
     judged("tree", found, [unwell.length > 0, "warn", cure]),
     ...routes,
+    ...(await checkHandlers(client, rows, timeoutMs)),
     ...(await checkServices(client, timeoutMs)),
     ...(await checkActors(client, timeoutMs)),
   ];

@@ -43,6 +43,7 @@ export const METRICS = {
   "nodes.disconnected": gauge("Nodes in this process whose transport is down."),
   "handlers.running": gauge("Handlers that run."),
   "handlers.queued": gauge("Calls that wait for a handler."),
+  "handlers.abandoned": gauge("Handlers that still run after their timeout and grace period.", "kind", "name"),
   "live.actors": gauge("Live actors in this process.", "name"),
   "live.states": gauge("Live actors in each state. A nested state also counts for its parent.", "name", "state"),
   "root.nodes": gauge("Nodes of the whole tree, as its root knows it."),

@@ -1,5 +1,6 @@
 /** What is read from nodes when metrics are collected. Between two collections it costs nothing. */
 import type { CountQuestion, KindTally } from "../../actors/live/messages.js";
+import { abandonedHandlersOf } from "../../tree/node/core/abandoned-handlers.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { liveAnswers } from "../../tree/node/directory/live-protocol.js";
 import type { Node } from "../../tree/node/node.js";
@@ -22,6 +23,7 @@ const asked = new WeakMap<Node, Promise<readonly Reading[]>>();
 export async function readGauges(node: Node): Promise<readonly Reading[]> {
   return [
     ...ofNode(node),
+    ...ofAbandonedHandlers(node),
     ...ofLiveActors(node),
     ...(hasOwnHost(node) ? await (asked.get(node) ?? askHost(node)) : []),
   ];
@@ -37,6 +39,13 @@ function* ofNode({ status }: Node): Iterable<Reading> {
   yield ["root.nodes", status.nodes];
   yield ["root.available_nodes", status.available];
   yield ["root.epoch", Number(status.epoch)];
+}
+
+/** The recorder adds up readings with the same labels. */
+function ofAbandonedHandlers(node: Node): readonly Reading[] {
+  const core = coreOf(node);
+  const handlers = core === undefined ? [] : abandonedHandlersOf(core);
+  return handlers.map(({ kind, name }) => ["handlers.abandoned", 1, kind, name]);
 }
 
 function* ofLiveActors(node: Node): Iterable<Reading> {

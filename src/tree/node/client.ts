@@ -29,6 +29,7 @@ const AS_FOR_NODES = [
   "linkQueueMax",
   "outcomesMax",
   "outcomesMaxBytes",
+  "abandonedHandlersMax",
   "logger",
   "telemetry",
   "clock",

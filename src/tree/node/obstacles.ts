@@ -1,15 +1,16 @@
 /** What keeps a node from the state that somebody waits for, for people: who is missing, and the last that is known of why. */
 import type { Children } from "./children/children.js";
+import { whyNotLive } from "./core/abandoned-handlers.js";
 import { failedReadinessCheck } from "./core/readiness.js";
 import type { NodeParts } from "./node-parts.js";
 
 /** What health endpoints tell. */
 export interface Health {
-  /** It has not ended. A lost parent or server does not count: no restart of this process would mend that. */
+  /** It has not ended, and runs at most `abandonedHandlersMax` abandoned handlers. A lost parent or server does not count, because a restart would not help. */
   readonly live: boolean;
   /** It takes calls: it is SYNCHRONIZED or DEGRADED, reaches its parent or can call a direct pool without it, neither drains nor stops, and can run the actors that it hosts. */
   readonly ready: boolean;
-  /** Why it is not ready, for people; empty while it is. */
+  /** Why it is not live or not ready, for people; empty while it is both. */
   readonly why: string;
 }
 
@@ -20,7 +21,8 @@ export function healthOf(node: NodeParts): Health {
   const canCall = uplink?.isOpen !== false || node.direct?.hasUsableRoute === true;
   const ready = coordinator.isAvailable && core.outage === "" && canCall;
   const why = ready ? failedReadinessCheck(core) : obstaclesOf(node);
-  return { live: true, ready: why === "", why };
+  const whyRestart = whyNotLive(core);
+  return { live: whyRestart === "", ready: why === "", why: whyRestart || why };
 }
 
 /** Children that are named. */

@@ -2,9 +2,9 @@
  * The executors that run in this process. An executor that ignores its signal outlives its attempt, and the next attempt
  * of that step must not start beside it. Ask `holdsBack` before a start, and run each executor through `track`.
  */
+import { graceMsOf } from "../../tree/node/core/abandoned-handlers.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../tree/node/node.js";
-import { hungAfterMs } from "../../tasks/local-attempts.js";
 import { intervalNow, isManual, pollAt, runAsWork } from "../../base/time/manual-clock.js";
 import type { Assignment } from "./executor.js";
 
@@ -64,7 +64,7 @@ export class RunningExecutors {
 /** An attempt that was only interrupted may take as long as the step allows. */
 function waitMaxMs({ step, attempt, idempotencyKey }: Assignment, next: AttemptName): number {
   const wasInterrupted = attempt === next.attempt && idempotencyKey === next.idempotencyKey;
-  return hungAfterMs(step.timeoutMs ?? (wasInterrupted ? Infinity : 0));
+  return graceMsOf(step.timeoutMs ?? (wasInterrupted ? Infinity : 0));
 }
 
 function keyOf({ runId, stepId }: AttemptName): string {

@@ -4,6 +4,7 @@ import type { CallEntry } from "../../calls/call-entry.js";
 import { sendableText } from "../../protocol/fields.js";
 import { encodePayload } from "../../protocol/payload.js";
 import type { ChildLink } from "../children/child-link.js";
+import { abandonedHandlersOf } from "../core/abandoned-handlers.js";
 import { describeHandlers } from "../handlers/prepared-handlers.js";
 import { isBuiltIn } from "../routing/built-in-lane.js";
 import { whyNot } from "./actions.js";
@@ -13,6 +14,7 @@ import type { OperatedNode } from "./operated-node.js";
 
 const CHILDREN_MAX = 200;
 const CALLS_MAX = 50;
+const ABANDONED_MAX = 20;
 
 type Lists = "children" | "calls" | "operations" | "events";
 
@@ -24,7 +26,16 @@ export function detailOf(node: OperatedNode): NodeDetail {
   const refusals = core.routeRefusals && {
     routeRefusals: fittingLast([...core.routeRefusals.values()], core.maxBodyBytes() / 5),
   };
-  const bare = { ...conditionOf(node), ...refusals, totals, children: [], calls: [], operations: [], events: [] };
+  const bare = {
+    ...conditionOf(node),
+    ...refusals,
+    ...abandonedOf(node),
+    totals,
+    children: [],
+    calls: [],
+    operations: [],
+    events: [],
+  };
   const shareBytes = (core.maxBodyBytes() - encodePayload(bare, "result").length) / 4;
   return {
     ...bare,
@@ -55,6 +66,15 @@ function conditionOf(node: OperatedNode): Omit<NodeDetail, Lists | "totals"> {
     strategy: supervision.strategy,
     whyNot: whyNot(node),
   };
+}
+
+function abandonedOf({ core }: OperatedNode): Pick<NodeDetail, "abandoned"> {
+  const handlers = abandonedHandlersOf(core);
+  if (handlers.length === 0) return {};
+  const listed = handlers
+    .slice(0, ABANDONED_MAX)
+    .map(({ kind, name, id }) => ({ kind, name: sendableText(name), id: sendableText(id) }));
+  return { abandoned: { count: handlers.length, oldest: fitting(listed, core.maxBodyBytes() / 5) } };
 }
 
 function childrenOf(node: OperatedNode): ChildDetail[] {

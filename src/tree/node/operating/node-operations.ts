@@ -3,6 +3,7 @@ import type { Strategy } from "../../../../machines/supervision/child-spec.js";
 import type { LinkState } from "../../../../machines/node/link.js";
 import type { RouteRefusal } from "../../protocol/direct.js";
 import type { Incident } from "../../protocol/incident.js";
+import type { AbandonedHandler } from "../core/abandoned-handlers.js";
 import type { LoggedEvent } from "../core/last-events.js";
 import type { NodeHold } from "../handlers/hold.js";
 import type { ServedOperation } from "../options/contract.js";
@@ -35,6 +36,8 @@ export interface NodeDetail extends Pick<TreeRow, "path" | "state" | "reasons" |
   readonly events: readonly LoggedEvent[];
   /** The latest direct routes that it did not let pass, at most 20; absent if there were none. */
   readonly routeRefusals?: readonly RouteRefusal[];
+  /** The handlers that still run after their timeout and grace period, with at most 20 listed; absent if there are none. */
+  readonly abandoned?: { readonly count: number; readonly oldest: readonly AbandonedHandler[] };
   /** How many there are, listed or not: lists are also cut to what one message carries. */
   readonly totals: Readonly<Record<"children" | "operations" | CallUnderWay["state"], number>>;
   /** For each action, why it would do nothing now; empty if it would. Who may act is decided when somebody does. */

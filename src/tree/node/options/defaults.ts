@@ -24,6 +24,7 @@ export const NODE_DEFAULTS = {
   linkQueueMax: 4_096,
   outcomesMax: 10_000,
   outcomesMaxBytes: 16_777_216,
+  abandonedHandlersMax: 100,
 } as const;
 
 export const CHILD_DEFAULTS = {

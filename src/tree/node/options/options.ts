@@ -153,6 +153,11 @@ export interface NodeOptions {
   readonly outcomesMax?: number;
   /** Bytes of results kept to answer duplicates, as for `outcomesMax`. @default 16_777_216 */
   readonly outcomesMaxBytes?: number;
+  /**
+   * How many handlers may still run after their timeout and their grace period. With more, `health.live` is false, so
+   * that the platform restarts the process. @default 100
+   */
+  readonly abandonedHandlersMax?: number;
   /** Where a root takes its epoch from. @default the wall clock, raised above any epoch that its children have seen */
   readonly epochStore?: EpochStore;
   /**

@@ -68,6 +68,7 @@ const OPTION_NAMES: readonly (keyof NodeOptions | "extend" | "telemetry" | "mach
   "linkQueueMax",
   "outcomesMax",
   "outcomesMaxBytes",
+  "abandonedHandlersMax",
   "epochStore",
   "extend",
   "logger",
@@ -196,6 +197,10 @@ function resolveBounds(options: NodeOptions) {
     linkQueueMax: positiveInteger("linkQueueMax", options.linkQueueMax ?? NODE_DEFAULTS.linkQueueMax),
     outcomesMax: positiveInteger("outcomesMax", options.outcomesMax ?? NODE_DEFAULTS.outcomesMax),
     outcomesMaxBytes: positiveInteger("outcomesMaxBytes", options.outcomesMaxBytes ?? NODE_DEFAULTS.outcomesMaxBytes),
+    abandonedHandlersMax: positiveInteger(
+      "abandonedHandlersMax",
+      options.abandonedHandlersMax ?? NODE_DEFAULTS.abandonedHandlersMax,
+    ),
   };
 }
 
