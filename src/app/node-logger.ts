@@ -30,6 +30,8 @@ function levelOf(level: Level, fields: object, { name, path: member }: ResolvedA
   const path = String(propertyOf(fields, "path"));
   const isChild = path.startsWith(`${member}.`);
   if (isChild && CHILD_STEPS.has(event) && (level === "info" || event === "transport.disconnected")) return "debug";
+  // A candidate for the root also ends when it is not needed as a standby. A root has logged `node.stopping` before.
+  if (event === "node.ended" && path === name && level === "info") return "debug";
   const isStep = SUPERVISOR_STEPS.has(event) && propertyOf(fields, "state") !== "suspect";
   if (level === "info") return (isChild || path === member) && isStep ? "debug" : level;
   if (level !== "warn") return level;
