@@ -37,7 +37,7 @@ const SKIPPED_MAX = 16;
 
 /** The task is due: a worker gets it, or it waits. */
 export function admit(board: Board, task: Task): void {
-  passLimits(board, withDeclaredLimits(board, task));
+  passLimits(board, withDeclaredLimits(task, board.context.declared));
   limitWait(board, task);
 }
 

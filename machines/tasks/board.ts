@@ -219,7 +219,7 @@ export class Board extends Draft<TaskNotice> {
 
   /** Of a task that the board has, as `stand`. */
   task(id: string): Task {
-    return withDeclaredLimits(this, toTask(id, this.row(id)));
+    return withDeclaredLimits(toTask(id, this.row(id)), this.context.declared);
   }
 
   /** Only tasks that are under way have a row of their own for it: that table stays small. */

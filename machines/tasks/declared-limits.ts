@@ -5,7 +5,6 @@
  * the `max` and `perMs` that the replicas have published. The stored terms never change, so neither do a task's lane
  * and sequence, and an older root uses the stored values.
  */
-import type { Board } from "./board.js";
 import type { RateLimit, TaskLimit } from "./requests.js";
 import { gateOf, type Task } from "./rows.js";
 
@@ -13,10 +12,10 @@ import { gateOf, type Task } from "./rows.js";
 export type DeclaredLimits = ReadonlyMap<string, readonly (TaskLimit | RateLimit)[]>;
 
 /** Returns the task with the limits that apply now. A limit whose key is no longer declared stays as it was stored. */
-export function withDeclaredLimits(board: Board, task: Task): Task {
+export function withDeclaredLimits(task: Task, published: DeclaredLimits | undefined): Task {
   const { declaredLimits: gates, limit, rateLimit, limits } = task;
   if (gates === null) return task;
-  const declared = board.context.declared?.get(task.type);
+  const declared = published?.get(task.type);
   if (declared === undefined) return task;
   const current = <Limit extends TaskLimit | RateLimit>(stored: Limit): Limit => {
     const gate = gateOf(stored);
