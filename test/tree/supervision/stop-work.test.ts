@@ -31,7 +31,8 @@ async function workOfStop(size: number, add: Add) {
   const framesUp = vi.spyOn(Uplink.prototype, "publish");
   const dropped = record(shop, "message.dropped");
   const exits = record(shop, "child.exited");
-  await world.settle(shop.stop());
+  // The children stop one by one, and none waits for a timer: this is virtual time.
+  await world.settle(shop.stop(), 100);
 
   expect(exits.map(({ exit }) => exit.kind)).toEqual(Array.from({ length: size }, () => "shutdown"));
   const work = {
