@@ -70,7 +70,6 @@ function indexedRows(rows: readonly StoredRow[]): Pick<LoadedRows, "byId" | "byK
 
 /** A key names the task that ended last. An earlier one with that key is past its retention, and not yet purged. */
 function indexedRecords(records: readonly EndedRecord[]): Pick<LoadedRows, "ended" | "endedKeys"> {
-  const endedMsOf = ({ ended }: EndedRecord): number => endedStandOf(ended).sinceMs;
   const endedKeys = new Map<string, string>();
   for (const { id, ended } of records.toSorted((one, other) => endedMsOf(one) - endedMsOf(other))) {
     const key = endedKeyOf(ended);
@@ -79,9 +78,16 @@ function indexedRecords(records: readonly EndedRecord[]): Pick<LoadedRows, "ende
   return { ended: new Map(records.map(({ id, ended }) => [id, ended])), endedKeys };
 }
 
+function endedMsOf({ ended }: EndedRecord): number {
+  return endedStandOf(ended).sinceMs;
+}
+
 /** Returns the table's counts without the tasks that memory counts too. */
 export function evictedCounts(inTable: readonly EndedCount[], inBoth: readonly EndedCount[]): readonly EndedCount[] {
-  const nameOf = ({ state, type }: EndedCount): string => `${state} ${type}`;
   const doubled = new Map(inBoth.map((each) => [nameOf(each), each.count]));
   return inTable.map((each) => ({ ...each, count: Math.max(0, each.count - (doubled.get(nameOf(each)) ?? 0)) }));
+}
+
+function nameOf({ state, type }: EndedCount): string {
+  return `${state} ${type}`;
 }
