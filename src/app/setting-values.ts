@@ -38,10 +38,13 @@ export function givenValues(options: ResolvedAppOptions): SettingValues {
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
 }
 
+/** The round trip drops the options that are undefined, which the log would store as null. */
+function published(handler: object): unknown {
+  return JSON.parse(JSON.stringify(defaultsOf(handler)));
+}
+
 /** A handler without a declaration gives no defaults, and so replaces those that earlier code has published. */
 function declarationsOf(handlers: Readonly<Record<string, object>>): SettingValues {
-  // The round trip drops the options that are undefined, which the log would store as null.
-  const published = (handler: object): unknown => JSON.parse(JSON.stringify(defaultsOf(handler)));
   return Object.fromEntries(Object.entries(handlers).map(([type, run]) => [DECLARATION + type, published(run)]));
 }
 

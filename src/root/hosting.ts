@@ -99,16 +99,7 @@ export function hostingIn(
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
     const candidacy = { clock: node.clock, ...(replica && { id: replica.id }) };
     const election = "open" in on ? elect(node.path, { log: on, ...candidacy }) : null;
-    if (election !== null) replica?.setElection(election);
-    const rootEnds = election && replica?.onRootEnd?.(() => checkLog(election));
-    try {
-      term = election === null ? (on as Term) : await firstTerm(election, signal);
-    } catch (error) {
-      replica?.setElection(null);
-      throw error;
-    } finally {
-      rootEnds?.unsubscribe();
-    }
+    term = election === null ? (on as Term) : await standBy(election, replica, signal);
     const host = new Host({
       node,
       term,
@@ -189,6 +180,20 @@ function withUserMachines(own: readonly Machine[], { machines = [] }: HostingOpt
     if (!isNew) throw new InvalidOptionError("machines", name, "named unlike all others of the host");
   }
   return all;
+}
+
+/** Waits for the first term, and lets the replica see the election meanwhile. */
+async function standBy(election: Election, replica: HostingReplica | null, signal: AbortSignal): Promise<Term> {
+  replica?.setElection(election);
+  const rootEnds = replica?.onRootEnd?.(() => checkLog(election));
+  try {
+    return await firstTerm(election, signal);
+  } catch (error) {
+    replica?.setElection(null);
+    throw error;
+  } finally {
+    rootEnds?.unsubscribe();
+  }
 }
 
 /** Stands no more if the node is to end before it leads. */
