@@ -35,7 +35,7 @@ import type { Declaration } from "../task-definition.js";
 import { InboxClock } from "./inbox-clock.js";
 import { MachineCalls, type MachinePort } from "./machine-calls.js";
 import { StatusPublisher } from "./status-publisher.js";
-import type { Found } from "./table.js";
+import type { BacklogTable, Found } from "./table.js";
 import { TableWriter, type TableWriterPort } from "./table-writer.js";
 
 export interface FeederPort
@@ -195,7 +195,11 @@ export class Feeder {
   async #loadList(first: Lookup, lookUp: () => Lookup | null): Promise<LoadedRows> {
     await this.#meet({ first, lookUp, use: () => {} });
     await this.#inTurn(() => this.#writer.drain("all"));
-    const list = await this.#port.table.readList(lookUp()?.list as ListRead);
+    const read = (): ReturnType<BacklogTable["readList"]> => this.#port.table.readList(lookUp()?.list as ListRead);
+    const { newestLane } = this.#writer;
+    let list = await read();
+    // A task may have moved to a lane that the statement did not know, as a retry does.
+    if (this.#writer.newestLane !== newestLane) list = await this.#inTurn(() => this.#writer.drain("all").then(read));
     return { ...NO_ROWS, ...indexed(endedIn(list.items)), list };
   }
 

@@ -38,6 +38,8 @@ const EVICTED_MAX = 200;
 const NO_CHANGE = { rows: [], receipts: [], records: [], absent: [], deleted: [] } as const;
 
 export class TableWriter {
+  /** The highest number of a lane that a write may have reached. Newer lanes have higher numbers. */
+  newestLane = 0;
   readonly tracker: RecordTracker;
   readonly cache: RecordCache;
   readonly #port: TableWriterPort;
@@ -175,6 +177,7 @@ export class TableWriter {
   #changeOf(from: Position, pending: Pending, batch: Batch): TableChange {
     const taken = new Set(pending.rows.length === 0 ? [] : pending.receipts.map(nameOf));
     const rows = pending.rows.filter(({ lane, number }) => number > from.flushed && !taken.has(nameOf([lane, number])));
+    for (const { lane } of rows) this.newestLane = Math.max(this.newestLane, lane);
     const upserted = new Set(pending.records.map(({ id }) => id));
     const replaced = [...pending.deleted.map(([id]) => id), ...rows.map(({ id }) => id)];
     return {
