@@ -298,7 +298,7 @@ test("a count by state, a lookup and a join read few of the ended tasks", async 
   await client.query(`
     insert into kept.task_records select convert_to('t' || n, 'UTF8'), null, 'mail', 'completed', 1, n, 0, null, n, n, n, n, ''
     from generate_series(1, 20000) n;
-    create table kept.mine as select 't' || n as task from generate_series(1, 3) n; analyze kept.task_records, kept.mine`);
+    create table kept.mine as select 't' || n as task from generate_series(1, 100) n; analyze kept.task_records, kept.mine`);
   for (const query of [
     "select count(*) from kept.tasks where type = 'mail' and state in ('waiting', 'limited', 'running')",
     "select * from kept.tasks where id = 't7'",

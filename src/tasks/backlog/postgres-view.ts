@@ -40,7 +40,8 @@ export function tasksView(s: string): string {
       ${time("created_ms")} as created_at, ${time("due_ms")} as due_at,
       ${time("started_ms")} as started_at, ${time("ended_ms")} as ended_at
     from (${[...recordRows(s), backlogRows(s), inboxRows(s)].join(" union all ")}) stored
-    where is_shown;`;
+    where is_shown;
+    analyze ${s}.task_inbox; -- else the planner assumes hundreds of rows in an unused inbox, and avoids joins by index`;
 }
 
 /** For rows without the column `due_ms`: those of release 0.2.0, and of a rebuild. */
