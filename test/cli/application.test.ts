@@ -244,8 +244,8 @@ test("backup and restore include the records of ended tasks, and reject a missin
   const file = join(folder, "ended.backup");
   await (await start({ name: "ended", schema: "ended" })).stop();
   await sql(`insert into ended.task_records values
-    ('a', null, 'print', 'dead', 1, 1, 3, '{gpu}', 5, 5, 6, 7, 'task', 'outcome'),
-    ('b', null, 'print', 'running', 1, 2, 1, null, 5, 5, 6, null, 'task', null)`);
+    ('a', null, 'print', 'dead', 1, 3, '{gpu}', 5, 5, 6, 7, 'task', 'outcome'),
+    ('b', null, 'print', 'running', 2, 1, null, 5, 5, 6, null, 'task', null)`);
   expect(await cli(`backup ${file} --schema ended`)).toContain("ended.backup.tasks holds 1 ended tasks");
   expect(await cli(`restore ${file} --schema again`)).toMatch(/^exit 0/);
   const read = (select: string): Promise<object[]> => queryOnce(server, select);

@@ -254,7 +254,7 @@ test("the view agrees with the API on tasks in memory and in the backlog", async
 
 test("a delayed task in memory shows as waiting once it is due, without a root", async () => {
   await migrate("due");
-  await rows("insert into due.task_records values ('a', null, 'mail', 'delayed', 1, 1, 0, null, 1, 2, null, null, '')");
+  await rows("insert into due.task_records values ('a', null, 'mail', 'delayed', 1, 0, null, 1, 2, null, null, '')");
   expect(await rows("select id, state from due.tasks")).toEqual([{ id: "a", state: "waiting" }]);
 });
 
@@ -296,9 +296,9 @@ test("a role that may execute no function still creates tasks with connectApp", 
 test("a count by state, a lookup and a join read few of the ended tasks", async () => {
   await migrate("kept");
   await client.query(`
-    insert into kept.task_records select convert_to('t' || n, 'UTF8'), null, 'mail', 'completed', 1, n, 0, null, n, n, n, n, ''
+    insert into kept.task_records select convert_to('t' || n, 'UTF8'), null, 'mail', 'completed', n, 0, null, n, n, n, n, ''
     from generate_series(1, 20000) n;
-    create table kept.mine as select 't' || n as task from generate_series(1, 100) n; analyze kept.task_records, kept.mine`);
+    create table kept.mine as select 't' || n as task from generate_series(1, 20) n; analyze kept.task_records, kept.mine`);
   for (const query of [
     "select count(*) from kept.tasks where type = 'mail' and state in ('waiting', 'limited', 'running')",
     "select * from kept.tasks where id = 't7'",

@@ -60,7 +60,6 @@ function inputCheck(s: string): string {
 
 function conflictCheck(s: string): string {
   const notBoth = (option: string, other: string): string => {
-    const isGiven = (path: string): string => `options #> '{${path.replace(".", ",")}}' is not null`;
     return `perform ${s}.task_require(not (${isGiven(option)} and ${isGiven(other)}), '${other}', 'left out when ${option} is given');`;
   };
   return `
@@ -111,4 +110,8 @@ function createTask(s: string): string {
         format('at most %s bytes (valueBytesMax), but is too large: store it in a table, and pass a reference', bytes_max));
       return id;
     end $body$;`;
+}
+
+function isGiven(path: string): string {
+  return `options #> '{${path.replace(".", ",")}}' is not null`;
 }

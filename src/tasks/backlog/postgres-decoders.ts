@@ -5,6 +5,31 @@
  * The costs are set so that the planner decodes last: after cheaper conditions, joins and limits.
  */
 
+/** Reads the tag and the size of the value at `place`, and moves on to its content. A number's bits go to `size`. */
+const READ_HEAD = `
+        tag := get_byte(bytes, place);
+        width := case
+          when tag < 196 or tag >= 224 then 0
+          when tag in (196, 199, 204, 208, 217) then 1
+          when tag in (197, 205, 209, 218, 220, 222) then 2
+          when tag in (198, 206, 210, 219, 221, 223) then 4
+          when tag in (203, 207, 211) then 8
+          else 0 end;
+        size := case
+          when width > 0 then ('x' || lpad(encode(substr(bytes, place + 2, width), 'hex'), 16, '0'))::bit(64)::bigint
+          when tag between 128 and 159 then tag & 15
+          when tag between 160 and 191 then tag & 31
+          when tag = 214 then 4
+          when tag = 215 then 8 end;
+        kind := case
+          when tag between 160 and 191 or tag between 217 and 219 then 'text'
+          when tag between 128 and 143 or tag in (222, 223) then 'map'
+          when tag between 144 and 159 or tag in (220, 221) then 'list'
+          when tag between 196 and 198 then 'bytes'
+          when tag in (199, 214, 215) then 'date'
+          else 'scalar' end;
+        place := place + 1 + width + (kind = 'date')::integer;`;
+
 export function decoders(s: string): string {
   return [textDecoder(s), dateDecoder(s), messagePackDecoder(s), valueDecoder(s), jsonDecoder(s)].join("\n");
 }
@@ -22,7 +47,6 @@ function textDecoder(s: string): string {
 
 /** Reads the three sizes of a MessagePack timestamp. A time outside the years 1 to 9999 stays in milliseconds. */
 function dateDecoder(s: string): string {
-  const unsigned = (bits: string): string => `(${bits})::bit(64)::bigint`;
   return `
     create function ${s}.task_date(bytes bytea) returns text language plpgsql immutable strict as $body$
     declare
@@ -59,28 +83,7 @@ function messagePackDecoder(s: string): string {
     begin
       if bytes is null then return null; end if;
       loop
-        tag := get_byte(bytes, place);
-        width := case
-          when tag < 196 or tag >= 224 then 0
-          when tag in (196, 199, 204, 208, 217) then 1
-          when tag in (197, 205, 209, 218, 220, 222) then 2
-          when tag in (198, 206, 210, 219, 221, 223) then 4
-          when tag in (203, 207, 211) then 8
-          else 0 end;
-        size := case
-          when width > 0 then ('x' || lpad(encode(substr(bytes, place + 2, width), 'hex'), 16, '0'))::bit(64)::bigint
-          when tag between 128 and 159 then tag & 15
-          when tag between 160 and 191 then tag & 31
-          when tag = 214 then 4
-          when tag = 215 then 8 end;
-        kind := case
-          when tag between 160 and 191 or tag between 217 and 219 then 'text'
-          when tag between 128 and 143 or tag in (222, 223) then 'map'
-          when tag between 144 and 159 or tag in (220, 221) then 'list'
-          when tag between 196 and 198 then 'bytes'
-          when tag in (199, 214, 215) then 'date'
-          else 'scalar' end;
-        place := place + 1 + width + (kind = 'date')::integer;
+        ${READ_HEAD}
         is_wanted := item is null or (depth > 0 and passed = item);
 
         if is_wanted then
@@ -153,4 +156,8 @@ function jsonDecoder(s: string): string {
       return convert_from(bytes, 'UTF8')::jsonb;
     exception when data_exception then return null;
     end $body$;`;
+}
+
+function unsigned(bits: string): string {
+  return `(${bits})::bit(64)::bigint`;
 }

@@ -54,11 +54,6 @@ const LISTS = {
 
 /** The other kinds, with their condition in SQL and in words. */
 function scalars(s: string): Readonly<Record<string, readonly [condition: string, rule: string]>> {
-  const milliseconds = (min: number) =>
-    [
-      `number between ${min} and 3155760000000`,
-      `a number of milliseconds from ${min} to 3155760000000 (100 years)`,
-    ] as const;
   const isName = `${s}.task_length(string) between 1 and 512 and position(chr(10) in string) = 0`;
   const isNumber = "abs(number) <= 1.7976931348623157e308";
   const isMeta = `case when json_type = 'object' and not value ? '__proto__' then (
@@ -152,4 +147,11 @@ export function optionChecks(s: string): string {
           perform ${s}.task_require(coalesce(value -> 'min' <= value -> 'max', true), option, 'a range with min <= max');
       end case;
     end $body$;`;
+}
+
+function milliseconds(min: number): readonly [condition: string, rule: string] {
+  return [
+    `number between ${min} and 3155760000000`,
+    `a number of milliseconds from ${min} to 3155760000000 (100 years)`,
+  ];
 }

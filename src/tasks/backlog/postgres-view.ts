@@ -19,7 +19,6 @@ export function tasksView(s: string): string {
   const terms = `(case when is_json then ${s}.task_parse(task)->'options' else ${s}.task_json(task, ${TASK.terms}) end)`;
   const end = `${s}.task_json(outcome, ${OUTCOME.end})`;
   const failure = `coalesce(${s}.task_json(outcome, ${OUTCOME.failures}), ${terms}->'retried'->'failures')->-1`;
-  const time = (column: string): string => `to_timestamp(${column} / 1000::float8)`;
   return `
     ${dueTime(s)}
     create index task_records_text on ${s}.task_records (${s}.task_text(id));
@@ -107,4 +106,8 @@ function typeOf(s: string, row: string): string {
 function textOf(s: string, column: string): string {
   const hasNul = `position(decode('00', 'hex') in ${column}) > 0`;
   return `case when ${hasNul} then ${s}.task_text(${column}) else convert_from(${column}, 'UTF8') collate "default" end`;
+}
+
+function time(column: string): string {
+  return `to_timestamp(${column} / 1000::float8)`;
 }
