@@ -78,7 +78,8 @@ it("a new root writes the records that are missing, and deletes the unfinished o
     await eventually(async () => expect(await statesIn("resync")).toEqual({ a: "waiting" }));
   }
   await admin.query("update resync.task_records set id = 'stale'");
-  await using _second = await start("resync");
+  await using second = await start("resync");
+  expect((await second.tasks.stats()).tasks.waiting).toBe(1);
   await eventually(async () => expect(await statesIn("resync")).toEqual({ a: "waiting" }));
 });
 
@@ -93,8 +94,9 @@ it("the records of evicted tasks are purged when a shorter retention begins", as
   }
   expect(Object.keys(await statesIn("shortened"))).toHaveLength(160);
   const parts = { services: { tasks: { endedMs: 1 } } };
-  await using _second = await startApp({ name: "shop", storage, schema: "shortened", parts });
+  await using second = await startApp({ name: "shop", storage, schema: "shortened", parts });
   await eventually(async () => expect(await statesIn("shortened")).toEqual({}));
+  expect((await second.tasks.stats()).tasks.completed).toBe(0);
 });
 
 it("a write from an earlier position changes no record, and an absent task keeps its ended record", async () => {
