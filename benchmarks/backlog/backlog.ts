@@ -4,6 +4,8 @@ import type { Bench, BenchOptions, Goal, Measure } from "../harness/bench.js";
 import { median } from "../harness/rows.js";
 import { BATCHED, measureCost, UNBATCHED } from "./cost.js";
 import { LARGE, measureDepth, measureFairness, SMALL } from "./depth.js";
+import { FEW_KEPT, MANY_KEPT, measureKept } from "./kept.js";
+import { FEW_RETRIES, MANY_RETRIES, measureRetries } from "./retries.js";
 import { Stage } from "./stage.js";
 
 const COMMITS = { smoke: 1, short: 31, long: 201 };
@@ -12,11 +14,14 @@ const COMMITS = { smoke: 1, short: 31, long: 201 };
 const PARTS: Readonly<Record<string, (stage: Stage, measure: Measure) => Promise<void>>> = {
   cost: measureCost,
   commit: measureCommit,
+  kept: measureKept,
+  retries: measureRetries,
   depth: measureDepth,
   fairness: measureFairness,
 };
 
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
+const atLeast = (limit: number): Goal => ({ of: "value", is: ">=", limit });
 const times = (limit: number, against: string): Goal => ({ of: "ratio", is: "<=", limit, against });
 
 export const backlog: Bench = {
@@ -27,13 +32,19 @@ export const backlog: Bench = {
   long: { runs: 5 },
   smokeOperations: 20,
   baseline: null,
-  comparedWith: { startApp: BATCHED, [LARGE]: SMALL },
+  comparedWith: { startApp: BATCHED, [LARGE]: SMALL, [MANY_KEPT]: FEW_KEPT, [MANY_RETRIES]: FEW_RETRIES },
   parts: Object.keys(PARTS),
   goals: {
     "startApp, CPU per task": [times(1.5, BATCHED), times(0.25, UNBATCHED)],
     [`${LARGE}, CPU per task`]: times(1.3, SMALL),
     [`${LARGE}, heap of the root`]: times(1.3, SMALL),
     [`${LARGE}, failover`]: times(1.3, SMALL),
+    [`${MANY_KEPT}, completed`]: atLeast(1_000_000),
+    [`${MANY_KEPT}, heap`]: times(1.3, FEW_KEPT),
+    [`${MANY_KEPT}, cold start`]: times(1.3, FEW_KEPT),
+    [`${MANY_KEPT}, stats()`]: times(1.3, FEW_KEPT),
+    [`${MANY_RETRIES}, delayed`]: atLeast(500_000),
+    [`${MANY_RETRIES}, heap`]: times(1.3, FEW_RETRIES),
     "second tenant, tasks that start first, worst": atMost(100),
     "second tenant, wait, worst": atMost(1_000),
     "commit to handler, p50": atMost(250),
@@ -45,6 +56,8 @@ export const backlog: Bench = {
     "The small backlog has 100,000 tasks. The large one has a million, or ten million in a long run; the rows named waiting give the counts. SQL writes these tasks into the inbox, and the root moves them to the backlog.",
     "A failover lasts from kill -9 of the root until a standby has run three windows of tasks, which it can only do by reading the backlog.",
     "The second tenant's task is created while a worker with the default settings runs the large backlog. Both of its rows count from the call of create, and each sample has a new fair key.",
+    "Few kept tasks are 10,000 that have run. Many are a million: 10,000 that have run, and copies of their records that SQL has written while the application was stopped. A cold start lasts from the start of a process until it has run a new task. That process then calls stats() 101 times to warm up and 101 times for the median, and its heap is measured last.",
+    "Few retries are 10,000 tasks that have failed once and wait an hour. Many are 500,000: 10,000 that have failed, and copies of one of their rows, which SQL writes into the inbox and the root moves to the backlog.",
     "Commits come at random times, and the wait counts from sending COMMIT.",
   ],
   stage: stageParts,

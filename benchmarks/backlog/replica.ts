@@ -5,6 +5,7 @@ import { operation, startApp, task } from "fractal-tree/app";
 import { Client } from "pg";
 import { cpuMicros } from "../actors/load.js";
 import { heapBytes } from "../harness/heap.js";
+import { median } from "../harness/rows.js";
 import { Counter } from "./counter.js";
 
 export interface ReplicaSettings {
@@ -12,6 +13,8 @@ export interface ReplicaSettings {
   readonly name: string;
   readonly storage: string;
   readonly windowSize: number;
+  /** Ended tasks are kept for a week, however many they are. */
+  readonly keepsTasks?: boolean;
 }
 
 export type Replica = Awaited<ReturnType<typeof openReplica>>;
@@ -22,7 +25,14 @@ interface Start {
   readonly tasks: number;
 }
 
+export const RETRY_DELAY_MS = 3_600_000;
+
 const job = task("job", operation<{ n: number }, void>());
+const failing = task("failing", operation<{ n: number }, void>(), {
+  retry: { maxAttempts: 2, initialDelayMs: RETRY_DELAY_MS },
+});
+const FAILURE = "the service is down";
+const WEEK = { endedMs: 7 * 86_400_000, endedMax: Number.MAX_SAFE_INTEGER };
 /** The input of the task whose start is timed. */
 const TIMED = { n: -1 };
 const BATCH = 1_000;
@@ -30,13 +40,17 @@ const POLL_MS = 50;
 /** Longer than the root's polls of the inbox are apart, so that commits fall anywhere between two. */
 const PAUSE_MAX_MS = 500;
 
-export async function openReplica({ name, storage, windowSize }: ReplicaSettings) {
+function reportError(message: string): void {
+  if (!message.endsWith(FAILURE)) console.error(message);
+}
+
+export async function openReplica({ name, storage, windowSize, keepsTasks = false }: ReplicaSettings) {
   const app = await startApp({
     name,
     schema: name,
     storage,
-    logger: { debug: () => {}, info: () => {}, warn: () => {}, error: (_, message) => console.error(message) },
-    parts: { backlog: { windowSize } },
+    logger: { debug: () => {}, info: () => {}, warn: () => {}, error: (_, message) => reportError(message) },
+    parts: { backlog: { windowSize }, ...(keepsTasks && { services: { tasks: WEEK } }) },
   });
   const client = new Client({ connectionString: storage });
   await client.connect();
@@ -49,14 +63,50 @@ export async function openReplica({ name, storage, windowSize }: ReplicaSettings
   });
   const startWorker = (options = {}) => app.tasks.work(handlers, { slots: 10, finishOnStop: true, ...options });
   const tuned = { slots: Math.ceil(windowSize / 10), prefetch: Math.ceil(windowSize * 0.4) };
+  const inbox = `${name}.task_inbox`;
+  const enqueue = async (count: number, type: typeof job | typeof failing = job): Promise<void> => {
+    for (let rest = count; rest > 0; rest -= BATCH)
+      await Promise.all(Array.from({ length: Math.min(rest, BATCH) }, (_, n) => app.tasks.create(type, { n })));
+  };
+  const insertCopies = (count: number, rows: string): Promise<unknown> =>
+    client.query(
+      `insert into ${inbox} (id, task) select convert_to(gen_random_uuid()::text, 'utf8'), task
+       from (select task from ${rows} limit 1) original, generate_series(1, $1::int)`,
+      [count],
+    );
+  const untilInboxIsRead = async (): Promise<void> => {
+    while ((await client.query(`select from ${inbox} order by number desc limit 1`)).rowCount !== 0)
+      await sleep(POLL_MS);
+    await client.query(`vacuum ${inbox}`);
+  };
+  let stopped: Promise<unknown> | undefined;
 
   return {
     cpuMicros: async () => cpuMicros(),
     heapBytes: async () => heapBytes(),
     waiting: async () => (await app.tasks.stats()).backlog ?? 0,
-    enqueue: async (count: number): Promise<void> => {
-      for (let rest = count; rest > 0; rest -= BATCH)
-        await Promise.all(Array.from({ length: Math.min(rest, BATCH) }, (_, n) => app.tasks.create(job, { n })));
+    count: async (state: "completed" | "delayed") => (await app.tasks.stats()).tasks[state],
+    /** Returns the median milliseconds of this many calls. */
+    timeStats: async (calls: number): Promise<number> => {
+      const times: number[] = [];
+      while (times.length < calls) {
+        const calledMs = performance.now();
+        await app.tasks.stats();
+        times.push(performance.now() - calledMs);
+      }
+      return median(times);
+    },
+    enqueue: (count: number): Promise<void> => enqueue(count),
+    /** Creates tasks and fails their first attempts. */
+    fail: async (count: number): Promise<void> => {
+      const done = started.next(count);
+      const fail = failing.handler(() => {
+        started.add();
+        throw new Error(FAILURE);
+      });
+      await using _ = await app.tasks.work(fail, { ...tuned, finishOnStop: true });
+      await enqueue(count, failing);
+      await done;
     },
     /** Runs this many tasks, and the few that the worker has begun by then. */
     work: async (count: number): Promise<void> => {
@@ -66,18 +116,16 @@ export async function openReplica({ name, storage, windowSize }: ReplicaSettings
     },
     /** Creates one task in a transaction, and copies its row. The root must read the rows, because it counts them. */
     fill: async (count: number): Promise<void> => {
-      const inbox = `${name}.task_inbox`;
       await client.query("begin");
       await app.tasks.create(job, { n: 0 }, { transaction: client });
-      await client.query(
-        `insert into ${inbox} (id, task)
-         select convert_to(gen_random_uuid()::text, 'utf8'), task from ${inbox}, generate_series(2, $1::int)`,
-        [count],
-      );
+      await insertCopies(count - 1, inbox);
       await client.query("commit");
-      while ((await client.query(`select from ${inbox} order by number desc limit 1`)).rowCount !== 0)
-        await sleep(POLL_MS);
-      await client.query(`vacuum ${inbox}`);
+      await untilInboxIsRead();
+    },
+    /** As `fill`, but copies the first of `rows`, which is a table with a condition. */
+    copy: async (count: number, rows: string): Promise<void> => {
+      await insertCopies(count, rows);
+      await untilInboxIsRead();
     },
     /** Returns how long a new tenant's task waits while the backlog is being run, and how many tasks start before it. */
     timeNewTenant: async (): Promise<Start> => {
@@ -100,7 +148,8 @@ export async function openReplica({ name, storage, windowSize }: ReplicaSettings
       return (await start).ms - committedMs;
     },
     stop: async (): Promise<void> => {
-      await Promise.all([app.stop(), client.end()]);
+      stopped ??= Promise.all([app.stop(), client.end()]);
+      await stopped;
     },
   };
 }

@@ -1,17 +1,19 @@
 /** What the parts of the benchmark share: the server, the sizes, and the backlogs that have been filled. */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Postgres } from "../../test/support/postgres.js";
 import { queryOnce } from "../../test/support/postgres-replica.js";
-import { forkRemote, type Remote } from "../app/remote.js";
+import { forkRemote, PATIENCE_MS, type Remote } from "../app/remote.js";
 import type { BenchOptions } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";
-import { openReplica, type Replica } from "./replica.js";
+import { openReplica, type Replica, type ReplicaSettings } from "./replica.js";
 
 export type Size = "small" | "large";
 
 const PROGRAM = new URL("replica-process.ts", import.meta.url);
 const TASKS = 20_000;
 /** The rows of one transaction. The root reads them well within the time limit of a call. */
-const FILL_ROWS = 25_000;
+export const FILL_ROWS = 25_000;
+const POLL_MS = 100;
 
 export class Stage implements AsyncDisposable {
   readonly options: BenchOptions;
@@ -32,8 +34,8 @@ export class Stage implements AsyncDisposable {
   }
 
   /** A smoke run keeps the replica in this process, which is much cheaper, and stops it instead of killing it. */
-  async startReplica(name: string): Promise<Remote<Replica>> {
-    const settings = { name, storage: this.postgres.connectionString, windowSize: this.windowSize };
+  async startReplica(name: string, more: Pick<ReplicaSettings, "keepsTasks"> = {}): Promise<Remote<Replica>> {
+    const settings = { name, storage: this.postgres.connectionString, windowSize: this.windowSize, ...more };
     if (!this.isSmoke) return await forkRemote<Replica>(PROGRAM, settings);
     const replica = await openReplica(settings);
     return { ...replica, [Symbol.asyncDispose]: replica.stop };
@@ -53,10 +55,23 @@ export class Stage implements AsyncDisposable {
     console.error(
       `backlog: filled the ${size} one in ${seconds.toFixed(1)} s, with ${cpu.toFixed(1)} s of the root's CPU`,
     );
-    // Otherwise the server would do this work during a measurement.
-    await queryOnce(this.postgres, `vacuum analyze ${size}.task_backlog`);
-    if (!this.isSmoke) await queryOnce(this.postgres, "checkpoint");
+    await this.settle(`${size}.task_backlog`);
     return root;
+  }
+
+  /** Does the work that the server would otherwise do for a filled table during a measurement. */
+  async settle(table: string): Promise<void> {
+    await queryOnce(this.postgres, `vacuum analyze ${table}`);
+    if (!this.isSmoke) await queryOnce(this.postgres, "checkpoint");
+  }
+
+  /** Resolves when there are this many `rows`, which is a table with a condition. */
+  async untilRows(count: number, rows: string): Promise<void> {
+    const untilMs = performance.now() + PATIENCE_MS;
+    while ((await queryOnce(this.postgres, `select from ${rows} offset ${count - 1} limit 1`)).length === 0) {
+      if (performance.now() > untilMs) throw new Error(`${rows} has fewer than ${count} rows after ${PATIENCE_MS} ms`);
+      await sleep(POLL_MS);
+    }
   }
 
   /** Starts a standby, and returns a function that kills the root and returns that standby. */
