@@ -84,7 +84,8 @@ const PARTS: Readonly<Record<string, Part>> = {
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 const times = (limit: number, against: string): Goal => ({ of: "ratio", is: ">=", limit, against });
 const atMostTimes = (limit: number, against: string): Goal => ({ of: "ratio", is: "<=", limit, against });
-/** Than the same reading of the previous release. */
+const ofPrevious = (limit: number): Goal => ({ of: "ratio", is: ">=", limit });
+/** No higher than the same reading of the previous release. */
 const NO_HIGHER: Goal = { of: "ratio", is: "<=", limit: 1 };
 
 function limitsOf(variants: readonly string[], limits: Readonly<Record<string, number>>): Record<string, Goal> {
@@ -111,9 +112,9 @@ export const app: Bench = {
   },
   parts: Object.keys(PARTS),
   goals: {
-    "startApp, workflow steps": [times(6.2, "DBOS"), times(1, PREVIOUS)],
-    "startApp, tasks in bulk": [times(0.7, "pg-boss"), times(0.85, PREVIOUS)],
-    "startApp, tasks in bulk with ids": times(0.85, PREVIOUS),
+    "startApp, workflow steps": [times(6.2, "DBOS"), ofPrevious(1)],
+    "startApp, tasks in bulk": [times(0.7, "pg-boss"), ofPrevious(0.85)],
+    "startApp, tasks in bulk with ids": ofPrevious(0.85),
     "startApp, one task at a time, CPU per task": atMostTimes(1.4, UNBATCHED),
     "startApp, 50 ms tasks in 10 slots, CPU per task": atMostTimes(1, UNBATCHED),
     "startApp, 50 ms tasks in 100 slots, CPU per task": atMostTimes(0.4, UNBATCHED),
