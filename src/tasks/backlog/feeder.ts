@@ -133,7 +133,8 @@ export class Feeder {
   /** Call it after each decision. */
   changed(): void {
     this.#hasChanged = true;
-    this.#idle?.abort();
+    // Without a reason, each call would create an error with a stack trace.
+    this.#idle?.abort("changed");
   }
 
   /**
