@@ -28,6 +28,8 @@ const START_MS = 5_000;
 /** Larger logs of one process take turns, because a backend may hold each snapshot in memory. */
 const SMALL_BYTES = 1_048_576;
 const TURN_WAIT_MS = 100;
+/** How often a disk without room for an erasure is looked at. */
+const ROOM_WAIT_MS = 10_000;
 
 /** The erasure that writes a large snapshot now. */
 const turns = new WeakMap<Log, Erasure>();
@@ -64,6 +66,7 @@ export class Erasure {
   beforeResigning(): void {
     const { log, clock, tables } = this.#port;
     if (log.vouches !== true || !this.#hasDeletions || this.#port.snapshots().bytes > SMALL_BYTES) return;
+    if (!this.#hasRoom()) return;
     this.#dueMs = clock.now();
     this.#through = tables.deletionIndex;
     this.#snapshot = null;
@@ -79,6 +82,10 @@ export class Erasure {
 
   get #hasDeletions(): boolean {
     return this.#port.tables.deletionIndex >= this.#erasedBefore;
+  }
+
+  #hasRoom(): boolean {
+    return this.#port.open().hasRoomForSnapshot?.(this.#port.snapshots().bytes, true) ?? true;
   }
 
   #nextDueMs(): number {
@@ -100,12 +107,20 @@ export class Erasure {
   #requestSnapshot(holder: Holder, nowMs: number): number {
     const { log } = this.#port;
     const snapshots = this.#port.snapshots();
+    if (!snapshots.isBegun && !this.#hasRoom()) return this.#postpone(nowMs);
     if (snapshots.bytes > SMALL_BYTES) {
       if ((turns.get(log) ?? this) !== this) return nowMs + TURN_WAIT_MS;
       turns.set(log, this);
     }
     if (!snapshots.isBegun) holder.requestSnapshot();
     return Infinity;
+  }
+
+  #postpone(nowMs: number): number {
+    this.#endTurn();
+    this.#through = null;
+    this.#dueMs = nowMs + ROOM_WAIT_MS;
+    return this.#dueMs;
   }
 
   #truncate({ sequence, index, wallMs }: CompleteSnapshot, nowMs: number): number {

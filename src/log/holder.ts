@@ -17,6 +17,8 @@ export interface Outgoing {
 export interface HolderPort extends Omit<DecisionsPort, "nextIndex" | "flush"> {
   readonly snapshots: SnapshotHistory;
   append(bytes: Uint8Array): void;
+  /** False while a snapshot that is due has to wait for disk space. */
+  hasRoomForSnapshot(): boolean;
   /** That of the open log, if it has one. */
   readonly confirm: ((confirmed: () => void) => void) | null;
 }
@@ -108,7 +110,7 @@ export class Holder {
   /** Goes on with a snapshot, or begins one if it is time. */
   #goOn(): void {
     if (this.#isPartOpen || this.#isOver) return;
-    const isDue = this.#isSnapshotRequested || this.#port.snapshots.isDue;
+    const isDue = this.#isSnapshotRequested || (this.#port.snapshots.isDue && this.#port.hasRoomForSnapshot());
     if (this.#snapshot === null && isDue) this.#snapshot = this.#newSnapshot();
     if (this.#snapshot !== null) this.#writePart(this.#snapshot);
   }

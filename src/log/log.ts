@@ -83,6 +83,8 @@ export interface OpenLog {
   incomplete?(): void;
   /** The most that the log can store, in bytes, if that is limited. Snapshots are then written early enough to fit. */
   readonly bytesMax?: number;
+  /** Whether a snapshot of about this size may be written now, for a backend that a full disk would end. */
+  hasRoomForSnapshot?(bytes: number, erases: boolean): boolean;
   /** Has the reader begin anew. */
   reread(reason: string): void;
   close(): Promise<void>;

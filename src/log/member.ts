@@ -275,7 +275,14 @@ export class Member implements LogReader {
     const { tables } = this.#replica;
     const append = (bytes: Uint8Array): void => this.#log.append(bytes);
     const confirm = this.#log.confirm?.bind(this.#log) ?? null;
-    return { name, clock, recordBytesMax, decisionsMax, tables, snapshots: this.#snapshots, append, confirm };
+    const snapshots = this.#snapshots;
+    // The history only adds up what was written, whereas the footprint also shrinks with deletions.
+    const hasRoomForSnapshot = (): boolean =>
+      this.#log.hasRoomForSnapshot?.(
+        Math.min(snapshots.bytes, tables.footprint?.contentBytes ?? snapshots.latest.bytes),
+        false,
+      ) ?? true;
+    return { name, clock, recordBytesMax, decisionsMax, tables, snapshots, append, confirm, hasRoomForSnapshot };
   }
 
   #beginAnew(): void {

@@ -2,6 +2,7 @@
 import { RaftMemberError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { describeCluster } from "./identity.js";
+import { DraftError } from "./storage/disk.js";
 
 export interface Whose {
   readonly member: string;
@@ -85,7 +86,8 @@ export const failures = {
     ),
   bug: ({ member }: Whose, cause: unknown) =>
     new RaftMemberError(member, "bug", `${textOf(cause)}; start it again, and report this`, cause),
-  disk: ({ member, dir }: Whose, cause: unknown) => {
+  disk: ({ member, dir }: Whose, thrown: unknown) => {
+    const cause = thrown instanceof DraftError ? thrown.cause : thrown;
     if (cause instanceof RaftMemberError) return cause;
     return ["ENOSPC", "EDQUOT", "EFBIG"].includes(codeOf(cause))
       ? new RaftMemberError(

@@ -11,10 +11,12 @@ import type { LogGroup } from "./log-group.js";
 import type { ResolvedRaftOptions } from "./options.js";
 import { fieldOf, payloadOf, proposalOf } from "./proposals.js";
 import type { RosterGroup } from "./roster-group.js";
+import type { DiskRoom } from "./storage/disk-room.js";
 
 export interface OpenRaftLogPort {
   readonly options: ResolvedRaftOptions;
   readonly rosterGroup: RosterGroup;
+  readonly room: DiskRoom;
   /** An even number that this process has not used: the mark of a reader's records. That of its farewell is one more. */
   newMark(): number;
   closed(open: OpenRaftLog): void;
@@ -67,6 +69,10 @@ export class OpenRaftLog implements OpenLog {
   /** A payload marks an erasure. Older releases ignore it. */
   truncate(sequence: number, erases = false): void {
     this.#propose(proposalOf("snapshot", sequence, erases ? Uint8Array.of(1) : undefined));
+  }
+
+  hasRoomForSnapshot(bytes: number, erases: boolean): boolean {
+    return this.#port.room.hasRoomForSnapshot(bytes, erases);
   }
 
   check(): void {

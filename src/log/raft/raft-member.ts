@@ -15,6 +15,7 @@ import type { ResolvedRaftOptions } from "./options.js";
 import { ROSTER, RosterGroup, type RosterPort } from "./roster-group.js";
 import type { Disk } from "./storage/disk.js";
 import { Wal, type WalPort } from "./storage/wal.js";
+import { DiskRoom } from "./storage/disk-room.js";
 import { WalErasure } from "./storage/wal-erasure.js";
 import type { Contents } from "./storage/wal-format.js";
 import { Turns } from "./turns.js";
@@ -24,6 +25,7 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
   readonly disk: Disk;
   readonly turns: Turns;
   readonly wal: Wal;
+  readonly room: DiskRoom = new DiskRoom(this);
   readonly logs = new Map<string, LogGroup>();
   /** Called after each turn, and at the end. */
   readonly watchers = new Set<() => void>();
@@ -195,6 +197,11 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
 
   erased(): void {
     this.#erasure.request();
+  }
+
+  checkpointFailed(error: Error): void {
+    this.room.warn(`a second copy cannot be written (${error.message})`, error.cause);
+    if (this.#isRunning) this.#erasure.retry();
   }
 
   learn(fact: RosterFact): void {

@@ -2,7 +2,7 @@
  * A member's folder: the file `wal`, a lock, and the file `tree`, which names the tree that the data belongs to. A restore writes
  * `wal.restoring` and renames it to `wal`, so that file exists exactly while a restore is unfinished.
  */
-import { constants, existsSync, fstatSync } from "node:fs";
+import { constants, existsSync, fstatSync, statfsSync } from "node:fs";
 import { type FileHandle, mkdir, open, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { syncFolder, writeAtomically } from "../../backup/atomic-file.js";
@@ -11,7 +11,7 @@ import { codeOf } from "../../../base/mishaps.js";
 import type { Names } from "../../../tree/protocol/subjects.js";
 import { decodeText } from "../../../base/text-input.js";
 import { failures, type Whose } from "../failures.js";
-import type { Disk, ReadableFile } from "./disk.js";
+import { type Disk, DraftError, type ReadableFile } from "./disk.js";
 import { lockFolder, type Unlock } from "./folder-lock.js";
 import { readableFile } from "./readable-file.js";
 import { isBlank, recover } from "./wal-format.js";
@@ -68,8 +68,8 @@ export class Folder implements Disk {
     await syncFolder(this.#whose.dir);
   }
 
-  finishRestore(parts: Iterable<Uint8Array>): Promise<void> {
-    return this.#replaceThrough(this.#restoring, parts);
+  async finishRestore(parts: Iterable<Uint8Array>): Promise<void> {
+    await this.#adopt(this.#restoring, await writeDraft(this.#restoring, parts));
   }
 
   /** A folder without the mark, as earlier releases wrote it, belongs to the first tree that opens it. */
@@ -100,19 +100,25 @@ export class Folder implements Disk {
     this.#end += bytes.length;
   }
 
-  replace(parts: Iterable<Uint8Array>): Promise<void> {
-    return this.#replaceThrough(this.#draft, parts);
+  async replace(parts: Iterable<Uint8Array>): Promise<void> {
+    const length = await writeDraft(this.#draft, parts).catch(async (error: unknown) => {
+      await rm(this.#draft, { force: true }).catch(() => {});
+      throw new DraftError(error);
+    });
+    await this.#adopt(this.#draft, length);
   }
 
-  async #replaceThrough(draftPath: string, parts: Iterable<Uint8Array>): Promise<void> {
-    const draft = await open(draftPath, "w", 0o600);
-    let length = 0;
+  /** Some file systems report no size. */
+  freeBytes(): number {
     try {
-      for (const part of parts) length = await writeAt(draft, part, length);
-      await draft.sync();
-    } finally {
-      await draft.close();
+      const { blocks, bavail, bsize } = statfsSync(this.#whose.dir);
+      return blocks === 0 ? Infinity : bavail * bsize;
+    } catch {
+      return Infinity;
     }
+  }
+
+  async #adopt(draftPath: string, length: number): Promise<void> {
     await this.#file?.close();
     await rename(draftPath, this.#path);
     await this.keep(length);
@@ -129,6 +135,19 @@ export class Folder implements Disk {
 
 function unlessMissing<Result>(access: Promise<Result>): Promise<Result | null> {
   return access.catch((error: Error) => (codeOf(error) === "ENOENT" ? null : Promise.reject(error)));
+}
+
+/** Returns the file's length. */
+async function writeDraft(path: string, parts: Iterable<Uint8Array>): Promise<number> {
+  const draft = await open(path, "w", 0o600);
+  let length = 0;
+  try {
+    for (const part of parts) length = await writeAt(draft, part, length);
+    await draft.sync();
+  } finally {
+    await draft.close();
+  }
+  return length;
 }
 
 /** Returns where it ends. A disk that fills up takes a part before it fails. */

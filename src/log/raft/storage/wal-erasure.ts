@@ -18,6 +18,8 @@ const GATHER_MAX_MS = 30_000;
 /** How long the file rests after a rewrite. */
 const REST_BYTES_PER_MS = 50;
 const REST_MAX_MS = 6 * 3_600_000;
+/** How long it rests at least after a rewrite that has failed. */
+const RETRY_MS = 60_000;
 /** A longer file is left to the next start, so that a stop stays quick. */
 const CLOSING_BYTES_MAX = 16_777_216;
 
@@ -37,6 +39,12 @@ export class WalErasure {
     const gatherMs = Math.min(this.#port.length() / GATHER_BYTES_PER_MS, GATHER_MAX_MS);
     this.#isWanted = true;
     this.#alarm.coverUntil(Math.max(this.#port.clock.now() + gatherMs, this.#restEndMs));
+  }
+
+  /** Call it when a rewrite has failed. */
+  retry(): void {
+    this.#restEndMs = Math.max(this.#restEndMs, this.#port.clock.now() + RETRY_MS);
+    this.request();
   }
 
   /** Call it before a clean stop. */

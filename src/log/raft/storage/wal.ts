@@ -1,14 +1,15 @@
 /**
  * The write-ahead log of all groups of a member. Whatever comes while the disk is busy goes with the next sync: group commit.
  *
- * RA16. After a write has failed nothing more is written or promised: nobody knows what the file holds.
+ * RA16. After a write has failed nothing more is written or promised: nobody knows what the file holds. A checkpoint
+ *       that could not be written has not touched the file, and is only postponed.
  */
 import { areSame } from "../../../../machines/raft/configuration.js";
 import type { Write } from "../../../../machines/raft/messages.js";
 import type { RaftMemberError } from "../../../base/errors.js";
 import { failures, type Whose } from "../failures.js";
 import { clusterOf, foundersOf, type Identity } from "../identity.js";
-import type { Disk, ReadableFile } from "./disk.js";
+import { type Disk, DraftError, type ReadableFile } from "./disk.js";
 import { blockOf, checkpointOf, type Contents, encodeWalRecord, isBlank, recordsOf, recover } from "./wal-format.js";
 
 export interface WalPort {
@@ -17,6 +18,7 @@ export interface WalPort {
   /** What all writes so far come to. */
   contents(): Contents;
   fail(error: RaftMemberError): void;
+  checkpointFailed(error: DraftError): void;
 }
 
 export class Wal {
@@ -28,6 +30,8 @@ export class Wal {
   #sync: Promise<void> = Promise.resolve();
   #length = 0;
   #checkpointBytes = 0;
+  /** After a failed checkpoint, the length from which growth causes the next attempt. */
+  #retryLength = 0;
   #isSound = false;
   #isClosed = false;
   #isRewriteWanted = false;
@@ -88,7 +92,7 @@ export class Wal {
     this.#isClosed = true;
     await this.#sync;
     try {
-      if (this.#isSound && this.#isRewriteWanted) await this.#checkpoint(this.#port.contents());
+      if (this.#isSound && this.#isRewriteWanted) await this.#tryCheckpoint();
       const identity = this.#lastIdentity;
       if (this.#isSound && identity !== null)
         await this.#port.disk.append(this.#block([encodeWalRecord({ type: "identity", identity })]));
@@ -126,10 +130,11 @@ export class Wal {
     const waiting = (this.#syncing = this.#waiting.splice(0));
     // Checkpoints take at most as much writing as what they replace.
     const isLong = this.#length - this.#checkpointBytes > Math.max(options.checkpointBytes, this.#checkpointBytes);
-    const isReplaced = isLong || this.#isRewriteWanted;
+    const isDue = (isLong && this.#length >= this.#retryLength) || this.#isRewriteWanted;
     this.#isRewriteWanted = false;
     try {
-      await (isReplaced ? this.#checkpoint(this.#port.contents()) : disk.append(this.#block(records))); // RA15
+      const isReplaced = isDue && (await this.#tryCheckpoint());
+      if (!isReplaced && records.length > 0) await disk.append(this.#block(records)); // RA15
     } catch (error) {
       this.#isSound = false;
       return this.#port.fail(failures.disk(options, error)); // RA16
@@ -137,6 +142,22 @@ export class Wal {
     this.#syncing = null;
     this.flush();
     for (const callback of waiting) callback();
+  }
+
+  /** Returns false if the old file stays in use (RA16). */
+  async #tryCheckpoint(): Promise<boolean> {
+    const length = this.#length;
+    try {
+      await this.#checkpoint(this.#port.contents());
+      this.#retryLength = 0;
+      return true;
+    } catch (error) {
+      if (!(error instanceof DraftError)) throw error;
+      this.#length = length;
+      this.#retryLength = length + Math.max(this.#port.options.checkpointBytes, length / 4);
+      this.#port.checkpointFailed(error);
+      return false;
+    }
   }
 
   async #checkpoint(contents: Contents): Promise<void> {

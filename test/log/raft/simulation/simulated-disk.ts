@@ -1,5 +1,5 @@
 /** A file that outlives its processes, and keeps no more than the port `Disk` promises. */
-import type { Disk, ReadableFile } from "../../../../src/log/raft/storage/disk.js";
+import { type Disk, DraftError, type ReadableFile } from "../../../../src/log/raft/storage/disk.js";
 import type { Clock, Random } from "../../../../src/base/time/clock.js";
 
 /** Returns no more bytes than it is asked for, or `pieceBytes`, so that blocks lie across the pieces. */
@@ -10,6 +10,10 @@ export function fileOf(bytes: Uint8Array, pieceBytes = 1_000): ReadableFile {
   };
 }
 
+function noSpace(): Error {
+  return Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
+}
+
 export class SimulatedDisk {
   /** Null while there is no file. */
   parts: Uint8Array[] | null = null;
@@ -17,6 +21,10 @@ export class SimulatedDisk {
   /** Longest time of a sync, milliseconds; most are much shorter. */
   syncMs: number;
   isFull = false;
+  /** What the disk reports. It limits no write. */
+  freeBytes = Infinity;
+  /** Appends succeed, and a second copy of the file does not fit. */
+  isCramped = false;
   /** Called when a write has begun. */
   onWrite = (): void => {};
   readonly #random: Random;
@@ -42,9 +50,11 @@ export class SimulatedDisk {
       replace: async (parts) => {
         await this.#sync(clock, () => {});
         const file = [...parts];
+        if (this.isCramped) throw new DraftError(noSpace());
         await this.#sync(clock, () => (this.parts = this.#random() < 0.5 ? file : this.parts));
         this.parts = file;
       },
+      freeBytes: () => this.freeBytes,
       close: async () => {},
     };
   }
@@ -53,7 +63,7 @@ export class SimulatedDisk {
     this.#tear = tear;
     this.onWrite();
     await new Promise<void>((resolve) => void clock.setTimeout(resolve, this.#random() ** 4 * this.syncMs));
-    if (this.isFull) throw Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
+    if (this.isFull) throw noSpace();
     this.#tear = null;
     this.syncs++;
   }
