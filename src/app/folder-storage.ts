@@ -27,5 +27,8 @@ export async function openFolder(
   const { logs } = await log.status();
   logStorage(options, resolve(dir), !Object.hasOwn(logs, name));
   const actors = closers.add(logActors(log));
-  return { transport, log, actors, workflows: undefined };
+  const revoked = new Promise<Error>((revoke) => {
+    void log.ended.then((error) => error.reason === "closed" || revoke(error));
+  });
+  return { transport, log, actors, workflows: undefined, revoked };
 }

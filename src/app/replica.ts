@@ -175,8 +175,9 @@ export class Replica implements App {
   }
 
   #fail(err: Error): void {
-    if (this.#stopStanding.signal.aborted) return;
+    if (this.#stopStanding.signal.aborted || this.#failure !== null) return;
     this.#failure = err;
+    runtimeOf(this.node).core.whyFailed = textOf(err);
     this.#options.logger.error({ event: "app.failed", app: this.name, err }, `${this.name} stops: ${textOf(err)}`);
     void this.node.stop({ reason: "failed" }); // AZ2
   }

@@ -59,7 +59,7 @@ class ActorsOfNode implements Actors {
 
   constructor(node: Endpoint, runtime: NodeRuntime) {
     const ended = new AbortController();
-    const end = (): void => ended.abort(new NodeEndedError(node.path, "create a new one"));
+    const end = (): void => ended.abort(new NodeEndedError(node.path, runtime.core.whyFailed ?? "create a new one"));
     this.#node = node;
     this.#runtime = runtime;
     this.#ended = ended.signal;

@@ -1,6 +1,7 @@
 /** What all services of one node share: one lease, made for the first use, and the way of notices to them. */
 import type { Told } from "../../../machines/leases/lease-tables.js";
 import { NodeEndedError } from "../../base/errors.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { codeOf } from "../../base/mishaps.js";
 import type { Endpoint, Node } from "../../tree/node/node.js";
 import { known } from "../../base/option-checks.js";
@@ -211,6 +212,6 @@ export class ServiceClient {
   }
 
   #ended(): NodeEndedError {
-    return new NodeEndedError(this.node.path, "create a new one");
+    return new NodeEndedError(this.node.path, coreOf(this.node)?.whyFailed ?? "create a new one");
   }
 }

@@ -256,7 +256,7 @@ export class UsedLease {
     this.#state = state;
     if (state === "lost") {
       this.#alarm.stop();
-      const error = new LeaseLostError(this.#port.node.path, why);
+      const error = new LeaseLostError(this.#port.node.path, coreOf(this.#port.node)?.whyFailed ?? why);
       this.#abort.abort(error); // UL1
       this.#over.abort(error);
     }

@@ -10,6 +10,7 @@ import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { WaitTimeoutError, WrongStateError } from "../../base/errors.js";
 import { callUser, codeOf, propertyOf, surface } from "../../base/mishaps.js";
 import { onDrain } from "../../tree/node/core/background-work.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { instrumentsOf } from "../../tree/node/options/instruments.js";
 import type { WaitOptions } from "../../tree/node/wait.js";
@@ -420,11 +421,8 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   }
 
   #end(): void {
-    this.#over.abort(
-      new WrongStateError(
-        `the workflows of ${this.node.path} are closed; their runs continue at another orchestrator, or the next one`,
-      ),
-    );
+    const why = coreOf(this.node)?.whyFailed ?? "their runs continue at another orchestrator, or the next one";
+    this.#over.abort(new WrongStateError(`the workflows of ${this.node.path} are closed; ${why}`));
     this.phase = "leaving";
     this.#emptied.abort();
     this.#undrain();

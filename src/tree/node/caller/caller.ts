@@ -180,7 +180,8 @@ export class Caller implements DispatchPort {
     const { phase } = this.#port;
     if (phase === "created")
       throw new WrongStateError(`node ${this.#port.core.path} is not started; await start() first`);
-    if (phase === "ended") throw new NodeEndedError(this.#port.core.path, "create a new one");
+    if (phase === "ended")
+      throw new NodeEndedError(this.#port.core.path, this.#port.core.whyFailed ?? "create a new one");
   }
 
   /**

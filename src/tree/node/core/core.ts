@@ -85,6 +85,8 @@ export class NodeCore {
   onReady: ((id: string) => void) | null = null;
   /** Returns why the storage takes no new actors or events, or null. Set only where actors are kept in memory. */
   whyFull: (() => string | null) | null = null;
+  /** Why the node's owner has stopped it after a failure, such as a full disk. Rejected calls name it. */
+  whyFailed: string | null = null;
   /** Since when the transport is disconnected, as far as this node was told; null while it is not. */
   disconnectedAtMs: number | null = null;
   /** The node leaves: a neighbour that is not there is not waited for any more. */
