@@ -14,7 +14,9 @@ import { AbandonedStatements } from "./abandoned-statements.js";
 import { type CachedStatement, CachedStatements } from "./cached-statements.js";
 import { Checkout } from "./checkout.js";
 import { ConnectionLimit, limitOf } from "./connection-limit.js";
+import { serverUrlsOf } from "./connection-url.js";
 import { secretsIn, toStateError } from "./errors.js";
+import { FailoverPool } from "./failover-pool.js";
 import { heartbeatPoolOf } from "./kept-connection.js";
 import { type DatabaseIdentity, IDENTITY } from "./identity.js";
 import { LongRead, type LongReadLimits } from "./long-read.js";
@@ -297,14 +299,17 @@ export function explainError(error: unknown, address: DatabaseOptions): StateMan
 export async function createPool(connectionString: string | undefined, max: number): Promise<SqlPool> {
   // Without a `catch` here, esbuild refuses to bundle a project that has not installed this optional dependency.
   const { default: pg } = await import("pg").catch((error: unknown) => Promise.reject(error));
-  return new pg.Pool({
+  const options = {
     connectionString: connectionString === undefined ? undefined : unwrapSetting(connectionString),
     fallback_application_name: "fractal-tree",
     max,
     connectionTimeoutMillis: CONNECT_MS,
     keepAlive: true,
     allowExitOnIdle: true,
-  });
+  };
+  if (options.connectionString === undefined) return new pg.Pool(options);
+  const pools = serverUrlsOf(options.connectionString).map((url) => new pg.Pool({ ...options, connectionString: url }));
+  return pools.length === 1 ? (pools[0] as SqlPool) : new FailoverPool(pools, options, CONNECT_MS);
 }
 
 /** These errors name the type of a wrong value, and not the value: it may contain the password. */

@@ -11,15 +11,37 @@ const REMEDIES: Readonly<Record<string, string>> = {
   "42501": "grant the privilege to this user, or call migrate() as a user who has it",
   "25006": "connect to the primary, not to a standby",
   "53300": "raise max_connections or the connection limit of the role or database, or use smaller pools",
-  ERR_INVALID_URL: "write the connection string as a URL, and percent-encode special characters in the password",
+  ERR_INVALID_URL:
+    "write the connection string as a URL, and percent-encode special characters in the password; a pool of your own takes only one host",
   ERR_MODULE_NOT_FOUND: "run npm install pg",
 };
+
+/** A pooler has one code for most of its errors, so only the message shows that it has no room for another client. */
+const POOLER_LIMIT = new RegExp(
+  [
+    "no more connections allowed", // PgBouncer: max_client_conn
+    "client connections exceeded", // PgBouncer 1.24: max_db_client_connections, max_user_client_connections
+    "max clients reached", // Supavisor in session mode: EMAXCONNSESSION, formerly MaxClientsInSessionMode
+    "max (client|proxy) connections reached", // Supavisor: EMAXCONN, EMAXPROXYCONN
+  ].join("|"),
+  "i",
+);
+
+/** For errors without a code of their own. Each pattern is matched against the message. */
+const TEXT_REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [POOLER_LIMIT, "raise the pooler's limit of clients, or use smaller pools"],
+  [/client password must be/, "the server asks for a password: put it in the connection string or in PGPASSWORD"],
+  [
+    /tenant or user not found|tenant\/user .* not found/i,
+    "check the pooler's host, and the user, which names the project",
+  ],
+];
 
 /** Each pattern is matched against the error's code and message. */
 const SSL_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/does not support SSL/, "enable ssl on the server, or remove sslmode from the connection string"],
   [
-    /^28000 .*(no encryption|SSL off|(SSL|TLS) (connection )?(is )?required|insecure)/i,
+    /^(28000|08P01|XX000) .*(no encryption|SSL off|(SSL|TLS) (connection )?(is )?required|insecure)/i,
     "the server rejects this connection without SSL: add sslmode=verify-full to the connection string, or check pg_hba.conf",
   ],
   [/client certificate/, "set sslcert and sslkey in the connection string"],
@@ -29,6 +51,7 @@ const SSL_REMEDIES: readonly (readonly [RegExp, string])[] = [
     /^(\w*CERT\w*|UNABLE_TO_VERIFY\w*) /,
     "set sslrootcert to the certificate of the authority that signed the server's",
   ],
+  [/^ENOENT .* open 'system'/, "a pool of your own does not know sslrootcert=system: use sslmode=verify-full alone"],
   [/^ENOENT .* open /, "check the files that sslrootcert, sslcert and sslkey name"],
   [/^(ERR_(SSL|TLS|OSSL)\w*|EPROTO) |(SSL|TLS) connection/, "check sslmode and the server's SSL settings"],
 ];
@@ -38,9 +61,9 @@ export function isLockTimeout(error: unknown): boolean {
   return codeOf(error instanceof StateManagerError ? error.cause : error) === "55P03";
 }
 
-/** Whether the server or PgBouncer has rejected a login because of a connection limit. Takes an error of `pg`. */
+/** Whether the server or a pooler has rejected a login because of a connection limit. Takes an error of `pg`. */
 export function isTooManyConnections(error: unknown): boolean {
-  return codeOf(error) === "53300" || textOf(error).includes("no more connections allowed");
+  return codeOf(error) === "53300" || POOLER_LIMIT.test(textOf(error));
 }
 
 /** Returns the password of a connection string, and the pieces into which a malformed URL would split it. */
@@ -60,7 +83,9 @@ export function toStateError(thrown: unknown, secrets: readonly string[]): State
   const [code, text] = [codeOf(error), textOf(error)];
   const sslRemedy = SSL_REMEDIES.find(([pattern]) => pattern.test(`${code} ${text}`))?.[1];
   const reason = sslRemedy === undefined ? "PostgreSQL cannot be used" : "the SSL connection to PostgreSQL failed";
-  const remedy = sslRemedy ?? REMEDIES[code] ?? "check that the server runs, and that the connection string is right";
+  const textRemedy = TEXT_REMEDIES.find(([pattern]) => pattern.test(text))?.[1];
+  const remedy =
+    sslRemedy ?? REMEDIES[code] ?? textRemedy ?? "check that the server runs, and that the connection string is right";
   return new StateManagerError(`${reason}: ${redact(text, secrets)}`, remedy, safeCause(thrown, secrets));
 }
 
@@ -68,14 +93,19 @@ export function toStateError(thrown: unknown, secrets: readonly string[]): State
 const OUTAGE_CODE = /^(E[A-Z_]+|(08|40|53|57|58)\w{3}|25006)$/;
 /** The driver gives these failures no code, and neither does `Checkout`. */
 const OUTAGE_TEXT = /Connection terminated|timeout|not queryable|did not answer|no connection to PostgreSQL/;
+/** Supavisor reports with the code XX000 that it has no free connection, or has lost the server. */
+const POOLER_OUTAGE =
+  /unable to check out connection|max pools count reached|DbHandler exited|connection to database closed/i;
 /** A certificate's file cannot be read, or PgBouncer, which has one code for all its errors, rejects the login. */
-const LASTING_TEXT = /, open '|authentication failed|no such (database|user)|unsupported startup parameter/;
+const LASTING_TEXT =
+  /, open '|authentication failed|no such (database|user)|unsupported startup parameter|SSL required/;
 
 /** Whether a `StateManagerError` may pass without a change of the configuration. */
 export function isOutage(error: unknown): boolean {
   const cause = propertyOf(error, "cause");
   const [code, text] = [codeOf(cause instanceof AggregateError ? cause.errors[0] : cause), textOf(error)];
   if (LASTING_TEXT.test(text)) return false;
+  if (POOLER_LIMIT.test(text) || POOLER_OUTAGE.test(text)) return true;
   return (OUTAGE_CODE.test(code) && !code.startsWith("ERR_")) || OUTAGE_TEXT.test(text);
 }
 

@@ -1,4 +1,6 @@
 /** What the demo's two processes share: the workflow, and where its state and its effects are. */
+import { Checkout } from "../../../base/postgres/checkout.js";
+import { createPool } from "../../../base/postgres/database.js";
 import type { Node } from "../../../index.js";
 import { stores } from "../../../services.js";
 import { diamond, postgresState, type StateManager, storeState, type UserWrite } from "../../../workflows.js";
@@ -61,7 +63,12 @@ export async function clearUp({ connectionString, schema }: Setting): Promise<vo
 }
 
 async function query(connectionString: string, text: string): Promise<unknown[][]> {
-  const { default: pg } = await import("pg");
-  const pool = new pg.Pool({ connectionString }).on("error", () => {});
-  return (await pool.query({ text, rowMode: "array" }).finally(() => pool.end())).rows;
+  const pool = await createPool(connectionString, 1);
+  try {
+    const checkout = await Checkout.from(pool, 30_000);
+    const { rows } = await checkout.query(text).finally(() => checkout.release(true));
+    return rows.map((row) => Object.values(row as Record<string, unknown>));
+  } finally {
+    await pool.end();
+  }
 }
