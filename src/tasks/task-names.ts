@@ -5,10 +5,19 @@ import { InvalidOptionError } from "../base/errors.js";
 /** Labels of one worker or task, values of one need, types of one worker. */
 const LABELS_MAX = 256;
 
-/** An id, a type, a key or a label. @throws InvalidOptionError */
+function isShortText(text: string): boolean {
+  return typeof text === "string" && text !== "" && text.length <= TASK_NAME_LENGTH_MAX && text.isWellFormed();
+}
+
+/** The key of a limit, which is often made of users' data and may have line breaks. @throws InvalidOptionError */
+export function limitKey(option: string, key: string): string {
+  if (isShortText(key)) return key;
+  throw new InvalidOptionError(option, key, `a string of 1 to ${TASK_NAME_LENGTH_MAX} characters`);
+}
+
+/** An id, a type, another key or a label. @throws InvalidOptionError */
 export function taskName(option: string, name: string): string {
-  const isText = typeof name === "string" && name !== "" && name.length <= TASK_NAME_LENGTH_MAX;
-  if (isText && !name.includes("\n") && name.isWellFormed()) return name;
+  if (isShortText(name) && !name.includes("\n")) return name;
   throw new InvalidOptionError(
     option,
     name,

@@ -24,7 +24,7 @@ import {
 } from "../base/option-checks.js";
 import { isMeta } from "../tree/protocol/fields.js";
 import type { Meta } from "../tree/protocol/messages.js";
-import { few, taskName } from "./task-names.js";
+import { few, limitKey, taskName } from "./task-names.js";
 import {
   type TaskRateLimit,
   type TaskRetry,
@@ -250,7 +250,7 @@ function toPriority(option: string, priority: number): number {
 
 function toLimit(option: string, limit: TaskLimit): TaskLimit {
   known(option, record(option, limit), ["key", "max"]);
-  return { key: taskName(`${option}.key`, limit.key), max: positiveInteger(`${option}.max`, limit.max) };
+  return { key: limitKey(`${option}.key`, limit.key), max: positiveInteger(`${option}.max`, limit.max) };
 }
 
 export function toNeeds(option: string, needs: Needs | readonly string[] = {}): Needs {

@@ -4,7 +4,7 @@ import { isRate } from "../../machines/tasks/rows.js";
 import type { RetryPolicy } from "../../machines/workflows/retry.js";
 import { InvalidOptionError } from "../base/errors.js";
 import { atLeast, duration, flag, known, list, positiveInteger, record } from "../base/option-checks.js";
-import { few, taskName } from "./task-names.js";
+import { few, limitKey, taskName } from "./task-names.js";
 
 /** The delay after the nth failure is `min(maxDelayMs, initialDelayMs * exponentialBase ** (n - 1))`, less its jitter. */
 export interface TaskRetry extends RetryPolicy {
@@ -48,7 +48,7 @@ export function toRateLimit(rateLimit: TaskRateLimit, type: string): RateLimit {
   known("rateLimit", record("rateLimit", rateLimit), ["key", "max", "perMs"]);
   const { key = type, max, perMs } = rateLimit;
   return {
-    key: taskName("rateLimit.key", key),
+    key: limitKey("rateLimit.key", key),
     max: positiveInteger("rateLimit.max", max),
     perMs: duration("rateLimit.perMs", perMs),
   };
@@ -63,7 +63,7 @@ export function toLimits(option: string, limits: readonly Limit[]): readonly Lim
     const name = `${option}[${index}]`;
     known(name, record(name, limit), ["key", "max", "perMs"]);
     const { key, max, perMs }: TaskLimit & Partial<RateLimit> = limit;
-    const checked = { key: taskName(`${name}.key`, key), max: positiveInteger(`${name}.max`, max) };
+    const checked = { key: limitKey(`${name}.key`, key), max: positiveInteger(`${name}.max`, max) };
     return perMs === undefined ? checked : { ...checked, perMs: duration(`${name}.perMs`, perMs) };
   });
 }

@@ -31,9 +31,9 @@ const OBJECTS = {
     backoffMs: "delay",
     ifUnrunnable: "choice",
   },
-  limit: { key: "name!", max: "count!" },
-  rate: { key: "name", max: "count!", perMs: "duration!" },
-  "limit or rate": { key: "name!", max: "count!", perMs: "duration" },
+  limit: { key: "key!", max: "count!" },
+  rate: { key: "key", max: "count!", perMs: "duration!" },
+  "limit or rate": { key: "key!", max: "count!", perMs: "duration" },
   retry: {
     maxAttempts: "count",
     initialDelayMs: "delay",
@@ -54,7 +54,8 @@ const LISTS = {
 
 /** The other kinds, with their condition in SQL and in words. */
 function scalars(s: string): Readonly<Record<string, readonly [condition: string, rule: string]>> {
-  const isName = `${s}.task_length(string) between 1 and 512 and position(chr(10) in string) = 0`;
+  const isKey = `${s}.task_length(string) between 1 and 512`;
+  const isName = `${isKey} and position(chr(10) in string) = 0`;
   const isNumber = "abs(number) <= 1.7976931348623157e308";
   const isMeta = `case when json_type = 'object' and not value ? '__proto__' then (
     select count(*) <= 32 and coalesce(bool_and(jsonb_typeof(header) = 'string'), true)
@@ -62,6 +63,7 @@ function scalars(s: string): Readonly<Record<string, readonly [condition: string
     from jsonb_each(value) as headers (name, header)) end`;
   return {
     name: [isName, "a string of 1 to 512 characters without a line break"],
+    key: [isKey, "a string of 1 to 512 characters"],
     count: ["number between 1 and 9007199254740991 and number = trunc(number)", "an integer >= 1"],
     priority: ["number between 0 and 9 and number = trunc(number)", "an integer from 0 to 9"],
     delay: milliseconds(0),

@@ -17,6 +17,8 @@ export interface Survey {
   end: number;
   /** It holds binary somewhere. */
   hasBinary: boolean;
+  /** How many values the walk has met, keys included. */
+  values: number;
 }
 
 interface Cursor extends Survey {
@@ -34,11 +36,12 @@ export function isWellFormed(bytes: Uint8Array, options: WellFormedOptions): boo
 /** Walks over the value that begins at `start`. */
 export function survey(bytes: Uint8Array, start: number, options: WellFormedOptions): Survey {
   const open: number[] = [];
-  const cursor: Cursor = { skip: 0, children: 0, end: -1, hasBinary: false };
+  const cursor: Cursor = { skip: 0, children: 0, end: -1, hasBinary: false, values: 0 };
   let at = start;
   while (at < bytes.length) {
     const headerBytes = readHeader(bytes, at, cursor, options);
     at += headerBytes + cursor.skip;
+    cursor.values++;
     if (headerBytes === 0 || at > bytes.length || cursor.children > bytes.length - at) return cursor;
     if (cursor.children > 0) {
       if (open.push(cursor.children) > DEPTH_MAX) return cursor;

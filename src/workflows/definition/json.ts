@@ -44,6 +44,12 @@ export function boundedJson<Value>(field: string, value: Value, bytesMax: number
   return copied;
 }
 
+/** Counts a JSON value and all of its parts. */
+export function countParts(value: unknown): number {
+  if (typeof value !== "object" || value === null) return 1;
+  return Object.values(value).reduce<number>((count, part) => count + countParts(part), 1);
+}
+
 /** As `boundedJson`, for what an executor returned: `undefined` in a list becomes null, so finished work does not fail. */
 export function boundedResult(value: unknown, bytesMax: number): unknown {
   return boundedJson("result", value, bytesMax, nullForUndefined);

@@ -8,7 +8,7 @@ import { IdConflictError, InvalidOptionError, OrchestrationError } from "../../b
 import type { Endpoint } from "../../tree/node/node.js";
 import { resolve } from "../definition/catalog.js";
 import { checkVariables, toObject } from "../definition/definition-checks.js";
-import { boundedJson } from "../definition/json.js";
+import { boundedJson, countParts } from "../definition/json.js";
 import type { Attempt } from "../execution/attempt.js";
 import { wallMs } from "../execution/waiting.js";
 import type { DefinitionReader, SqlSession, StateManager } from "../state/state-manager.js";
@@ -37,6 +37,9 @@ const GENERATIONS_MAX = 32;
 
 /** The name of a run whose definition has none. */
 const UNNAMED = "workflow";
+
+/** Of a definition that is given with a start in a transaction, unless `valueBytesMax` is higher. */
+const DEFINITION_VALUES_MAX = 1_048_576;
 
 /** The operation changes nothing in a run that exists, except to start it. It is rejected for a run of another workflow. */
 export function creation(creator: Creator, wish: NewRun): Promise<Creation> {
@@ -82,6 +85,7 @@ export async function createInTransaction(creator: WritingCreator, wish: NewRun,
   const { transaction } = wish;
   const { state } = creator.options;
   if (state.inTransaction === undefined) throw needsPostgres();
+  checkSize(wish.workflow, creator.options.valueBytesMax);
   const scoped = await state.inTransaction(transaction as SqlSession);
   const { create, apply, writes } = await creationFrom(scoped, creator, wish);
   const run = create();
@@ -97,6 +101,15 @@ export async function createInTransaction(creator: WritingCreator, wish: NewRun,
   });
   const [existing] = type === "conflict" ? ((await scoped.list?.({ ids: [wish.id] })) ?? []) : [];
   if (existing !== undefined && existing.name !== run.summary.name) throw conflict(existing, run.summary.name);
+}
+
+/** Another process loads the run, and would run out of memory at every start. @throws InvalidOptionError */
+function checkSize(workflow: NewRun["workflow"], valueBytesMax: number): void {
+  const valuesMax = Math.max(valueBytesMax, DEFINITION_VALUES_MAX);
+  const values = countParts(workflow);
+  if (values <= valuesMax) return;
+  const rule = `a definition of at most ${valuesMax} values (keep large data elsewhere, and pass its name)`;
+  throw new InvalidOptionError("workflow", values, rule);
 }
 
 export function needsPostgres(): InvalidOptionError {

@@ -54,7 +54,7 @@ interface SignalProbe {
 }
 
 const PAGE_MAX = 200;
-const PAGE_BYTES_MAX = 4_000_000;
+const PAGE_BYTES_MAX = 1_000_000;
 
 export class PostgresSignals implements SignalQueue {
   readonly #database: Database;

@@ -1,8 +1,9 @@
 /** The encoding of a message between actors. The outbox, parked messages and dead letters all hold these bytes. */
 import type { AnyEventObject } from "xstate";
 import { codeOf, textOf } from "../../../base/mishaps.js";
+import { countValues, encodedField, withField } from "../../../tree/protocol/encoded-map.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
-import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
+import { decodeOrNull, decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
 import { StepFailure } from "../../../tree/statechart/step-failure.js";
 import { eventProblem } from "../../../tree/statechart/view.js";
 import type { Clock } from "../../../base/time/clock.js";
@@ -49,6 +50,11 @@ export interface Undeliverable {
   readonly key?: string;
 }
 
+/** A message with this many values takes up to 20 MB once it is decoded. A kind with a higher size limit allows more. */
+const VALUES_MAX = 262_144;
+/** The fields of a message beside its event. They are short. */
+const ENVELOPE = ["format", "from", "to", "sentAtMs", "isUnchecked"] as const;
+
 /** @throws StepFailure */
 export function encodeOutgoing(
   from: ActorAddress,
@@ -82,6 +88,28 @@ export function decodeMessage(data: Uint8Array): Message | null {
   }
 }
 
+/** Why a receiver with this size limit must not even decode the message, or null if it may. */
+export function decodingProblem(data: Uint8Array, bytesMax: number): string | null {
+  return hasMoreValues(data, Math.max(bytesMax, VALUES_MAX)) ? sizeProblem(data, bytesMax) : null;
+}
+
+function hasMoreValues(data: Uint8Array, valuesMax: number): boolean {
+  return data.length > valuesMax && countValues(data) > valuesMax;
+}
+
+/** As `decodeMessage`, for a message of unchecked size. If it has too many values, its event has only the `type`. */
+export function peekMessage(data: Uint8Array): Message | null {
+  if (!hasMoreValues(data, VALUES_MAX)) return decodeMessage(data);
+  const message: Record<string, unknown> = Object.fromEntries(ENVELOPE.map((name) => [name, shortField(data, name)]));
+  const event = { type: shortField(encodedField(data, "event"), "type") };
+  return message["format"] === 1 && eventProblem(event) === null ? ({ ...message, event } as Message) : null;
+}
+
+function shortField(map: Uint8Array | null, name: string): unknown {
+  const field = map === null ? null : encodedField(map, name);
+  return field === null || hasMoreValues(field, VALUES_MAX) ? undefined : decodeOrNull(field);
+}
+
 /** Returns the message within a post that creates its actor, or null for other data. Its event has the `input`. */
 export function creationIn(data: Uint8Array): Uint8Array | null {
   return data[0] === CREATION_MARK ? data.slice(1) : null;
@@ -89,14 +117,16 @@ export function creationIn(data: Uint8Array): Uint8Array | null {
 
 /** When `post` was called. Undefined for a message from an actor. */
 export function postedAtMs(data: Uint8Array): number | undefined {
-  const message = decodeMessage(creationIn(data) ?? data);
+  const message = peekMessage(creationIn(data) ?? data);
   return message?.from?.kind === "" ? message.sentAtMs : undefined;
 }
 
 export async function checkMessage(
-  { kind, clock }: { readonly kind: ActorKind; readonly clock: Clock },
+  { kind, clock, bytesMax }: { readonly kind: ActorKind; readonly clock: Clock; readonly bytesMax: number },
   data: Uint8Array,
 ): Promise<CheckedMessage> {
+  const problem = decodingProblem(data, bytesMax);
+  if (problem !== null) return { data, problem };
   const message = decodeMessage(data);
   if (message === null) return { data, problem: "it cannot be read" };
   if (kind.settings.events === undefined) return { data, problem: null };
@@ -110,8 +140,7 @@ export async function checkMessage(
 }
 
 export function markUnchecked(data: Uint8Array): Uint8Array {
-  const message = decodeMessage(data);
-  return message === null ? data : encodeMessage({ ...message, isUnchecked: true });
+  return withField(data, "isUnchecked", true);
 }
 
 /** Why a receiver with this limit cannot take the message, or null if it can. */
@@ -125,6 +154,6 @@ export function isTooLarge(thrown: unknown): boolean {
 }
 
 export function toDeadLetter({ id, data, reason, atMs }: DeadLetter): ActorDeadLetter {
-  const { from = { kind: "", id: "" }, to = { kind: "", id }, event = { type: "" } } = decodeMessage(data) ?? {};
+  const { from = { kind: "", id: "" }, to = { kind: "", id }, event = { type: "" } } = peekMessage(data) ?? {};
   return { from, to, event, reason, atMs };
 }

@@ -7,7 +7,7 @@
  * OV3. Messages for an actor that was deleted never reach a later actor with its id.
  */
 import { readStorage, type ShardContext } from "../context.js";
-import { type CheckedMessage, checkMessage, decodeMessage, sizeProblem, type Undeliverable } from "./messages.js";
+import { type CheckedMessage, checkMessage, peekMessage, sizeProblem, type Undeliverable } from "./messages.js";
 import type { ActorRecord } from "../steps/record.js";
 import type { Change, OverflowChange, OverflowPage, OverflowPosition } from "../steps/steps.js";
 
@@ -95,7 +95,7 @@ export class Overflow {
     });
     if (stored === null) return null;
     const check = async (data: Uint8Array): Promise<CheckedMessage> =>
-      decodeMessage(data)?.isUnchecked === true ? await checkMessage(context, data) : { data, problem: null };
+      peekMessage(data)?.isUnchecked === true ? await checkMessage(context, data) : { data, problem: null };
     const messages = await Promise.all(stored.map(({ data }) => check(data)));
     return (this.#reading = { type: "page", after, messages });
   }

@@ -31,6 +31,7 @@ import type { HandoffResult } from "../handoffs/handoff-port.js";
 import { cancelsOf, reportOf, withHandoffs, withResumption } from "../handoffs/handoff-steps.js";
 import {
   decodeMessage,
+  decodingProblem,
   type EncodedMessage,
   encodeOutgoing,
   sizeProblem,
@@ -158,6 +159,8 @@ export class Stepper {
     if (this.#head !== null) return this.add({ input });
     let change: Change;
     try {
+      const problem = decodingProblem(input.data, this.#context.bytesMax);
+      if (problem !== null) throw new Error(problem);
       const message = decodeMessage(input.data);
       if (message === null) throw new Error("it cannot be read");
       change = this.creation(message.event["input"], isMeta(message.meta) ? message.meta : undefined, "post");

@@ -25,6 +25,8 @@ type PageRow = readonly [hasMore: boolean, posts: readonly (readonly [sequence: 
 const TABLE_POLL_MS = 1_000;
 /** Of one statement. */
 const TAKES_MAX = 16;
+/** A page can end with a post of megabytes. Pages beyond this size of an answer come empty, and are taken again. */
+const ANSWER_BYTES_MAX = 12_000_000;
 const NOTHING: PostPage = { messages: [], hasMore: false };
 
 export class PostReader {
@@ -99,11 +101,14 @@ export class PostReader {
 
   async #take(group: readonly Take[]): Promise<readonly PostPage[]> {
     const [pages] = (await this.#sql.rows(
-      `select json_agg(${this.#sql.schema}.actors_take_posts(kind, shard, token, "limit", "bytesMax", "keysExpireAtMs")
+      `select json_agg(case when earlier_bytes > ${ANSWER_BYTES_MAX} and page is not null then '[true, []]'::json else page end
            order by ordinality)::text as json
-       from rows from (json_to_recordset($1) as (kind text, shard integer, token bigint, "limit" integer,
-         "bytesMax" bigint, "keysExpireAtMs" bigint)) with ordinality q
-       where set_config('${TAKES_CREATIONS}', 'on', true) = 'on'`,
+       from (select *, sum(octet_length(page::text)) over (order by ordinality) - octet_length(page::text) as earlier_bytes from (
+         select ordinality,
+           ${this.#sql.schema}.actors_take_posts(kind, shard, token, "limit", "bytesMax", "keysExpireAtMs") as page
+         from rows from (json_to_recordset($1) as (kind text, shard integer, token bigint, "limit" integer,
+           "bytesMax" bigint, "keysExpireAtMs" bigint)) with ordinality q
+         where set_config('${TAKES_CREATIONS}', 'on', true) = 'on') taken) sized`,
       [toJsonList(group)],
     )) as [readonly (PageRow | null)[]];
     return pages.map((page) => (page === null ? NOTHING : pageOf(page)));
