@@ -53,6 +53,7 @@ it("an application runs on a URL whose first host is read-only", async () => {
   await Promise.all([setReadOnly(one, true), setReadOnly(other, false)]);
   await using app = await startShop({ storage: urlOf(one.folder, other.folder) });
   await useShop(app, 1);
+  expect(app.health.ready).toBe(true);
 });
 
 it.for([

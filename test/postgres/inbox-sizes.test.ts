@@ -12,7 +12,7 @@ const order = actorKind(
   "order",
   createMachine({ initial: "open", states: { open: { on: { pay: "paid" } }, paid: {} } }),
 );
-const items: readonly unknown[] = Array.from({ length: 300_000 }).fill({});
+const items: readonly unknown[] = Array.from({ length: 300_000 }, () => ({}));
 const { logger } = recorder();
 let server: Postgres;
 
