@@ -57,7 +57,7 @@ it.each([
   ["a task", 4, 4],
   ["a task", 9, 5],
   ["a step", 4, 4],
-  ["a step", 9, 5],
+  ["a step", 9, 4],
 ] as const)("retries %s that ignores its signal for %i hours at hour %i", async (name, hours, retryHour) => {
   expect(await timesOf(name, hours, false)).toEqual(["attempt 1 at 0", "abort at 2", `attempt 2 at ${retryHour}`]);
 });

@@ -10,6 +10,7 @@ const MESSAGES: Readonly<Record<AbortCode, string>> = {
 };
 
 const controllers = new WeakMap<object, AbortController>();
+const results = new WeakMap<object, Promise<unknown>>();
 const wrappers = new WeakMap<AnyActorLogic, AnyActorLogic>();
 
 /**
@@ -31,6 +32,11 @@ export function abortPromise(self: object, code: AbortCode): void {
   if (controller === undefined) return;
   const reason = new DOMException(MESSAGES[code], "AbortError");
   controller.abort(Object.defineProperty(reason, "code", { value: code, enumerable: true }));
+}
+
+/** Returns the promise that this actor runs, if it has started one. */
+export function promiseOf(self: object): Promise<unknown> | undefined {
+  return results.get(self);
 }
 
 /**
@@ -55,7 +61,9 @@ function wrap(logic: AnyActorLogic): AnyActorLogic {
   const { start } = fromPromise((args) => {
     const controller = new AbortController();
     controllers.set(args.self, controller);
-    return create({ ...args, signal: controller.signal });
+    const result = Promise.resolve(create({ ...args, signal: controller.signal }));
+    results.set(args.self, result);
+    return result;
   });
   return Object.setPrototypeOf({ start }, logic) as AnyActorLogic;
 }

@@ -10,7 +10,7 @@ import {
   createActor,
   type Snapshot,
 } from "xstate";
-import { type AbortCode, abortPromise, withAbortReason } from "./abort.js";
+import { type AbortCode, abortPromise, promiseOf, withAbortReason } from "./abort.js";
 import { bindHost } from "./host.js";
 import type { ListingSystem } from "./system-ids.js";
 
@@ -50,8 +50,8 @@ export interface InvocationOptions {
 export interface RunningInvocation {
   start(): void;
   send(event: AnyEventObject): void;
-  /** No report follows. */
-  stop(code: AbortCode): void;
+  /** No report follows. Returns the promise that it has aborted, if any. */
+  stop(code: AbortCode): Promise<unknown> | undefined;
 }
 
 const STOP = { type: "stop" };
@@ -107,8 +107,10 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
     },
     stop: (code) => {
       isStopped = true;
-      if ((actor.getSnapshot() as Snapshot<unknown>).status === "active") abortPromise(actor, code);
+      const isActive = (actor.getSnapshot() as Snapshot<unknown>).status === "active";
+      if (isActive) abortPromise(actor, code);
       parent.send(STOP);
+      return isActive ? promiseOf(actor) : undefined;
     },
   };
 }

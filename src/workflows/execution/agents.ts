@@ -5,6 +5,7 @@ import { sleepForLimit } from "../../base/async/sleep.js";
 import { WrongStateError } from "../../base/errors.js";
 import { guardedController } from "../../base/guarded-signal.js";
 import { callUser, propertyOf } from "../../base/mishaps.js";
+import { onEndingCalls } from "../../tree/node/core/background-work.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { contract, operation } from "../../tree/node/options/contract.js";
 import { callable, record } from "../../base/option-checks.js";
@@ -15,8 +16,9 @@ import { checkName } from "../definition/json.js";
 import { HandoffProtocol } from "../handoff/protocol.js";
 import type { HandoffMessage } from "../handoff/schema.js";
 import { fromHandoff } from "./assignment.js";
-import { execute, type Executor, timedOut } from "./executor.js";
+import { attemptIsOver, execute, type Executor, timedOut } from "./executor.js";
 import { fetchHandoff, isEnvelope } from "./large-context.js";
+import { NODE_STOPPED } from "./remote.js";
 import { RunningExecutors } from "./running-executors.js";
 
 /** Executors by the type of step that they run. */
@@ -40,10 +42,14 @@ export const taskTypeOf = (type: string): string => `step:${type}`;
  * ```
  */
 export function serveSteps(node: Endpoint, executors: Executors): () => void {
-  const agent = agentOf(node, executors);
+  const agent = agentOf(node, executors, "call");
+  const stopping = new AbortController();
   const stops = [
-    node.serve(stepsContract, { run: (message, call) => answerInTime(agent, message, call) }),
+    node.serve(stepsContract, { run: (message, call) => answerInTime(agent, message, call, stopping.signal) }),
     node.serve(stepTimeoutsContract, { areMeasured: () => true }),
+    onEndingCalls(node, () => stopping.abort()),
+    // The answers must leave before the node does.
+    node.onStop("steps", () => new Promise<void>((resolve) => node.clock.defer(resolve))),
   ];
   return () => stops.forEach((stop) => stop());
 }
@@ -61,7 +67,7 @@ export async function workSteps(
   executors: Executors,
   options: Omit<WorkOptions, "types"> = {},
 ): Promise<TaskWorker> {
-  const agent = agentOf(node, executors);
+  const agent = agentOf(node, executors, "task");
   const handler: TaskHandler = async (task) => {
     const outcome = await answer(agent, task.input, task);
     // The queue then repeats the task, and the step counts no interruption.
@@ -82,10 +88,12 @@ interface Agent {
   readonly node: Endpoint;
   readonly executors: ReadonlyMap<string, Executor>;
   readonly running: RunningExecutors;
+  /** How its steps arrive. The task queue follows its aborted handlers itself. */
+  readonly via: "call" | "task";
 }
 
-function agentOf(node: Endpoint, executors: Executors): Agent {
-  return { node, executors: checkExecutors(executors), running: new RunningExecutors(node) };
+function agentOf(node: Endpoint, executors: Executors, via: Agent["via"]): Agent {
+  return { node, executors: checkExecutors(executors), running: new RunningExecutors(node), via };
 }
 
 interface Carrier {
@@ -93,34 +101,42 @@ interface Carrier {
   readonly progress: (value: unknown) => unknown;
 }
 
-async function answerInTime(agent: Agent, message: unknown, call: Carrier): Promise<AttemptOutcome> {
+/** Answers without the executor at the step's timeout, and when the node's stop can wait no longer. */
+async function answerInTime(agent: Agent, message: unknown, call: Carrier, stopping: AbortSignal): Promise<AttemptOutcome> {
   const metadata = propertyOf(isEnvelope(message) ? message.handoff : message, "metadata");
   const [stepId, timeoutMs] = [
     String(propertyOf(metadata, "stepId")),
     propertyOf(propertyOf(metadata, "step"), "timeoutMs"),
   ];
-  if (typeof timeoutMs !== "number") return answer(agent, message, call);
+  const stopped = { status: "unrunnable", reason: NODE_STOPPED } as const;
+  if (stopping.aborted) return stopped;
   const over = guardedController(`step ${stepId}`);
   const finished = new AbortController();
-  const expiry = async (): Promise<AttemptOutcome> => {
-    await sleepForLimit(agent.node.clock, timeoutMs, finished.signal);
-    return timedOut(stepId, timeoutMs);
-  };
-  const unfollow = whenAborted(call.signal, () => over.abort(call.signal.reason));
+  const unfollows = [whenAborted(call.signal, () => over.abort(call.signal.reason))];
   try {
-    const carrier = { signal: over.signal, progress: (value: unknown) => call.progress(value) };
-    const running = answer(agent, message, carrier).finally(() => finished.abort());
-    const outcome = await Promise.race([running, expiry()]);
-    if (finished.signal.aborted) return await running;
-    over.abort(new WrongStateError(`this attempt at step ${stepId} is over: it took longer than ${timeoutMs} ms`));
-    return outcome;
+    return await new Promise<AttemptOutcome>((resolve, reject) => {
+      const giveUp = (outcome: AttemptOutcome, reason: Error): void => {
+        resolve(outcome);
+        over.abort(reason);
+      };
+      const expire = async (afterMs: number): Promise<void> => {
+        await sleepForLimit(agent.node.clock, afterMs, finished.signal);
+        if (finished.signal.aborted) return;
+        giveUp(timedOut(stepId, afterMs), attemptIsOver(stepId, "timeout", `it took longer than ${afterMs} ms`));
+      };
+      unfollows.push(whenAborted(stopping, () => giveUp(stopped, attemptIsOver(stepId, "stop", NODE_STOPPED))));
+      const carrier = { signal: over.signal, progress: (value: unknown) => call.progress(value) };
+      answer(agent, message, carrier).then(resolve, reject);
+      if (typeof timeoutMs === "number") void expire(timeoutMs);
+    });
   } finally {
-    unfollow();
+    finished.abort();
+    for (const unfollow of unfollows) unfollow();
   }
 }
 
 async function answer(
-  { node, executors, running }: Agent,
+  { node, executors, running, via }: Agent,
   message: unknown,
   carrier: Carrier,
 ): Promise<AttemptOutcome> {
@@ -137,7 +153,12 @@ async function answer(
   const { signal } = carrier;
   const progress = (value: unknown): void => callUser(carrier.progress, value, () => {}); // it may be lost
   const surroundings = { handoff, signal, progress, write: refuseWrite, valueBytesMax: Infinity };
-  const outcome = await running.track(assignment, () => execute(executor, assignment, surroundings));
+  const ended = running.track(assignment, () => execute(executor, assignment, surroundings));
+  const aborted = (): void =>
+    running.aborted(assignment, propertyOf(signal.reason, "reason") === "timeout" ? "timeout" : "cancelled");
+  const unfollow = via === "call" ? whenAborted(signal, aborted) : null;
+  const outcome = await ended;
+  unfollow?.();
   return signal.aborted && outcome.status === "failed"
     ? { status: "lost", reason: `${node.path} aborted the attempt` }
     : outcome;

@@ -10,7 +10,7 @@ import { intervalNow } from "../../base/time/manual-clock.js";
 import type { HandoffMessage } from "../handoff/schema.js";
 import type { StateManager, UserWrite } from "../state/state-manager.js";
 import { assignmentOf, attemptId, toHandoff } from "./assignment.js";
-import type { Assignment, Surroundings } from "./executor.js";
+import { type AbortReason, type Assignment, attemptIsOver, type Surroundings } from "./executor.js";
 import { wallMs } from "./waiting.js";
 
 export interface AttemptPort {
@@ -108,11 +108,11 @@ export class Attempt implements Surroundings {
     if (isNews) this.onHalted?.();
   }
 
-  abort(why: string): void {
+  abort(reason: AbortReason, why: string): void {
     if (this.isOver) return;
     this.isOver = true;
     (this.#abort ??= guardedController(`step ${this.assignment.stepId}`)).abort(
-      new WrongStateError(`this attempt at step ${this.assignment.stepId} is over: ${why}`),
+      attemptIsOver(this.assignment.stepId, reason, why),
     );
   }
 }

@@ -2,6 +2,7 @@
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import type { StepDefinition } from "../../../machines/workflows/definition.js";
 import type { Values } from "../../../machines/workflows/records.js";
+import { WrongStateError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { boundedJson, boundedResult, copyJson, shortText } from "../definition/json.js";
 import { toStepError } from "../definition/step-error.js";
@@ -33,7 +34,10 @@ export interface Assignment<Input = unknown> {
 export interface StepContext<Input = unknown> extends Assignment<Input> {
   /** The same as a message, as which it has arrived at a node or a worker. */
   readonly handoff: HandoffMessage;
-  /** Aborts when its result would not count any more: at a timeout, a cancellation, a takeover, the end of the node. */
+  /**
+   * Aborts when its result would not count any more. In the orchestrator's process, `signal.reason.reason` is `timeout`,
+   * `cancelled`, `stop` or `takeover`.
+   */
   readonly signal: AbortSignal;
   /** Says how far it is, as JSON. Of many in a short time the latest is kept. @throws UnsupportedPayloadError, InvalidOptionError */
   readonly progress: (value: unknown) => void;
@@ -92,6 +96,13 @@ export function completed(stepId: string, result: unknown, bytesMax: number): At
 export function timedOut(stepId: string, timeoutMs: number): AttemptOutcome {
   const message = `step ${stepId} took longer than ${timeoutMs} ms (timeoutMs)`;
   return { status: "failed", error: { name: "ExecutionError", code: "TIMED_OUT", message } };
+}
+
+export type AbortReason = "timeout" | "cancelled" | "stop" | "takeover";
+
+/** Returns the reason of an executor's signal. */
+export function attemptIsOver(stepId: string, reason: AbortReason, why: string): Error {
+  return Object.assign(new WrongStateError(`this attempt at step ${stepId} is over: ${why}`), { reason });
 }
 
 export function failedForGood(code: string, message: string): AttemptOutcome {

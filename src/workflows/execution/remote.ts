@@ -20,6 +20,9 @@ const ABSENT: ReadonlySet<string> = new Set([
   "NODE_ENDED",
 ]);
 
+/** The reason of the `unrunnable` outcome of an attempt whose node has stopped in order. */
+export const NODE_STOPPED = "its node has stopped";
+
 export function notDelivered({ assignment }: Attempt, error: unknown): AttemptOutcome {
   const [code, refusal, reason] = [codeOf(error), propertyOf(error, "reason"), shortText(textOf(error))];
   if (refusal === "UNKNOWN_TASK" || code === "LEASE_LOST") return { status: "lost", reason };

@@ -1,17 +1,24 @@
 /**
  * The executors that run in this process. An executor that ignores its signal outlives its attempt, and the next attempt
- * of that step must not start beside it. Ask `holdsBack` before a start, and run each executor through `track`.
+ * of that step must not start beside it. Ask `holdsBack` before a start, run each executor through `track`, and call
+ * `aborted` when its signal aborts.
  */
 import { graceMsOf } from "../../tree/node/core/abandoned-handlers.js";
+import { followAborted } from "../../tree/node/core/aborted-handlers.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { intervalNow, isManual, pollAt, runAsWork } from "../../base/time/manual-clock.js";
-import type { Assignment } from "./executor.js";
+import type { AbortReason, Assignment } from "./executor.js";
 
 export type AttemptName = Pick<Assignment, "runId" | "stepId" | "attempt" | "idempotencyKey">;
 
 interface Running {
   readonly assignment: Assignment;
+  readonly startedMs: number;
+  /** Only under a manual clock, whose date does not wait for an abandoned executor. */
+  readonly work: AbortController | null;
+  /** Set once its signal has aborted. */
+  onEnd?: () => void;
   /** When it first held back another attempt. */
   heldSinceMs?: number;
 }
@@ -19,23 +26,45 @@ interface Running {
 export class RunningExecutors {
   readonly #node: Endpoint;
   readonly #byStep = new Map<string, Running>();
+  readonly #byAttempt = new Map<Assignment, Running>();
 
   constructor(node: Endpoint) {
     this.#node = node;
   }
 
   async track<Result>(assignment: Assignment, execute: () => Promise<Result>): Promise<Result> {
-    const key = keyOf(assignment);
-    const running: Running = { assignment };
-    this.#byStep.set(key, running);
     const { clock } = this.#node;
+    const work = isManual(clock) ? new AbortController() : null;
+    const running: Running = { assignment, startedMs: intervalNow(clock), work };
+    this.#byStep.set(keyOf(assignment), running);
+    this.#byAttempt.set(assignment, running);
     try {
       if (!isManual(clock)) return await execute();
-      return await runAsWork(clock, `the executor of step ${assignment.stepId} of run ${assignment.runId}`, execute);
+      const name = `the executor of step ${assignment.stepId} of run ${assignment.runId}`;
+      return await runAsWork(clock, name, execute, work?.signal);
     } finally {
-      if (this.#byStep.get(key) === running) this.#byStep.delete(key);
-      if (running.heldSinceMs !== undefined) pollAt(clock);
+      this.#forget(running);
+      running.onEnd?.();
     }
+  }
+
+  /** Calls `released` when the executor has ended or is abandoned, or at once if it does not run here. */
+  aborted(assignment: Assignment, reason: AbortReason, released?: () => void): void {
+    const running = this.#byAttempt.get(assignment);
+    if (running === undefined || running.onEnd !== undefined) return released?.();
+    const { runId, stepId, step } = assignment;
+    const ranMs = intervalNow(this.#node.clock) - running.startedMs;
+    running.onEnd = followAborted(this.#node, {
+      kind: "step",
+      name: step.type ?? step.id,
+      id: `${runId}/${stepId}`,
+      graceMs: graceLeftMs(step.timeoutMs, ranMs, reason),
+      release: () => {
+        this.#forget(running);
+        running.work?.abort();
+        released?.();
+      },
+    });
   }
 
   /** Returns whether `next` must wait for an earlier executor of its step. One that seems to hang is given up. */
@@ -59,6 +88,19 @@ export class RunningExecutors {
     );
     return false;
   }
+
+  #forget(running: Running): void {
+    const key = keyOf(running.assignment);
+    this.#byAttempt.delete(running.assignment);
+    if (this.#byStep.get(key) === running) this.#byStep.delete(key);
+    if (running.heldSinceMs !== undefined) pollAt(this.#node.clock);
+  }
+}
+
+/** An executor that was aborted for another reason first gets the rest of its timeout. */
+function graceLeftMs(timeoutMs: number | undefined, ranMs: number, reason: AbortReason): number {
+  if (reason === "timeout") return graceMsOf(timeoutMs ?? ranMs);
+  return timeoutMs === undefined ? Infinity : Math.max(0, timeoutMs - ranMs) + graceMsOf(timeoutMs);
 }
 
 /** An attempt that was only interrupted may take as long as the step allows. */

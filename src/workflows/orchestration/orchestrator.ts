@@ -9,7 +9,7 @@ import { mayUndo } from "../../../machines/workflows/undo-steps.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { WaitTimeoutError, WrongStateError } from "../../base/errors.js";
 import { callUser, codeOf, propertyOf, surface } from "../../base/mishaps.js";
-import { onDrain } from "../../tree/node/core/background-work.js";
+import { onDrain, onEndingCalls } from "../../tree/node/core/background-work.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { instrumentsOf } from "../../tree/node/options/instruments.js";
@@ -76,7 +76,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   readonly #lookout = new Lookout(this);
   readonly #endings: Endings;
   readonly #deployments: Deployments;
-  readonly #undrain: () => void;
+  readonly #unlisten: readonly (() => void)[];
   readonly #over = new AbortController();
   /** Aborts when it closes and has no run left. */
   readonly #emptied = new AbortController();
@@ -110,7 +110,11 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     const { retention, pollMs } = options;
     this.pruner = new Pruner({ state, retention, clock: this.clock, signal: this.signal, graceMs: 4 * pollMs });
     this.#unhook = this.#hook();
-    this.#undrain = onDrain(node, () => this.#drainWithNode());
+    this.#unlisten = [
+      onDrain(node, () => this.#drainWithNode()),
+      // The handover does not wait for this service's hook, whose share of a short stop is tiny.
+      onEndingCalls(node, () => this.#setPhase("leaving")),
+    ];
     this.clock.defer(() => void this.#keepLooking());
   }
 
@@ -415,9 +419,16 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   }
 
   async #enter(phase: DriverPort["phase"], withinMs: number): Promise<void> {
-    this.phase = phase;
-    for (const { writer } of this.drivers.values()) writer.wake();
+    this.#setPhase(phase);
     if (this.drivers.size > 0) await sleep(this.clock, withinMs, this.#emptied.signal);
+  }
+
+  #setPhase(phase: DriverPort["phase"]): void {
+    this.phase = phase;
+    for (const driver of this.drivers.values()) {
+      if (phase === "leaving") driver.interrupt();
+      driver.writer.wake();
+    }
   }
 
   #end(): void {
@@ -425,7 +436,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     this.#over.abort(new WrongStateError(`the workflows of ${this.node.path} are closed; ${why}`));
     this.phase = "leaving";
     this.#emptied.abort();
-    this.#undrain();
+    for (const unlisten of this.#unlisten) unlisten();
     this.#unhook();
     for (const driver of this.drivers.values()) {
       driver.halt(null);

@@ -10,6 +10,9 @@ import { sleep } from "../../base/async/sleep.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { toStepError } from "../definition/step-error.js";
 import { Attempt, type AttemptPort } from "../execution/attempt.js";
+import type { AbortReason } from "../execution/executor.js";
+import { NODE_STOPPED } from "../execution/remote.js";
+import type { RunningExecutors } from "../execution/running-executors.js";
 import { WITHDRAWN } from "../execution/task-steps.js";
 import { pauseAfterMs, wallMs } from "../execution/waiting.js";
 import { type RecallsPort, RunRecalls } from "./run-recalls.js";
@@ -19,6 +22,9 @@ export interface AttemptsPort extends RecallsPort {
   readonly node: Endpoint;
   readonly rules: AttemptRules;
   readonly valueBytesMax: number;
+  /** `draining`: nothing begins any more. `leaving`: what has not ended is given up. */
+  readonly phase: "running" | "draining" | "leaving";
+  readonly running: RunningExecutors;
   perform(attempt: Attempt, step: Step): Promise<AttemptOutcome>;
   /** When the task or child workflow of an attempt ended; null if it has not. */
   endedMs(attempt: Attempt, step: Step): Promise<number | null>;
@@ -29,7 +35,11 @@ export interface AttemptsOwner {
   readonly isOwned: boolean;
   /** Asks for a call of `flushProgress` soon. */
   progressed(): void;
+  /** An executor that had timed out has ended, or is abandoned. */
+  graceEnded(): void;
 }
+
+const STOPS = "its orchestrator stops";
 
 export class RunAttempts {
   /** By step id. */
@@ -39,6 +49,7 @@ export class RunAttempts {
   readonly #owner: AttemptsOwner;
   readonly #attemptPort: AttemptPort;
   readonly #progress = new Map<Attempt, unknown>();
+  #inGrace = 0;
 
   constructor(port: AttemptsPort, owner: AttemptsOwner) {
     const { node, state, valueBytesMax } = port;
@@ -50,6 +61,11 @@ export class RunAttempts {
       owner.progressed();
     };
     this.#attemptPort = { node, state, valueBytesMax, progressed };
+  }
+
+  /** Whether an executor that has timed out still runs, within its grace period. */
+  get isInGrace(): boolean {
+    return this.#inGrace > 0;
   }
 
   /** Starts, halts or aborts the attempt of a step, as its written record says (WD1). */
@@ -67,6 +83,12 @@ export class RunAttempts {
     for (const attempt of this.byStep.values()) this.#dismiss(attempt, run);
     this.#progress.clear();
     this.recalls.stop();
+  }
+
+  /** Aborts the attempts that end with this process, so that no failure which its stop causes can count. */
+  interrupt(run: Run): void {
+    for (const [id, attempt] of this.byStep)
+      if (run.steps.byId.get(id)?.isDetached === false) this.#abort(attempt, "stop", STOPS);
   }
 
   flushProgress(): void {
@@ -104,11 +126,21 @@ export class RunAttempts {
     const interruptions = record?.interruptions ?? 0;
     if (step?.isDetached === false && interruptions > attempt.interruptions)
       this.#owner.writer.submit(takeBackInterruption(attempt, interruptions));
-    attempt.abort(
-      record === undefined || record.status === "running"
-        ? "its run has left this orchestrator"
-        : (record.error?.message ?? `the step is ${record.status}`),
-    );
+    const reason = abortReasonOf(attempt, step, this.#port.phase === "leaving");
+    if (reason === "stop") this.#abort(attempt, reason, STOPS);
+    else if (reason === "takeover" || record === undefined) this.#abort(attempt, reason, "its run has left this orchestrator");
+    else this.#abort(attempt, reason, record.error?.message ?? `the step is ${record.status}`);
+  }
+
+  #abort(attempt: Attempt, reason: AbortReason, why: string): void {
+    if (attempt.isOver) return;
+    attempt.abort(reason, why);
+    if (reason !== "timeout") return this.#port.running.aborted(attempt.assignment, reason);
+    this.#inGrace += 1;
+    this.#port.running.aborted(attempt.assignment, reason, () => {
+      this.#inGrace -= 1;
+      this.#owner.graceEnded();
+    });
   }
 
   async #perform(attempt: Attempt, step: Step): Promise<void> {
@@ -123,7 +155,7 @@ export class RunAttempts {
   }
 
   #ending(attempt: Attempt, outcome: AttemptOutcome): Operation {
-    const isWithdrawn = outcome.status === "unrunnable" && outcome.reason === WITHDRAWN;
+    const isWithdrawn = outcome.status === "unrunnable" && [WITHDRAWN, NODE_STOPPED].includes(outcome.reason);
     const end = (run: Run, step: Step): void => {
       if (isWithdrawn && step.record.isCancelling !== true) run.move(step, "step.returned");
       else endAttempt(run, step, outcome, this.#port.rules);
@@ -155,6 +187,18 @@ export class RunAttempts {
     }
     return null;
   }
+}
+
+/** Tells from the step's written record why the attempt no longer counts. */
+function abortReasonOf({ assignment, interruptions }: Attempt, step: Step | undefined, isLeaving: boolean): AbortReason {
+  if (step === undefined) return isLeaving ? "stop" : "cancelled";
+  const { status, error, failures = 0 } = step.record;
+  const hasFailed = status === "failed" || failures >= assignment.attempt;
+  if (hasFailed && error?.code === "TIMED_OUT") return "timeout";
+  if (status === "cancelled") return "cancelled";
+  if (isLeaving) return "stop";
+  const isTaken = (step.record.interruptions ?? 0) > interruptions || status === "running";
+  return isTaken ? "takeover" : "cancelled";
 }
 
 /** Another process took this one for dead. It was only cut off or stalled, so the step has crashed nothing. */

@@ -5,6 +5,8 @@
  * WD2. A run with nothing to do soon has no owner, and takes no memory anywhere.
  * WD3. Steps start only in a run that counts against `runsMax`. A ready run without such a slot queues in the state.
  * WD4. A step whose executor only another orchestrator has stays ready, and its run moves there.
+ * WD5. During the grace period of an executor that has timed out, its run keeps its slot. A run that is due again also
+ *      keeps its owner, so that no other process repeats the step.
  */
 import { advance } from "../../../machines/workflows/advance.js";
 import { letGo, reviveSteps, ringAlarms, startSteps, takeOver } from "../../../machines/workflows/attempts.js";
@@ -15,7 +17,6 @@ import type { Step } from "../../../machines/workflows/step.js";
 import { Alarm } from "../../base/time/alarm.js";
 import { isManual, pollAt } from "../../base/time/manual-clock.js";
 import { attemptNameOf } from "../execution/assignment.js";
-import type { RunningExecutors } from "../execution/running-executors.js";
 import { wallMs } from "../execution/waiting.js";
 import { logFailures, skipStoredFailures } from "./failure-log.js";
 import { type Isolation, type Occupant, placeOf } from "./isolation.js";
@@ -25,14 +26,11 @@ import { RunWriter, type WriterListener } from "./run-writer.js";
 import { leaveTimeoutToExecutor, prepareAlarms } from "./timeouts.js";
 
 export interface DriverPort extends AttemptsPort {
-  /** `draining`: nothing begins any more. `leaving`: what has not ended is given up. */
-  readonly phase: "running" | "draining" | "leaving";
   /** A slot is free, and no run is queued for it. */
   readonly hasFreeSlot: boolean;
   /** Those that count against `runsMax`. */
   readonly busy: Set<RunDriver>;
   readonly isolation: Isolation;
-  readonly running: RunningExecutors;
   /** Whether this process lacks an executor that another orchestrator has. */
   isElsewhere(type: string): boolean;
   freeSlot(driver: RunDriver): void;
@@ -144,7 +142,7 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     const { blocked, hasForeignStep } = this.#decision;
     this.isStranded = hasForeignStep || run.steps.stranded.size > 0;
     this.#port.isolation.release(this, (id) => blocked.includes(id) || this.#attempts.byStep.has(id));
-    if (!this.#needsSlot(run)) this.#port.freeSlot(this);
+    if (!this.#needsSlot(run)) this.#freeSlot();
     this.#attempts.recalls.match(run);
     if (this.#port.phase !== "leaving") this.#plan(run);
   }
@@ -152,7 +150,7 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
   rested(): void {
     if (this.isOwned) return;
     this.#port.forget(this.#id, this.#isQueued);
-    this.#port.freeSlot(this);
+    this.#freeSlot();
   }
 
   /** Nothing of the run goes on here. */
@@ -162,7 +160,17 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     this.#run = this.#childCheck = null;
     this.dueMs = this.#parkAtMs = Infinity;
     this.#port.isolation.release(this, () => false);
-    this.#port.freeSlot(this);
+    this.#freeSlot();
+  }
+
+  /** Gives up the steps that still run here. Call it when the orchestrator begins to leave. */
+  interrupt(): void {
+    if (this.#run !== null) this.#attempts.interrupt(this.#run);
+  }
+
+  graceEnded(): void {
+    if (this.isOwned) this.writer.wake();
+    else this.#freeSlot();
   }
 
   clockWentBack(): void {
@@ -190,6 +198,10 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     return this.isOwned && !this.#decision.isParked;
   }
 
+  #freeSlot(): void {
+    if (!this.#attempts.isInGrace) this.#port.freeSlot(this); // WD5
+  }
+
   #needsOwner(run: Run): boolean {
     const { summary, steps, nowMs } = run;
     if (summary.isParked !== true || run.version !== summary.version) return isDueSoon(run.dueMs, nowMs);
@@ -210,8 +222,19 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     reviveSteps(run, rules);
     advance(run);
     if (hasSlot && run.startable !== undefined) this.#startSteps(run); // WD3
+    if (run.dueMs !== null && this.#isInGrace(run)) return; // WD5
     if (!isDueSoon(run.dueMs, run.nowMs) || this.#shouldMove(run, hasSlot)) run.owner = null; // WD2
     else if (this.#mayPark(run)) this.#park(run);
+  }
+
+  /** An attempt that this decision has timed out is aborted only after the write. */
+  #isInGrace(run: Run): boolean {
+    if (this.#attempts.isInGrace) return true;
+    for (const [id, attempt] of this.#attempts.byStep) {
+      const step = run.steps.byId.get(id);
+      if (!attempt.isOver && step?.vertex.kind === "local" && step.record.error?.code === "TIMED_OUT" && !step.isAtWork) return true;
+    }
+    return false;
   }
 
   #ringAlarms(run: Run): void {

@@ -70,13 +70,18 @@ export class Admission implements Isolated, SlotHolder {
     this.#amend((before) => marked({ ...before, strikes: 0 }, this.#context.host, null));
   }
 
-  release(): void {
+  /** With `keepsSlot`, call `releaseSlot` later. */
+  release({ keepsSlot = false } = {}): void {
     const { host, windDown, clock } = this.#context;
     if (this.#state === "started" && this.#port.isPromise) windDown.promiseEnded();
     this.#state = "released";
     if (this.#healthy !== undefined) clock.clearTimeout(this.#healthy);
-    host.slots?.release(this);
+    if (!keepsSlot) this.releaseSlot();
     host.isolation.leave(this);
+  }
+
+  releaseSlot(): void {
+    this.#context.host.slots?.release(this);
   }
 
   /** The shard's next owner will start the invocation. */

@@ -1,6 +1,8 @@
 /** The running promises, callbacks and observables of one actor. They follow its committed record. */
 import type { AnyEventObject } from "xstate";
 import { isInvoked, retryOf } from "../../../../machines/actors/progress.js";
+import { graceMsOf } from "../../../tree/node/core/abandoned-handlers.js";
+import { type EndingNode, followAborted } from "../../../tree/node/core/aborted-handlers.js";
 import type { Measured } from "../../../tree/node/options/instruments.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
 import { type AbortCode, isPromiseLogic } from "../../../tree/statechart/abort.js";
@@ -11,7 +13,7 @@ import {
   type InvocationSpec,
   type RunningInvocation,
 } from "../../../tree/statechart/invocation.js";
-import { isManual, type UserWork } from "../../../base/time/manual-clock.js";
+import { intervalNow, isManual, type UserWork } from "../../../base/time/manual-clock.js";
 import type { InvocationAttempt } from "../../kind/attempt.js";
 import { Admission } from "./admission.js";
 import type { ShardContext } from "../context.js";
@@ -32,12 +34,19 @@ interface Known {
   readonly meta: Meta | null;
 }
 
+interface Start {
+  readonly actorId: string;
+  readonly name: string;
+  readonly atMs: number;
+}
+
 /** One run, from its wait for admission until it is stopped. */
 interface Run {
   readonly admission: Admission;
   /** What the machine has sent to it while it waits. */
   readonly events: AnyEventObject[];
   invocation?: RunningInvocation;
+  started?: Start;
   measured?: Measured | undefined;
   /** Absent until the invocation emits. */
   stream?: StreamWriter;
@@ -84,11 +93,15 @@ export class Invocations {
   stop(serial: number, code: AbortCode): void {
     const run = this.#runs.get(serial);
     this.#runs.delete(serial);
-    run?.invocation?.stop(code);
+    const aborted = run?.invocation?.stop(code);
     run?.stream?.end(this.#last);
     run?.measured?.end({ status: "cancelled" });
     run?.work?.end();
-    run?.admission.release();
+    run?.admission.release({ keepsSlot: aborted !== undefined && code === "STATE_EXITED" });
+    if (run?.started !== undefined && aborted !== undefined) {
+      const ended = this.#followAborted(run.admission, run.started, code);
+      aborted.then(ended, ended);
+    }
   }
 
   /** Starts and stops invocations until those run that the record calls for. */
@@ -108,6 +121,18 @@ export class Invocations {
     for (const serial of this.#runs.keys()) {
       if (record !== null && isActive(record, serial)) this.stop(serial, "ACTOR_MOVED");
     }
+  }
+
+  /** A promise has no timeout of its own, so the time until its state was left stands for one. A move is no timeout. */
+  #followAborted(admission: Admission, { actorId, name, atMs }: Start, code: AbortCode): () => void {
+    const { kind, node, clock } = this.#context;
+    return followAborted(node as EndingNode | undefined, {
+      kind: "invocation",
+      name,
+      id: `${kind.name}/${actorId}`,
+      graceMs: code === "STATE_EXITED" ? graceMsOf(intervalNow(clock) - atMs) : Infinity,
+      release: () => admission.releaseSlot(),
+    });
   }
 
   #request(known: Known, record: ActorRecord): void {
@@ -154,6 +179,7 @@ export class Invocations {
       complain: (thrown) => this.#port.complain(spec.id, thrown),
     });
     run.invocation = invocation;
+    run.started = { actorId: record.id, name: nameOf(spec, record), atMs: intervalNow(clock) };
     run.measured = measured;
     if (isManual(clock) && isPromiseLogic(spec.logic))
       run.work = clock.beginWork(

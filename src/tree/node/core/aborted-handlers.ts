@@ -1,0 +1,64 @@
+/**
+ * Follows a step's executor or an actor's promise from the abort of its signal to its end. The code is abandoned when its
+ * grace period is over, and named as left behind if its node ends first.
+ */
+import { DELAY_MAX_MS } from "../../../base/option-checks.js";
+import { setLimit } from "../../../base/time/manual-clock.js";
+import { abandonHandler, type AbandonedHandler, logLeftBehind } from "./abandoned-handlers.js";
+import type { NodeCore } from "./core.js";
+import { coreOf } from "./endpoint-core.js";
+
+export interface EndingNode {
+  readonly ended: Promise<unknown>;
+}
+
+export interface AbortedHandler extends AbandonedHandler {
+  /** How long it may still run, in milliseconds. With `Infinity` it is never abandoned. */
+  readonly graceMs: number;
+  /** Frees what it holds. Called once: at its end, at the end of its grace period, or at the end of the node. */
+  readonly release: () => void;
+}
+
+const nodeEndListeners = new WeakMap<NodeCore, Set<() => void>>();
+
+/** Call the returned function when the handler ends. */
+export function followAborted(node: EndingNode | undefined, handler: AbortedHandler): () => void {
+  const core = node && coreOf(node);
+  if (node === undefined || core === undefined) {
+    handler.release();
+    return () => {};
+  }
+  const { clock } = core.options;
+  const listeners = listenersOf(node, core);
+  let unlist: (() => void) | undefined;
+  const release = (): void => {
+    if (timer !== null) clock.clearTimeout(timer);
+    if (listeners.delete(leave)) handler.release();
+  };
+  const leave = (): void => {
+    logLeftBehind(core, handler);
+    release();
+  };
+  const abandon = (): void => {
+    unlist = abandonHandler(core, handler);
+    release();
+  };
+  const timer = handler.graceMs === Infinity ? null : setLimit(clock, abandon, Math.min(handler.graceMs, DELAY_MAX_MS));
+  listeners.add(leave);
+  return () => {
+    unlist?.();
+    release();
+  };
+}
+
+function listenersOf(node: EndingNode, core: NodeCore): Set<() => void> {
+  const known = nodeEndListeners.get(core);
+  if (known !== undefined) return known;
+  const listeners = new Set<() => void>();
+  nodeEndListeners.set(core, listeners);
+  void node.ended.then(() => {
+    nodeEndListeners.delete(core);
+    return listeners.forEach((listener) => listener());
+  });
+  return listeners;
+}
