@@ -65,6 +65,21 @@ export function tellEndingCalls(core: NodeCore): void {
   for (const listener of callEndListeners.get(core) ?? []) listener();
 }
 
+const lastAnswers = new WeakMap<NodeCore, Set<Drain>>();
+
+/**
+ * Calls `answer` just before an orderly stop ends the calls that the endpoint serves as lost. The stop waits for the
+ * result, so it must settle at once. Returns a function that unregisters.
+ */
+export function onLastAnswers(endpoint: object, answer: Drain): () => void {
+  return register(lastAnswers, endpoint, answer);
+}
+
+/** Returns null if nothing is registered; the promise never rejects. */
+export function askLastAnswers(core: NodeCore): Promise<unknown> | null {
+  return startAll(lastAnswers, core);
+}
+
 const callFailureListeners = new WeakMap<NodeCore, Set<(code: string) => void>>();
 
 /**

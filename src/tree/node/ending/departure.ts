@@ -6,7 +6,7 @@
  */
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
-import { drainBackgroundWork, prepareStop, tellEndingCalls } from "../core/background-work.js";
+import { askLastAnswers, drainBackgroundWork, prepareStop, tellEndingCalls } from "../core/background-work.js";
 import type { NodeCore } from "../core/core.js";
 import type { EndReason } from "../core/events.js";
 import type { Hooks } from "../core/hooks.js";
@@ -220,6 +220,8 @@ export class Departure {
     if (this.#tree === null) await this.#shutdownOwned(why);
     if (core.isOver) return;
     await untilTrue(core, this.#port.refuseRequests(), this.#workPatience());
+    const answered = askLastAnswers(core);
+    if (answered !== null) await answered;
     if (core.isOver) return;
     tellEndingCalls(core);
     this.#port.endCalls("the node is stopping");
