@@ -64,6 +64,8 @@ export interface Facts {
   readonly leaseMsOf?: (lease: string) => number;
   /** The lease ends because its process opens the next one, so that process is alive. Told only to `left`. */
   readonly isLeaseReplaced?: boolean;
+  /** In `left`: the client has given the lease back, because its node stops. */
+  readonly isLeaseReturned?: boolean;
 }
 
 export interface Notice<Content> {

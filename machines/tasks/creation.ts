@@ -27,6 +27,7 @@ import { notEnded, notWaiting, refuseMore, refuseNamedWorker, refuseTask, refuse
 import type { RequestOf, Signed, TaskOutcome, TaskWish } from "./requests.js";
 import { countUnfinished } from "./reserve.js";
 import { restore } from "./retention.js";
+import { handlerWaitMs } from "./revoked-claims.js";
 import { type Task, type TaskRow, termsOf, toTask, toTaskRow, usesFairness, usesFlowControl } from "./rows.js";
 import { joinSequence, serialLimitOf } from "./sequences.js";
 import { CREATED } from "./short-forms.js";
@@ -265,7 +266,9 @@ export function redriveTask(board: Board, id: string, isForced = false): TaskOut
   board.note("task.redriven", id, null, givenUp === null ? undefined : { message: "forced" });
   replacePredecessor(board, task);
   rememberLatest(board, task);
-  if (dueMs > board.nowMs) wakeWhenDue(board, id, dueMs);
+  const waitMs = handlerWaitMs(board, task); // TK18
+  if (waitMs > Math.max(0, dueMs - board.nowMs)) board.wakeAfter(board.alarmOf("due", id), waitMs);
+  else if (dueMs > board.nowMs) wakeWhenDue(board, id, dueMs);
   else admit(board, task);
   return { type: "task.redriven" };
 }

@@ -1,4 +1,5 @@
 /** How tasks end or are tried again. */
+import { graceMsOf } from "../state/grace-period.js";
 import { admit, freePermit, limitWait, passAgain, withdraw } from "./admission.js";
 import { mustSpillRetry, spillRetry } from "./backlog/retries.js";
 import { backoffOf, isRetryable } from "./backoff.js";
@@ -6,11 +7,13 @@ import { type Board, weigh } from "./board.js";
 import { refill } from "./claims.js";
 import { endLatest, replacedMessage, successorOf } from "./coalescing.js";
 import type { TaskFailure } from "./descriptions.js";
+import { dueMsOf } from "./explaining.js";
 import { offerResult } from "./holds.js";
 import { beginWindow } from "./rate-limits.js";
 import { INLINE_BYTES_MAX, type RequestOf, type TaskEnd } from "./requests.js";
 import { countUnfinished } from "./reserve.js";
 import { keepEnd } from "./retention.js";
+import { forgetRevoked, handlerWaitMs, rememberRevoked } from "./revoked-claims.js";
 import type { Claim, Stand, Task } from "./rows.js";
 
 type Ending = Pick<TaskEnd, "state" | "message" | "result"> & Partial<Pick<TaskEnd, "by">>;
@@ -118,9 +121,11 @@ export function failAttempt(board: Board, task: Task, { error, isFinal }: Failur
   if (cancelIfReplaced(board, task)) return;
   const delayMs = backoffOf(task, board.stand(id), error);
   const dueMs = board.nowMs + delayMs;
-  const mustSpill = delayMs > 0 && mustSpillRetry(board, task, dueMs);
+  const waitMs = handlerWaitMs(board, task); // TK18
+  const mustSpill = delayMs > 0 && delayMs >= waitMs && mustSpillRetry(board, task, dueMs);
   takeBack(board, task, { avoids: null });
-  if (mustSpill) spillRetry(board, task, dueMs);
+  if (waitMs > delayMs) board.wakeAfter(board.alarmOf("due", id), waitMs);
+  else if (mustSpill) spillRetry(board, task, dueMs);
   else if (delayMs === 0) admit(board, task);
   else board.wakeAt(board.alarmOf("due", id), dueMs);
 }
@@ -180,6 +185,7 @@ export function releaseClaim(board: Board, claim: Claim, avoids: string | null):
 /** The handler has ended: its worker has room again, and others with its key may run (TK4). */
 export function closeClaim(board: Board, claim: Claim, how: "completed" | "failed" | "left"): void {
   board.deleteClaim(claim);
+  if (claim.isVoid) endHandlerWait(board, claim); // TK14: the retry is in line before its permit is free
   beginWindow(board, claim.token);
   // First, so that the next task with this key is among those of which the worker gets the most urgent.
   if (claim.key !== null) freePermit(board, claim.key);
@@ -199,10 +205,26 @@ export function closeClaim(board: Board, claim: Claim, how: "completed" | "faile
   });
 }
 
+/** A retry that has waited for the handler of this revoked claim now waits only for the rest of its own delay. */
+function endHandlerWait(board: Board, claim: Claim): void {
+  const id = claim.task;
+  if (!forgetRevoked(board, claim) || !board.isInMemory(id)) return;
+  const stand = board.stand(id);
+  if (stand.state !== "delayed" || stand.token !== claim.token) return;
+  const task = board.task(id);
+  const delayMs = dueMsOf(board, task, stand) - stand.sinceMs;
+  if (delayMs >= graceMsOf(task.runMs ?? 0)) return;
+  const dueMs = board.past(stand.sinceMs) + delayMs;
+  if (dueMs > board.nowMs) return board.wakeAt(board.alarmOf("due", id), dueMs);
+  board.wake(board.alarmOf("due", id), null);
+  admit(board, task);
+}
+
 /** Nothing more that is said by the claim counts; its handler is told to end (TK2). */
 export function revoke(board: Board, { lease, token }: Stand, message: string): void {
   const claim = lease === null || token === null ? undefined : board.claim(lease, token);
   if (claim === undefined) return;
   board.setClaim({ ...claim, isVoid: true });
+  rememberRevoked(board, claim);
   board.notify(claim.lease, { type: "task.revoked", token: claim.token, message });
 }

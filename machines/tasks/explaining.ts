@@ -2,7 +2,7 @@
 import { findEarlierOverflow, findEarlierRows } from "./backlog/stored-order.js";
 import { backoffOf } from "./backoff.js";
 import type { Board } from "./board.js";
-import { ableKinds, isAvoided } from "./crew.js";
+import { ableKinds, isAble, isAvoided } from "./crew.js";
 import type { PausedType, TaskDescription, TaskSummary, WorkerDescription } from "./descriptions.js";
 import {
   contendedLimitOf,
@@ -20,6 +20,7 @@ import { describePause } from "./pauses.js";
 import { permitsOf, queueFor } from "./queues.js";
 import { oldestWindowMs, throttledTable } from "./rate-limits.js";
 import type { RateLimit } from "./requests.js";
+import { explainHolders, handlerWaitMs, revokedClaimOf } from "./revoked-claims.js";
 import { isRate, limitsOf, type Stand, type Task } from "./rows.js";
 import { positionOf, sequenceOf } from "./sequences.js";
 import { describeTurns } from "./turns.js";
@@ -61,15 +62,25 @@ export function explain(board: Board, id: string): string {
   const forMs = board.nowMs - board.past(stand.sinceMs);
   switch (stand.state) {
     case "delayed":
+      if (dueMsOf(board, task, stand) - stand.sinceMs < handlerWaitMs(board, task))
+        return explainHandler(board, task, forMs);
       return stand.attempts === 0
         ? `not due yet: it was created to begin ${stand.dueMs - task.createdMs} ms later, ${board.nowMs - task.createdMs} ms ago`
         : `attempt ${stand.attempts} of ${task.attemptsMax} failed ${forMs} ms ago at ${stand.worker}; the next one is due in ${Math.max(0, dueMsOf(board, task, stand) - board.nowMs)} ms`;
     case "limited":
       return (
-        explainPause(board, task) ?? explainLimit(board, task) + explainOrder(board, id) + explainObstacle(board, task)
+        explainPause(board, task) ??
+        explainLimit(board, task) +
+          explainKeyHolders(board, task) +
+          explainOrder(board, id) +
+          explainObstacle(board, task)
       );
     case "waiting":
-      return explainPause(board, task) ?? findObstacle(board, task)?.message ?? explainWait(board, task, stand);
+      return (
+        explainPause(board, task) ??
+        findObstacle(board, task)?.message ??
+        explainWait(board, task, stand) + explainSlotHolders(board, task)
+      );
     case "running":
       return `${stand.worker} has run it for ${forMs} ms, attempt ${stand.attempts + 1} of ${task.attemptsMax}${explainAbsence(board, task, stand)}${explainBlocker(board, id)}`;
     default: {
@@ -77,6 +88,27 @@ export function explain(board: Board, id: string): string {
       return `${stand.state} ${forMs} ms ago${message === "" ? "" : `: ${message}`}`;
     }
   }
+}
+
+function explainHandler(board: Board, task: Task, forMs: number): string {
+  const leftMs = Math.max(0, handlerWaitMs(board, task) - forMs);
+  const worker = revokedClaimOf(board, task.id)?.worker;
+  return `its handler still runs at ${worker} after its timeout or cancellation: the next attempt waits for it, for at most ${leftMs} ms more`;
+}
+
+function explainKeyHolders(board: Board, task: Task): string {
+  const keys = limitsOf(task).flatMap((limit) => (isRate(limit) ? [] : limit.key));
+  if (keys.length === 0) return "";
+  return explainHolders(board, "its key", ({ key, moreKeys = [] }) =>
+    keys.some((each) => each === key || moreKeys.includes(each)),
+  );
+}
+
+function explainSlotHolders(board: Board, task: Task): string {
+  return explainHolders(board, "a slot", (claim) => {
+    const worker = board.worker(claim.worker);
+    return worker?.lease === claim.lease && isAble(worker, task);
+  });
 }
 
 /** Why the board cannot tell whether the handler still runs. */

@@ -10,6 +10,7 @@
 import type { Board } from "./board.js";
 import { setLoad } from "./crew.js";
 import type { RequestOf, TaskAnswer } from "./requests.js";
+import { rememberRevoked } from "./revoked-claims.js";
 import type { Claim } from "./rows.js";
 
 /** How long the claims of a replaced lease wait for `task.resume`, in milliseconds. Older workers never send it. */
@@ -26,8 +27,13 @@ interface Interrupted {
   readonly leases: readonly string[];
 }
 
-export function awaitResume(board: Board, lease: string): void {
+/** The end of this lease counts as no crash. */
+export function markAlive(board: Board, lease: string): void {
   board.set("doubted", lease, REPLACED);
+}
+
+export function awaitResume(board: Board, lease: string): void {
+  markAlive(board, lease);
   board.wake(`left ${lease}`, RESUME_MS);
 }
 
@@ -89,7 +95,8 @@ function moveClaim(board: Board, claim: Claim): void {
   const { lease } = board.asker;
   board.deleteClaim(claim);
   board.setClaim({ ...claim, lease });
-  if (!claim.isVoid) board.setStand(claim.task, { ...board.stand(claim.task), lease });
+  if (claim.isVoid) rememberRevoked(board, { ...claim, lease });
+  else board.setStand(claim.task, { ...board.stand(claim.task), lease });
   const worker = board.worker(claim.worker);
   if (worker?.lease !== lease) return;
   const load = board.load(claim.worker);

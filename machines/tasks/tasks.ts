@@ -19,6 +19,8 @@
  * TK15. A task that has aged past a higher priority takes turns with that priority, so that neither starves.
  * TK16. The end of a lease counts as no crash once its process is back, and that process keeps the claims that no other has got.
  * TK17. A limit that a task has from its declaration has the `max` and `perMs` of the type's published declaration.
+ * TK18. While the handler of a revoked attempt runs, its task starts no other attempt, for at most one grace period.
+ * TK19. A lease that its node gives back counts as no crash.
  */
 import type { Decision, Facts, LogMachine, Tables } from "../state/log-machine.js";
 import { STORE_HOST } from "../store/requests.js";

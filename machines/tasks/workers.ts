@@ -4,7 +4,7 @@ import { fill, refill } from "./claims.js";
 import { joinKind, leaveKind, setLoad } from "./crew.js";
 import { interruptClaim } from "./ends.js";
 import type { Capabilities } from "./fitting.js";
-import { awaitResume, isReplaced, recordInterruption } from "./interruptions.js";
+import { awaitResume, isReplaced, markAlive, recordInterruption } from "./interruptions.js";
 import { avoidedFor } from "./queues.js";
 import type { WorkerWish } from "./requests.js";
 import { forgetWatcher } from "./holds.js";
@@ -83,11 +83,12 @@ export function ask(board: Board, worker: Worker, count: number): void {
 export function endLease(board: Board, lease: string): void {
   forgetReader(board, lease);
   forgetWatcher(board, lease);
+  const hasClaims = board.tableOf("claims", lease).size > 0;
+  if (hasClaims && board.context.facts.isLeaseReturned === true) markAlive(board, lease); // TK19
   for (const [id] of board.entries(`of ${lease}`)) {
     if (board.isFull) return board.wake(`left ${lease}`, 0);
     unregister(board, board.worker(id) as Worker);
   }
-  const hasClaims = board.tableOf("claims", lease).size > 0;
   if (hasClaims && board.context.facts.isLeaseReplaced === true) return awaitResume(board, lease); // TK16
   const isAlive = isReplaced(board, lease);
   for (const held of board.claims(lease)) {

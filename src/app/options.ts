@@ -94,7 +94,9 @@ export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
   };
 }
 
-export function workOptionsOf({ parts }: ResolvedAppOptions): WorkOptions {
+export function workOptionsOf({
+  parts,
+}: ResolvedAppOptions): WorkOptions & Required<Pick<WorkOptions, "slots" | "finishOnStop">> {
   const { slots = 10, finishOnStop = true } = parts.tasks ?? {};
   return { ...parts.tasks, slots, finishOnStop };
 }

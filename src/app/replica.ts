@@ -21,7 +21,7 @@ import { type Locks, locks } from "../coordination/locks/locks.js";
 import { type Schedules, schedules } from "../schedules/schedules.js";
 import type { Store } from "../coordination/store/store-api.js";
 import { stores } from "../coordination/store/store.js";
-import { type Tasks, tasks } from "../tasks/tasks.js";
+import { setWorkDefaults, type Tasks, tasks } from "../tasks/tasks.js";
 import type { Workflows } from "../workflows/api.js";
 import { setRetention, workflows } from "../workflows/workflows.js";
 import type { App } from "./api.js";
@@ -66,6 +66,8 @@ export class Replica implements App {
     this.#options = options;
     this.#storage = storage;
     this.#cutoff = new OutageCutoff(this.node, options, storage.ping);
+    const { slots, finishOnStop } = workOptionsOf(options);
+    setWorkDefaults(this.node, { slots, finishOnStop, wrap: (handlers) => this.#cutoff.track(handlers) });
     const hints = storage.findDead === undefined ? null : new DeathHints(storage.findDead, this.node.clock);
     hints?.attach(this.node);
     if ("open" in storage.log) setLeaderHint(storage.log, () => hearsParent(this.node));
@@ -208,7 +210,7 @@ export class Replica implements App {
   async #work(signal: AbortSignal): Promise<void> {
     const { tasks: handlers = {} } = this.#options;
     if (Object.keys(handlers).length > 0)
-      await this.tasks.work(this.#gate.hold(this.#cutoff.track(handlers)), workOptionsOf(this.#options), { signal });
+      await this.tasks.work(this.#gate.hold(handlers), workOptionsOf(this.#options), { signal });
   }
 }
 

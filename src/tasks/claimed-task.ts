@@ -3,6 +3,13 @@ import type { Assignment, RequestOf } from "../../machines/tasks/requests.js";
 import { waitOptionsOf } from "../base/async/deadline.js";
 import type { Registry } from "../tree/calls/registry.js";
 import { TaskRevokedError } from "../base/errors.js";
+import {
+  abandonHandler,
+  type AbandonedHandler,
+  graceMsOf,
+  logLeftBehind,
+} from "../tree/node/core/abandoned-handlers.js";
+import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { ActivityEnd } from "../tree/node/options/activity.js";
 import type { Measured } from "../tree/node/options/instruments.js";
 import { guardedController } from "../base/guarded-signal.js";
@@ -39,7 +46,10 @@ export interface RunningTask<Input = unknown> {
   readonly createdAtMs: number;
   /** The fencing token of this attempt: larger than that of all before, also of other tasks. */
   readonly token: number;
-  /** Aborts when the task was cancelled or takes too long, when its worker's node ends, and when another worker may have it. */
+  /**
+   * Aborts when the handler should end. The `code` of its reason says why: `TASK_REVOKED` (with the `reason` `timeout` or
+   * `cancelled`), `NODE_ENDED` at a stop, or `LEASE_LOST` when another worker may have the task.
+   */
   readonly signal: AbortSignal;
   /** Says how far it is: plain data, seen by `explain`. Of several at once only the latest is told; it need not be awaited. */
   readonly progress: (value: unknown, wait?: HostWaitOptions) => Promise<void>;
@@ -105,6 +115,10 @@ export class Claim implements ClaimedTask {
   input: unknown;
   /** It reports a failure that was logged under an earlier lease. */
   isFailureLogged = false;
+  /** When the task was cancelled or timed out, by the node's monotonic clock; null unless this process knows of that. */
+  revokedAtMs: number | null = null;
+  /** Called if the claim is closed while its handler still runs. */
+  onGivenUp: (() => void) | null = null;
   #port: ClaimPort;
   #unuse: () => void;
   /** Made when somebody asks for it: on Node 20 it costs more than all else of a claim. */
@@ -116,11 +130,17 @@ export class Claim implements ClaimedTask {
   #hasStarted = false;
   /** A handler has it. A claim that was taken by hand ends with its lease, because its user may have dropped it. */
   #isHandled = false;
-  #isRevoked = false;
+  /** The claim was closed without its handler, after the grace period or at a stop. */
+  #isGivenUp = false;
+  #isRunning = false;
+  /** Takes the handler off the node's list of abandoned ones. */
+  #unlist: (() => void) | null = null;
   #isOverdue = false;
   #closing: Closing["type"] | null = null;
   #timeout: Timer | null = null;
   #progress: ProgressReporter | null = null;
+  /** Lets the date of a test move on without the handler. */
+  #work: AbortController | null = null;
 
   constructor(port: ClaimPort) {
     const { id, type, attempt, token, input, attemptsMax = 0, createdMs = 0 } = port.assignment;
@@ -163,12 +183,12 @@ export class Claim implements ClaimedTask {
 
   /** Whether the task was cancelled or has timed out, as far as this process knows. */
   get isRevoked(): boolean {
-    return this.#isRevoked;
+    return this.revokedAtMs !== null;
   }
 
   /** Whether it can stand for this new assignment of its task. A failure may have been counted already. */
   canContinueAs({ attempt }: Assignment): boolean {
-    return this.isResumable && !this.#isRevoked && (this.#closing === null || attempt === this.attempt);
+    return this.isResumable && !this.isRevoked && (this.#closing === null || attempt === this.attempt);
   }
 
   /** Continues under another lease, with the same assignment or a new one. Its signal stays aborted. */
@@ -194,9 +214,9 @@ export class Claim implements ClaimedTask {
 
   abort(reason: unknown): void {
     (this.#abort ??= guardedController(`task ${this.id}`)).abort(reason);
-    if (reason instanceof TaskRevokedError) this.#isRevoked = true;
+    if (reason instanceof TaskRevokedError) this.revokedAtMs ??= this.#port.crew.board.clock.now();
     // A handler that goes on without its lease may get the task back, and must still time out.
-    if (!this.#isHandled || codeOf(reason) !== "LEASE_LOST") this.#stopTimeout();
+    else if (!this.#isHandled || codeOf(reason) !== "LEASE_LOST") this.#stopTimeout();
     if (this.#isolated !== null) this.#port.crew.isolation.giveUp(this.#isolated);
     // No timer may keep the process alive.
     if (codeOf(reason) === "NODE_ENDED") this.#leave();
@@ -212,6 +232,47 @@ export class Claim implements ClaimedTask {
     if (this.#hasStarted) return;
     this.abort(new TaskRevokedError(this.id, "its type was paused"));
     void this.giveBack();
+  }
+
+  /** The node's stop can wait no longer: gives the task back, although its handler may still run. */
+  handOver(): void {
+    if (this.#closing !== null || this.#isGivenUp) return;
+    const core = coreOf(this.#port.crew.board.node);
+    if (core !== undefined && this.#isRunning) logLeftBehind(core, this.#handlerName);
+    this.#giveUp();
+  }
+
+  /** Call it when the handler that `run` has started returns or throws. */
+  handlerEnded(): void {
+    this.#isRunning = false;
+    this.#unlist?.();
+  }
+
+  get #handlerName(): AbandonedHandler {
+    return { kind: "task", name: this.type, id: this.id };
+  }
+
+  /** The grace period is over. Nothing reports the end of work that was claimed by hand, so it is only logged. */
+  #abandon(): void {
+    if (this.#closing !== null) return this.#abandonAfter(CLOSING_MS);
+    const core = coreOf(this.#port.crew.board.node);
+    if (core !== undefined) this.#unlist = abandonHandler(core, this.#handlerName);
+    if (!this.#isRunning) this.#unlist?.();
+    this.#giveUp();
+  }
+
+  #abandonAfter(afterMs: number): void {
+    this.#stopTimeout();
+    this.#timeout = setLimit(this.#port.crew.board.clock, () => this.#abandon(), afterMs);
+  }
+
+  #giveUp(): void {
+    this.#stopTimeout();
+    this.#port.crew.attempts.delete(this);
+    void this.giveBack();
+    this.#isGivenUp = true;
+    this.onGivenUp?.();
+    this.#work?.abort();
   }
 
   /** Returns whether `start` is to follow; if not, the task is given back. One that the user has chosen waits for no other. */
@@ -270,10 +331,11 @@ export class Claim implements ClaimedTask {
   /** The root hears of it before anything that the aborted handler reports. */
   #timeOut(message: string): void {
     const error = new TaskRevokedError(this.id, message, "timeout");
-    if (!this.#isRevoked && this.#closing === null)
+    if (!this.isRevoked && this.#closing === null)
       logFailure(this.#port.crew.board.node, this.#port.assignment, error, { message });
     this.#isOverdue = true;
     this.#tell("task.overdue");
+    if (this.#hasStarted) this.#abandonAfter(graceMsOf(this.#port.assignment.runMs));
     this.abort(error);
   }
 
@@ -299,11 +361,14 @@ export class Claim implements ClaimedTask {
 
   run(handler: (task: RunningTask) => unknown): unknown {
     this.#isHandled = true;
+    this.#isRunning = true;
     this.#port.crew.attempts.add(this);
     const task = runningTaskOf(this);
     const { clock } = this.#port.crew.board;
     if (!isManual(clock)) return this.#call(handler, task);
-    return runAsWork(clock, `the handler of task ${this.id} (${this.type})`, () => this.#call(handler, task));
+    this.#work = new AbortController();
+    const name = `the handler of task ${this.id} (${this.type})`;
+    return runAsWork(clock, name, () => this.#call(handler, task), this.#work.signal);
   }
 
   #call(handler: (task: RunningTask) => unknown, task: RunningTask): unknown {
@@ -332,6 +397,7 @@ export class Claim implements ClaimedTask {
   }
 
   async #complete(value: unknown): Promise<void> {
+    if (this.#isGivenUp) throw this.signal.reason;
     let result: unknown;
     try {
       result = packResult("result", value);
@@ -342,7 +408,11 @@ export class Claim implements ClaimedTask {
     const reason: unknown = this.signal.reason;
     throw reason instanceof TaskRevokedError
       ? reason
-      : new TaskRevokedError(this.id, "it was cancelled, or took too long, so this result was not stored");
+      : new TaskRevokedError(
+          this.id,
+          "it was cancelled, or took too long, so this result was not stored",
+          this.#isOverdue ? "timeout" : "cancelled",
+        );
   }
 
   async fail(thrown: unknown, options: FailTaskOptions = {}, wait?: HostWaitOptions): Promise<void> {
@@ -353,6 +423,7 @@ export class Claim implements ClaimedTask {
     const error = { ...toStoredError(thrown), ...delay };
     const closing = { type: "task.fail", token: this.token, error, isFinal: flag("isFinal", isFinal) } as const;
     const { crew, assignment } = this.#port;
+    if (this.#isGivenUp) return;
     if (this.isOpen && !this.isAborted && !this.isFailureLogged) logFailure(crew.board.node, assignment, thrown, error);
     await crew.board.within(within, () => this.#close(closing));
   }
@@ -372,7 +443,8 @@ export class Claim implements ClaimedTask {
   }
 
   async #release(how: { readonly isDeclined: boolean }): Promise<void> {
-    if (this.isOpen) await this.#close({ type: "task.release", token: this.token, ...how }).catch(unlessOver);
+    if (this.isOpen && !this.#isGivenUp)
+      await this.#close({ type: "task.release", token: this.token, ...how }).catch(unlessOver);
   }
 
   /** Ends it once the board has decided so; what is refused can be said otherwise. False if it was void. */

@@ -20,6 +20,7 @@ export interface LocalAttempt {
   readonly token: number;
   readonly attempt: number;
   readonly signal: AbortSignal;
+  readonly revokedAtMs: number | null;
 }
 
 export interface Outcome {
@@ -77,8 +78,11 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
 
   /** Returns null if no earlier handler of the task runs. The wait also ends when the attempt's signal aborts. */
   turnOf(attempt: Attempt, { runMs }: Assignment): Promise<void> | null {
-    if (this.#started.get(attempt.id) === undefined) return null;
-    return this.#awaitEarlier(attempt, graceMsOf(runMs));
+    const earlier = this.#started.get(attempt.id);
+    if (earlier === undefined) return null;
+    // The root has let the task wait since the revocation, unless it runs an older release.
+    const waitedMs = earlier.revokedAtMs === null ? 0 : this.#node.clock.now() - earlier.revokedAtMs;
+    return this.#awaitEarlier(attempt, Math.max(0, graceMsOf(runMs) - waitedMs));
   }
 
   async #awaitEarlier({ id, attempt, signal }: Attempt, waitMs: number): Promise<void> {
@@ -90,7 +94,7 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
     if (either.signal.aborted) return;
     coreOf(this.#node)?.log.warn(
       { event: "task.overlapped", path: this.#node.path, task: id, attempt },
-      `attempt ${attempt} of task ${id} starts beside an earlier handler that has not ended within ${waitMs} ms: make the handler end when its signal aborts`,
+      `attempt ${attempt} of task ${id} starts beside an earlier handler that has not ended within its grace period: make the handler end when its signal aborts`,
     );
   }
 }

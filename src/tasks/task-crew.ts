@@ -52,6 +52,8 @@ export class Crew {
     this.isolation = new Isolation(board.clock);
     this.attempts = new LocalAttempts(board.node);
     this.#inputs = new BatchedReads(board, () => Math.ceil((this.#watched?.lease.batchBytes ?? 1) / this.#inputBytes));
+    // Without a lease there is no last call, and the handlers must still be named.
+    void board.node.ended.then(() => this.#handOverAll());
   }
 
   /** Reads an input that was too large for its assignment. It is read alone if its batch fails. */
@@ -99,6 +101,7 @@ export class Crew {
     const former = this.#watched?.lease.name;
     this.#watched = line;
     onAbort(signal, () => this.#lost(signal.reason));
+    onAbort(line.lease.lastCall, () => this.#handOverAll());
     if (former === undefined) return;
     this.#formerLeases = [...this.#formerLeases, former].slice(-FORMER_LEASES_MAX);
     this.#resuming = this.#resume(line);
@@ -149,6 +152,10 @@ export class Crew {
 
   #abortAll(reason: unknown): void {
     for (const claim of Array.from(this.claims.values())) claim.abort(reason);
+  }
+
+  #handOverAll(): void {
+    for (const claim of Array.from(this.claims.values())) claim.handOver();
   }
 
   #resumable(): readonly Claim[] {

@@ -48,7 +48,7 @@ export interface WorkOptions {
    * @default nothing
    */
   readonly capabilities?: Capabilities | readonly string[];
-  /** How many tasks the worker runs at once. A task takes as many slots as its `cost`. @default 1; 10 in an application */
+  /** How many tasks the worker runs at once. A task takes as many slots as its `cost`. @default 1; in an application, that of `parts.tasks`, or 10 */
   readonly slots?: number;
   /**
    * How many extra tasks, counted by `cost`, wait at the worker, so that short tasks start without a round trip. They
@@ -57,7 +57,7 @@ export interface WorkOptions {
   readonly prefetch?: number;
   /**
    * When the node stops, lets running handlers finish within the node's shutdown time, before their signals abort.
-   * @default false; true in an application
+   * @default false; for handlers in an application, that of `parts.tasks`, or true
    */
   readonly finishOnStop?: boolean;
   /** The task types that a worker without handlers takes with `next` or `claim`. @default none */

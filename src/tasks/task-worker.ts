@@ -279,10 +279,17 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     const kept = attempts.takeOutcome(assignment);
     const run = kept?.replay ?? handler;
     claim.isFailureLogged = kept?.isFailure === true;
+    const freeSlots = this.#slots?.freeOnce(cost) ?? null;
+    claim.onGivenUp = freeSlots;
     let how = {};
     let result: unknown;
     try {
-      result = await (this.#slots === null ? claim.run(run) : this.#handle(claim, run, cost));
+      try {
+        result = await claim.run(run);
+      } finally {
+        claim.handlerEnded();
+        freeSlots?.();
+      }
       // A result that cannot travel would be the same next time.
       how = { isFinal: true };
       await claim.complete(result);
@@ -308,14 +315,6 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
   /** The root had taken the task back. It may return (TW3). */
   #keepIfLost(claim: Claim, error: unknown, outcome: Outcome): void {
     if (codeOf(error) === "LEASE_LOST" && !claim.isRevoked) this.#crew.attempts.keepOutcome(claim, outcome);
-  }
-
-  async #handle(claim: Claim, handler: TaskHandler, cost: number): Promise<unknown> {
-    try {
-      return await claim.run(handler);
-    } finally {
-      this.#slots?.free(cost);
-    }
   }
 
   #stop(reason: Error): Promise<void> {

@@ -90,9 +90,22 @@ export function tasks(node: Endpoint, options?: TasksClientOptions): Tasks {
   return service;
 }
 
+/** What an application adds to each call of `work` on its node. */
+export interface WorkDefaults {
+  readonly slots: number;
+  readonly finishOnStop: boolean;
+  wrap(handlers: Readonly<Record<string, TaskHandler>>): Readonly<Record<string, TaskHandler>>;
+}
+
+export function setWorkDefaults(node: Endpoint, defaults: WorkDefaults): void {
+  workDefaults.set(node, defaults);
+}
+
 export function heldTasksOf(node: Endpoint): HeldTasks {
   return serviceOf(node).held;
 }
+
+const workDefaults = new WeakMap<Endpoint, WorkDefaults>();
 
 const UNFINISHED: readonly TaskState[] = ["delayed", "limited", "waiting", "running"];
 const REDRIVABLE: readonly TaskState[] = ["dead", "cancelled", "expired"];
@@ -127,9 +140,16 @@ class TasksOfNode implements Tasks {
     wait?: HostWaitOptions,
   ): Promise<TaskWorker> {
     try {
-      const worker = new WorkerGroup(this.#crew, toWorkerWish(handlers, options, this.#crew.freeId()), handlers);
-      await this.#board.within(wait, (until) => worker.begin(until));
-      if (options.finishOnStop === true) worker.finishOnStop();
+      const defaults = workDefaults.get(this.#board.node);
+      const wish = toWorkerWish(handlers, options, this.#crew.freeId());
+      const { slots = defaults?.slots ?? wish.slots, finishOnStop = !wish.isPulling && defaults?.finishOnStop } =
+        options;
+      const worker = new WorkerGroup(this.#crew, { ...wish, slots }, defaults?.wrap(handlers) ?? handlers);
+      await this.#board.within(wait, (until) => {
+        // A handler may start before the registration is answered.
+        if (finishOnStop === true) worker.finishOnStop();
+        return worker.begin(until);
+      });
       return worker;
     } catch (error) {
       throw await this.#board.namingLimit(error);

@@ -15,6 +15,16 @@ export class WorkerSlots {
     });
   }
 
+  /** Returns a function that frees so many at its first call. */
+  freeOnce(cost: number): () => void {
+    let held = cost;
+    return () => {
+      const freed = held;
+      held = 0;
+      this.free(freed);
+    };
+  }
+
   free(cost: number): void {
     this.#free += cost;
     for (let next = this.#waiting[0]; next !== undefined && next.cost <= this.#free; next = this.#waiting[0]) {

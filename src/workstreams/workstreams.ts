@@ -131,7 +131,7 @@ class WorkstreamsOfNode implements Workstreams {
     // A process that replaces this one has the same path, but resources of its own.
     const ofTasks = this.#toTaskHandlers(handlers, supplyOf(`${id} ${node.boot}`, resources));
     const capabilities = { ...toCapabilities(rest.capabilities ?? {}), ...KNOWS_PATTERNS };
-    const worker = await tasks(node).work(ofTasks, { ...rest, id, slots, capabilities });
+    const worker = await tasks(node).work(ofTasks, { ...rest, id, slots, capabilities, finishOnStop: false });
     const leave = await this.#chores.attend(Object.keys(handlers));
     let closed: Promise<void> | null = null;
     const close = (wait?: WorkstreamWaitOptions): Promise<void> =>

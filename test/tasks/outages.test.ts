@@ -165,14 +165,6 @@ test("a retry waits for the handler that has timed out, and then has its whole t
   expect(await world.settle(result)).toBe("done");
 });
 
-test("a retry starts beside a hung handler after 5 s, with a warning", async () => {
-  const { warnings, started, create } = await setUp();
-  await create({ timeoutMs: 1_000, retry: { maxAttempts: 2, initialDelayMs: 0 } });
-  const [first, second] = [await started(1), await started(2)];
-  expect(second.atMs - first.atMs).toBeGreaterThanOrEqual(6_000);
-  expect(warnings).toContainEqual(expect.objectContaining({ event: "task.overlapped", task: "x", attempt: 2 }));
-});
-
 test("a write that has waited for its lease for longer than a lease lasts gets another one", async () => {
   const { world, b, stall } = await setUp();
   const writing = stores(b).put("key", 1);

@@ -7,10 +7,12 @@
  */
 import { HeldLease, type LeaseState } from "../../../machines/leases/held-lease.js";
 import type { Seen, Told } from "../../../machines/leases/lease-tables.js";
+import { whenAborted } from "../../base/async/abort.js";
 import { LeaseLostError } from "../../base/errors.js";
 import { guardedController } from "../../base/guarded-signal.js";
 import { callUser, surface } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import { lastCallOf } from "../../tree/node/core/hooks.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import { Alarm } from "../../base/time/alarm.js";
@@ -37,6 +39,7 @@ export class UsedLease {
   readonly #abort = guardedController("a lease");
   /** Ends what is under way. */
   readonly #over = new AbortController();
+  readonly #lastCall = new AbortController();
   readonly #alarm: Alarm;
   readonly #listeners = new Set<(state: LeaseState) => void>();
   readonly #proposals: Proposals;
@@ -70,6 +73,11 @@ export class UsedLease {
   get signal(): AbortSignal {
     this.#look(this.#port.node.clock.now());
     return this.#abort.signal;
+  }
+
+  /** Aborts when the node's stop can wait no longer. Requests still work, so give back what can go on elsewhere. */
+  get lastCall(): AbortSignal {
+    return this.#lastCall.signal;
   }
 
   /** As it is at this moment, also before any timer could tell. */
@@ -183,6 +191,7 @@ export class UsedLease {
     await new Promise<void>((resolve) => {
       this.#unused = resolve;
       onAbort(signal, resolve);
+      whenAborted(lastCallOf(signal), () => this.#lastCall.abort());
     });
   }
 

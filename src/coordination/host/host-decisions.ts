@@ -202,7 +202,10 @@ export class HostDecisions {
 
   /** A node gives its lease back. */
   leave(lease: string, caller: string | null): Decide<With<null>> {
-    return (tables, facts) => (leaseOf(tables, lease)?.path === caller ? this.#end(tables, lease, facts) : only(null));
+    return (tables, facts) =>
+      leaseOf(tables, lease)?.path === caller
+        ? this.#end(tables, lease, { ...facts, isLeaseReturned: true })
+        : only(null);
   }
 
   /** The host's own node ends. Another process at the same path, such as a root that was cut off, keeps its lease. */

@@ -63,7 +63,9 @@ describe("times", () => {
     expect(board.see("1")).toBe("running a");
     board.ask("a", { type: "task.overdue", token });
     expect(board.told("a")).toMatchObject([{ type: "task.revoked", token }]);
-    board.pass(10);
+    board.pass(4_999);
+    expect(board.see("1")).toBe("delayed");
+    board.pass(1);
     expect(board.see("1")).toBe("running b");
     expect(board.complete("a", token, "late")).toEqual({ type: "claim.void" });
     expect(board.see("1")).toBe("running b");

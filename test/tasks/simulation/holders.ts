@@ -10,7 +10,7 @@ export const SLOTS = 2;
 export const CLOCK_RATE_MAX = 1.01;
 /** Below the time after which isolation ends. */
 const ALONE_MS = 25_000;
-/** How long an attempt waits at least for an earlier handler of its task. */
+/** How long an attempt waits at least for an earlier handler of its task: the shortest grace period. */
 const EARLIER_HANDLER_MS = 5_000;
 
 interface Holder {
@@ -51,9 +51,12 @@ export class Holders {
     const stage = this.#stage;
     stage.note(`${leaf.name} begins ${task.id} by ${task.token}`);
     this.#checkCopies(holder);
-    const sure = [...this.#all.add(holder)].filter(isSure);
+    const sure = [...this.#all.add(holder)].filter((each) => isSure(each) && !this.#isGivenUp(each));
     const owners = sure.filter((each) => each.task.id === task.id);
     if (owners.length > 1 && !isRevocable) stage.breaks(`${task.id} has ${owners.length} living tokens`);
+    const agesMs = owners.filter((each) => each !== holder).map((each) => stage.nowMs - each.startedMs);
+    if (agesMs.some((ageMs) => ageMs < EARLIER_HANDLER_MS / CLOCK_RATE_MAX))
+      stage.breaks(`${task.id} starts again within the grace period of its handler`);
     const keyed = sure.filter((each) => each.options.limit?.key === options.limit?.key).length;
     if (keyed > (options.limit?.max ?? Infinity)) stage.breaks(`${keyed} run with the key ${options.limit?.key}`);
     const used = sure.reduce((sum, each) => sum + (each.leaf === leaf ? (each.options.cost ?? 1) : 0), 0);
@@ -63,6 +66,12 @@ export class Holders {
     if (suspect !== undefined) stage.breaks(`${suspect.task.id} has killed two processes, and does not run alone`);
     if (options.rateLimit !== undefined) this.#checkRate(holder.startedMs, options.rateLimit);
     return () => this.#all.delete(holder);
+  }
+
+  /** Whether a stop has left the handler behind, or its timeout and its grace period have passed. */
+  #isGivenUp({ lease, options, startedMs }: Holder): boolean {
+    const limitMs = (options.timeoutMs ?? Infinity) + EARLIER_HANDLER_MS;
+    return lease?.lastCall.aborted === true || (this.#stage.nowMs - startedMs) * CLOCK_RATE_MAX + 1 >= limitMs;
   }
 
   /** Holds also for a handler that has lost its lease or was revoked, until it counts as hung. */

@@ -8,7 +8,7 @@ import { CLOCK_RATE_MAX, Holders, isSure, leaseOf, SLOTS } from "./holders.js";
 interface Job {
   readonly creator: Leaf;
   readonly options: TaskOptions;
-  /** An endless one runs until its signal aborts. A poison kills its process three times. */
+  /** An endless one runs until its signal aborts, or for some seconds more. A poison kills its process three times. */
   readonly kind: "plain" | "flaky" | "endless" | "blocked" | "cancelled" | "poison";
   /** What its errors say about retries. */
   readonly hint: "none" | "final" | "later";
@@ -28,6 +28,8 @@ interface Job {
 
 const RATE = { max: 1, perMs: 1_000 };
 const RETRY_AFTER_MS = 4_000;
+/** Longer than the grace period. */
+const DEAF_MS = 8_000;
 
 const SORTS: readonly Partial<TaskOptions>[] = [
   { limit: { key: "one", max: 1 } },
@@ -200,7 +202,7 @@ export class Jobs {
     if (kind === "flaky") void progress("half");
     if (kind === "endless" && !signal.aborted)
       await new Promise((resolve) => signal.addEventListener("abort", resolve));
-    await leaf.pause(this.#stage.random() ** 2 * 1_500);
+    await leaf.pause(this.#stage.random() ** 2 * (kind === "endless" ? DEAF_MS : 1_500));
   }
 
   /** What is wrong, or not over yet. */

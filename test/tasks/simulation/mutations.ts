@@ -46,6 +46,13 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
       "board.setClaim({ ...claim, isVoid: true, key: null }); if (claim.key !== null) freePermit(board, claim.key);",
   },
   {
+    name: "retry-beside-handler",
+    bug: "a retry starts on another worker while the timed-out handler has its grace period",
+    file: "machines/tasks/ends.ts",
+    find: "if (waitMs > delayMs) board.wakeAfter",
+    replace: "if (false) board.wakeAfter",
+  },
+  {
     name: "cost-ignored",
     bug: "a waiting task goes to a worker with too few slots free",
     file: "machines/tasks/queues.ts",

@@ -7,6 +7,8 @@
  */
 import type { NodeCore } from "./core.js";
 
+export { graceMsOf } from "../../../../machines/state/grace-period.js";
+
 /** A handler that has outlived its timeout and its grace period, and still runs. */
 export interface AbandonedHandler {
   readonly kind: "task" | "step" | "invocation";
@@ -16,14 +18,7 @@ export interface AbandonedHandler {
   readonly id: string;
 }
 
-const GRACE_MIN_MS = 5_000;
-
 const abandoned = new WeakMap<NodeCore, Set<AbandonedHandler>>();
-
-/** Returns how long a handler may go on after its timeout, in milliseconds. */
-export function graceMsOf(timeoutMs = 0): number {
-  return Math.max(GRACE_MIN_MS, timeoutMs);
-}
 
 /** Logs the handler and lists it. Call the returned function when the handler ends. */
 export function abandonHandler(core: NodeCore, { kind, name, id }: AbandonedHandler): () => void {

@@ -8,6 +8,7 @@
 import { unlessAborted } from "../../../base/async/abort.js";
 import { NodeNotStartedError, WaitTimeoutError, WrongStateError } from "../../../base/errors.js";
 import { callable } from "../../../base/option-checks.js";
+import type { Timer } from "../../../base/time/clock.js";
 import { assertCommandName } from "../options/commands.js";
 import type { NodeCore } from "./core.js";
 
@@ -30,6 +31,21 @@ const KEPT_FRACTION = 0.25;
 
 /** What hooks have in all even if the node's time to end is over: nobody else closes what is open in this process, milliseconds. */
 export const HOOKS_MIN_MS = 500;
+
+/** What a hook of the end keeps for a last round trip, if its share is long enough, in milliseconds. */
+const LAST_CALL_MS = 500;
+/** The part of a short share that comes before the last call. */
+const BEFORE_LAST_CALL_FRACTION = 0.1;
+
+const lastCalls = new WeakMap<AbortSignal, AbortSignal>();
+
+/**
+ * For the signal of a hook of the end, returns one that aborts earlier: the hook must then stop waiting for users' code,
+ * and use the rest of its time to hand work over.
+ */
+export function lastCallOf(signal: AbortSignal): AbortSignal {
+  return lastCalls.get(signal) ?? signal;
+}
 
 export class Hooks {
   readonly #core: NodeCore;
@@ -113,7 +129,11 @@ export class Hooks {
   async #close({ name, hook }: NamedHook): Promise<void> {
     const abort = new AbortController();
     const remedy = "if the hook needs more time, raise the timeout of the stop";
-    const forget = this.#giveUpAfterShare((shareMs) => abort.abort(new WaitTimeoutError("its end", shareMs, remedy)));
+    const lastCall = new AbortController();
+    lastCalls.set(abort.signal, lastCall.signal);
+    const forget = this.#giveUpAfterShare(lastCall, (shareMs) =>
+      abort.abort(new WaitTimeoutError("its end", shareMs, remedy)),
+    );
     try {
       await unlessAborted(call(hook, abort.signal), abort.signal);
     } catch (thrown) {
@@ -123,22 +143,26 @@ export class Hooks {
   }
 
   /** The share follows a deadline that is brought forward (HK3). Returns how to forget it. */
-  #giveUpAfterShare(giveUp: (shareMs: number) => void): () => void {
+  #giveUpAfterShare(lastCall: AbortController, giveUp: (shareMs: number) => void): () => void {
     const { clock } = this.#core.options;
     const sinceMs = this.#core.now();
     const sharers = this.#stops.length + 1;
-    const measure = (): ReturnType<typeof clock.setTimeout> => {
+    const setAfter = (afterMs: number, callback: () => void): Timer =>
+      clock.setTimeout(callback, Math.max(0, sinceMs + afterMs - this.#core.now()));
+    const measure = (): readonly Timer[] => {
       const untilMs = Math.max(this.#deadlineAtMs, this.#endingSinceMs + HOOKS_MIN_MS);
       const shareMs = Math.max(0, Math.ceil((untilMs - sinceMs) / sharers));
-      return clock.setTimeout(() => giveUp(shareMs), Math.max(0, sinceMs + shareMs - this.#core.now()));
+      const lastCallMs = Math.max(shareMs - LAST_CALL_MS, Math.floor(shareMs * BEFORE_LAST_CALL_FRACTION));
+      return [setAfter(lastCallMs, () => lastCall.abort()), setAfter(shareMs, () => giveUp(shareMs))];
     };
-    let timer = measure();
+    let timers = measure();
+    const clear = (): void => timers.forEach((timer) => clock.clearTimeout(timer));
     this.#measure = () => {
-      clock.clearTimeout(timer);
-      timer = measure();
+      clear();
+      timers = measure();
     };
     return () => {
-      clock.clearTimeout(timer);
+      clear();
       this.#measure = null;
     };
   }
