@@ -1,6 +1,6 @@
 /**
- * The reference to one actor. It is watched while a subscriber, a listener or a pending `ready` holds it. One that is only
- * read is watched too, but gives up its place to one that is held. Renders and sent events alone start no watch.
+ * The reference to one actor. It is watched from `client.ref` on. If places are scarce, those that a subscriber, a listener
+ * or a pending `ready` holds come first, then those that are read, and then those that were only handed out.
  *
  * BC3. A snapshot is replaced only by a later one, although answers and streams of several replicas overtake each other.
  * BC4. While there are listeners, only the stream changes the snapshot. So chunks come before the view that ends them.
@@ -8,7 +8,7 @@
 import type { ListenOptions, LoadedSnapshot, Observer, RemoteActor, RemoteSnapshot, Subscription } from "./api.js";
 import { digestOf, encode } from "./codec.js";
 import { ActorClientError, guarded, log } from "./error.js";
-import type { Endpoint } from "./http.js";
+import { type Endpoint, isPage } from "./http.js";
 import { type Listener, Listeners } from "./listeners.js";
 import { Position } from "./position.js";
 import { SendQueue } from "./send-queue.js";
@@ -26,7 +26,7 @@ export interface RefPort {
   /** Makes sure that the stream includes the actor, if there is room. */
   watch(ref: ActorRef): void;
   /** Gives the place of a released actor to one that has none. */
-  release(): void;
+  release(ref: ActorRef): void;
   reconnect(): void;
   /** The gateway has accepted an event, so a stream is likely to succeed too. */
   endBackoff(): void;
@@ -43,6 +43,9 @@ export class ActorRef implements RemoteActor {
   readonly kind: string;
   readonly id: string;
   readonly position = new Position();
+  readonly weak: WeakRef<ActorRef> = new WeakRef(this);
+  /** Whether `client.ref` has returned it since it was last released. */
+  isHandedOut = false;
   /** Whether the program reads snapshots without a subscriber. */
   isRead = false;
   readonly #port: RefPort;
@@ -55,6 +58,8 @@ export class ActorRef implements RemoteActor {
   /** The `createdAtMs` of the actor that had this id before. */
   #formerAtMs: number | undefined;
   #holds = 0;
+  /** Whether `ready` was used. The program may then come back for the snapshot by the actor's id. */
+  #isAwaited = false;
   #handedOutAtMs = 0;
   #isJustHandedOut = false;
   /** Whether `client.ref` has been given `create` since the last view. */
@@ -72,7 +77,7 @@ export class ActorRef implements RemoteActor {
 
   get ready(): Promise<LoadedSnapshot> {
     this.#ready ??= this.#load();
-    this.isRead = true;
+    this.isRead = this.#isAwaited = true;
     return this.#ready;
   }
 
@@ -123,12 +128,17 @@ export class ActorRef implements RemoteActor {
   };
 
   readonly release = (): void => {
-    this.isRead = false;
-    this.#port.release();
+    this.isHandedOut = this.isRead = this.#isAwaited = false;
+    this.#port.release(this);
   };
 
   get isHeld(): boolean {
     return this.#holds > 0;
+  }
+
+  /** Whether the watch must go on although the program may have dropped the reference. */
+  get isKept(): boolean {
+    return this.isHeld || this.#isAwaited || (this.#creates && !this.#answered.value);
   }
 
   get isLoaded(): boolean {
@@ -142,6 +152,10 @@ export class ActorRef implements RemoteActor {
     queueMicrotask(() => (this.#isJustHandedOut = false));
     this.#asksToCreate ||= create;
     if (this.#view === undefined) this.#beginToCreate();
+    if (this.isHeld) return;
+    if (!this.isHandedOut && !this.isRead) this.#open();
+    this.isHandedOut = true;
+    this.#port.watch(this);
   }
 
   target(): WatchTarget {
@@ -186,7 +200,7 @@ export class ActorRef implements RemoteActor {
 
   /** Forgets what the gateway has sent. Subscribers and listeners stay. */
   forget(): void {
-    this.isRead = false;
+    this.isHandedOut = this.isRead = this.#isAwaited = false;
     this.#view = this.#formerAtMs = undefined;
     this.position.forget();
     this.#listeners.forgetRuns();
@@ -205,7 +219,7 @@ export class ActorRef implements RemoteActor {
     do await this.#answered.until(Boolean);
     while (!this.#answered.value);
     this.#holds--;
-    this.#port.release();
+    this.#port.release(this);
     const snapshot = this.#store.value;
     if (snapshot.error !== undefined) throw snapshot.error;
     return snapshot as LoadedSnapshot;
@@ -241,6 +255,8 @@ export class ActorRef implements RemoteActor {
       this.#holds--;
       if (this.#listeners.isEmpty) this.position.listenedAtMs = undefined;
       this.release();
+      // Outside a page, the stream is replaced at once. A released reference would lose its snapshot then.
+      this.isHandedOut = !isPage();
     };
     return { unsubscribe };
   }

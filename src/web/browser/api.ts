@@ -106,7 +106,7 @@ export interface RemoteActor<Kind extends KindTypes = UntypedKind> {
   send(this: void, event: Kind["event"]): void;
   /** Like `send`, but resolves with the snapshot after the commit, or rejects with `ActorClientError`. */
   request(this: void, event: Kind["event"]): Promise<LoadedSnapshot<Kind>>;
-  /** Lets the client stop watching an actor that has no subscribers, until it is used again. The last `unsubscribe` does the same. */
+  /** Lets the client stop watching an actor that has no subscribers, until it is used again. In a page, the last `unsubscribe` does the same. */
   release(this: void): void;
 }
 
@@ -122,7 +122,7 @@ export interface ActorClient<Kinds = UntypedKinds> {
   readonly status: ConnectionSnapshot["status"];
   /**
    * Returns the reference to an actor. Calls for the same actor return the same reference. The client watches the actor
-   * from the first `subscribe`, `on` or `ready`, or when `getSnapshot` is called after the render.
+   * while the program keeps the reference. One without subscribers gives way to those with, and keeps no process alive.
    */
   ref<Name extends keyof Kinds & string>(
     this: void,

@@ -2,6 +2,8 @@
  * The one stream that carries all of a client's actors. Each request names all actors and their positions, so any
  * replica can serve it. A change to the list of actors opens a new stream.
  *
+ * An open response keeps a process alive. So outside a page, a client that has no held reference polls instead.
+ *
  * BC6. The status becomes `connected` only when the gateway has confirmed every snapshot that the page shows.
  */
 import { ActorRef, type RefPort } from "./actor-ref.js";
@@ -9,17 +11,17 @@ import type { ConnectionSnapshot } from "./api.js";
 import { revive } from "./codec.js";
 import { ActorClientError, failure, isTransient, toFailure } from "./error.js";
 import { eventParser } from "./event-parser.js";
-import { backoffMs, type Endpoint, isUnreachable, pause, post } from "./http.js";
+import { backoffMs, type Endpoint, isPage, isUnreachable, pause, post } from "./http.js";
 import { Store } from "./store.js";
-import { Tabs } from "./tabs.js";
-import { WatchList } from "./watch-list.js";
+import { POLL_MS, Tabs } from "./tabs.js";
+import { alive, WatchList } from "./watch-list.js";
 import type { Frame, Heartbeat, WatchRequest } from "./wire.js";
 
 /** What one response has brought so far. */
 interface Reading {
-  readonly refs: readonly ActorRef[];
+  readonly refs: readonly WeakRef<ActorRef>[];
   /** The loaded references whose snapshots may be old. */
-  readonly unconfirmed: Set<ActorRef>;
+  readonly unconfirmed: Set<WeakRef<ActorRef>>;
   isBehind: boolean;
   /** Whether the gateway has ended the stream only because of its age. */
   isRenewed: boolean;
@@ -35,6 +37,8 @@ export class Connection implements RefPort {
   #current: AbortController | undefined;
   #failures = 0;
   #isBackingOff = false;
+  /** Whether the current run polls, and lets the process end between its requests. */
+  #isInBackground = false;
 
   constructor(endpoint: Endpoint) {
     this.endpoint = endpoint;
@@ -57,22 +61,27 @@ export class Connection implements RefPort {
   }
 
   isWatched(ref: ActorRef): boolean {
-    return this.#list.watched.has(ref);
+    return this.#list.has(ref);
   }
 
   watch(ref: ActorRef): void {
     const list = this.#list;
     if (isUnreachable(this.endpoint)) return;
     if (this.#closing.signal.aborted) return ref.failUnlessLoaded(closedError());
-    if (list.watched.has(ref)) return;
-    if (!ref.isHeld && list.isFull) return ref.fail(list.limit as ActorClientError);
-    list.watched.add(ref);
+    if (list.has(ref)) return this.#updateHold(ref);
+    if (!ref.isHeld && list.isFull) {
+      if (ref.isRead) ref.fail(list.limit as ActorClientError);
+      return;
+    }
+    list.add(ref);
     this.activate();
     this.reconnect();
   }
 
-  release(): void {
-    if (this.#list.watched.size > this.#list.placesMax) this.reconnect();
+  release(ref: ActorRef): void {
+    const list = this.#list;
+    this.#updateHold(ref);
+    if (list.limit !== undefined && list.watched.length > list.placesMax) this.reconnect();
   }
 
   activate(): void {
@@ -82,7 +91,7 @@ export class Connection implements RefPort {
   /** An attempt in flight goes on, or frequent events would keep the stream from ever opening. */
   endBackoff(): void {
     this.#failures = 0;
-    if (this.#list.watched.size === 0 && !this.#closing.signal.aborted) this.#report("connected");
+    if (this.#list.watched.length === 0 && !this.#closing.signal.aborted) this.#report("connected");
     else if (this.#isBackingOff) this.reconnect();
   }
 
@@ -92,6 +101,7 @@ export class Connection implements RefPort {
     this.#current?.abort();
     if (this.#closing.signal.aborted) return;
     this.#current = new AbortController();
+    this.#isInBackground = this.#belongsInBackground;
     void this.#run(this.#current.signal);
   }
 
@@ -99,7 +109,7 @@ export class Connection implements RefPort {
     if (this.#closing.signal.aborted) return;
     this.#session.abort();
     this.#session = new AbortController();
-    if (this.#list.watched.size > 0) this.reconnect();
+    if (this.#list.watched.length > 0) this.reconnect();
     this.#report("connecting");
     for (const ref of this.#list.all()) ref.reset();
   }
@@ -112,6 +122,15 @@ export class Connection implements RefPort {
     for (const ref of this.#list.watched) ref.failUnlessLoaded(closedError());
   }
 
+  get #belongsInBackground(): boolean {
+    return !isPage() && !this.#list.hasHeld;
+  }
+
+  #updateHold(ref: ActorRef): void {
+    this.#list.updateKept(ref);
+    if (this.#current !== undefined && this.#isInBackground !== this.#belongsInBackground) this.reconnect();
+  }
+
   async #run(signal: AbortSignal): Promise<void> {
     const list = this.#list;
     // The references of one render share a request.
@@ -119,11 +138,11 @@ export class Connection implements RefPort {
     while (!signal.aborted) {
       const refs = list.choose();
       if (refs.length === 0) return;
-      const { pollMs } = this.#tabs;
+      const pollMs = this.#isInBackground ? POLL_MS : this.#tabs.pollMs;
       const end = await this.#read(refs, pollMs > 0, signal).catch(toFailure);
       if (signal.aborted) return;
       if (!(end instanceof ActorClientError)) {
-        if (pollMs > 0) await pause(pollMs, signal);
+        if (pollMs > 0) await pause(pollMs, signal, this.#isInBackground);
         else if (!end.isRenewed) await this.#backOff(signal);
       } else if (end.code === "TOO_MANY_ACTORS" && (end.limit ?? Infinity) < list.placesMax) list.limit = end;
       else if (end.code === "BODY_TOO_LARGE" && refs.length > 1) list.limit = halved(refs.length);
@@ -137,16 +156,19 @@ export class Connection implements RefPort {
     list.limit = undefined;
     this.#report("reconnecting", error);
     if (error !== undefined && !isTransient(error)) {
-      for (const ref of list.watched) if (!signal.aborted) ref.failUnlessLoaded(error);
+      list.watched.forEach((ref) => {
+        if (!signal.aborted) ref.failUnlessLoaded(error);
+        list.updateKept(ref);
+      });
     }
     this.#isBackingOff = true;
-    await pause(backoffMs(this.#failures++), signal);
+    await pause(backoffMs(this.#failures++), signal, this.#isInBackground);
     this.#isBackingOff = false;
   }
 
-  #read(refs: readonly ActorRef[], once: boolean, signal: AbortSignal): Promise<Reading> {
-    const request: WatchRequest = { actors: refs.map((ref) => ref.target()), once, sentAtMs: Date.now() };
-    const unconfirmed = new Set(refs.filter(({ isLoaded }) => isLoaded));
+  #read(refs: readonly WeakRef<ActorRef>[], once: boolean, signal: AbortSignal): Promise<Reading> {
+    const request: WatchRequest = { actors: alive(refs).map((ref) => ref.target()), once, sentAtMs: Date.now() };
+    const unconfirmed = new Set(refs.filter((ref) => ref.deref()?.isLoaded));
     const reading: Reading = { refs, unconfirmed, isBehind: false, isRenewed: false };
     return post(this.endpoint, "watch", JSON.stringify(request), signal, async ({ body }, heard) => {
       const parse = eventParser();
@@ -174,16 +196,19 @@ export class Connection implements RefPort {
 
   #receive(frame: Frame | Heartbeat, reading: Reading): void {
     if (!("actor" in frame)) {
-      for (const { position } of reading.refs) position.heartbeat(frame.atMs);
+      for (const { position } of alive(reading.refs)) position.heartbeat(frame.atMs);
       reading.isRenewed = frame.isLast === true;
       return;
     }
-    const ref = reading.refs[frame.actor];
+    const weak = reading.refs[frame.actor];
+    if (weak === undefined) return;
+    if ("view" in frame || "error" in frame || "current" in frame) reading.unconfirmed.delete(weak);
+    const ref = weak.deref();
     if (ref === undefined) return;
     ref.receive(frame);
-    if ("view" in frame || "error" in frame || "current" in frame) reading.unconfirmed.delete(ref);
+    this.#list.updateKept(ref);
     if ("behind" in frame && ref.isLoaded) {
-      reading.unconfirmed.add(ref);
+      reading.unconfirmed.add(weak);
       reading.isBehind = true;
       this.#report("reconnecting", failure("UNAVAILABLE", "the gateway cannot serve an actor now"));
     }

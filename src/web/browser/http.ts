@@ -68,10 +68,14 @@ async function request(endpoint: Endpoint, route: string, body: string, signal: 
   throw failure(code, `the answer (${status}) is not from a gateway`);
 }
 
+/** True in a browser's page or worker. */
+export function isPage(): boolean {
+  return "document" in globalThis || "location" in globalThis;
+}
+
 /** True where a page is rendered on a server: there, a path without a host reaches nothing. */
 export function isUnreachable(endpoint: Endpoint): boolean {
-  const isPage = "document" in globalThis || "location" in globalThis;
-  return !isPage && endpoint.fetch === undefined && !/^[a-z][a-z\d+.-]*:/i.test(endpoint.url);
+  return !isPage() && endpoint.fetch === undefined && !/^[a-z][a-z\d+.-]*:/i.test(endpoint.url);
 }
 
 /** Doubles with each failure. The jitter spreads the clients that a deploy has cut off together. */
@@ -79,8 +83,8 @@ export function backoffMs(failures: number): number {
   return Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** failures) * (0.25 + 0.75 * Math.random());
 }
 
-/** Resolves after the delay, or when the signal aborts. */
-export function pause(delayMs: number, signal: AbortSignal): Promise<void> {
+/** Resolves after the delay, or when the signal aborts. A pause in the background keeps no process alive. */
+export function pause(delayMs: number, signal: AbortSignal, isInBackground = false): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
       clearTimeout(timer);
@@ -88,6 +92,7 @@ export function pause(delayMs: number, signal: AbortSignal): Promise<void> {
       resolve();
     };
     const timer = setTimeout(end, signal.aborted ? 0 : delayMs);
+    if (isInBackground) (timer as { unref?: () => void }).unref?.();
     signal.addEventListener("abort", end);
   });
 }

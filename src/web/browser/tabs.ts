@@ -11,7 +11,7 @@ interface Page extends Partial<EventTarget> {
 /** A tab's id, and when it was used last. 0 means that it needs no stream. */
 type Claim = readonly [id: number, usedAtMs: number];
 
-const POLL_MS = 1_000;
+export const POLL_MS = 1_000;
 const HIDDEN_POLL_MS = 5_000;
 
 export class Tabs {

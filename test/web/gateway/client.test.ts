@@ -1,5 +1,7 @@
 /** The browser's client against a real gateway: events, snapshots, streams and reconnects. */
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, expect, inject, it, vi } from "vitest";
 import type { App } from "../../../src/app.js";
 import { connectActors } from "../../../src/browser.js";
 import { ActorFeed } from "../../../src/web/gateway/actor-feed.js";
@@ -293,5 +295,43 @@ describe("the connection", () => {
   it("rejects an invalid option", () => {
     expect(() => connectActors("/actors", { headers: {} as never })).toThrow("headers must be a function");
     expect(() => connectActors("/actors", { header: 1 } as never)).toThrow("header is not an option");
+  });
+});
+
+describe("a reference without subscribers, in a process", () => {
+  /** Resolves with the output of a program that never closes its client. */
+  async function outputOf(program: string): Promise<string> {
+    const { url } = await listen(chatGateway(app).node);
+    const start = `
+      import { setTimeout as sleep } from "node:timers/promises";
+      import { connectActors } from "fractal-tree/browser";
+      const client = connectActors("${url}", { headers: () => ({ authorization: "ann" }) });`;
+    const args = ["--expose-gc", "--input-type=module", "--eval", start + program];
+    const options = { cwd: inject("programs"), timeout: PATIENCE_MS };
+    return (await promisify(execFile)(process.execPath, args, options)).stdout;
+  }
+
+  it("creates its actor although it is dropped at once, is then collected, and lets the process end", async () => {
+    await outputOf(`
+      const weak = new WeakRef(client.ref("chat", "ann/dropped", { create: true }));
+      globalThis.other = client.ref("chat", "ann/kept", { create: true });
+      do await sleep(0).then(gc).then(() => sleep(50)).then(gc);
+      while (weak.deref() !== undefined);`);
+    expect(await app.actors.of(chat).get("ann/dropped")).not.toBeNull();
+  });
+
+  it("lets the process end after its last subscriber, and not before", async () => {
+    const output = outputOf(`
+      const ref = client.ref("chat", "ann/last-subscriber", { create: true });
+      await ref.ready;
+      await sleep(100);
+      const { unsubscribe } = ref.subscribe(({ context }) => context.notes.length === 2 && unsubscribe());
+      ref.send({ type: "note", value: "first" });
+      process.on("exit", () => console.log(ref.getSnapshot().context.notes.join()));`);
+    await eventually(async () => {
+      expect((await app.actors.of(chat).get("ann/last-subscriber"))?.context.notes).toEqual(["first"]);
+    });
+    await note("ann/last-subscriber", "second");
+    expect(await output).toBe("first,second\n");
   });
 });

@@ -284,13 +284,35 @@ describe("events", () => {
 });
 
 describe("references", () => {
-  it("watches nothing for renders and clicks", async () => {
+  it("creates and follows an actor for a reference alone, and again once it is released", async () => {
     const site = await simulatedSite();
     const client = site.connect();
-    client.ref("room", "rendered", { create: true }).getSnapshot();
-    await site.settle(client.ref("room", "clicked", { create: true }).request({ type: "bump" }));
+    const ref = client.ref("room", "a", { create: true });
     await site.pass(1_000);
-    expect([site.traffic.watches, client.status]).toEqual([[], "connected"]);
+    await site.send("a", { type: "bump" });
+    await site.pass(1_000);
+    expect(ref.getSnapshot().context["count"]).toBe(1);
+    await site.settle(site.rooms.delete("a"));
+    await site.pass(1_000);
+    ref.release();
+    client.ref("room", "a", { create: true });
+    await site.pass(1_000);
+    expect(ref.getSnapshot().context["count"]).toBe(0);
+  });
+
+  it("gives the places of references alone to subscribed and read ones", async () => {
+    const site = await simulatedSite({ gateway: { actorsMax: 2 } });
+    const client = site.connect();
+    const open = (id: string): RemoteActor => client.ref("room", id, { create: true });
+    const [held, read] = [open("held"), open("read")];
+    await site.pass(1_000);
+    read.getSnapshot();
+    const alone = ["a", "b", "c"].map(open);
+    await site.pass(1_000);
+    held.subscribe(() => {});
+    await site.pass(1_000);
+    const shown = [held, read, ...alone].map((ref) => ref.getSnapshot().error?.code ?? ref.getSnapshot().status);
+    expect(shown).toEqual(["active", "active", "TOO_MANY_ACTORS", "TOO_MANY_ACTORS", "TOO_MANY_ACTORS"]);
   });
 
   it("keeps a snapshot current that is only read, until a subscriber needs its place", async () => {
