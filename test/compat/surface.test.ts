@@ -20,6 +20,7 @@ test("the check notices each kind of break", async () => {
       ". createNode (0): .colour .path ?path",
       ". type:CoordinationState: =ASLEEP =FAILED",
       ". type:Logger: .debug .error .info",
+      "./services type:RunningTask: .attempt .blocked .id .input .meta .progress .signal .type",
       "command doctor: --cure --tree",
       "log events: node.asleep node.failed",
     ].join("\n"),
@@ -30,6 +31,7 @@ test("the check notices each kind of break", async () => {
     ". createNode (0) has lost ?path",
     ". type:CoordinationState has lost =ASLEEP",
     ". type:Logger now requires .warn",
+    "./services type:RunningTask now requires .token",
     "command doctor has lost --cure",
     "log events has lost node.asleep",
   ]);

@@ -11,6 +11,9 @@ export type Listing = ReadonlyMap<string, readonly string[]>;
 const WRITTEN_BY_USERS =
   /^\S+ type:(?:\w*(?:Options|Spec|Wish|Definition|Like)|Transport|Log|OpenLog|LogMachine|Starter|StartedChild|StartableNode|Logger|Clock|EpochStore|SqlClient|Telemetry|StateManager)$/;
 
+/** The arguments of handlers, which users build for their unit tests. */
+const BUILT_IN_TESTS = /^\S+ type:(?:RunningTask|RunningWorkstream|(?:Child|Handler|Hook|Start|Step)Context)$/;
+
 const helpTexts = new Map<string, Promise<string>>();
 
 /** Starts one process for each command, however many releases are compared. */
@@ -66,7 +69,7 @@ export async function breaksOf(listing: Listing, checkout: string, bundle: strin
     const lost = before.filter((name) => !now.includes(name)).map((name) => `${place} has lost ${name}`);
     const isNewlyRequired = (name: string): boolean =>
       name.startsWith(".") && !before.includes(name) && !now.includes(`?${name.slice(1)}`);
-    const required = WRITTEN_BY_USERS.test(place) ? now.filter(isNewlyRequired) : [];
+    const required = WRITTEN_BY_USERS.test(place) || BUILT_IN_TESTS.test(place) ? now.filter(isNewlyRequired) : [];
     return [...lost, ...required.map((name) => `${place} now requires ${name}`)];
   });
 }
