@@ -38,3 +38,4 @@ for (const [name, format] of Object.entries(STORED_FORMATS)) {
   run(data.path, "tar", "-czf", join(frozen, `${name}.tar.gz`), "--numeric-owner", ".");
 }
 run(ROOT, "test/versions/pack.sh", revision, revision);
+run(ROOT, "test/versions/pack-programs.sh", revision);

@@ -77,7 +77,7 @@ export const RELEASE = [
   "test/**/mutation-runs.test.ts",
   "test/benchmarks/smoke.test.ts",
   "test/cli/{actors-demo,agreement,application,consensus-demo,demo,tasks,workflow}.test.ts",
-  "test/compat/{previous-examples,without-stacks}.test.ts",
+  "test/compat/{released-programs,without-stacks}.test.ts",
   "test/examples/**/*.test.ts",
   "test/nats/app.test.ts",
   "test/package/{docs-tutorial,git-url,next,tarball,xstate-types}.test.ts",

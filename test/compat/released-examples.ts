@@ -1,0 +1,111 @@
+/** How each example of a release is run, and what it must print. */
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { expect, vi } from "vitest";
+import { temporaryFolder } from "../package/user-shell.js";
+import { startNatsServer } from "../support/nats-server.js";
+import { PATIENTLY } from "../support/patience.js";
+import { freePort } from "../support/ports.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
+import type { RunningProgram } from "./running-program.js";
+
+type Start = (variables?: NodeJS.ProcessEnv, ...args: readonly string[]) => RunningProgram;
+type Check = (start: Start) => Promise<void>;
+
+/** The examples that end by themselves and need no server, with a part of what each prints. */
+const OUTPUTS: Readonly<Record<string, string | RegExp>> = {
+  locks: "100 left after 50 changes at once\nshop.orders has it, shop.returns waits\n",
+  "model-based-test": "5 of 5 states reached, no difference",
+  pipeline: "attic: cancelled CANCELLED\ndecided by 2 of 3",
+  "quick-start": "{ reserved: 2 }",
+  "simulated-tree": /^20 seeds: \d+ faults, \d+ orders reserved, none twice/,
+  stock: "900 of 1000 are left, 100 orders are sold",
+  "supervised-in-process": "A1 reserved by incarnation 2",
+  "supervised-process": "A1 reserved by incarnation 2\norders 2 terminated: shutdown",
+  "supervised-remote": "a newer incarnation: true",
+  "supervised-worker": "A1 reserved by incarnation 2\norders 2 terminated: shutdown",
+  "subscriptions/year.test": /pass 1\n/,
+  tasks: "#123 is approved, built by rustc",
+  "workflow-patterns": "re-run of [ 'flaky', 'C' ] { C: 'C(mended)' }",
+  "workstream-patterns": "missing: nothing\nthe project has API.md, EXAMPLES.md, README.md, src, test",
+};
+
+function printing(output: string | RegExp): Check {
+  return async (start) => expect(await start().ended()).toMatch(output);
+}
+
+const post = (url: string, body: object): Promise<Response> =>
+  fetch(url, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
+
+/** By the example's path in `examples`, without `.ts`. */
+export const EXAMPLES: Readonly<Record<string, Check>> = {
+  ...Object.fromEntries(Object.entries(OUTPUTS).map(([name, output]) => [name, printing(output)])),
+
+  async inspector(start) {
+    expect(await start({ PORT: String(await freePort()) }).ended()).toContain("shop: CONNECTING → SYNCHRONIZED");
+  },
+
+  async "repository-review"(start) {
+    await using repository = await temporaryFolder();
+    await writeFile(join(repository.folder, "a.js"), "eval(x);");
+    expect(await start({}, repository.folder).ended()).toContain("- a.js:1: code is made from text");
+  },
+
+  async leader(start) {
+    await using server = await startNatsServer({ jetstream: true });
+    const leader = start({ NATS_URL: server.url });
+    await leader.printed(/leads with token \d+/);
+    await leader.ended("SIGTERM");
+  },
+
+  async "rolling-deploy"(start) {
+    await using server = await startNatsServer({ jetstream: true });
+    expect(await start({ NATS_URL: server.url }).ended()).toMatch(/^\d+ × A1 packed by v1\n\d+ × A1 packed by v2\n$/);
+  },
+
+  async "workflow-approval"(start) {
+    await using postgres = await startPostgres(await findPostgres());
+    const run = (): Promise<string> => start({ DATABASE_URL: postgres.connectionString }).ended();
+    expect(await run()).toContain("waits for the signal approval");
+    expect(await run()).toBe("ada has approved; paid: 4200\n");
+  },
+
+  async service(start) {
+    const service = start({ PORT: "0" });
+    const url = await service.printed(/http:\S+/);
+    await vi.waitUntil(async () => (await fetch(`${url}/health`)).status === 200, PATIENTLY);
+    expect(await service.ended("SIGTERM")).toContain("shop stopped");
+  },
+
+  async "order-service/service"(start) {
+    const service = start({ PORT: "0" });
+    const url = await service.printed(/(?<=listens on )\S+/);
+    expect((await post(`${url}/orders`, { id: "a", email: "a@example.org", cents: 500 })).status).toBe(202);
+    await service.printed(/\/charges .*cents: 500/s);
+    const scanned = await post(`${url}/orders/a/scans`, { id: "1", type: "scanned" });
+    expect(await scanned.json()).toMatchObject({ value: "moving" });
+    expect((await fetch(`${url}/orders/a`, { method: "DELETE" })).status).toBe(200);
+    await service.printed(/\/refunds .*cents: 500/s);
+    await service.ended("SIGTERM");
+  },
+
+  async "chat/server"(start) {
+    await using data = await temporaryFolder();
+    const chat = start({ PORT: String(await freePort()), DATABASE_URL: `file:${data.folder}` });
+    const url = await chat.printed(/http:\S+/);
+    expect(await (await fetch(`${url}/session`, { method: "POST" })).json()).toHaveProperty("id");
+    await chat.ended("SIGTERM");
+  },
+
+  async "subscriptions/server"(start) {
+    await using postgres = await startPostgres(await findPostgres());
+    const server = start({ PORT: String(await freePort()), DATABASE_URL: postgres.connectionString });
+    await server.printed(/http:\S+/);
+    await server.ended("SIGTERM");
+  },
+
+  /** It fails by itself if its counts are wrong. */
+  async "demo/main"(start) {
+    await start().ended();
+  },
+};

@@ -1,0 +1,124 @@
+/** Follows the pages of released manuals that hold complete programs, and compares the output with what they show. */
+import { expect, vi } from "vitest";
+import type { CodeBlock } from "../../docs/site/code-blocks.js";
+import { startNatsServer } from "../support/nats-server.js";
+import { PATIENTLY } from "../support/patience.js";
+import { freePort } from "../support/ports.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
+import { fileOf } from "./released-programs.js";
+import type { RunningProgram } from "./running-program.js";
+
+export interface Page {
+  readonly blocks: readonly CodeBlock[];
+  /** Starts Node.js in the folder of the page's compiled blocks. */
+  readonly node: (args: readonly string[], variables?: NodeJS.ProcessEnv) => RunningProgram;
+}
+
+type Reader = (page: Page) => Promise<void>;
+
+/** Returns how a page's programs are run. Other pages have only parts of programs, which are just compiled. */
+export function readersOf(name: string, blocks: readonly CodeBlock[]): readonly Reader[] {
+  const has = (file: string): boolean => blocks.some((block) => block.file === file);
+  const readers: Reader[] = [];
+  if (has("one-process.ts")) readers.push(followNodesTutorial);
+  if (name === "docs/getting-started" && has("server.ts")) readers.push(serveFromFolder);
+  if (name === "docs/operations/production" && has("server.ts")) readers.push(answerProbes);
+  if (name === "README" && has("main.mts")) readers.push(runReadme);
+  if (/^docs\/(?:guides|reference)\/(?:workflows|handoff)$/.test(name)) readers.push(printPromisedLines);
+  if (blocks.some(isTest)) readers.push(passTests);
+  return readers;
+}
+
+const isTest = ({ language, code }: CodeBlock): boolean => language === "ts" && code.includes('"node:test"');
+const compiled = (file: string): string => file.replace(/ts$/, "js");
+const transcriptsOf = ({ blocks }: Page): string[] =>
+  blocks.filter(({ language }) => language === "console").map(({ code }) => code);
+
+/** Either replica may get the first call. */
+const inAnyOrder = (output: string): readonly string[] => output.split(/ at |\n/).toSorted();
+
+async function followNodesTutorial(page: Page): Promise<void> {
+  await using server = await startNatsServer({ jetstream: true });
+  const remaining = transcriptsOf(page);
+  const launch = (file: string, ...args: readonly string[]): { program: RunningProgram; shown: string } => {
+    const [prompt, ...lines] = remaining.shift()?.split("\n") ?? [];
+    expect(prompt).toBe(["$ npx tsx", file, ...args].join(" "));
+    return { program: page.node([compiled(file), ...args], { NATS_URL: server.url }), shown: lines.join("\n") };
+  };
+  const finish = async (file: string, normalize = (output: string): unknown => output): Promise<void> => {
+    const { program, shown } = launch(file);
+    expect(normalize(await program.ended())).toEqual(normalize(shown));
+  };
+  const serve = async (file: string, ...args: readonly string[]): Promise<RunningProgram> => {
+    const { program, shown } = launch(file, ...args);
+    await program.printed(shown);
+    return program;
+  };
+
+  await finish("one-process.ts");
+  await finish("supervisor.ts");
+  const firstRoot = await serve("root.ts");
+  const blue = await serve("replica.ts", "blue");
+  const green = await serve("replica.ts", "green");
+  await finish("order.ts", inAnyOrder);
+  await blue.ended("SIGINT");
+  await finish("order.ts");
+  await finish("enqueue.ts");
+  await firstRoot.ended("SIGINT");
+  const secondRoot = await serve("root.ts");
+  const worker = await serve("worker.ts");
+  for (const program of [worker, green, secondRoot]) await program.ended("SIGINT");
+  expect(remaining).toEqual([]);
+}
+
+/** The first step of the tutorial. The later ones run the same program on other storages. */
+async function serveFromFolder(page: Page): Promise<void> {
+  const [, beforeRestart = "", , afterRestart = ""] = transcriptsOf(page);
+  const PORT = String(await freePort());
+  for (const shown of [beforeRestart, afterRestart]) {
+    const server = page.node(["server.js"], { PORT, STORAGE: "file:./data" });
+    await server.printed(`listening on port ${PORT}`);
+    let transcript = "";
+    for (const [command, method = "GET", path] of shown.matchAll(/^\$ curl (?:-X (\w+) )?localhost:3000(\S+)\n/gm)) {
+      const response = await fetch(`http://127.0.0.1:${PORT}${path}`, { method });
+      transcript += command + (await response.text());
+    }
+    expect(transcript).toBe(shown);
+    if (shown === beforeRestart) await server.printed("sent the receipt for o-1");
+    await server.ended("SIGINT");
+  }
+}
+
+async function answerProbes({ blocks, node }: Page): Promise<void> {
+  await using postgres = await startPostgres(await findPostgres());
+  const manifests = blocks.filter(({ language }) => language === "yaml");
+  const probes = manifests.flatMap(({ code }) => code.match(/(?<=path: )\/\w+/g) ?? []);
+  expect(probes).not.toEqual([]);
+  const [HOST, PORT, DASHBOARD_TOKEN] = ["127.0.0.1", String(await freePort()), "a-token-for-all-replicas-of-the-shop"];
+  const server = node(["server.js"], { HOST, PORT, DASHBOARD_TOKEN, DATABASE_URL: postgres.connectionString });
+  for (const path of [...probes, "/metrics"]) {
+    await vi.waitFor(async () => expect((await fetch(`http://${HOST}:${PORT}${path}`)).status).toBe(200), PATIENTLY);
+  }
+  await server.ended("SIGTERM");
+}
+
+async function runReadme({ node }: Page): Promise<void> {
+  expect(await node(["main.mjs"]).ended()).toBe("trial\n");
+  expect(await node(["main.mjs"]).ended()).toBe("active\n");
+  await node(["year.mjs"]).ended();
+}
+
+/** The blocks run in one process, and their `// →` comments say what they print. */
+async function printPromisedLines({ blocks, node }: Page): Promise<void> {
+  const programs = blocks.filter(({ language }) => language === "ts");
+  const imports = programs.map((block) => `await import("./${compiled(fileOf(block))}");`);
+  const main = `${imports.join("")} process.stdout.write("", () => process.exit());`;
+  const promised = programs.flatMap(({ code }) => code.match(/(?<=\/\/ → ).*\n/g) ?? []);
+  expect(await node(["--input-type=module", "--eval", main]).ended()).toBe(promised.join(""));
+}
+
+async function passTests({ blocks, node }: Page): Promise<void> {
+  for (const block of blocks.filter(isTest)) {
+    expect(await node(["--test-reporter=tap", compiled(fileOf(block))]).ended()).toMatch(/^# pass [1-9]/m);
+  }
+}
