@@ -2,7 +2,7 @@
 import type { ScheduleAnswer, ScheduleSpec } from "../schedules/requests.js";
 import type { LinkedFacts } from "../state/linked-machine.js";
 import { textOfData } from "../state/plain-data.js";
-import { type Disagreement, isDeclaration, type SettingsHealth } from "./requests.js";
+import type { Disagreement, SettingsHealth } from "./requests.js";
 import { type Listing, type RunningReplica, sendListing, type SettingsTables } from "./tables.js";
 
 type Given = Disagreement["given"];
@@ -16,16 +16,16 @@ const RULES: Readonly<Record<Disagreement["rule"], (value: string | undefined) =
 };
 
 export function healthOf(tables: SettingsTables, facts: LinkedFacts): SettingsHealth {
-  const { values = {}, root = "" } = tables.application ?? {};
+  const { values = {}, declarations = {}, root = "" } = tables.application ?? {};
   const replicas = tables.replicas();
-  const options = Object.entries(values).filter(([setting]) => !isDeclaration(setting));
-  const settings = options.map(([setting, value]) => ({
+  const settings = Object.entries(values).map(([setting, value]) => ({
     setting,
     value: textOfData(value),
     givenBy: replicas.filter((replica) => setting in replica.values).length,
   }));
   const all = [
     ...Object.keys(values).flatMap((setting) => ofSetting(setting, replicas)),
+    ...Object.keys(declarations).flatMap((type) => ofDeclaration(type, replicas)),
     ...ofRootOptions(replicas, root),
     ...ofSchedules(tables, replicas, facts),
   ];
@@ -40,14 +40,18 @@ export function describeDisagreement({ setting, given, winner, rule }: Disagreem
 
 function ofSetting(setting: string, replicas: readonly RunningReplica[]): readonly Disagreement[] {
   const givers = replicas.filter(({ values }) => setting in values);
-  const given = givers.map(({ path, values }) => ({ value: describeValue(setting, values[setting]), replica: path }));
+  const given = givers.map(({ path, values }) => ({ value: textOfData(values[setting]), replica: path }));
   return disagreement(setting, given, "latestStart");
 }
 
-function describeValue(setting: string, value: unknown): string {
-  if (!isDeclaration(setting)) return textOfData(value);
-  const { meta: _secret, ...shown } = value as { readonly meta?: unknown };
-  return textOfData(shown);
+/** Leaves out `meta`, which may be secret. */
+function ofDeclaration(type: string, replicas: readonly RunningReplica[]): readonly Disagreement[] {
+  const givers = replicas.filter(({ declarations = {} }) => Object.hasOwn(declarations, type));
+  const given = givers.map(({ path, declarations }) => ({
+    value: textOfData({ ...declarations?.[type], meta: undefined }),
+    replica: path,
+  }));
+  return disagreement(`tasks.${type}`, given, "latestStart");
 }
 
 function ofRootOptions(replicas: readonly RunningReplica[], root: string): readonly Disagreement[] {

@@ -7,17 +7,16 @@ export const SETTINGS = "ft-settings";
 /** Values by the name of their option, such as `parts.services.tasks.endedMs`. */
 export type SettingValues = Readonly<Record<string, unknown>>;
 
-/** Precedes a task type in the name of the setting that has the defaults of its declaration. */
-export const DECLARATION = "tasks.";
-
-/** A declaration is code and no option, so it is never a leftover. Its `meta` may be secret. */
-export function isDeclaration(setting: string): boolean {
-  return setting.startsWith(DECLARATION);
-}
+/**
+ * The defaults of task declarations, by task type. They are recorded as settings are, but apart from them: a `meta` may
+ * be secret, and release 0.2.0 prints every setting. That release gives, records and announces no declarations.
+ */
+export type Declarations = Readonly<Record<string, object>>;
 
 /** What one replica gives. */
 export interface ReplicaClaim {
   readonly values: SettingValues;
+  readonly declarations?: Declarations;
   /** Describes the options that cannot be recorded, so that the root uses its own. Null if it cannot be the root. */
   readonly rootOptions: Readonly<Record<string, string>> | null;
   /** Its start by the log's time, once a root has named it. */
@@ -31,12 +30,13 @@ export interface AppliedSettings {
   /** Grows with each answer and notice, which may overtake each other. */
   readonly revision: number;
   readonly values: SettingValues;
+  readonly declarations?: Declarations;
   /** True while replicas of an earlier release may have given values that are not recorded. */
   readonly isIncomplete: boolean;
 }
 
 export interface Disagreement {
-  /** The name of the option, or `schedules.NAME`. */
+  /** The name of the option, `tasks.TYPE` or `schedules.NAME`. */
   readonly setting: string;
   /** Each value, with one replica that gives it. The value that `rule` prefers comes first. */
   readonly given: readonly { readonly value: string; readonly replica: string }[];

@@ -16,7 +16,6 @@ import { healthOf } from "./health.js";
 import {
   type AppliedSettings,
   type BeginRequest,
-  isDeclaration,
   type Joined,
   type ListRequest,
   type ReplicaClaim,
@@ -93,15 +92,16 @@ function begin(tables: SettingsTables, { replica, claim, leases, isInherited }: 
     if (lease !== null && lease !== leaseByPath.get(path))
       dropAfter(tables, path, leaseByPath.has(path) || path === replica ? REJOIN_MS : 0);
   }
-  for (const [lease, path] of leases)
-    if (tables.replica(path)?.lease !== lease) tables.tell(lease, { type: "settings.wanted" });
+  for (const [lease, path] of leases) {
+    const row = tables.replica(path);
+    if (row?.lease !== lease || row.declarations === undefined) tables.tell(lease, { type: "settings.wanted" });
+  }
   const hasUnknownReplica = leases.some(([, path]) => path !== replica && tables.replica(path) === undefined);
   const isIncomplete = hasUnknownReplica || (isInherited && tables.application === undefined); // AS4
   if (isIncomplete) tables.wake(COMPLETE, INCOMPLETE_MS, facts.nowMs + INCOMPLETE_MS);
-  if (tables.replica(replica) === undefined) {
-    tables.set("replicas", replica, newRow(tables, claim, facts));
-    dropAfter(tables, replica, REJOIN_MS);
-  }
+  const isNew = tables.replica(replica) === undefined;
+  tables.set("replicas", replica, rowOf(tables, replica, claim, facts));
+  if (isNew) dropAfter(tables, replica, REJOIN_MS);
   record(tables, facts, { root: replica, ...(isIncomplete && { isIncomplete }) });
   // The root before this one may have ended before it acted on the latest change.
   tables.tell(STORE_HOST, { type: "settings.applied", applied: appliedIn(tables, facts) });
@@ -109,11 +109,14 @@ function begin(tables: SettingsTables, { replica, claim, leases, isInherited }: 
 }
 
 function join(tables: SettingsTables, path: string, lease: string, claim: ReplicaClaim, facts: Facts): Joined {
-  const row = tables.replica(path) ?? newRow(tables, claim, facts);
-  tables.set("replicas", path, { ...row, lease });
+  tables.set("replicas", path, { ...rowOf(tables, path, claim, facts), lease });
   tables.wake(path, null);
   record(tables, facts);
   return joined(tables, path, facts);
+}
+
+function rowOf(tables: SettingsTables, path: string, claim: ReplicaClaim, facts: Facts): ReplicaRow {
+  return { ...(tables.replica(path) ?? newRow(tables, claim, facts)), declarations: claim.declarations ?? {} };
 }
 
 function newRow(tables: SettingsTables, claim: ReplicaClaim, { nowMs }: Facts): ReplicaRow {
@@ -151,7 +154,7 @@ function drop(tables: SettingsTables, path: string, facts: LinkedFacts): void {
     if (first?.replica.path !== path || next === undefined || isSameData(first.spec, next.spec)) continue; // AS2
     sendListing(facts, name, next, { mode: "follow" }); // AS1
   }
-  const given = Object.keys(tables.replica(path)?.values ?? {}).filter((setting) => !isDeclaration(setting));
+  const given = Object.keys(tables.replica(path)?.values ?? {});
   tables.delete("replicas", path);
   record(tables, facts);
   const others = tables.replicas();
@@ -161,20 +164,24 @@ function drop(tables: SettingsTables, path: string, facts: LinkedFacts): void {
 
 /** Records the values of the running replicas, and announces a change to them and to the root. */
 function record(tables: SettingsTables, facts: Facts, change: Partial<ApplicationRow> = {}): void {
-  const before = tables.application ?? { values: {}, isIncomplete: false, root: "" };
+  const before: ApplicationRow = tables.application ?? { values: {}, isIncomplete: false, root: "" };
   const replicas = tables.replicas();
   const values = { ...before.values }; // AS2
-  for (const replica of replicas.toReversed()) Object.assign(values, replica.values); // AS1
-  const after: ApplicationRow = { ...before, ...change, values };
+  const declarations = { ...before.declarations };
+  for (const replica of replicas.toReversed()) {
+    Object.assign(values, replica.values); // AS1
+    Object.assign(declarations, replica.declarations);
+  }
+  const after: ApplicationRow = { ...before, ...change, values, declarations };
   if (isSameData(before, after)) return;
   tables.set("application", "", after);
-  if (isSameData(before.values, values) && before.isIncomplete === after.isIncomplete) return;
+  if (isSameData({ ...before, root: after.root }, after)) return;
   const notice: SettingsNotice = { type: "settings.applied", applied: appliedIn(tables, facts) };
   tables.tell(STORE_HOST, notice);
   for (const { lease } of replicas) if (lease !== null) tables.tell(lease, notice);
 }
 
 function appliedIn(tables: SettingsTables, facts: Facts): AppliedSettings {
-  const { values, isIncomplete } = tables.application as ApplicationRow;
-  return { revision: facts.token(), values, isIncomplete };
+  const { values, declarations = {}, isIncomplete } = tables.application as ApplicationRow;
+  return { revision: facts.token(), values, declarations, isIncomplete };
 }

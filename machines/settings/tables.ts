@@ -2,12 +2,14 @@
 import { type ListingMode, SCHEDULES, type ScheduleSpec } from "../schedules/requests.js";
 import { Draft } from "../state/draft.js";
 import type { LinkedFacts, PeerOutcome } from "../state/linked-machine.js";
-import type { ReplicaClaim, SettingsNotice, SettingValues } from "./requests.js";
+import type { Declarations, ReplicaClaim, SettingsNotice, SettingValues } from "./requests.js";
 
 export interface ReplicaRow extends Pick<ReplicaClaim, "values" | "rootOptions"> {
   /** Null while an alarm is set that drops the replica. */
   readonly lease: string | null;
   readonly startedAtMs: number;
+  /** Missing if the replica has joined under a root of release 0.2.0. */
+  readonly declarations?: Declarations;
 }
 
 export interface RunningReplica extends ReplicaRow {
@@ -16,6 +18,7 @@ export interface RunningReplica extends ReplicaRow {
 
 export interface ApplicationRow {
   readonly values: SettingValues;
+  readonly declarations?: Declarations;
   readonly isIncomplete: boolean;
   /** The path of the replica that the root runs in. */
   readonly root: string;

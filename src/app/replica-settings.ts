@@ -29,7 +29,14 @@ import { propose } from "../schedules/schedules-host.js";
 import type { Declaration } from "../schedules/schedules.js";
 import type { Retention } from "../workflows/state/state-manager.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
-import { describeRootOptions, givenValues, kindRetentionOf, rootLimitsOf, runRetentionOf } from "./setting-values.js";
+import {
+  describeRootOptions,
+  givenDeclarations,
+  givenValues,
+  kindRetentionOf,
+  rootLimitsOf,
+  runRetentionOf,
+} from "./setting-values.js";
 import { SettingsLog } from "./settings-log.js";
 
 const RETRY_MS = 1_000;
@@ -76,7 +83,8 @@ export class ReplicaSettings implements SettingsSource {
     const { clock, canBeRoot } = this.#options;
     const rootOptions = canBeRoot ? describeRootOptions(this.#options) : null;
     const ageMs = this.#firstJoinMs === null ? 0 : Math.round(clock.now() - this.#firstJoinMs);
-    return { values: this.#given, rootOptions, startedAtMs: this.#startedAtMs, ageMs };
+    const declarations = givenDeclarations(this.#options);
+    return { values: this.#given, declarations, rootOptions, startedAtMs: this.#startedAtMs, ageMs };
   }
 
   limitsOf(values: SettingValues): RootLimits {

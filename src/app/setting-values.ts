@@ -1,16 +1,10 @@
 /** Translates between the options of `startApp` and the named settings that the application records. */
 import { FOREVER_MS } from "../../machines/settings/lenient-limits.js";
-import {
-  type AppliedSettings,
-  DECLARATION,
-  isDeclaration,
-  type SettingValues,
-} from "../../machines/settings/requests.js";
+import type { AppliedSettings, Declarations, SettingValues } from "../../machines/settings/requests.js";
 import { type ActorKind, type ActorRetention, givenRetention, resolveRetention } from "../actors/kind/actor-kind.js";
 import { type ActorHistoryOptions, resolveHistory } from "../actors/kind/history.js";
 import type { RootLimits } from "../root/root-settings.js";
 import { defaultsOf } from "../tasks/declared-defaults.js";
-import type { TaskDefaults } from "../tasks/task-definition.js";
 import type { Retention } from "../workflows/state/state-manager.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { timeoutsOf } from "./timeouts.js";
@@ -23,7 +17,7 @@ const RUN_RETENTION = "workflows.retention";
 
 /** A `retention` is one setting, because leaving out one of its fields is the only way to say "for ever". */
 export function givenValues(options: ResolvedAppOptions): SettingValues {
-  const { parts, address, workflows, actors = [], tasks = {}, givenFailoverMs } = options;
+  const { parts, address, workflows, actors = [], givenFailoverMs } = options;
   const { services = {} } = parts;
   const hasBacklog = address.kind === "postgres" && services.backlog === undefined;
   const entries: readonly Entry[] = [
@@ -33,19 +27,18 @@ export function givenValues(options: ResolvedAppOptions): SettingValues {
     ...entriesBelow("parts.backlog", hasBacklog ? parts.backlog : {}),
     [RUN_RETENTION, workflows?.retention && { ...workflows.retention }],
     ...actors.flatMap((kind) => entriesBelow(`actors.${kind.name}`, givenRetention(kind))),
-    ...Object.entries(declarationsOf(tasks)),
   ];
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
 }
 
 /** The round trip drops the options that are undefined, which the log would store as null. */
-function published(handler: object): unknown {
-  return JSON.parse(JSON.stringify(defaultsOf(handler)));
+function published(handler: object): object {
+  return JSON.parse(JSON.stringify(defaultsOf(handler))) as object;
 }
 
 /** A handler without a declaration gives no defaults, and so replaces those that earlier code has published. */
-function declarationsOf(handlers: Readonly<Record<string, object>>): SettingValues {
-  return Object.fromEntries(Object.entries(handlers).map(([type, run]) => [DECLARATION + type, published(run)]));
+export function givenDeclarations({ tasks = {} }: ResolvedAppOptions): Declarations {
+  return Object.fromEntries(Object.entries(tasks).map(([type, run]) => [type, published(run)]));
 }
 
 /** Describes the options of the root that hold code or are fixed at its creation. Text and objects may be secret. */
@@ -61,9 +54,8 @@ export function describeRootOptions({ parts, failoverMs }: ResolvedAppOptions): 
   return Object.fromEntries(given.map(([name, value]) => [name, isPlain(value) ? String(value) : "a value"]));
 }
 
-/** Whether the setting is an option that this replica could apply. */
+/** Whether this replica could apply the setting. */
 export function usesSetting({ canBeRoot, workflows, actors = [] }: ResolvedAppOptions, setting: string): boolean {
-  if (isDeclaration(setting)) return false;
   if (setting === RUN_RETENTION) return workflows !== undefined;
   return setting.startsWith("actors.") ? actors.some(({ name }) => setting.startsWith(`actors.${name}.`)) : canBeRoot;
 }
@@ -72,14 +64,7 @@ export function rootLimitsOf(values: SettingValues, options: ResolvedAppOptions)
   const failoverMs = (values["failoverMs"] as number | undefined) ?? options.failoverMs;
   const leaseMs = (values[LEASE] as number | undefined) ?? timeoutsOf({ failoverMs }).leaseMs;
   const limits = SERVICES.map((service) => [service, valuesBelow(`parts.services.${service}`, values)] as const);
-  const declarations = Object.entries(values).filter(([setting]) => isDeclaration(setting));
-  return {
-    services: { ...Object.fromEntries(limits), leaseMs },
-    backlog: valuesBelow("parts.backlog", values),
-    declared: new Map(
-      declarations.map(([setting, value]) => [setting.slice(DECLARATION.length), value as TaskDefaults]),
-    ),
-  };
+  return { services: { ...Object.fromEntries(limits), leaseMs }, backlog: valuesBelow("parts.backlog", values) };
 }
 
 /** Undefined for the default of the storage. */

@@ -27,7 +27,7 @@ import { hostContractAt } from "../coordination/host/host-contract.js";
 import type { Machine } from "../coordination/host/host-decisions.js";
 import { checkLimits, type HostingOptions } from "./hosting-options.js";
 import { releaseOwnLease, setOwnHost } from "../coordination/host/own-host.js";
-import { type RootLimits, RootSettings, type SettingsSource } from "./root-settings.js";
+import { type DeclaredDefaults, type RootLimits, RootSettings, type SettingsSource } from "./root-settings.js";
 
 /** Options of a root that hosts services. */
 export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtension, "extend">>;
@@ -145,9 +145,9 @@ function machinesOf(
   logProcess: string | undefined,
   source: SettingsSource | undefined,
 ): Pick<HostPort, "machines" | "settings"> {
-  const build = (limits: RootLimits): readonly Machine[] =>
-    builtInMachines({ ...options, ...limits.services }, limits, logProcess);
-  const builtIn = build({ services: {}, backlog: {}, declared: new Map() });
+  const build = (limits: RootLimits, declared: DeclaredDefaults): readonly Machine[] =>
+    builtInMachines({ ...options, ...limits.services }, limits.backlog, declared, logProcess);
+  const builtIn = build({ services: {}, backlog: {} }, new Map());
   const settings = source && new RootSettings(source, builtIn, build);
   const recorder = source === undefined ? [] : [createSettings(source.pool) as unknown as Machine];
   return { machines: withUserMachines([...builtIn, ...recorder], options), settings };
@@ -156,7 +156,8 @@ function machinesOf(
 /** Their clients know the types of their requests. */
 function builtInMachines(
   { locks, barriers, elections, store, tasks, workstreams, schedules, backlog }: HostingOptions,
-  { backlog: backlogLimits, declared }: RootLimits,
+  backlogLimits: RootLimits["backlog"],
+  declared: DeclaredDefaults,
   logProcess: string | undefined,
 ): readonly Machine[] {
   const declaredLimits = new Map(Array.from(declared, ([type, defaults]) => [type, limitsIn(type, defaults)]));

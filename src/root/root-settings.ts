@@ -17,9 +17,12 @@ import type { HostingOptions } from "./hosting-options.js";
 export interface RootLimits {
   readonly services: HostingOptions;
   readonly backlog: Partial<BacklogLimits>;
-  /** The defaults of the published declarations, by task type. */
-  readonly declared: ReadonlyMap<string, TaskDefaults>;
 }
+
+/** The defaults of the published declarations, by task type. */
+export type DeclaredDefaults = ReadonlyMap<string, TaskDefaults>;
+
+type Build = (limits: RootLimits, declared: DeclaredDefaults) => readonly Machine[];
 
 /** The replica of an application that a root runs in, as far as settings are concerned. */
 export interface SettingsSource {
@@ -35,14 +38,14 @@ export interface SettingsSource {
 export class RootSettings {
   readonly #source: SettingsSource;
   readonly #machines: readonly Machine[];
-  readonly #build: (limits: RootLimits) => readonly Machine[];
+  readonly #build: Build;
   #lenient: SettingValues = {};
   #revision = 0;
   #services: HostingOptions = {};
-  #declared: RootLimits["declared"] = new Map();
+  #declared: DeclaredDefaults = new Map();
 
   /** `machines` are the root's built-in machines, and `build` creates the same ones with other limits. */
-  constructor(source: SettingsSource, machines: readonly Machine[], build: (limits: RootLimits) => readonly Machine[]) {
+  constructor(source: SettingsSource, machines: readonly Machine[], build: Build) {
     this.#source = source;
     this.#machines = machines;
     this.#build = build;
@@ -70,13 +73,13 @@ export class RootSettings {
   }
 
   /** A machine has no state of its own, so replacing its functions changes its limits and nothing else. */
-  apply({ revision, values, isIncomplete }: AppliedSettings): void {
+  apply({ revision, values, declarations = {}, isIncomplete }: AppliedSettings): void {
     if (revision <= this.#revision) return;
     this.#revision = revision;
     const limits = this.#source.limitsOf(isIncomplete ? { ...this.#lenient, ...values } : values);
     this.#services = limits.services;
-    this.#declared = limits.declared;
-    for (const [place, built] of this.#build(limits).entries()) {
+    this.#declared = new Map(Object.entries(declarations));
+    for (const [place, built] of this.#build(limits, this.#declared).entries()) {
       const machine = isIncomplete && built.name === "tasks" ? withEarlyRetentionAlarms(built) : built;
       Object.assign(this.#machines[place] as Machine, machine);
     }

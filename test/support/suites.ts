@@ -69,7 +69,7 @@ export const FEW_SEEDS = { FUZZ_RUNS: "5", SCHEDULE_SEEDS: "1", SEEDS: "4" };
 /** Also in `npm run test:slow`: the public surface, stored data and rolling deploys of earlier releases. */
 export const COMPATIBILITY = [
   "test/compat/{actor-history,backlog,older-actor-hosts,older-pages,rolling-app,rolling-deploy,stored-data}.test.ts",
-  "test/compat/{surface,task-records}.test.ts",
+  "test/compat/{declarations,surface,task-records}.test.ts",
 ];
 
 /** `npm run test:release`: smoke runs of the benchmarks, mutation runs, demos, examples and installations. */
