@@ -2,6 +2,7 @@
 import { StateManagerError } from "../../../base/errors.js";
 import type { Database } from "../../../base/postgres/database.js";
 import { isOtherGeneration, requireGeneration } from "../../../base/postgres/generation.js";
+import type { Ledger } from "../../../base/postgres/migrations.js";
 import type { WorkPoll } from "../../../base/postgres/work-poll.js";
 import { Statements } from "./statements.js";
 
@@ -41,6 +42,10 @@ export class ClaimStatements extends Statements {
       values: [this.#generation],
       alone: (statement) => this.#run(statement, [], undefined),
     });
+  }
+
+  include(ledger: Ledger): Promise<void> {
+    return this.#database.include(ledger);
   }
 
   async #run<Row>(statement: string, values: unknown[], onSend: (() => void) | undefined): Promise<Row[]> {

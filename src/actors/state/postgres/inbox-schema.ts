@@ -11,6 +11,9 @@ import { CREATION_MARK } from "../posts.js";
 /** A host that knows creations turns this setting on for the statement that takes posts (APO4). */
 export const TAKES_CREATIONS = "fractal_tree.takes_creations";
 
+/** A host sets this to the lowest `ordinal` that a row can have (`InboxPoll`), for the statement that takes posts. */
+export const POSTS_FLOOR = "fractal_tree.posts_floor";
+
 /** The function exists once the inbox may hold creations. */
 export const IS_CREATION = "actors_is_creation";
 
@@ -23,6 +26,7 @@ export const INBOX_LEDGER: Ledger = {
       sql: (s) => [inboxTable, shardsFunction, takeFunction].map((sql) => sql(s)).join("\n"),
     },
     { name: "creations of actors", oldestReader: 1, sql: creationFunctions },
+    { name: "takes from a floor", oldestReader: 1, sql: takeFromFloorFunction },
   ],
 };
 
@@ -164,5 +168,74 @@ begin
   return json_build_array(_has_more, array(
     select json_build_array(sequence, id, encode(data, 'base64')) from ${s}.actor_inbox
     where ${ofShard} and sequence > _stored order by sequence));
+end $$;`;
+}
+
+/**
+ * Makes `actors_take_posts` skip the deleted rows that a long snapshot keeps in the table, and write its counter only when
+ * it changes. With a floor it removes the stored posts before the first one without a number, and the others in a later call.
+ * There, `coalesce` keeps the planner from the index `actor_inbox_taken`, which has no `ordinal`.
+ */
+function takeFromFloorFunction(s: string): string {
+  const ofShard = "kind = _kind and shard = _shard";
+  const unnumbered = `${s}.actor_inbox where ${ofShard} and ordinal >= _floor and sequence is null`;
+  const unstored = `${s}.actor_inbox where ${ofShard} and sequence > _stored`;
+  return `
+create or replace function ${s}.actors_take_posts(_kind text, _shard integer, _token bigint, _limit integer,
+  _bytes bigint, _keys_expire bigint)
+returns json language plpgsql ${PLANNING} as $$
+declare
+  _is_older boolean := current_setting('${TAKES_CREATIONS}', true) is distinct from 'on';
+  _floor bigint := coalesce(nullif(current_setting('${POSTS_FLOOR}', true), ''), '0');
+  _last bigint; _stored bigint; _first bigint; _post record; _has_more boolean := false;
+begin
+  perform from ${s}.actor_shards where ${ofShard} and token = _token for share;
+  if not found then return null; end if;
+  select value into _last from ${s}.actor_counters where ${ofShard} and name = 'posts' for update;
+  if not found then
+    insert into ${s}.actor_counters as c (kind, shard, name, value) values (_kind, _shard, 'posts', 0)
+      on conflict (kind, shard, name) do update set value = c.value returning value into _last;
+  end if;
+  _stored := coalesce((select value from ${s}.actor_counters where ${ofShard} and name = 'from:posts'), 0);
+  if _floor = 0 then
+    delete from ${s}.actor_inbox where ${ofShard} and sequence <= _stored; -- APO2
+  else
+    _first := coalesce((select ordinal from ${unnumbered} order by ordinal limit 1), 9223372036854775807);
+    delete from ${s}.actor_inbox
+      where ${ofShard} and ordinal >= _floor and ordinal < _first and coalesce(sequence <= _stored, false); -- APO2
+  end if;
+  if _is_older and exists (select from ${unstored} and ${s}.${IS_CREATION}(data)) then
+    update ${s}.actor_inbox set sequence = null, key = null where ${ofShard} and sequence > _stored;
+  end if;
+  if _last > _stored and exists (select from ${unstored}) then
+    _has_more := true;
+  else
+    _stored := _last; -- each earlier number is stored, or was taken back
+    for _post in select * from (
+        select ordinal, id, key, octet_length(data) as bytes,
+          bool_or(_is_older and ${s}.${IS_CREATION}(data)) over (partition by id order by ordinal) as is_held
+        from (select * from ${unnumbered}
+          order by ordinal limit case when _is_older then 4096 else _limit + 1 end) page) posts
+        where not is_held order by ordinal loop -- APO3, APO4
+      _has_more := _limit = 0 or _bytes <= 0;
+      exit when _has_more;
+      _limit := _limit - 1;
+      if _post.key is not null then
+        insert into ${s}.actor_keys (kind, id, key, shard, expires_at_ms)
+          values (_kind, _post.id, _post.key, _shard, _keys_expire) on conflict do nothing;
+        if not found then
+          delete from ${s}.actor_inbox where ${ofShard} and ordinal = _post.ordinal;
+          continue;
+        end if;
+      end if;
+      _last := _last + 1;
+      _bytes := _bytes - _post.bytes;
+      update ${s}.actor_inbox set sequence = _last where ${ofShard} and ordinal = _post.ordinal; -- APO1
+    end loop;
+    if _last = _stored then return json_build_array(_has_more, '[]'::json); end if;
+    update ${s}.actor_counters set value = _last where ${ofShard} and name = 'posts';
+  end if;
+  return json_build_array(_has_more, array(
+    select json_build_array(sequence, id, encode(data, 'base64')) from ${unstored} order by sequence));
 end $$;`;
 }

@@ -1,13 +1,13 @@
 /** Finds and takes the posts of all claims within one generation of the server. One poll serves all kinds and shards. */
 import { isOutage } from "../../../base/postgres/errors.js";
 import { GroupCommit } from "../../../base/async/group-commit.js";
-import { type InboxAnswer, InboxPoll } from "../../../base/postgres/inbox-poll.js";
+import { floorSql, type InboxAnswer, InboxPoll } from "../../../base/postgres/inbox-poll.js";
 import { POLL_MS } from "../../../base/postgres/work-poll.js";
 import { realClock } from "../../../base/time/real-clock.js";
 import type { PostListener, PostPage, PostQuery, ShardPosts } from "../posts.js";
 import type { ClaimStatements } from "./claim-statements.js";
 import { fromBase64, fromText, toJsonList, toTime } from "./encoding.js";
-import { TAKES_CREATIONS } from "./inbox-schema.js";
+import { INBOX_LEDGER, POSTS_FLOOR, TAKES_CREATIONS } from "./inbox-schema.js";
 
 export interface PostClaim {
   readonly kind: string;
@@ -40,6 +40,7 @@ export class PostReader {
   /** Aborts when the last claim has ended. */
   #polling: AbortController | null = null;
   #hasTable = false;
+  #hasTriedToMigrate = false;
 
   constructor(sql: ClaimStatements) {
     this.#sql = sql;
@@ -92,6 +93,7 @@ export class PostReader {
     const sql = this.#sql;
     this.#hasTable ||= await sql.ask<boolean>(`to_json(to_regclass('${sql.schema}.actor_inbox') is not null)`);
     if (!this.#hasTable) return [];
+    if (!this.#hasTriedToMigrate) this.#tryToMigrate();
     const question = this.#inbox.ask<PostedShards>(
       (floor) => postedShardsSql(sql.schema, floor),
       (shards) => shards.reduce((first, [, , ordinal]) => Math.min(first, ordinal), Infinity),
@@ -99,7 +101,15 @@ export class PostReader {
     return question.read(await sql.ask<InboxAnswer<PostedShards>>(question.expression)) ?? [];
   }
 
+  /** The functions of an earlier release work too, so nothing waits for this. */
+  #tryToMigrate(): void {
+    this.#hasTriedToMigrate = true;
+    this.#sql.include(INBOX_LEDGER).catch(() => {});
+  }
+
   async #take(group: readonly Take[]): Promise<readonly PostPage[]> {
+    const { mark, number } = this.#inbox.floor;
+    const floor = floorSql(`${this.#sql.schema}.actor_inbox`, "ordinal", "$2::text", "$3::bigint");
     const [pages] = (await this.#sql.rows(
       `select json_agg(case when earlier_bytes > ${ANSWER_BYTES_MAX} and page is not null then '[true, []]'::json else page end
            order by ordinality)::text as json
@@ -108,8 +118,9 @@ export class PostReader {
            ${this.#sql.schema}.actors_take_posts(kind, shard, token, "limit", "bytesMax", "keysExpireAtMs") as page
          from rows from (json_to_recordset($1) as (kind text, shard integer, token bigint, "limit" integer,
            "bytesMax" bigint, "keysExpireAtMs" bigint)) with ordinality q
-         where set_config('${TAKES_CREATIONS}', 'on', true) = 'on') taken) sized`,
-      [toJsonList(group)],
+         where set_config('${TAKES_CREATIONS}', 'on', true) = 'on'
+           and set_config('${POSTS_FLOOR}', ${floor}::text, true) is not null) taken) sized`,
+      [toJsonList(group), mark, number],
     )) as [readonly (PageRow | null)[]];
     return pages.map((page) => (page === null ? NOTHING : pageOf(page)));
   }
