@@ -31,18 +31,21 @@ import { nextThrottled, returnAllowances, takeAllowance, throttledTable } from "
 import type { RateLimit, TaskLimit } from "./requests.js";
 import { isRate, limitsOf, type Stand, type Task, usesFairness } from "./rows.js";
 import { endTurn, nextTurn } from "./turns.js";
+import { waitStartMs } from "./waits.js";
 
 /** How many fair keys a gate passes over because their next tasks are in an overflow. */
 const SKIPPED_MAX = 16;
 
 /** The task is due: a worker gets it, or it waits. */
 export function admit(board: Board, task: Task): void {
-  passLimits(board, withDeclaredLimits(task, board.context.declared));
   limitWait(board, task);
+  passLimits(board, withDeclaredLimits(task, board.context.declared));
 }
 
-export function limitWait(board: Board, { id, waitMs }: Task): void {
-  if (waitMs !== null && board.stand(id).state !== "running") board.wakeAfter(board.alarmOf("wait", id), waitMs);
+/** The deadline holds under a new root, too. An assignment takes the alarm back. */
+export function limitWait(board: Board, task: Task): void {
+  const { id, waitMs } = task;
+  if (waitMs !== null) board.wakeAt(board.alarmOf("wait", id), waitStartMs(board, task) + waitMs);
 }
 
 export function isKeyed({ limit, rateLimit, limits }: Task): boolean {

@@ -8,6 +8,7 @@ import { awaitStart } from "./rate-limits.js";
 import { ASSIGNED_BYTES_MAX, type Assignment } from "./requests.js";
 import { isRate, limitsOf, type Load, type Stand, type Task, toLoadRow } from "./rows.js";
 import { endTurn, hasFairLines } from "./turns.js";
+import { hasWaitedTooLong } from "./waits.js";
 
 /** Interruptions after which a task runs alone (TK10). */
 const ALONE_AFTER = 2;
@@ -21,8 +22,15 @@ export function place(board: Board, task: Task): void {
   const queue = queueFor(task, board.stand(task.id));
   const queueId = findQueue(board, queue);
   const worker = queueId === undefined && !board.isPaused(task.type) ? findWorker(board, task, queue) : null;
-  if (worker === null) enqueue(board, task, queueId ?? openQueue(board, queue));
-  else give(board, task, worker);
+  if (worker !== null && !hasWaitedTooLong(board, task)) return give(board, task, worker);
+  enqueue(board, task, queueId ?? openQueue(board, queue));
+  if (worker !== null) expireThenFill(board, task, worker);
+}
+
+/** Both are decisions of their own, because an end frees limits, which the caller may be handing out. */
+function expireThenFill(board: Board, { id }: Task, { worker }: Worker): void {
+  board.wake(board.alarmOf("wait", id), 0);
+  board.wake(`fill ${worker}`, 0);
 }
 
 /** A retry prefers another idle worker to the one at which it failed, but does not wait for one. */
@@ -43,7 +51,9 @@ export function fill(board: Board, id: string): void {
     const next = turn === undefined ? nextTask(board, worker, room) : (turn?.task ?? null);
     if (next === null) return;
     if (board.isFull) return board.wake(`fill ${id}`, 0);
-    give(board, board.task(next), worker);
+    const task = board.task(next);
+    if (hasWaitedTooLong(board, task)) return expireThenFill(board, task, worker);
+    give(board, task, worker);
     if (turn) endTurn(board, turn);
   }
 }

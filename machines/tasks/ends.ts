@@ -161,8 +161,8 @@ export function interruptClaim(board: Board, claim: Claim): void {
   beginWindow(board, claim.token);
   board.note("task.interrupted", task.id, claim.worker);
   takeBack(board, task, { interruptions });
-  passAgain(board, task);
   limitWait(board, task);
+  passAgain(board, task);
 }
 
 function bury(board: Board, claim: Claim, interruptions: number): void {

@@ -1,6 +1,5 @@
 /** Why a task does not go on, in one sentence with what would change that (TK6). */
 import { findEarlierOverflow, findEarlierRows } from "./backlog/stored-order.js";
-import { backoffOf } from "./backoff.js";
 import type { Board } from "./board.js";
 import { ableKinds, isAble, isAvoided } from "./crew.js";
 import type { PausedType, TaskDescription, TaskSummary, WorkerDescription } from "./descriptions.js";
@@ -24,6 +23,7 @@ import { explainHolders, handlerWaitMs, revokedClaimOf } from "./revoked-claims.
 import { isRate, limitsOf, type Stand, type Task } from "./rows.js";
 import { positionOf, sequenceOf } from "./sequences.js";
 import { describeTurns } from "./turns.js";
+import { dueMsOf } from "./waits.js";
 
 export function summaryOf(board: Board, id: string): TaskSummary {
   const row = board.row(id);
@@ -50,11 +50,6 @@ export function describeTask(board: Board, id: string): TaskDescription {
     ...(task.limits !== null && { limits: limitsOf(task) }),
     failures: board.failures(id),
   };
-}
-
-/** When the next attempt of a delayed task is due. */
-export function dueMsOf(board: Board, task: Task, stand: Stand): number {
-  return stand.attempts === 0 ? stand.dueMs : stand.sinceMs + backoffOf(task, stand, board.failures(task.id).at(-1));
 }
 
 export function explain(board: Board, id: string): string {

@@ -23,7 +23,7 @@ export function createLate(board: Board, wish: TaskWish, origin: Origin): TaskOu
 }
 
 /** Does nothing for a task in the backlog, which counts `waitMs` from the due time by itself. */
-export function expireAt(board: Board, id: string, expiresMs: number): void {
+function expireAt(board: Board, id: string, expiresMs: number): void {
   const state = board.has(id) ? board.stand(id).state : undefined;
   if (state === "waiting" || state === "limited") board.wakeAt(board.alarmOf("wait", id), expiresMs);
 }

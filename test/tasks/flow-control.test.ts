@@ -163,6 +163,42 @@ test("a long waitMs keeps its deadline when the root is replaced", async () => {
   expect(await world.failure(result, 40_000)).toMatchObject({ state: "expired" });
 });
 
+test("a short waitMs keeps its deadline when the root is replaced", async () => {
+  const { world, shop, log, a } = await hostedTree();
+  const { result } = await world.settle(tasks(a).create({ type: "unhandled", waitMs: 30_000 }));
+  await world.run(20_000);
+  await world.settle(shop.stop());
+  await world.settle(world.node({ path: "shop", ...hosting(log) }).start());
+  expect(await world.failure(result, 15_000)).toMatchObject({ state: "expired" });
+});
+
+test.for(ENGINES)("$name: a task whose waitMs has passed during a downtime does not start", async (engine) => {
+  const { world, shop, log, a } = await hostedTree({ engine, leaseMs: 120_000 });
+  const started: string[] = [];
+  const mail = ({ id, attempt }: RunningTask): void => {
+    if (id === "retry" && attempt === 1) throw new Error("no paper");
+    started.push(id);
+  };
+  await world.settle(tasks(a).work({ mail }, { slots: 10 }));
+  const limit = { key: "ann", max: 1 };
+  const options = {
+    delayed: { delayMs: 5_000, waitMs: 10_000 },
+    retry: { retry: { initialDelayMs: 5_000 }, waitMs: 10_000 },
+    holder: { type: "unhandled", limit, waitMs: 10_000 },
+    limited: { limit, waitMs: 11_000 },
+    "in time": { limit, waitMs: 50_000 },
+  };
+  for (const [id, each] of Object.entries(options)) await world.settle(tasks(a).create({ type: "mail", id, ...each }));
+  await world.run(500);
+  await world.settle(shop.stop());
+  await world.run(30_000);
+  const next = world.node({ path: "shop", ...hosting(log, { leaseMs: 120_000 }) });
+  await world.settle(next.start());
+  await world.run(10_000);
+  expect(started).toEqual(["in time"]);
+  expect((await world.settle(tasks(next).stats())).tasks).toMatchObject({ expired: 4, completed: 1 });
+});
+
 test.for(ENGINES)("$name: bulk operations reach every match once, beyond one record", async (engine) => {
   const { world, shop, a } = await hostedTree({ engine, tasks: { endedMax: 10 } });
   const board = tasks(shop);

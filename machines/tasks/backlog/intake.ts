@@ -3,7 +3,7 @@ import { isBefore } from "../../state/sorted-set.js";
 import { type Board, weigh } from "../board.js";
 import { addTask, startTask } from "../creation.js";
 import { endTask } from "../ends.js";
-import { createLate, expireAt } from "../late-arrivals.js";
+import { createLate } from "../late-arrivals.js";
 import type { TaskWish } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { Position } from "../sequences.js";
@@ -133,10 +133,7 @@ function withPosition(stored: StoredRow, row: TaskRow): TaskRow {
 
 /** A schedule may have taken the id meanwhile, because its ticks do not look into the backlog. */
 function restore(board: Board, task: Task, row: TaskRow): void {
-  const { id, waitMs } = task;
-  if (board.has(id)) return;
-  startTask(board, task, row[1]);
-  if (waitMs !== null) expireAt(board, id, dueMsOf(task) + waitMs);
+  if (!board.has(task.id)) startTask(board, task, row[1]);
 }
 
 /** Brings a task to the root out of turn. Does nothing if the backlog does not have it. */

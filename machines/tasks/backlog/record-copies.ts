@@ -1,7 +1,7 @@
 /** Copies tasks for the table of records, and evicts the ended ones that the table has (BKL5). */
 import { type Board, weigh } from "../board.js";
 import { isLatestEnded } from "../coalescing.js";
-import { dueMsOf } from "../explaining.js";
+import { dueMsOf } from "../waits.js";
 import { holdOf } from "../holds.js";
 import { removeEnded } from "../retention.js";
 import { startedMsOf } from "../rows.js";

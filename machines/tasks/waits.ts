@@ -1,0 +1,24 @@
+/** When a task is due, and how long it has waited since. A downtime of the root counts. */
+import { backoffOf } from "./backoff.js";
+import type { Board } from "./board.js";
+import type { Stand, Task } from "./rows.js";
+
+/** A timer that is this late does not keep a task with a very short `waitMs` from an idle worker. */
+const TIMER_LAG_MS = 250;
+
+/** Returns when a delayed task is due. */
+export function dueMsOf(board: Board, task: Task, stand: Stand): number {
+  return stand.attempts === 0 ? stand.dueMs : stand.sinceMs + backoffOf(task, stand, board.failures(task.id).at(-1));
+}
+
+/** Returns from when `waitMs` counts. Of a task that has run before and waits again, only its latest move is known. */
+export function waitStartMs(board: Board, task: Task): number {
+  const stand = board.stand(task.id);
+  const dueMs = stand.state === "delayed" ? Math.max(stand.sinceMs, dueMsOf(board, task, stand)) : stand.sinceMs;
+  return Math.min(stand.token === null ? stand.dueMs : dueMs, board.nowMs);
+}
+
+/** After a downtime, a worker may have room before the task's alarm has rung. */
+export function hasWaitedTooLong(board: Board, task: Task): boolean {
+  return task.waitMs !== null && board.nowMs - waitStartMs(board, task) > Math.max(task.waitMs, TIMER_LAG_MS);
+}
