@@ -6,6 +6,7 @@
  * With `--transactions`, it writes waiting posts and signals to test/compat/frozen-transactions/NAME.
  * With `--creations`, it writes a waiting creation of an actor to test/compat/frozen-creations/NAME.
  * With `--retries`, it writes tasks that wait in the backlog for a retry to test/compat/frozen-retries/NAME.
+ * With `--records`, it writes ended tasks, a row of `create_task` and their backup to test/compat/frozen-records/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -18,6 +19,7 @@ import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
 import { ACTOR_FORMATS, dataFolder, type Origin } from "./stored-formats.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
+import { RECORD_FORMATS } from "./stored-records.js";
 import { RETRY_FORMATS } from "./stored-retries.js";
 import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
 import { importWithoutStacks } from "./without-stacks.js";
@@ -32,13 +34,12 @@ const FORMATS = {
   enqueues: ENQUEUE_FORMATS,
   history: HISTORY_FORMATS,
   handoffs: HANDOFF_FORMATS,
+  records: RECORD_FORMATS,
   retries: RETRY_FORMATS,
   transactions: TRANSACTION_FORMATS,
 };
-const samples =
-  (["backlog", "creations", "enqueues", "history", "handoffs", "retries", "transactions"] as const).find((each) =>
-    process.argv.includes(`--${each}`),
-  ) ?? "actors";
+const kinds = Object.keys(FORMATS) as readonly (keyof typeof FORMATS)[];
+const samples = kinds.find((each) => process.argv.includes(`--${each}`)) ?? "actors";
 const frozen = fileURLToPath(new URL(`frozen-${samples}/${name}`, import.meta.url));
 await mkdir(frozen); // It fails if the name is taken: frozen data is never written again.
 const api = await importWithoutStacks(fileURLToPath(new URL("../..", import.meta.url)));

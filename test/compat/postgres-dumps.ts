@@ -12,7 +12,7 @@ export async function stopPostgres(): Promise<void> {
 }
 
 async function postgresTool(name: string, ...args: readonly string[]): Promise<string> {
-  return (await promisify(execFile)(join(await findPostgres(), name), args)).stdout;
+  return (await promisify(execFile)(join(await findPostgres(), name), args, { maxBuffer: Infinity })).stdout;
 }
 
 async function emptyDatabase(): Promise<string> {

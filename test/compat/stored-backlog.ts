@@ -48,6 +48,27 @@ async function finish(tasks: Tasks): Promise<void> {
   assert.equal((await tasks.stats()).tasks.completed, IDS.length + 1);
 }
 
+/** Leaves `shop.backup` with its task files in the folder, and the dump of an empty database. */
+export async function writeBackup(api: Release, folder: string, fill: typeof write): Promise<void> {
+  const file = join(folder, "shop.backup");
+  await writeDump(folder, async (connectionString) => {
+    await fill(api, connectionString);
+    await using log = api.postgresLog({ connectionString });
+    const storage = { connectionString, schema: SCHEMA };
+    await withBacklog(storage, { log: "shop", file }, () => api.backupLog("shop", { log, file }));
+  });
+  await writeDump(folder, async () => {});
+}
+
+/** Restores what `writeBackup` has left into a new database, and returns its connection string. */
+export async function restoreBackup(api: Release, folder: string): Promise<string> {
+  const [file, connectionString] = [join(folder, "shop.backup"), await loadDump(folder)];
+  await restoreBacklog({ connectionString, schema: SCHEMA }, file, await api.verifyBackup(file), "shop");
+  await using log = api.postgresLog({ connectionString });
+  await api.restoreLog(file, { log });
+  return connectionString;
+}
+
 /** The keys name the archives in frozen-backlog. */
 export const BACKLOG_FORMATS: Readonly<Record<string, StoredFormat>> = {
   postgres: {
@@ -55,24 +76,11 @@ export const BACKLOG_FORMATS: Readonly<Record<string, StoredFormat>> = {
     check: async (api, folder) => withQueue(api, await loadDump(folder), finish),
   },
   backup: {
-    write: async (api, folder) => {
-      const file = join(folder, "shop.backup");
-      await writeDump(folder, async (connectionString) => {
-        await write(api, connectionString);
-        await using log = api.postgresLog({ connectionString });
-        const storage = { connectionString, schema: SCHEMA };
-        await withBacklog(storage, { log: "shop", file }, () => api.backupLog("shop", { log, file }));
-      });
-      await writeDump(folder, async () => {});
-    },
+    write: (api, folder) => writeBackup(api, folder, write),
     check: async (api, folder) => {
-      const [file, connectionString] = [join(folder, "shop.backup"), await loadDump(folder)];
-      const info = await api.verifyBackup(file);
-      assert.equal((await verifyTaskFiles(file, info)).backlog?.tasks, 6);
-      await restoreBacklog({ connectionString, schema: SCHEMA }, file, info, "shop");
-      await using log = api.postgresLog({ connectionString });
-      await api.restoreLog(file, { log });
-      await withQueue(api, connectionString, finish);
+      const file = join(folder, "shop.backup");
+      assert.equal((await verifyTaskFiles(file, await api.verifyBackup(file))).backlog?.tasks, 6);
+      await withQueue(api, await restoreBackup(api, folder), finish);
     },
   },
 };

@@ -13,6 +13,8 @@ import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
+import { RECORD_FORMATS } from "./stored-records.js";
+import { RETRY_FORMATS } from "./stored-retries.js";
 import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
 
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
@@ -22,6 +24,8 @@ const FROZEN_CREATIONS = fileURLToPath(new URL("frozen-creations", import.meta.u
 const FROZEN_ENQUEUES = fileURLToPath(new URL("frozen-enqueues", import.meta.url));
 const FROZEN_HISTORY = fileURLToPath(new URL("frozen-history", import.meta.url));
 const FROZEN_HANDOFFS = fileURLToPath(new URL("frozen-handoffs", import.meta.url));
+const FROZEN_RECORDS = fileURLToPath(new URL("frozen-records", import.meta.url));
+const FROZEN_RETRIES = fileURLToPath(new URL("frozen-retries", import.meta.url));
 const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
 
 let current: Release;
@@ -68,6 +72,18 @@ describe.for(Object.entries(ACTOR_FORMATS))("actors in %s", ([engine, format]) =
 describe.for(Object.entries(BACKLOG_FORMATS))("a task backlog in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_BACKLOG))("continues from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_BACKLOG, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(RETRY_FORMATS))("retries in a backlog in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_RETRIES))("continue from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_RETRIES, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(RECORD_FORMATS))("records and tasks from SQL in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_RECORDS))("are read from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_RECORDS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 
