@@ -95,7 +95,7 @@ describe("the limits of the root", () => {
     expect(warnings).toEqual([]);
     await stop(worker);
     const kept = { event: "app.settingKept", setting: "parts.services.tasks.endedMax" };
-    expect(warnings).toMatchObject([kept]);
+    expect(warnings).toMatchObject([kept, { event: "tasks.retentionCut", bound: "endedMax" }]);
     const advice = { status: "warn", found: "parts.services.tasks.endedMax is 3, but no running replica gives it" };
     expect(await settled(checkSettings(web.node))).toMatchObject([advice]);
     await stop(web);
@@ -103,7 +103,7 @@ describe("the limits of the root", () => {
     const next = await start({ tasks: double.handler(({ input }) => input) });
     await complete(next, 2);
     expect(await completed(next)).toBe(3);
-    expect(warnings).toMatchObject([kept, kept]);
+    expect(warnings.filter(({ event }) => event !== "tasks.retentionCut")).toMatchObject([kept, kept]);
   });
 
   it("are named as left over by a replica that was between two leases when their replica stopped", async () => {
