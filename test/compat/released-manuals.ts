@@ -29,7 +29,11 @@ export function readersOf(name: string, blocks: readonly CodeBlock[]): readonly 
   return readers;
 }
 
-const isTest = ({ language, code }: CodeBlock): boolean => language === "ts" && code.includes('"node:test"');
+/** A block that only declares one of its values cannot run. */
+function isTest({ language, code }: CodeBlock): boolean {
+  return language === "ts" && code.includes('"node:test"') && !/^declare /m.test(code);
+}
+
 const compiled = (file: string): string => file.replace(/ts$/, "js");
 const transcriptsOf = ({ blocks }: Page): string[] =>
   blocks.filter(({ language }) => language === "console").map(({ code }) => code);
