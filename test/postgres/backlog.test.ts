@@ -167,7 +167,10 @@ it("names tasksMax while tasks in memory keep a type's due tasks in the backlog"
   await app.tasks.work({ mail: echo });
   await eventually(async () => {
     expect((await app.tasks.explain(due.id)).explanation).toContain("have reached tasksMax (16)");
-    expect(await checkTaskLimits(app.node)).toMatchObject([{ found: expect.stringContaining("tasksMax keeps") }]);
+    expect(await checkTaskLimits(app.node)).toMatchObject([
+      { found: "16 of at most 16 tasks are unfinished" },
+      { found: expect.stringContaining("tasksMax keeps") },
+    ]);
     expect(warnings).toContainEqual(expect.objectContaining({ event: "tasks.heldUp", bound: "tasksMax" }));
   });
 });
