@@ -7,7 +7,7 @@ import { type Board, weigh } from "./board.js";
 import { refill } from "./claims.js";
 import { endLatest, replacedMessage, successorOf } from "./coalescing.js";
 import type { TaskFailure } from "./descriptions.js";
-import { dueMsOf } from "./explaining.js";
+import { dueMsOf } from "./waits.js";
 import { offerResult } from "./holds.js";
 import { beginWindow } from "./rate-limits.js";
 import { INLINE_BYTES_MAX, type RequestOf, type TaskEnd } from "./requests.js";
