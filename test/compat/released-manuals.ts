@@ -14,6 +14,9 @@ export interface Page {
   readonly node: (args: readonly string[], variables?: NodeJS.ProcessEnv) => RunningProgram;
 }
 
+/** For programs that fail a step or move the clock on purpose, which is logged as a warning. */
+const QUIET = "--no-warnings";
+
 type Reader = (page: Page) => Promise<void>;
 
 /** Returns how a page's programs are run. Other pages have only parts of programs, which are just compiled. */
@@ -118,11 +121,12 @@ async function printPromisedLines({ blocks, node }: Page): Promise<void> {
   const imports = programs.map((block) => `await import("./${compiled(fileOf(block))}");`);
   const main = `${imports.join("")} process.stdout.write("", () => process.exit());`;
   const promised = programs.flatMap(({ code }) => code.match(/(?<=\/\/ → ).*\n/g) ?? []);
-  expect(await node(["--input-type=module", "--eval", main]).ended()).toBe(promised.join(""));
+  expect(await node([QUIET, "--input-type=module", "--eval", main]).ended()).toBe(promised.join(""));
 }
 
 async function passTests({ blocks, node }: Page): Promise<void> {
   for (const block of blocks.filter(isTest)) {
-    expect(await node(["--test-reporter=tap", compiled(fileOf(block))]).ended()).toMatch(/^# pass [1-9]/m);
+    const output = await node([QUIET, "--test-reporter=tap", compiled(fileOf(block))]).ended();
+    expect(output).toMatch(/^# pass [1-9]/m);
   }
 }
