@@ -119,6 +119,8 @@ export interface KeptAfter {
 
 /** The table that has the backlog's new rows by task id: see `outbox.ts`. */
 export const OUTBOX = "backlog outbox";
+/** The table of the ids whose records no longer count: see `records.ts`. */
+export const DELETED = "backlog deleted";
 
 /** The table that has each lane by its number. */
 export const LANES = "backlog lanes";

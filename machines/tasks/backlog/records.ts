@@ -8,9 +8,7 @@
  * BKL5. An ended task leaves memory only after its record is written, or with a tombstone. The log wins over a record.
  */
 import type { Board } from "../board.js";
-import type { ChangedTasks, Tombstone } from "./contract.js";
-
-const DELETED = "backlog deleted";
+import { type ChangedTasks, DELETED, type Tombstone } from "./contract.js";
 
 /** From now on, the record that the table has for this id does not count. Does nothing without a backlog. */
 export function markDeleted(board: Board, id: string): void {

@@ -16,6 +16,7 @@ import type { Children } from "../children/children.js";
 import type { OpenLink } from "../children/pool-entrance.js";
 import type { NodeCore } from "../core/core.js";
 import { InvalidInput, type PreparedHandler } from "../handlers/executor.js";
+import type { Pulse } from "../heartbeat/pulse.js";
 import {
   FIND_LIVE,
   type LiveClaim,
@@ -31,11 +32,9 @@ import {
   toLiveReport,
 } from "./live-protocol.js";
 import { ListedReplica, type ListedReplicaPort } from "./live-replica.js";
+import { lastReconnectionMs, noteLateness } from "./outages.js";
 
-interface Root extends Pick<ListedReplicaPort, "core" | "caller"> {
-  readonly children: Children;
-  readonly pulse: { latenessMs(nowMs: number): number };
-}
+type Root = Pick<ListedReplicaPort, "core" | "caller"> & { readonly children: Children; readonly pulse: Pulse };
 
 interface Entry {
   readonly replica: ListedReplica;
@@ -52,22 +51,9 @@ const REBUILD_MIN_MS = 1_000;
 /** The share of `deadMs` after which a silent replica's actors are gone. Callers need the rest to learn of it. */
 const SILENCE_SHARE = 0.9;
 const START_PRECISION_MS = 5;
-/** A longer stall of the root may have outlasted the wait of a `start`. */
-const STALL_MAX_MS = 1_000;
 
 const directories = new WeakMap<NodeCore, LiveDirectory>();
 const expectations = new WeakMap<NodeCore, { readonly paths: readonly string[]; readonly sinceMs: number }>();
-const reconnections = new WeakMap<NodeCore, number>();
-
-/** Tells a node that its transport is connected again. Only a root takes note (LD5). */
-export function noteReconnection(core: NodeCore): void {
-  if (core.parentPath === null) reconnections.set(core, core.now());
-}
-
-/** Tells a node that its heartbeat is late. For a root, a long stall is an outage (LD5). */
-export function noteLateness(core: NodeCore, latenessMs: number): void {
-  if (latenessMs > STALL_MAX_MS) noteReconnection(core);
-}
 
 /**
  * Tells a root at its start which replicas may have live actors. Without this, it waits for all of the time that replicas
@@ -195,7 +181,7 @@ class LiveDirectory implements ListedReplicaPort {
 
   /** Asks all replicas to report after an outage, and waits for them as long as a new root does (LD5). */
   #callRoll(): void {
-    const reconnectedAtMs = reconnections.get(this.core);
+    const reconnectedAtMs = lastReconnectionMs(this.core);
     if (reconnectedAtMs === undefined) return;
     const leftMs = reconnectedAtMs + rebuildMsOf(this.core) - this.core.now();
     if (leftMs > 0 && this.rollCall === reconnectedAtMs) return;
