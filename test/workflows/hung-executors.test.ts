@@ -36,7 +36,13 @@ async function setUp() {
 describe("an orderly stop", () => {
   it.each([
     ["a step", [{ id: "hang" }]],
-    ["an undo step", [{ id: "ok", undo: "hang" }, { id: "bad", dependencies: ["ok"] }]],
+    [
+      "an undo step",
+      [
+        { id: "ok", undo: "hang" },
+        { id: "bad", dependencies: ["ok"] },
+      ],
+    ],
   ])("hands %s over without an interruption, and names only what it leaves running", async (_, steps) => {
     const { world, orchestrator, started, named, reasons } = await setUp();
     let { node, flows } = await orchestrator("a0");

@@ -103,7 +103,12 @@ interface Carrier {
 }
 
 /** Answers without the executor at the step's timeout, and when the node's stop can wait no longer. */
-async function answerInTime(agent: Agent, message: unknown, call: Carrier, stopping: AbortSignal): Promise<AttemptOutcome> {
+async function answerInTime(
+  agent: Agent,
+  message: unknown,
+  call: Carrier,
+  stopping: AbortSignal,
+): Promise<AttemptOutcome> {
   const metadata = propertyOf(isEnvelope(message) ? message.handoff : message, "metadata");
   const [stepId, timeoutMs] = [
     String(propertyOf(metadata, "stepId")),

@@ -128,7 +128,8 @@ export class RunAttempts {
       this.#owner.writer.submit(takeBackInterruption(attempt, interruptions));
     const reason = abortReasonOf(attempt, step, this.#port.phase === "leaving");
     if (reason === "stop") this.#abort(attempt, reason, STOPS);
-    else if (reason === "takeover" || record === undefined) this.#abort(attempt, reason, "its run has left this orchestrator");
+    else if (reason === "takeover" || record === undefined)
+      this.#abort(attempt, reason, "its run has left this orchestrator");
     else this.#abort(attempt, reason, record.error?.message ?? `the step is ${record.status}`);
   }
 
@@ -190,7 +191,11 @@ export class RunAttempts {
 }
 
 /** Tells from the step's written record why the attempt no longer counts. */
-function abortReasonOf({ assignment, interruptions }: Attempt, step: Step | undefined, isLeaving: boolean): AbortReason {
+function abortReasonOf(
+  { assignment, interruptions }: Attempt,
+  step: Step | undefined,
+  isLeaving: boolean,
+): AbortReason {
   if (step === undefined) return isLeaving ? "stop" : "cancelled";
   const { status, error, failures = 0 } = step.record;
   const hasFailed = status === "failed" || failures >= assignment.attempt;

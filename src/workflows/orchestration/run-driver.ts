@@ -232,7 +232,8 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     if (this.#attempts.isInGrace) return true;
     for (const [id, attempt] of this.#attempts.byStep) {
       const step = run.steps.byId.get(id);
-      if (!attempt.isOver && step?.vertex.kind === "local" && step.record.error?.code === "TIMED_OUT" && !step.isAtWork) return true;
+      if (!attempt.isOver && step?.vertex.kind === "local" && step.record.error?.code === "TIMED_OUT" && !step.isAtWork)
+        return true;
     }
     return false;
   }

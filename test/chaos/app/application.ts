@@ -97,9 +97,9 @@ export function hostedBy(host: Host, { valueBytesMax, everyMs }: Release): Parti
 }
 
 function handlersOf(host: Host, executions: Executions): NonNullable<AppOptions["tasks"]> {
-  const handle = ({ id, input, token, signal }: RunningTask): Promise<string> => {
+  const handle = ({ id, input, token, attempt, signal }: RunningTask): Promise<string> => {
     const { work, behaviour } = (input as WorkInput | null) ?? { work: id, behaviour: { forMs: 0 } };
-    return executions.run({ work, id, token }, behaviour, signal);
+    return executions.run({ work, id, token, attempt }, behaviour, signal);
   };
   return {
     ...Object.fromEntries([...TASK_TYPES, TICK].map((type) => [type, handle])),
@@ -123,6 +123,10 @@ function executorsOf(host: Host, executions: Executions) {
   };
   return {
     ...Object.fromEntries(STEPS.map((step) => [step, execute])),
+    convert: ({ input, runId: id, step: { timeoutMs = Infinity }, attempt, signal }: StepContext) => {
+      const { work, behaviour } = input as WorkInput;
+      return executions.run({ work, id, step: "convert", attempt, timeoutMs }, behaviour, signal);
+    },
     ...hold.implement(async ({ input: work, runId: id, signal }) => {
       await executions.run({ work, id, step: "hold" }, { forMs: 50 }, signal);
       return work;

@@ -4,7 +4,7 @@ import type { ProcessJournal } from "../process-journal.js";
 import { sharedNowMs } from "../records.js";
 import type { AppEvent, Behaviour, RecordOf } from "./records.js";
 
-export type Subject = Pick<RecordOf<"started">, "work" | "id" | "step" | "token">;
+export type Subject = Pick<RecordOf<"started">, "work" | "id" | "step" | "token" | "attempt" | "timeoutMs">;
 
 export class Executions {
   readonly #replica: string;
@@ -25,7 +25,9 @@ export class Executions {
     const execution = this.nextName();
     const recordAbort = (): void => this.#journal.write({ type: "aborted", execution, reason: String(signal.reason) });
     this.#journal.write({ type: "started", execution, ...subject });
+    if (signal.aborted) recordAbort();
     signal.addEventListener("abort", recordAbort);
+    if (sharedNowMs() < (behaviour.hangsUntilMs ?? 0)) await new Promise(() => {});
     const outcome = await behave(behaviour, signal);
     signal.removeEventListener("abort", recordAbort);
     this.#journal.write({ type: "ended", execution, outcome });

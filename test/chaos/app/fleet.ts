@@ -98,6 +98,7 @@ export class Fleet implements Disposable {
   async end(id: string, signal: NodeJS.Signals): Promise<void> {
     const child = this.#replicas.find((replica) => replica.id === id)?.child;
     this.#forget(id);
+    if (child !== undefined && signal === "SIGTERM") this.#options.journal.write({ type: "stopping", replica: id });
     if (child?.kill(signal)) await within(PATIENCE_MS, `the end of ${id} after ${signal}`, once(child, "exit"));
   }
 

@@ -4,12 +4,18 @@ import { groupBy } from "./check.js";
 import type { AppPlan, Release } from "./plan.js";
 import { type AppEvent, type AppRecord, type RecordOf, recordsOf, type Stored, type TaskSpec } from "./records.js";
 
+const GRACE_MIN_MS = 5_000;
+/** How long before a record the timer that it stands for may have been set, in milliseconds. */
+const TIMER_ERROR_MS = 500;
+
 export interface Execution {
   readonly start: RecordOf<"started">;
   readonly end: RecordOf<"ended"> | undefined;
   readonly abort: RecordOf<"aborted"> | undefined;
-  /** Without an end, it lasts as long as its process. */
+  /** Without an end, it lasts as long as its process, or until it is certainly abandoned. */
   readonly span: Span;
+  /** The earliest end of its grace period; infinite without a timeout. */
+  readonly graceEndMs: number;
 }
 
 export interface Process {
@@ -18,6 +24,7 @@ export interface Process {
   readonly spawned: RecordOf<"spawned">;
   /** These times are infinite if they never came. */
   readonly readyMs: number;
+  readonly stoppingMs: number;
   readonly goneMs: number;
 }
 
@@ -87,22 +94,41 @@ export class History {
   }
 
   #readProcesses(): Process[] {
-    const timeOf = (type: "ready" | "gone", id: string): number =>
+    const timeOf = (type: "ready" | "stopping" | "gone", id: string): number =>
       this.of(type).find(({ replica }) => replica === id)?.atMs ?? Infinity;
     return this.of("spawned").map((spawned) => {
       const { replica: id, release } = spawned;
-      return { id, release, spawned, readyMs: timeOf("ready", id), goneMs: timeOf("gone", id) };
+      const times = { readyMs: timeOf("ready", id), stoppingMs: timeOf("stopping", id), goneMs: timeOf("gone", id) };
+      return { id, release, spawned, ...times };
     });
   }
 
   #readExecutions(): Execution[] {
     const ends = indexBy(this.of("ended"), ({ execution }) => execution);
     const aborts = indexBy(this.of("aborted"), ({ execution }) => execution);
+    const specs = indexBy(this.of("creating"), ({ spec }) => spec.work);
     return this.of("started").map((start) => {
-      const end = ends.get(start.execution);
-      const goneMs = this.processes.find(({ id }) => id === start.process)?.goneMs ?? Infinity;
-      return { start, end, abort: aborts.get(start.execution), span: [start.atMs, end?.atMs ?? goneMs] };
+      const [end, abort] = [ends.get(start.execution), aborts.get(start.execution)];
+      const process = this.processes.find(({ id }) => id === start.process);
+      const timeoutMs = start.timeoutMs ?? specs.get(start.work)?.spec.timeoutMs ?? Infinity;
+      const [graceEndMs, abandonedMs] = this.#graceEndsIn({ start, abort }, process, timeoutMs);
+      const toMs = end?.atMs ?? Math.min(process?.goneMs ?? Infinity, abandonedMs);
+      return { start, end, abort, span: [start.atMs, toMs], graceEndMs };
     });
+  }
+
+  /** A replica holds its first handlers back until it has started, while their timeouts run. A fault delays timers. */
+  #graceEndsIn(
+    { start, abort }: Pick<Execution, "start" | "abort">,
+    process: Process | undefined,
+    timeoutMs: number,
+  ): Span {
+    const graceMs = Math.max(GRACE_MIN_MS, timeoutMs);
+    const wasHeldBack = process !== undefined && start.atMs < process.readyMs + TIMER_ERROR_MS;
+    const fromMs = wasHeldBack ? process.spawned.atMs : start.atMs;
+    const earliestMs = Math.min(fromMs + timeoutMs, abort?.atMs ?? Infinity) + graceMs - TIMER_ERROR_MS;
+    const latestMs = Math.max(start.atMs + timeoutMs, abort?.atMs ?? 0) + graceMs;
+    return [earliestMs, this.calm.covers([start.atMs, latestMs]) ? latestMs : latestMs + graceMs];
   }
 
   #readTasks(): Task[] {

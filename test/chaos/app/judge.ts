@@ -8,6 +8,7 @@ import { anyRoot } from "./rules/any-root.js";
 import { dueWorkStarts } from "./rules/due-work-starts.js";
 import { firstWriterKeepsId } from "./rules/first-writer.js";
 import { nothingGivenUpRuns } from "./rules/given-up.js";
+import { hungHandlers } from "./rules/hung-handlers.js";
 import { inTimeCounts } from "./rules/in-time-counts.js";
 import { keyKeepsOrder } from "./rules/key-keeps-order.js";
 import { liveActors } from "./rules/live-actors.js";
@@ -27,6 +28,7 @@ const RULES: readonly (readonly [title: string, rule: Rule])[] = [
   ["Nobody waits for nothing", nobodyWaitsForNothing],
   ["It does not matter which replica is the root", anyRoot],
   ["Live actors keep their promises", liveActors],
+  ["Handlers that ignore their signal do limited harm", hungHandlers],
 ];
 
 export interface Verdict {

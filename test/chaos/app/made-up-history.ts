@@ -51,8 +51,7 @@ export function worker(replica: string, fromMs: number, release: Release): AppRe
   ];
 }
 
-export function fault(fromMs: number, toMs: number): AppRecord[] {
-  const what = "databaseDown";
+export function fault(fromMs: number, toMs: number, what = "databaseDown"): AppRecord[] {
   return [at(fromMs, { type: "fault", what }, "driver"), at(toMs, { type: "recovered", what }, "driver")];
 }
 
@@ -68,7 +67,8 @@ export function create(atMs: number, work: string, more: Partial<TaskSpec> = {},
 }
 
 type Details = Partial<
-  Pick<RecordOf<"started">, "process" | "id" | "step" | "token"> & Pick<RecordOf<"ended">, "outcome">
+  Pick<RecordOf<"started">, "process" | "id" | "step" | "token" | "attempt" | "timeoutMs"> &
+    Pick<RecordOf<"ended">, "outcome">
 >;
 
 /** An execution whose name is `work@fromMs`. Its token grows with its start. */

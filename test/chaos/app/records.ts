@@ -32,6 +32,8 @@ export interface Behaviour {
   readonly slowUntilMs?: number;
   /** Until this time, it blocks the event loop instead of waiting. */
   readonly blocksUntilMs?: number;
+  /** If it starts before this time, it never returns. */
+  readonly hangsUntilMs?: number;
 }
 
 /** One call of `tasks.create`, with its repetitions. */
@@ -90,7 +92,8 @@ type DriverEvent =
   | { readonly type: "fault" | "recovered" | "stalled"; readonly what: string }
   /** A web replica has no release. */
   | { readonly type: "spawned"; readonly replica: string; readonly release: Release | null }
-  | { readonly type: "ready" | "gone"; readonly replica: string }
+  /** `stopping` is written before SIGTERM. */
+  | { readonly type: "ready" | "stopping" | "gone"; readonly replica: string }
   | { readonly type: "backingUp" | "backedUp" | "restoring"; readonly how: string }
   /** Written once after the faults, and once after the restore. */
   | { readonly type: "read"; readonly stored: Stored };
@@ -127,14 +130,17 @@ type CallerEvent =
 type HostEvent =
   /** The replica's accounts enqueue receipts. Those of a library without `enqueueTask` do not. */
   | { readonly type: "enqueues" }
-  /** A handler, or the executor of a purchase's `step`, has started. It returns `execution`, which is unique. */
+  /** A handler, or the executor of a `step`, has started. It returns `execution`, which is unique. */
   | {
       readonly type: "started";
       readonly execution: string;
       readonly work: string;
       readonly id: string;
-      readonly step?: "hold" | "dispatch" | "release";
+      readonly step?: "hold" | "dispatch" | "release" | "convert";
       readonly token?: number;
+      readonly attempt?: number;
+      /** Only for a step. A task's is in its spec. */
+      readonly timeoutMs?: number;
     }
   | { readonly type: "ended"; readonly execution: string; readonly outcome: "returned" | "failed" | "aborted" }
   | { readonly type: "aborted"; readonly execution: string; readonly reason: string }

@@ -5,6 +5,7 @@ import { seededRandom } from "fractal-tree/testing";
 import { ProcessJournal, readJournals } from "../process-journal.js";
 import { account, ACTORS, type Host, hostedBy, ledger } from "./application.js";
 import { Caller } from "./caller.js";
+import { startHungLoad } from "./hung-load.js";
 import { startLiveLoad } from "./live-load.js";
 import { beat, probe, startLoad } from "./load.js";
 import { lookAtSettings, operate } from "./operator.js";
@@ -70,6 +71,7 @@ const COMMANDS = {
   startLoad: () => {
     startLoad(caller);
     startTaskLoad(caller);
+    startHungLoad(caller);
     startPurchaseLoad(caller);
     // The option --library may name a release without live actors.
     if ("live" in app) startLiveLoad(caller, id);

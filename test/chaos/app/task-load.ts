@@ -29,7 +29,7 @@ const LANES: readonly { readonly key: string; readonly options: Options; readonl
 
 export function startTaskLoad(caller: Caller): void {
   void caller.every(700, () => createSingle(caller));
-  void caller.every(5_000, () => create(caller, { behaviour: longBehaviour(caller) }));
+  void caller.every(5_000, () => createTask(caller, { behaviour: longBehaviour(caller) }));
   void caller.every(3_000, () => fillLane(caller));
   void caller.every(2_000, () => repeatId(caller));
   void caller.every(4_000, () => supersede(caller));
@@ -41,7 +41,7 @@ export function startTaskLoad(caller: Caller): void {
 /** Creates a task that blocks its worker's event loop for longer than a lease, also in its next attempt. */
 export async function createBlocking(caller: Caller): Promise<void> {
   const forMs = 1.5 * caller.plan.failoverMs;
-  await create(caller, { behaviour: { forMs, blocksUntilMs: sharedNowMs() + 2 * forMs } });
+  await createTask(caller, { behaviour: { forMs, blocksUntilMs: sharedNowMs() + 2 * forMs } });
 }
 
 export function longBehaviour({ random, plan: { failoverMs } }: Caller): Behaviour {
@@ -65,7 +65,7 @@ function createSingle(caller: Caller): Promise<void> {
   ]);
   const inTransaction = sometimesInTransaction(caller, 0.3);
   const openMs = random() < 0.1 ? 3 * caller.plan.failoverMs : between(random, 0, 1_000);
-  return create(caller, { ...wanted, taskType: pick(random, TASK_TYPES), inTransaction }, openMs);
+  return createTask(caller, { ...wanted, taskType: pick(random, TASK_TYPES), inTransaction }, openMs);
 }
 
 async function fillLane(caller: Caller): Promise<void> {
@@ -76,7 +76,7 @@ async function fillLane(caller: Caller): Promise<void> {
   const types = pick(random, [["job"], ["job", "mail"]]);
   const share = pick(random, [0, 0.4]);
   for (let left = between(random, 3, 10); left > 0; left--) {
-    await create(caller, {
+    await createTask(caller, {
       ...due,
       taskType: pick(random, types),
       behaviour: { forMs: pick(random, [20, 50, 200, 700]) },
@@ -95,7 +95,7 @@ async function repeatId(caller: Caller): Promise<void> {
   const options = random() < 0.5 ? { id: sharedId } : { idempotencyKey: sharedId };
   for (let left = between(random, 2, 3); left > 0; left--) {
     const due = random() < 0.3 ? { dueMs: sharedNowMs() + 1_000 } : {};
-    await create(caller, { ...due, sharedId, options, inTransaction: sometimesInTransaction(caller, 0.5) });
+    await createTask(caller, { ...due, sharedId, options, inTransaction: sometimesInTransaction(caller, 0.5) });
     await sleep(pick(random, [0, 0, 100, 2_000]));
   }
 }
@@ -104,7 +104,7 @@ async function supersede(caller: Caller): Promise<void> {
   const key = caller.nextId("key");
   const options = caller.random() < 0.5 ? { debounce: { key, delayMs: 300 } } : { replace: { key }, delayMs: 300 };
   for (let left = 3; left > 0; left--) {
-    await create(caller, { taskType: "reminder", replaces: key, options });
+    await createTask(caller, { taskType: "reminder", replaces: key, options });
     await sleep(between(caller.random, 0, 500));
   }
 }
@@ -113,7 +113,7 @@ async function supersede(caller: Caller): Promise<void> {
 async function createForTenants(caller: Caller): Promise<void> {
   const createOne = (): Promise<void> => {
     const key = `tenant-${between(caller.random, 1, 5)}`;
-    return create(caller, {
+    return createTask(caller, {
       limitKey: key,
       behaviour: { forMs: 100 },
       options: { fairKey: key, limit: { key, max: 1 } },
@@ -128,7 +128,7 @@ async function remind(caller: Caller): Promise<void> {
   const createOne = (_: unknown, place: number): Promise<void> => {
     const key = `tomorrow-${(first + place) % plan.reminders}`;
     const dueMs = sharedNowMs() + DAY_MS;
-    return create(caller, { taskType: "reminder", replaces: key, dueMs, options: { replace: { key } } });
+    return createTask(caller, { taskType: "reminder", replaces: key, dueMs, options: { replace: { key } } });
   };
   await Promise.all(Array.from({ length: Math.min(plan.reminders, REMINDERS_AT_ONCE) }, createOne));
 }
@@ -145,7 +145,7 @@ async function runCampaign(caller: Caller): Promise<void> {
   const isUrgent = random() < 0.3;
   const createLater = async (afterMs: number, priority: number): Promise<void> => {
     await sleep(afterMs);
-    await create(caller, { ...shared, priority });
+    await createTask(caller, { ...shared, priority });
   };
   await Promise.all([
     ...Array.from({ length: CAMPAIGN.tasks }, (_, place) =>
@@ -163,7 +163,11 @@ function wallTimeOf(sharedMs: number): number {
   return Math.round(Date.now() + sharedMs - sharedNowMs());
 }
 
-async function create(caller: Caller, { options: given = {}, ...wanted }: Wanted, openMs = 0): Promise<void> {
+export async function createTask(
+  caller: Caller,
+  { options: given = {}, ...wanted }: Wanted,
+  openMs = 0,
+): Promise<void> {
   const { app, journal, random } = caller;
   const spec: TaskSpec = { work: caller.nextId("task"), taskType: "job", behaviour: SHORT, ...wanted };
   const { work, taskType: type, behaviour, priority, timeoutMs, dueMs } = spec;

@@ -5,6 +5,7 @@
 import { lengthOf, overlaps, type Span } from "../calm.js";
 import { groupBy } from "../check.js";
 import type { Execution, History } from "../history.js";
+import { hasStoppedInOrder, isCutByStop } from "../stops.js";
 import { isReceipt } from "./receipts.js";
 
 const LOSSES = 2;
@@ -70,11 +71,11 @@ function isolationsOfLast(history: History, attempts: readonly Execution[], endM
 /**
  * Returns the times at which the task may have lost a process, in order. A process that only stalled counts if the task
  * went to another one, because the root could not know better at the time. After one loss, each worker that ends
- * counts, because it may have been given the task without recording a start.
+ * without an orderly stop counts, because it may have been given the task without recording a start.
  */
 function lossesBeforeLast(history: History, attempts: readonly Execution[]): number[] {
   const [first, last] = [attempts[0], attempts.at(-1)] as [Execution, Execution];
-  const lost = attempts.slice(0, -1).filter((each) => mayBeLost(history, each));
+  const lost = attempts.slice(0, -1).filter((each) => mayBeLost(history, each) && !isCutByStop(history, each));
   if (lost.length === 0) return [];
   const moves = lost
     .filter(({ start }) => start.process !== last.start.process)
@@ -82,6 +83,7 @@ function lossesBeforeLast(history: History, attempts: readonly Execution[]): num
   const ends = history
     .workersIn([first.span[0], last.span[0]])
     .filter(({ id, goneMs }) => id !== last.start.process && goneMs < last.span[1])
+    .filter((each) => !hasStoppedInOrder(history, each))
     .map(({ goneMs }) => goneMs);
   return (moves.length >= ends.length ? moves : ends).toSorted((a, b) => a - b);
 }

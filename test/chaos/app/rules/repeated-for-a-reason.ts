@@ -3,6 +3,7 @@ import type { Span } from "../calm.js";
 import { groupBy, repeated } from "../check.js";
 import { broken, type Finding, held, undecided } from "../finding.js";
 import { type Execution, type History, indexBy, type Task } from "../history.js";
+import { hasStoppedInOrder } from "../stops.js";
 
 export function* repeatedForAReason(history: History): Iterable<Finding> {
   const tasks = indexBy(history.tasks, ({ work }) => work);
@@ -20,11 +21,12 @@ export function* repeatedForAReason(history: History): Iterable<Finding> {
 }
 
 function* checkCopies({ calm }: History, executions: readonly Execution[]): Iterable<Finding> {
-  for (const { start, abort, end, span } of executions) {
+  for (const { start, abort, end, span, graceEndMs } of executions) {
     if (abort === undefined && calm.covers(span)) continue;
     const situation = `a ${start.step === undefined ? "handler" : "step"} that runs through a fault or an abort`;
+    const untilMs = Math.min(span[1], graceEndMs);
     const copy = executions.find(
-      (other) => other.start.process === start.process && other.span[0] > span[0] && other.span[0] < span[1],
+      (other) => other.start.process === start.process && other.span[0] > span[0] && other.span[0] < untilMs,
     );
     if (copy === undefined) yield held(situation);
     else yield broken(situation, `${start.process} ran two copies of ${start.work}`, [start, abort, copy.start, end]);
@@ -77,12 +79,14 @@ function* checkStored(history: History, task: Task): Iterable<Finding> {
   const isStale = source !== last && last.abort === undefined && history.calm.covers(last.span);
   if (found.state === "completed" && (source === undefined || isStale))
     yield broken("a stored result", `${work} has the result of ${String(found.value)}`, evidence);
-  // Each worker that has ended, or has not registered again before the task ended, may stand for a crash.
+  // Each worker that has ended without an orderly stop, or has not registered again before the task ended, may stand for a crash.
   const life: Span = [
     creating.atMs - 3 * history.plan.failoverMs,
     found.state === "completed" ? last.span[1] : Infinity,
   ];
-  const suspects = history.workersIn(life).filter(({ id }) => id !== last.start.process);
+  const suspects = history
+    .workersIn(life)
+    .filter((each) => each.id !== last.start.process && !hasStoppedInOrder(history, each));
   const lastHasEnded = last.end === undefined || last.end.outcome === "aborted" || found.state !== "completed";
   const what = `${work} counts ${found.interruptions} crashes, but its process ${last.start.process} has not ended`;
   if (history.calm.covers([creating.atMs, last.span[1]]) || lastHasEnded) return;

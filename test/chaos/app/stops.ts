@@ -1,0 +1,31 @@
+/** Tells which stops of a run were orderly: the replica got SIGTERM, and no other fault could hinder its handover. */
+import { overlaps, type Span } from "./calm.js";
+import type { Execution, History, Process } from "./history.js";
+
+const DEPLOYS = new Set(["restartOne", "rollingDeploy", "rolledBackCanary"]);
+/** How the signals of a task and of a step show a stop. */
+const STOP_REASON = /^NodeEndedError|its orchestrator stops$/;
+
+/** Whether only orderly stops touch the span. If several replicas stop at once, the root may be gone before a handover. */
+export function hasOnlyOrderlyStops(history: History, [fromMs, toMs]: Span): boolean {
+  const { plan, processes } = history;
+  const span: Span = [fromMs - 2 * plan.failoverMs, toMs];
+  const ends = history.of("recovered");
+  const isHarmless = (what: string): boolean =>
+    DEPLOYS.has(what) || (what === "stopAll" && plan.roles.length === 1);
+  const hasFault = history
+    .of("fault")
+    .some(({ what, atMs }, place) => !isHarmless(what) && overlaps(span, [atMs, ends[place]?.atMs ?? Infinity]));
+  const hasKill = processes.some(({ stoppingMs, goneMs }) => stoppingMs > goneMs && overlaps(span, [goneMs, goneMs]));
+  return !hasFault && !hasKill;
+}
+
+export function hasStoppedInOrder(history: History, { stoppingMs, goneMs }: Process): boolean {
+  return stoppingMs < goneMs && hasOnlyOrderlyStops(history, [stoppingMs, goneMs]);
+}
+
+/** Whether an orderly stop aborted the execution before a timeout, a cancellation or the loss of its lease did. */
+export function isCutByStop(history: History, { start, abort }: Execution): boolean {
+  if (abort === undefined || !STOP_REASON.test(abort.reason)) return false;
+  return history.processes.some((each) => each.id === start.process && hasStoppedInOrder(history, each));
+}
