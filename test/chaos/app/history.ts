@@ -14,7 +14,8 @@ export interface Execution {
   readonly abort: RecordOf<"aborted"> | undefined;
   /** Without an end, it lasts as long as its process, or until it is certainly abandoned. */
   readonly span: Span;
-  /** The earliest end of its grace period; infinite without a timeout. */
+  /** The earliest time of its timeout, and the earliest end of its grace period; infinite without a timeout. */
+  readonly timeoutAtMs: number;
   readonly graceEndMs: number;
 }
 
@@ -111,24 +112,15 @@ export class History {
       const [end, abort] = [ends.get(start.execution), aborts.get(start.execution)];
       const process = this.processes.find(({ id }) => id === start.process);
       const timeoutMs = start.timeoutMs ?? specs.get(start.work)?.spec.timeoutMs ?? Infinity;
-      const [graceEndMs, abandonedMs] = this.#graceEndsIn({ start, abort }, process, timeoutMs);
+      const timeoutAtMs = earliestStartMs(start, process) + timeoutMs;
+      const graceMs = Math.max(GRACE_MIN_MS, timeoutMs);
+      const graceEndMs = Math.min(timeoutAtMs, (abort?.atMs ?? Infinity) - TIMER_ERROR_MS) + graceMs;
+      const dueMs = Math.max(start.atMs + timeoutMs, abort?.atMs ?? 0) + graceMs;
+      // A fault delays timers.
+      const abandonedMs = this.calm.covers([start.atMs, dueMs]) ? dueMs : dueMs + graceMs;
       const toMs = end?.atMs ?? Math.min(process?.goneMs ?? Infinity, abandonedMs);
-      return { start, end, abort, span: [start.atMs, toMs], graceEndMs };
+      return { start, end, abort, span: [start.atMs, toMs], timeoutAtMs, graceEndMs };
     });
-  }
-
-  /** A replica holds its first handlers back until it has started, while their timeouts run. A fault delays timers. */
-  #graceEndsIn(
-    { start, abort }: Pick<Execution, "start" | "abort">,
-    process: Process | undefined,
-    timeoutMs: number,
-  ): Span {
-    const graceMs = Math.max(GRACE_MIN_MS, timeoutMs);
-    const wasHeldBack = process !== undefined && start.atMs < process.readyMs + TIMER_ERROR_MS;
-    const fromMs = wasHeldBack ? process.spawned.atMs : start.atMs;
-    const earliestMs = Math.min(fromMs + timeoutMs, abort?.atMs ?? Infinity) + graceMs - TIMER_ERROR_MS;
-    const latestMs = Math.max(start.atMs + timeoutMs, abort?.atMs ?? 0) + graceMs;
-    return [earliestMs, this.calm.covers([start.atMs, latestMs]) ? latestMs : latestMs + graceMs];
   }
 
   #readTasks(): Task[] {
@@ -162,6 +154,12 @@ export class History {
       .filter(({ action }) => action === "pauseType")
       .map(({ atMs }) => [atMs, resumes.find(({ calledMs }) => calledMs > atMs)?.atMs ?? Infinity]);
   }
+}
+
+/** A replica holds its first handlers back until it has started, while their timeouts run. */
+function earliestStartMs({ atMs }: Execution["start"], process: Process | undefined): number {
+  const wasHeldBack = process !== undefined && atMs < process.readyMs + TIMER_ERROR_MS;
+  return (wasHeldBack ? process.spawned.atMs : atMs) - TIMER_ERROR_MS;
 }
 
 function restoreOf(all: readonly AppRecord[], restoredMs: number): Restore {

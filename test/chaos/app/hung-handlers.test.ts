@@ -75,6 +75,13 @@ const PAIRS: readonly Pair[] = [
       (isBroken) => runWith([deploy("r2", 20_000, { isStep, isNamed: !isBroken })]),
     ],
   ]),
+  [
+    "a timeout that was due before the stop uses up an attempt",
+    11,
+    "the stop of r2 used up an attempt of t",
+    (isBroken) =>
+      runWith([create(17_900, "t", { timeoutMs: isBroken ? 6_000 : 1_000 }), deploy("r2", 20_000), afterDeploy(2)]),
+  ],
   ["a stop is no crash", 11, "count as 1 crashes", (isBroken) => crashed(Number(isBroken), deploy("r2", 20_000))],
   [
     "a kill is a crash",

@@ -16,7 +16,11 @@ export function* hungHandlers(history: History): Iterable<Finding> {
   }
 }
 
-function* checkStop(history: History, { start, abort, end }: Execution, next?: Execution): Iterable<Finding> {
+function* checkStop(
+  history: History,
+  { start, abort, end, timeoutAtMs }: Execution,
+  next?: Execution,
+): Iterable<Finding> {
   const situation = `a ${kindOf(start)} that a stop interrupts`;
   const isNamed = history
     .of("logged")
@@ -30,6 +34,8 @@ function* checkStop(history: History, { start, abort, end }: Execution, next?: E
   if (next === undefined || end?.outcome === "failed") return;
   const what = `the stop of ${start.process} used up an attempt of ${start.work}`;
   if ((next.start.attempt ?? 0) <= (start.attempt ?? 0)) yield held(situation);
+  // A slow process may store a timeout before its handler hears of it.
+  else if (timeoutAtMs <= (abort?.atMs ?? 0)) yield undecided(situation);
   else if (!hasOnlyOrderlyStops(history, [start.atMs, next.start.atMs])) yield undecided(situation);
   else yield broken(situation, what, [start, abort, next.start]);
 }
