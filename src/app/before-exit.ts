@@ -45,10 +45,10 @@ async function leave(signal: (typeof SIGNALS)[number], all: readonly ExitSteps[]
   const exit = process.exit.bind(process);
   const hasOtherListener = process.listenerCount(signal) > 1;
   for (const steps of all) steps.begin();
-  const code = await new Promise<Parameters<typeof exit>[0]>((resolve) => {
-    process.exit = resolve as typeof process.exit;
-    setTimeout(() => resolve(undefined), hasOtherListener ? REQUESTS_MS : 0);
+  const exitArguments = await new Promise<Parameters<typeof exit>>((resolve) => {
+    process.exit = ((...given) => resolve(given)) as typeof process.exit;
+    setTimeout(() => resolve([128 + constants.signals[signal]]), hasOtherListener ? REQUESTS_MS : 0);
   });
   await Promise.all(all.map((steps) => steps.finish().catch(surface)));
-  exit(code ?? 128 + constants.signals[signal]);
+  exit(...exitArguments);
 }

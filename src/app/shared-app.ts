@@ -17,6 +17,8 @@ const REGISTRY = Symbol.for("fractal-tree.sharedApps");
 /** How long running work delays the restart after an edit. */
 const RESTART_MS = 1_000;
 
+type Start = (signal: AbortSignal) => Promise<App>;
+
 /**
  * Returns a function that resolves with this process's replica of an application, for frameworks such as Next.js. The
  * first call starts the replica, and so does the next call after a failure. All bundles share it by its name.
@@ -35,7 +37,7 @@ const RESTART_MS = 1_000;
 export function sharedApp<Inputs>(options: AppOptions<Inputs>): AppGetter {
   const { name } = record("options", options);
   assertToken("name", name);
-  const start = (): Promise<App> => startApp(options);
+  const start: Start = (signal) => startApp({ ...options, signal: options.signal ?? signal });
   const registry = ((globalThis as { [REGISTRY]?: Map<string, SharedReplica> })[REGISTRY] ??= new Map());
   const shared: SharedReplica = registry.get(name) ?? new SharedReplica(start);
   registry.set(name, shared);
@@ -49,16 +51,18 @@ class SharedReplica {
   readonly closing = this.#closing.signal;
   /** Handlers must not inherit the context of the request that happens to start the replica. */
   readonly #inFirstContext = AsyncLocalStorage.snapshot();
-  #start: () => Promise<App>;
+  /** Cancels a start that still waits for its storage when the process is about to exit. */
+  readonly #exiting = new AbortController();
+  #start: Start;
   #current: Promise<App> | null = null;
   #isOutdated = true;
   #hasStarted = false;
 
-  constructor(start: () => Promise<App>) {
+  constructor(start: Start) {
     this.#start = start;
   }
 
-  replace(start: () => Promise<App>): void {
+  replace(start: Start): void {
     this.#start = start;
     this.#isOutdated = true;
   }
@@ -69,7 +73,7 @@ class SharedReplica {
         'the application does not start during next build; call "await connection()" first, so that the page is rendered for each request',
       );
     }
-    if (!this.#hasStarted) beforeExit({ begin: () => this.#closing.abort(), finish: () => this.#stop(this.#current) });
+    if (!this.#hasStarted) beforeExit({ begin: () => this.#closing.abort(), finish: () => this.#finish() });
     this.#hasStarted = true;
     if (this.#current === null || (this.#isOutdated && !this.closing.aborted)) this.#current = this.#restart();
     return await this.#current;
@@ -78,12 +82,17 @@ class SharedReplica {
   #restart(): Promise<App> {
     this.#isOutdated = false;
     const stopped = this.#stop(this.#current, { timeoutMs: RESTART_MS }); // AZ3
-    const started = stopped.then(() => this.#inFirstContext(this.#start));
+    const started = stopped.then(() => this.#inFirstContext(this.#start, this.#exiting.signal));
     const outdate = (): void => {
       if (this.#current === started) this.#isOutdated = true;
     };
     void started.then((app) => app.ended).then(outdate, outdate);
     return started;
+  }
+
+  #finish(): Promise<void> {
+    this.#exiting.abort();
+    return this.#stop(this.#current);
   }
 
   async #stop(replica: Promise<App> | null, options = {}): Promise<void> {

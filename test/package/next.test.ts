@@ -1,7 +1,8 @@
 /** The files of the Next.js guide, in a project that has installed the tarball, driven by Chromium. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
@@ -67,10 +68,21 @@ function runNext(...args: readonly string[]) {
   return { child, closed, prints, output: () => output };
 }
 
-async function openSite(command: "dev" | "start") {
+async function buildOnce(): Promise<void> {
+  if (existsSync(join(project.folder, ".next/BUILD_ID"))) return;
+  await editApp([/async \(\{ input \}\).*`\)/, SLOW_HANDLER]);
+  const build = runNext("build");
+  expect(await build.closed, build.output()).toEqual([0, null]);
+}
+
+async function serve(command: "dev" | "start") {
   const server = runNext(command, "--hostname", "127.0.0.1", "--port", "0");
   await server.prints("Ready");
-  const url = /http:\/\/127\.0\.0\.1:\d+/.exec(server.output())?.[0] ?? "";
+  return { server, url: /http:\/\/127\.0\.0\.1:\d+/.exec(server.output())?.[0] ?? "" };
+}
+
+async function openSite(command: "dev" | "start") {
+  const { server, url } = await serve(command);
   const page = await browser.newPage();
   onTestFinished(() => page.close());
   page.setDefaultTimeout(SLOWLY.timeout);
@@ -132,10 +144,7 @@ it(
   "lets a running task finish at SIGTERM in a production build, while a page is connected",
   { timeout: LIMIT_MS },
   async () => {
-    await editApp([/async \(\{ input \}\).*`\)/, SLOW_HANDLER]);
-    const build = runNext("build");
-    expect(await build.closed, build.output()).toEqual([0, null]);
-
+    await buildOnce();
     const { server, url, page, problems, shows } = await openSite("start");
     await shows(0);
     await page.click("text=Add");
@@ -153,3 +162,17 @@ it(
     expect(problems).toEqual([]);
   },
 );
+
+it("serves pages after a failed start, and starts the replica without a request", { timeout: LIMIT_MS }, async () => {
+  await buildOnce();
+  const storage = join(project.folder, ".data-start");
+  await rm(storage, { recursive: true, force: true });
+  await writeFile(storage, "a file where the folder belongs");
+  const { server, url } = await serve("start");
+  await server.prints(".data-start");
+  expect((await fetch(url)).status).toBe(200);
+
+  await rm(storage);
+  await expect.poll(() => existsSync(storage), SLOWLY).toBe(true);
+  expect((await fetch(`${url}/missing`, { method: "POST" })).status).toBe(404);
+});

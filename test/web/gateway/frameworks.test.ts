@@ -159,6 +159,8 @@ describe("sharedApp", () => {
 
   it.each([
     ["a framework that exits at the signal", 'process.on("SIGTERM", () => process.exit(7));', 7],
+    ["a plain exit", 'process.on("SIGTERM", () => process.exit());', 0],
+    ["a plain exit after exitCode was set", 'process.exitCode = 3; process.on("SIGTERM", () => process.exit());', 3],
     ["no other listener", "", 143],
   ])("lets a running task finish at SIGTERM, with %s", async (_, framework, code) => {
     const ended = await runProgram(`
@@ -171,6 +173,19 @@ describe("sharedApp", () => {
       }
       const app = await sharedApp({ name: "shop", storage: "memory", tasks: { work } })();
       await app.tasks.create({ type: "work", input: {} });`).catch((error: unknown) => error);
-    expect(ended).toMatchObject({ code, stdout: "finished false\n" });
+    expect({ code: 0, ...(ended as object) }).toMatchObject({ code, stdout: "finished false\n" });
+  });
+
+  it("cancels a start that waits for its storage at SIGTERM", async () => {
+    using folder = scratchFolder();
+    const ended = await runProgram(`
+      import { sharedApp } from "./dist/src/app.js";
+      const warn = () => process.kill(process.pid, "SIGTERM");
+      const logger = { debug() {}, info() {}, warn, error() {} };
+      const storage = "postgres://test@/postgres?host=${folder.path}";
+      sharedApp({ name: "shop", storage, logger, startTimeoutMs: 600_000 })().catch(() => {});`).catch(
+      (error: unknown) => error,
+    );
+    expect(ended).toMatchObject({ code: 143 });
   });
 });
