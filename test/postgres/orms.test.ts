@@ -46,7 +46,7 @@ beforeAll(async () => {
   };
 }, INSTALL_MS);
 
-it.for(["Drizzle", "Knex", "Kysely", "postgres.js", "Prisma"])("joins a transaction of %s", async (name) => {
+it.for(["Drizzle", "Knex", "Kysely", "postgres.js", "Prisma", "TypeORM"])("joins a transaction of %s", async (name) => {
   const library = libraries[name]?.(postgres) as Library;
   await using _ = { [Symbol.asyncDispose]: () => library.close() };
   const id = `${name} '$1?`;

@@ -5,6 +5,7 @@ import knex from "knex";
 import { Kysely, PostgresDialect } from "kysely";
 import { Pool } from "pg";
 import postgres from "postgres";
+import { DataSource } from "typeorm";
 import * as adapters from "./node_modules/.generated/adapters.mjs";
 import prismaClient from "./node_modules/.generated/prisma/index.js";
 
@@ -31,5 +32,11 @@ export default {
     const limits = { maxWait: 60_000, timeout: 60_000 };
     const transact = (job) => db.$transaction((tx) => job(adapters.fromPrisma(tx)), limits);
     return { transact, close: () => db.$disconnect() };
+  },
+  TypeORM({ folder }) {
+    const db = new DataSource({ type: "postgres", host: folder, username: "test", database: "postgres" });
+    const ready = db.initialize();
+    const transact = (job) => ready.then(() => db.transaction((tx) => job(adapters.fromTypeOrm(tx))));
+    return { transact, close: () => db.destroy() };
   },
 };
