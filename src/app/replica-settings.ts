@@ -7,6 +7,7 @@
 import type { ListingMode } from "../../machines/schedules/requests.js";
 import {
   type AppliedSettings,
+  type Declarations,
   type Joined,
   type ReplicaClaim,
   SETTINGS,
@@ -27,9 +28,11 @@ import type { UsedLease } from "../coordination/client/used-lease.js";
 import type { RootLimits, SettingsSource } from "../root/root-settings.js";
 import { propose } from "../schedules/schedules-host.js";
 import type { Declaration } from "../schedules/schedules.js";
+import { setPublisher } from "../tasks/declaration-publisher.js";
 import type { Retention } from "../workflows/state/state-manager.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
 import {
+  addedDeclarations,
   describeRootOptions,
   givenDeclarations,
   givenValues,
@@ -54,6 +57,7 @@ export class ReplicaSettings implements SettingsSource {
   /** The schedules that this replica has declared, and how each is listed the next time. */
   readonly #listed = new Map<Declaration, ListingMode>();
   readonly #ended = new AbortController();
+  #declarations: Declarations;
   #applied: AppliedSettings;
   #onRunRetention: (retention: Retention | undefined) => void = () => {};
   #firstJoinMs: number | null = null;
@@ -74,8 +78,10 @@ export class ReplicaSettings implements SettingsSource {
     this.#client = clientOf(node);
     this.#log = new SettingsLog(node, options);
     this.#given = givenValues(options);
+    this.#declarations = givenDeclarations(options);
     this.#applied = { revision: 0, values: this.#given, isIncomplete: false };
     this.#client.listen(SETTINGS, (notice) => this.#receive(notice as SettingsNotice));
+    setPublisher(node, (handlers) => this.#publish(handlers));
     void node.ended.then(() => this.#ended.abort());
   }
 
@@ -83,7 +89,7 @@ export class ReplicaSettings implements SettingsSource {
     const { clock, canBeRoot } = this.#options;
     const rootOptions = canBeRoot ? describeRootOptions(this.#options) : null;
     const ageMs = this.#firstJoinMs === null ? 0 : Math.round(clock.now() - this.#firstJoinMs);
-    const declarations = givenDeclarations(this.#options);
+    const declarations = this.#declarations;
     return { values: this.#given, declarations, rootOptions, startedAtMs: this.#startedAtMs, ageMs };
   }
 
@@ -114,6 +120,21 @@ export class ReplicaSettings implements SettingsSource {
       this.#listed.set(declaration, isListed ? "follow" : "adopt");
       // A join that began meanwhile has not sent this schedule.
       if (joining === this.#joining) return;
+    }
+  }
+
+  /** Publishes the declarations of handlers that are given to `work`. */
+  async #publish(handlers: Readonly<Record<string, object>>): Promise<void> {
+    const added = addedDeclarations(handlers, this.#declarations, this.#applied.declarations);
+    if (Object.keys(added).length === 0) return;
+    this.#declarations = { ...this.#declarations, ...added };
+    // After a failed join or a lost lease, the next join has the new declarations.
+    const lease = await this.#joining.catch(() => null);
+    if (lease === null) return;
+    try {
+      await request(lease, { type: "settings.join", claim: this.claim() });
+    } catch (error) {
+      if (codeOf(error) !== "LEASE_LOST") throw error;
     }
   }
 

@@ -1,6 +1,7 @@
 /** Translates between the options of `startApp` and the named settings that the application records. */
 import { FOREVER_MS } from "../../machines/settings/lenient-limits.js";
 import type { AppliedSettings, Declarations, SettingValues } from "../../machines/settings/requests.js";
+import { isSameData } from "../../machines/state/plain-data.js";
 import { type ActorKind, type ActorRetention, givenRetention, resolveRetention } from "../actors/kind/actor-kind.js";
 import { type ActorHistoryOptions, resolveHistory } from "../actors/kind/history.js";
 import type { RootLimits } from "../root/root-settings.js";
@@ -39,6 +40,23 @@ function published(handler: object): object {
 /** A handler without a declaration gives no defaults, and so replaces those that earlier code has published. */
 export function givenDeclarations({ tasks = {} }: ResolvedAppOptions): Declarations {
   return Object.fromEntries(Object.entries(tasks).map(([type, run]) => [type, published(run)]));
+}
+
+/**
+ * Returns the declarations of handlers that a running replica adds, as far as they change what it has `given`. A handler
+ * without defaults only replaces those of other replicas, so that types which are named at run time leave no record.
+ */
+export function addedDeclarations(
+  handlers: Readonly<Record<string, object>>,
+  given: Declarations,
+  applied: Declarations = {},
+): Declarations {
+  const all = Object.entries(handlers).map(([type, run]) => [type, published(run)] as const);
+  const added = all.filter(([type, defaults]) => {
+    if (isSameData(defaults, {})) return Object.hasOwn(applied, type) && !Object.hasOwn(given, type);
+    return !isSameData(defaults, given[type]);
+  });
+  return Object.fromEntries(added);
 }
 
 /** Describes the options of the root that hold code or are fixed at its creation. Text and objects may be secret. */

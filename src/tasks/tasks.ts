@@ -38,6 +38,7 @@ import { nullIfUnknown, RemoteBoard } from "./task-board.js";
 import { TaskCreator } from "./task-creator.js";
 import { Crew } from "./task-crew.js";
 import { checkInput, type DeclaredTask, isDeclared, specOf, typeOf } from "./task-definition.js";
+import { publisherOf } from "./declaration-publisher.js";
 import { deleteTask } from "./task-deleter.js";
 import {
   type BulkOptions,
@@ -137,6 +138,21 @@ class TasksOfNode implements Tasks {
   async work(
     handlers: Readonly<Record<string, TaskHandler>>,
     options: WorkOptions = {},
+    wait?: HostWaitOptions,
+  ): Promise<TaskWorker> {
+    const publish = publisherOf(this.#board.node);
+    if (publish === undefined) return await this.#work(handlers, options, wait);
+    for (const [type, handler] of Object.entries(record("handlers", handlers))) callable(`handlers.${type}`, handler);
+    // The worker gets its id only afterwards, because another one may start meanwhile.
+    return await this.#board.within(wait, async (signal) => {
+      await publish(handlers);
+      return await this.#work(handlers, options, signal && { signal });
+    });
+  }
+
+  async #work(
+    handlers: Readonly<Record<string, TaskHandler>>,
+    options: WorkOptions,
     wait?: HostWaitOptions,
   ): Promise<TaskWorker> {
     try {

@@ -138,6 +138,35 @@ it("forgets a declaration when a plain handler takes its place", async () => {
   expect(await concurrency()).toBe(4);
 });
 
+it("applies the declaration of a handler that is given to work, before its first task and after a failover", async () => {
+  const limited = SHAPES["limit"] as (max: number) => TaskDefaults;
+  const root = await start();
+  const [web, worker] = [await start(), await start()];
+  await create(web, limited(8), 200);
+  await settled(worker.tasks.work(declare(limited(2)).handler(run), { slots: 10 }));
+  await clock.advance(3_000);
+  expect(most).toBe(2);
+  await settled(root.stop());
+  await clock.advance(15_000);
+  expect(await concurrency()).toBe(2);
+});
+
+it("forgets a declaration when a plain handler is given to work, unless the same replica has declared it", async () => {
+  const old = await start(declare({ limit: { key: "partner", max: 1 } }).handler(run));
+  await create(old, { limit: { key: "partner", max: 4 } }, 50);
+  await settled(old.tasks.work({ sync: run }, { slots: 10 }));
+  expect(await concurrency()).toBe(1);
+  await settled((await start()).tasks.work({ sync: run }, { slots: 10 }));
+  expect(await concurrency()).toBe(4);
+});
+
+it("gives each of two workers that start at once its own id", async () => {
+  const app = await start();
+  const starts = [1, 2].map((priority) => app.tasks.work(declare({ priority }).handler(run)));
+  await settled(Promise.all(starts));
+  expect(await settled(app.tasks.workers())).toHaveLength(2);
+});
+
 it("calls no declaration a leftover, and logs no header of one", async () => {
   const web = await start();
   const one = await start(declare({ meta: { token: "secret" }, priority: 1 }).handler(run));
