@@ -55,7 +55,7 @@ it.each(["a task", "a step", "a step that is a task", "a step at a node"] as con
 
 it.each([
   ["a task", 4, 4],
-  ["a task", 9, 5],
+  ["a task", 9, 4],
   ["a step", 4, 4],
   ["a step", 9, 4],
 ] as const)("retries %s that ignores its signal for %i hours at hour %i", async (name, hours, retryHour) => {
