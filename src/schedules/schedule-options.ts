@@ -15,7 +15,7 @@ import { describeIssues } from "../tree/node/options/schema-issues.js";
 import { flag, known, oneOf, positiveInteger, record } from "../base/option-checks.js";
 import { fromAws, withStepRanges } from "./timetable/cron-dialects.js";
 import { timetable } from "./timetable/timetable.js";
-import { type DeclaredTask, isDeclared, taskOptionsOf } from "../tasks/task-definition.js";
+import { checkInput, type DeclaredTask, isDeclared, specOf } from "../tasks/task-definition.js";
 import { type TaskOptions, toWish } from "../tasks/task-options.js";
 import { type ScheduledRun, type ScheduledRunOptions, runOptionsOf, type WorkflowStarter } from "./runs.js";
 
@@ -177,13 +177,14 @@ async function toTaskTarget(
   given: TaskOptions | DeclaredTask<unknown, unknown>,
   input: unknown,
 ): Promise<ScheduleTarget> {
-  const task = isDeclared(given) ? await taskOptionsOf(given, input) : record("task", given);
+  if (isDeclared(given)) await checkInput(given, input);
+  const task: Partial<TaskOptions> = isDeclared(given) ? given.defaults : record("task", given);
   for (const field of PER_TICK) {
     if (task[field] !== undefined)
       throw new InvalidOptionError(`task.${field}`, task[field], "left out, because each tick has its own id and time");
   }
   try {
-    const wish = toWish(task);
+    const wish = isDeclared(given) ? specOf(given, input) : toWish(given);
     return { kind: "task", name: wish.type, wish };
   } catch (error) {
     if (!(error instanceof InvalidOptionError)) throw error;

@@ -7,7 +7,7 @@ import { codeOf, propertyOf } from "../base/mishaps.js";
 import { assertSchema } from "../tree/node/options/commands.js";
 import type { UndeclaredCode } from "../tree/node/options/failures.js";
 import { HandlerError } from "../tree/node/options/handler-error.js";
-import type { Given, Signature } from "../tree/node/options/operation.js";
+import type { Signature } from "../tree/node/options/operation.js";
 import { validate } from "../tree/node/options/schema-issues.js";
 import { callable, known, positiveInteger, record } from "../base/option-checks.js";
 import type { AssignedTask } from "./claimed-task.js";
@@ -177,15 +177,6 @@ export async function checkInput(declared: DeclaredTask<never, unknown>, input: 
   const invalid = (issues: string): Error =>
     new InvalidOptionError("input", input, `valid for the task ${declared.name} (${issues})`);
   await validate(declared.input, input, invalid);
-}
-
-/** The validated, untyped options of one task of a declared type. @throws InvalidOptionError */
-export async function taskOptionsOf<Input>(
-  declared: DeclaredTask<Input, unknown>,
-  input: Given<Input>,
-): Promise<TaskOptions> {
-  await checkInput(declared, input);
-  return mergeOptions(declared, input);
 }
 
 function leftOut(prefix: string, options: object, names: readonly string[]): void {

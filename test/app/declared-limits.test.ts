@@ -177,3 +177,14 @@ it("calls no declaration a leftover, and logs no header of one", async () => {
   expect(await settled(checkSettings(web.node))).toEqual([]);
   expect(lines.join()).not.toMatch(/secret|settingKept/);
 });
+
+it("raises the limit of a schedule's ticks", async () => {
+  const declared = (max: number) => declare({ limit: { key: "partner", max } });
+  const old = await start(declared(1).handler(run));
+  await settled(old.schedules.declare("often", { everyMs: 100, task: declared(1), input: null }));
+  expect(await concurrency()).toBe(1);
+  await settled(old.stop());
+  const raised = await start(declared(3).handler(run));
+  expect(await concurrency()).toBe(3);
+  await settled(raised.stop());
+});
