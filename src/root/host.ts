@@ -143,6 +143,7 @@ export class Host {
     this.#heardEarly = null;
     for (const [name, { path }] of estate.leases) this.#messenger.add(name, path);
     if (this.#isOpen) this.#look.coverUntil(this.#leases.wakeAtMs);
+    const opening = this.#isOpen ? this.#feeder?.open() : undefined;
     this.#follow(estate.consequences);
     this.#pushes.begin(estate.watches);
     const excuse = (isBack: boolean): void => (isBack ? this.#leases.excuse(node.clock.now()) : undefined); // HS2
@@ -155,7 +156,6 @@ export class Host {
         if (state === "dead") this.#doubt(boot, node.path).catch(unlessOver);
       }),
     );
-    const opening = this.#isOpen ? this.#feeder?.open() : undefined;
     const isSuspicious = this.#port.isAmongReplicas && followsSilence(term);
     const suspects = isSuspicious ? estate.leases : [];
     await Promise.all([opening, ...suspects.map(([lease]) => this.#suspectWorkers(lease))]); // HS4
@@ -212,6 +212,11 @@ export class Host {
 
   get #leaseMs(): number {
     return this.#port.settings?.services.leaseMs ?? this.#port.leaseMs;
+  }
+
+  /** Call it before `close` when the root stops in order. */
+  async finish(signal: AbortSignal): Promise<void> {
+    if (this.#isOpen && this.#port.term.isSure) await this.#feeder?.finish(signal);
   }
 
   /** What its own node held is given back: that is decided before the term is. */

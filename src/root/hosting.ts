@@ -116,6 +116,7 @@ export function hostingIn(
     const surety = term.onSurety(onSurety);
     node.onStop("host", async (stop) => {
       await releaseOwnLease(node, stop.signal);
+      if (backlog !== undefined) await host.finish(stop.signal);
       surety.unsubscribe();
       setOwnHost(node, null);
       host.close();

@@ -258,6 +258,50 @@ test("a delayed task in memory shows as waiting once it is due, without a root",
   expect(await rows("select id, state from due.tasks")).toEqual([{ id: "a", state: "waiting" }]);
 });
 
+test("a root that stops leaves the view up to date", async () => {
+  const app = await start("stopped", { tasks: { mail: () => 1 } });
+  const { result } = await app.tasks.create({ type: "mail", id: "done" });
+  await result;
+  await app.tasks.create({ type: "print", id: "last" });
+  await app.stop();
+  expect(await rows("select id, state from stopped.tasks order by id")).toEqual([
+    { id: "done", state: "completed" },
+    { id: "last", state: "waiting" },
+  ]);
+});
+
+test("an id or key is taken if it was at the call, however late a root reads the task", async () => {
+  const ran: unknown[] = [];
+  const options = {
+    tasks: { mail: ({ input }: { input: unknown }) => void ran.push(input) },
+    parts: { services: { tasks: { endedMs: 3_000 } } },
+  };
+  const first = await start("late", options);
+  const created = await Promise.all(
+    ["a", "b", "c"].map((id) => first.tasks.create({ type: "mail", id, idempotencyKey: id })),
+  );
+  await Promise.all(created.map(({ result }) => result));
+  await first.stop();
+  const create = (input: string, names: object) =>
+    rows("select late.create_task('mail', $1, $2)", json(input), json(names));
+  await create("repeated", { id: "a" });
+  await create("repeated", { idempotencyKey: "b" });
+  await create("repeated", { id: "c" });
+  await rows("update late.task_inbox set created_at = (select min(ended_at) from late.tasks)");
+  await expect.poll(() => rows("select from late.tasks where ended_at > now() - interval '3 s'"), PATIENT).toEqual([]);
+  await create("new", { id: "c" });
+  expect(await rows("select id, state from late.tasks order by id")).toEqual([
+    { id: "a", state: "completed" },
+    { id: "b", state: "completed" },
+    { id: "c", state: "waiting" },
+  ]);
+  ran.length = 0;
+  await using second = await start("late", options);
+  await expect.poll(() => ran, PATIENT).toContain("new");
+  await expect.poll(async () => (await second.tasks.stats()).tasks, PATIENT).toMatchObject({ waiting: 0, running: 0 });
+  expect(ran).toEqual(["new"]);
+});
+
 test("an input above the root's limit is rejected at the call, and a client's transaction stays usable", async () => {
   await using app = await start("sized", { parts: { services: { tasks: { valueBytesMax: 100_000 } } } });
   await using connected = await connectApp({ name: "shop", storage: server.connectionString, schema: "sized" });

@@ -29,6 +29,7 @@ import { sleep } from "../../base/async/sleep.js";
 import type { Push } from "../../coordination/host/host-contract.js";
 import type { Decide } from "../../log/decisions.js";
 import { codeOf } from "../../base/mishaps.js";
+import { onAbort } from "../../base/shared-listeners.js";
 import { withTaskOfJson } from "./json-row.js";
 import { endedIn, evictedCounts, indexed, mergedLookup, type Need, readsAllEnded, rowsIn, shareOf } from "./needs.js";
 import type { Declaration } from "../task-definition.js";
@@ -65,6 +66,7 @@ interface InboxRead {
 type RowsCall = "backlog.admit" | "backlog.wake" | "backlog.ingest";
 
 const RETRY_MS = 500;
+const FINISH_MS = 2_000;
 /** Longer than any pause between two polls. */
 const IDLE_MAX_MS = 5_000;
 /** Between two rounds, so that each has a batch to work on. A plan looks at every lane, so many lanes lengthen it. */
@@ -112,12 +114,23 @@ export class Feeder {
     });
   }
 
-  /** Call it after the term's first decision. It does not wait for the table. @throws TermOverError */
+  /** Call it after the term's first decision, before any alarm. It does not wait for the table. @throws TermOverError */
   async open(): Promise<void> {
-    const opening = this.#machine.decide({ type: "backlog.open" });
+    const opening = Promise.all([this.#machine.decide({ type: "backlog.open" }), this.#writer.open()]);
     this.#isOpen = true;
     await opening;
     void this.#run();
+  }
+
+  /** Writes the records that are not due yet, because no root may follow. It gives up on a slow or failing table. */
+  async finish(signal: AbortSignal): Promise<void> {
+    if (!this.#isOpen || signal.aborted) return;
+    const written = new AbortController();
+    const draining = this.#serial.run(() => this.#writer.drain("all")).catch((error: unknown) => this.#report(error));
+    const forget = onAbort(signal, () => written.abort());
+    await Promise.race([draining, sleep(this.#port.clock, FINISH_MS, written.signal)]);
+    written.abort();
+    forget();
   }
 
   close(): void {

@@ -122,7 +122,9 @@ export const BACKLOG_LEDGER: Ledger = {
         create table ${s}.task_queue_status (
           is_only boolean primary key check (is_only),
           value_bytes_max integer not null,
-          limited_lanes bigint[] not null
+          limited_lanes bigint[] not null,
+          ended_ms bigint not null,
+          dead_ms bigint not null
         );
         ${decoders(s)}
         ${tasksView(s)}

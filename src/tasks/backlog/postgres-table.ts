@@ -17,6 +17,7 @@ import type { Database } from "../../base/postgres/database.js";
 import { GENERATION } from "../../base/postgres/generation.js";
 import { floorSql, type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
 import { isJsonRow } from "./json-row.js";
+import { deleteDuplicates } from "./postgres-duplicates.js";
 import { readEnded, readList } from "./postgres-record-pages.js";
 import { countEnded, endedRecordOf, READ_COUNTS, type SelectedRecord, selectEnded } from "./postgres-record-reads.js";
 import { bigints, byteas, utf8 } from "./postgres-arrays.js";
@@ -152,12 +153,16 @@ export class PostgresTable implements BacklogTable {
     return { hasInbox: question.read(inbox) !== null, wakeMs };
   }
 
-  async publish({ valueBytesMax, limitedLanes }: QueueStatus): Promise<void> {
+  async publish({ valueBytesMax, limitedLanes, endedMs, deadMs }: QueueStatus): Promise<void> {
     await this.#database.rows(
-      `insert into ${this.#s}.task_queue_status values (true, $1, $2::bigint[])
-       on conflict (is_only) do update set value_bytes_max = excluded.value_bytes_max, limited_lanes = excluded.limited_lanes`,
-      [valueBytesMax, `{${limitedLanes.join()}}`],
+      `insert into ${this.#s}.task_queue_status values (true, $1, $2::bigint[], $3, $4)
+       on conflict (is_only) do update set value_bytes_max = $1, limited_lanes = $2::bigint[], ended_ms = $3, dead_ms = $4`,
+      [valueBytesMax, `{${limitedLanes.join()}}`, Math.ceil(endedMs), Math.ceil(deadMs)],
     );
+  }
+
+  async dropDuplicates(deleted: readonly string[]): Promise<void> {
+    await this.#database.rows(deleteDuplicates(this.#s), [byteas(deleted.map(utf8))]);
   }
 
   nextPoll(signal: AbortSignal): Promise<void> {

@@ -6,6 +6,7 @@
  * only then does a join with a user's table reach their indexes. Values are decoded outside the union, so only for the
  * rows that a query returns.
  */
+import { isKeptAt, wasKeptAtCall } from "./postgres-duplicates.js";
 
 const NOW_MS = "(select floor(extract(epoch from statement_timestamp()) * 1000)::bigint)";
 
@@ -54,15 +55,19 @@ function dueTime(s: string): string {
     end $body$;`;
 }
 
-/** A delayed task becomes due without a root. It has its own part, so that other states are found by their index. */
+/**
+ * A delayed task becomes due without a root. It has its own part, so that other states are found by their index. A
+ * task whose retention is over gives way to a new one with its id.
+ */
 function recordRows(s: string): readonly string[] {
+  const isReplaced = `exists (select from ${s}.task_inbox i where i.id = r.id and not ${wasKeptAtCall(s)})`;
   const rows = (state: string, condition: string): string => `
     select ${s}.task_text(r.id) as id, ${textOf(s, "r.type")} as type, ${state} as state, r.attempts,
       r.created_ms, r.due_ms, r.started_ms, r.ended_ms, false as is_json, r.task, r.outcome,
       ${condition} and not exists (select from ${s}.task_backlog b where b.id = r.id) as is_shown
     from ${s}.task_records r`;
   return [
-    rows("r.state", "r.state <> 'delayed'"),
+    rows("r.state", `r.state <> 'delayed' and (${isKeptAt(s, NOW_MS)} or not ${isReplaced})`),
     rows(`case when r.due_ms > ${NOW_MS} then 'delayed' else 'waiting' end`, "r.state = 'delayed'"),
   ];
 }
@@ -88,9 +93,10 @@ function inboxRows(s: string): string {
   const created = `coalesce(${rebuilt}, floor(extract(epoch from i.created_at) * 1000)::bigint)`;
   const due = `coalesce(i.due_ms, ${s}.task_due_ms(i.task, ${created}))`;
   const isFree = (column: string): string => `
-    not exists (select from ${s}.task_records r where r.${column} = i.${column})
+    not exists (select from ${s}.task_records r where r.${column} = i.${column} and ${wasKeptAtCall(s)})
     and not exists (select from ${s}.task_backlog b where b.${column} = i.${column})
-    and not exists (select from ${s}.task_inbox e where e.${column} = i.${column} and e.number + 0 < i.number)`;
+    and not exists (select from ${s}.task_inbox e where e.${column} = i.${column} and e.number + 0 < i.number
+      and not exists (select from ${s}.task_records r where r.${column} = e.${column} and ${wasKeptAtCall(s, "e")}))`;
   return `
     select ${textOf(s, "i.id")}, ${typeOf(s, "i")}, case when ${due} > ${NOW_MS} then 'delayed' else 'waiting' end, null::integer,
       ${created}, ${due}, null::bigint, null::bigint, i.format = 2, i.task, null::bytea,

@@ -1,10 +1,11 @@
-/** Tells the database what only the root knows and SQL needs: the limit for inputs, and which lanes are limited. */
+/** Tells the database what only the root knows and SQL needs: the limit for inputs, the retention, and which lanes are limited. */
 import type { Clock } from "../../base/time/clock.js";
 import type { MachineCalls } from "./machine-calls.js";
 import type { BacklogTable, QueueStatus } from "./table.js";
 
 /** Between two looks at all lanes. A new limit does not wait for it, because the old one would reject valid inputs. */
 const INTERVAL_MS = 750;
+const LIMITS = ["valueBytesMax", "deadMs", "endedMs"] as const;
 
 export class StatusPublisher {
   readonly #clock: Clock;
@@ -23,12 +24,14 @@ export class StatusPublisher {
   async update(): Promise<void> {
     if (this.#table.publish === undefined) return;
     const valueBytesMax = this.#machine.peek({ type: "backlog.valueBytesMax" });
-    const isSameLimit = valueBytesMax === this.#published?.valueBytesMax;
+    const { dead, other } = this.#machine.peek({ type: "backlog.retention" });
+    const limits = { valueBytesMax, deadMs: dead.keepMs, endedMs: other.keepMs };
+    const isSameLimit = LIMITS.every((name) => limits[name] === this.#published?.[name]);
     if (isSameLimit && this.#clock.now() < this.#nextMs) return;
     this.#nextMs = this.#clock.now() + INTERVAL_MS;
     const limitedLanes = this.#machine.peek({ type: "backlog.limitedLanes" });
     if (isSameLimit && limitedLanes.join() === this.#published?.limitedLanes.join()) return;
-    const status = { valueBytesMax, limitedLanes };
+    const status = { ...limits, limitedLanes };
     this.#published = null;
     await this.#table.publish(status);
     this.#published = status;

@@ -10,7 +10,7 @@
  *
  * Calls of `flush`, `drain`, `keepUp` and `purge` must not overlap.
  */
-import type { Pending, Receipt } from "../../../machines/tasks/backlog/contract.js";
+import type { Pending, Receipt, Tombstone } from "../../../machines/tasks/backlog/contract.js";
 import type { TaskState } from "../../../machines/tasks/task.js";
 import type { Clock } from "../../base/time/clock.js";
 import type { MachineCalls } from "./machine-calls.js";
@@ -52,6 +52,8 @@ export class TableWriter {
   #eviction: Promise<unknown> = Promise.resolve();
   /** What the running call of `drain` has to write. */
   #draining: "ended" | "all" | null = null;
+  /** The tasks that earlier terms have deleted. Null once the inbox was searched for duplicates. */
+  #deletedEarlier: Promise<readonly Tombstone[]> | null = null;
 
   constructor(port: TableWriterPort) {
     const { clock, table, machine, recordLimits = RECORD_LIMITS } = port;
@@ -63,6 +65,13 @@ export class TableWriter {
       return new RecordPurge({ clock, table, cache: this.cache, states, retention });
     };
     this.#purges = [purgeOf("dead", ["dead"]), purgeOf("other", ["completed", "cancelled", "expired"])];
+  }
+
+  /** Call it before the term has forgotten any task. */
+  async open(): Promise<void> {
+    if (this.#port.table.dropDuplicates === undefined) return;
+    this.#deletedEarlier = this.#port.machine.decide({ type: "backlog.tombstones" });
+    await this.#deletedEarlier;
   }
 
   /** When `keepUp` or `purge` will have work, unless something changes. */
@@ -137,8 +146,16 @@ export class TableWriter {
   async #readPosition(): Promise<Position> {
     const { log, table } = this.#port;
     const position = await table.position(log);
+    await this.#dropDuplicates();
     if (!follows(position, this.#written)) await this.#resync(); // BKW4
     return position;
+  }
+
+  /** Precedes the term's first write, which deletes old records. It is tried once, so that a huge inbox stops no root. */
+  async #dropDuplicates(): Promise<void> {
+    const deleted = this.#deletedEarlier;
+    this.#deletedEarlier = null;
+    if (deleted !== null) await this.#port.table.dropDuplicates?.((await deleted).map(([id]) => id));
   }
 
   /** An unfinished record whose task memory lacks is deleted when its turn comes. */

@@ -78,6 +78,9 @@ export interface QueueStatus {
   readonly valueBytesMax: number;
   /** The lanes whose tasks wait for a limit. */
   readonly limitedLanes: readonly number[];
+  /** How long dead tasks are kept, and other ended ones. */
+  readonly deadMs: number;
+  readonly endedMs: number;
 }
 
 /** `backlog` leaves out the inbox. */
@@ -103,6 +106,8 @@ export interface BacklogTable {
   status(): Promise<TableStatus>;
   /** A table that no SQL reads lacks it. */
   publish?(status: QueueStatus): Promise<void>;
+  /** Deletes the inbox's duplicates of tasks whose retention has ended since. The `deleted` tasks have no duplicates. */
+  dropDuplicates?(deleted: readonly string[]): Promise<void>;
   /** Resolves when `status` is to be read again, or the signal aborts. */
   nextPoll(signal: AbortSignal): Promise<void>;
   /** Returns the rows of the backlog and of the inbox, and the ended records, that have one of these ids or idempotency keys. */
