@@ -70,7 +70,8 @@ export class Holders {
 
   /** Whether a stop has left the handler behind, or its timeout and its grace period have passed. */
   #isGivenUp({ lease, options, startedMs }: Holder): boolean {
-    const limitMs = (options.timeoutMs ?? Infinity) + EARLIER_HANDLER_MS;
+    const { timeoutMs = Infinity } = options;
+    const limitMs = timeoutMs + Math.max(timeoutMs, EARLIER_HANDLER_MS);
     return lease?.lastCall.aborted === true || (this.#stage.nowMs - startedMs) * CLOCK_RATE_MAX + 1 >= limitMs;
   }
 
