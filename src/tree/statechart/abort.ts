@@ -1,4 +1,5 @@
 /** Tells an invoked promise why it was stopped. XState aborts without a reason, so the promise gets another signal. */
+import { getEventListeners } from "node:events";
 import { type AnyActorLogic, fromPromise } from "xstate";
 
 /** `STATE_EXITED`: the invocation is no longer wanted. `ACTOR_MOVED`: it will start again, later or elsewhere. */
@@ -8,6 +9,12 @@ const MESSAGES: Readonly<Record<AbortCode, string>> = {
   STATE_EXITED: "the machine no longer needs the invocation",
   ACTOR_MOVED: "the invocation was interrupted, and will start again later or elsewhere",
 };
+
+export interface AbortedPromise {
+  readonly result: Promise<unknown>;
+  /** It listened for the abort. XState ignores its result, so it may have cleaned up and never settle. */
+  readonly wasListening: boolean;
+}
 
 const controllers = new WeakMap<object, AbortController>();
 const results = new WeakMap<object, Promise<unknown>>();
@@ -26,17 +33,15 @@ export function isPromiseLogic(logic: AnyActorLogic): boolean {
   return withAbortReason(logic) !== logic;
 }
 
-/** Aborts the signal of the promise that this actor runs. Does nothing for other actors. */
-export function abortPromise(self: object, code: AbortCode): void {
+/** Aborts the signal of the promise that this actor runs, and returns that promise. Does nothing for other actors. */
+export function abortPromise(self: object, code: AbortCode): AbortedPromise | undefined {
   const controller = controllers.get(self);
-  if (controller === undefined) return;
+  if (controller === undefined) return undefined;
+  const wasListening = getEventListeners(controller.signal, "abort").length > 0;
   const reason = new DOMException(MESSAGES[code], "AbortError");
   controller.abort(Object.defineProperty(reason, "code", { value: code, enumerable: true }));
-}
-
-/** Returns the promise that this actor runs, if it has started one. */
-export function promiseOf(self: object): Promise<unknown> | undefined {
-  return results.get(self);
+  const result = results.get(self);
+  return result && { result, wasListening };
 }
 
 /**

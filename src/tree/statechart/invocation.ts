@@ -10,7 +10,7 @@ import {
   createActor,
   type Snapshot,
 } from "xstate";
-import { type AbortCode, abortPromise, promiseOf, withAbortReason } from "./abort.js";
+import { type AbortCode, type AbortedPromise, abortPromise, withAbortReason } from "./abort.js";
 import { bindHost } from "./host.js";
 import type { ListingSystem } from "./system-ids.js";
 
@@ -51,7 +51,7 @@ export interface RunningInvocation {
   start(): void;
   send(event: AnyEventObject): void;
   /** No report follows. Returns the promise that it has aborted, if any. */
-  stop(code: AbortCode): Promise<unknown> | undefined;
+  stop(code: AbortCode): AbortedPromise | undefined;
 }
 
 const STOP = { type: "stop" };
@@ -108,9 +108,9 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
     stop: (code) => {
       isStopped = true;
       const isActive = (actor.getSnapshot() as Snapshot<unknown>).status === "active";
-      if (isActive) abortPromise(actor, code);
+      const aborted = isActive ? abortPromise(actor, code) : undefined;
       parent.send(STOP);
-      return isActive ? promiseOf(actor) : undefined;
+      return aborted;
     },
   };
 }

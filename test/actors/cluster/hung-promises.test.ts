@@ -2,10 +2,11 @@
 import { expect, it } from "vitest";
 import { createMachine, fromPromise } from "xstate";
 import { actorKind, actors, attemptOf } from "../../../src/actors.js";
+import { readGauges } from "../../../src/operations/telemetry/gauges.js";
 import { logbook } from "../../tree/node/kit.js";
 import { Cluster } from "./kit.js";
 
-/** Only the actor `polite` heeds its signal. */
+/** At the abort, the actor `polite` rejects, and `tidy` only cleans up. The others ignore it. */
 function setUp() {
   const started: string[] = [];
   const src = fromPromise(({ self, signal }) => {
@@ -13,6 +14,7 @@ function setUp() {
     started.push(id);
     return new Promise((_, reject) => {
       if (id === "polite") signal.addEventListener("abort", reject);
+      if (id === "tidy") signal.addEventListener("abort", () => {}, { once: true });
     });
   });
   const states = { working: { invoke: { id: "upload", src }, on: { cancel: "idle" } }, idle: {} };
@@ -52,4 +54,16 @@ it("a promise keeps its slot for a grace period after its state was left, and is
   expect([started, named("handler.abandoned")]).toEqual([["deaf", "polite", "third"], []]);
   await cluster.world.run(2_000);
   expect([started.at(-1), named("handler.abandoned")]).toEqual(["fourth", ["upload of job/deaf"]]);
+});
+
+it("a promise that only cleans up at its abort does not count against liveness", async () => {
+  const { cluster, host, jobs } = setUp();
+  const node = await host("a");
+  for (const id of ["deaf", "tidy"]) await cluster.settle(jobs().create(id));
+  for (const id of ["deaf", "tidy"]) await cluster.settle(jobs().send(id, { type: "cancel" }));
+  await cluster.world.run(6_000);
+  const gauges = await cluster.settle(readGauges(node));
+  expect(gauges.filter(([name]) => name === "handlers.abandoned")).toEqual([
+    ["handlers.abandoned", 1, "invocation", "upload"],
+  ]);
 });

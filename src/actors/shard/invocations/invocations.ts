@@ -5,7 +5,7 @@ import { graceMsOf } from "../../../tree/node/core/abandoned-handlers.js";
 import { type EndingNode, followAborted } from "../../../tree/node/core/aborted-handlers.js";
 import type { Measured } from "../../../tree/node/options/instruments.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
-import { type AbortCode, isPromiseLogic } from "../../../tree/statechart/abort.js";
+import { type AbortCode, type AbortedPromise, isPromiseLogic } from "../../../tree/statechart/abort.js";
 import { invocationName } from "../../../tree/statechart/durable-persist.js";
 import {
   createInvocation,
@@ -98,10 +98,7 @@ export class Invocations {
     run?.measured?.end({ status: "cancelled" });
     run?.work?.end();
     run?.admission.release({ keepsSlot: aborted !== undefined && code === "STATE_EXITED" });
-    if (run?.started !== undefined && aborted !== undefined) {
-      const ended = this.#followAborted(run.admission, run.started, code);
-      aborted.then(ended, ended);
-    }
+    if (run?.started !== undefined && aborted !== undefined) this.#follow(aborted, run.admission, run.started, code);
   }
 
   /** Starts and stops invocations until those run that the record calls for. */
@@ -124,15 +121,17 @@ export class Invocations {
   }
 
   /** A promise has no timeout of its own, so the time until its state was left stands for one. A move is no timeout. */
-  #followAborted(admission: Admission, { actorId, name, atMs }: Start, code: AbortCode): () => void {
+  #follow(aborted: AbortedPromise, admission: Admission, { actorId, name, atMs }: Start, code: AbortCode): void {
     const { kind, node, clock } = this.#context;
-    return followAborted(node as EndingNode | undefined, {
+    const ended = followAborted(node as EndingNode | undefined, {
       kind: "invocation",
       name,
       id: `${kind.name}/${actorId}`,
       graceMs: code === "STATE_EXITED" ? graceMsOf(intervalNow(clock) - atMs) : Infinity,
+      mayHaveEnded: aborted.wasListening,
       release: () => admission.releaseSlot(),
     });
+    aborted.result.then(ended, ended);
   }
 
   #request(known: Known, record: ActorRecord): void {

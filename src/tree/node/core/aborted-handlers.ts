@@ -15,6 +15,8 @@ export interface EndingNode {
 export interface AbortedHandler extends AbandonedHandler {
   /** How long it may still run, in milliseconds. With `Infinity` it is never abandoned. */
   readonly graceMs: number;
+  /** It may end without a sign, so its abandonment is only logged, and does not count against liveness. */
+  readonly mayHaveEnded?: boolean;
   /** Frees what it holds. Called once: at its end, at the end of its grace period, or at the end of the node. */
   readonly release: () => void;
 }
@@ -41,6 +43,7 @@ export function followAborted(node: EndingNode | undefined, handler: AbortedHand
   };
   const abandon = (): void => {
     unlist = abandonHandler(core, handler);
+    if (handler.mayHaveEnded === true) unlist();
     release();
   };
   const timer = handler.graceMs === Infinity ? null : setLimit(clock, abandon, Math.min(handler.graceMs, DELAY_MAX_MS));
