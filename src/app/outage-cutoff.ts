@@ -3,7 +3,9 @@
  * all of its time. Running user code keeps its time: the storage may be back when the code has finished.
  */
 import { sleep } from "../base/async/sleep.js";
+import { abandonedHandlersOf } from "../tree/node/core/abandoned-handlers.js";
 import { onDrain } from "../tree/node/core/background-work.js";
+import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { Node } from "../tree/node/node.js";
 import { ownSlotsOf, withOwnSlots } from "../tasks/own-slots.js";
 import type { ResolvedAppOptions } from "./options.js";
@@ -49,6 +51,13 @@ export class OutageCutoff {
 
   readonly #finished = (): void => void this.#running--;
 
+  /** The result of an abandoned handler no longer counts, so nothing waits for it. */
+  get #isWorking(): boolean {
+    const core = coreOf(this.#node);
+    const abandoned = core === undefined ? [] : abandonedHandlersOf(core).filter(({ kind }) => kind !== "invocation");
+    return this.#running > abandoned.length || this.#node.status.running > 0;
+  }
+
   async #watch(ping: Ping): Promise<void> {
     const { clock } = this.#node;
     const { signal } = this.#ended;
@@ -56,8 +65,7 @@ export class OutageCutoff {
     for (let sinceMs = clock.now(); clock.now() - sinceMs < silenceMs;) {
       await sleep(clock, PING_MS, signal);
       if (signal.aborted) return;
-      const isWorking = this.#running + this.#node.status.running > 0;
-      if (isWorking || (await succeeds(ping(silenceMs)))) sinceMs = clock.now();
+      if (this.#isWorking || (await succeeds(ping(silenceMs)))) sinceMs = clock.now();
     }
     if (signal.aborted) return;
     const { name: app, logger } = this.#options;

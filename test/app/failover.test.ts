@@ -79,6 +79,7 @@ class Fleet {
         ...double.handler(({ input }) => 2 * input),
         slow: ({ signal }) => sleep(clock, 5_000, signal).then(() => this.slowEnds.push(signal.aborted)),
         endless: ({ id, signal }) => (this.attempts.push({ id, host, signal }), sleep(clock, 3_600_000, signal)),
+        hung: () => new Promise(() => {}),
       },
       logger: { ...this.log.logger, info },
       parts: { node: { random }, root: { random } },
@@ -328,6 +329,19 @@ it.each([
   for (const { host } of three) host.disconnect();
   await fleet.within(withinMs, app.stop());
   expect(fleet.slowEnds).toEqual(Array.from({ length: tasks }, () => false));
+  expect(fleet.log.warnings.filter(({ event }) => event === "app.handoverSkipped")).toHaveLength(1);
+});
+
+it("does not wait for an abandoned handler when it stops without its storage", async () => {
+  const fleet = new Fleet();
+  const three = await fleet.startThree();
+  const { app } = three[1];
+  const hung = { type: "hung", timeoutMs: 100, retry: { maxAttempts: 1 } };
+  await fleet.within(1_000, Promise.all(three.map(() => app.tasks.create(hung))));
+  await fleet.world.run(6_000);
+  fleet.isStorageDown = true;
+  for (const { host } of three) host.disconnect();
+  await fleet.within(5_000, app.stop());
   expect(fleet.log.warnings.filter(({ event }) => event === "app.handoverSkipped")).toHaveLength(1);
 });
 
