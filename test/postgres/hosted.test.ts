@@ -49,6 +49,12 @@ it("a pool over several hosts follows the one that accepts writes", async () => 
   expect(await folderOf(pool)).toBe(one.folder);
 });
 
+it("a host that is down does not hide a wrong database name", async () => {
+  const pool = await createPool(urlOf(`${one.folder}/none`, one.folder).replace("/postgres?", "/typo?"), 1);
+  onTestFinished(() => pool.end());
+  await expect(pool.connect()).rejects.toMatchObject({ code: "3D000" });
+});
+
 it("an application runs on a URL whose first host is read-only", async () => {
   await Promise.all([setReadOnly(one, true), setReadOnly(other, false)]);
   await using app = await startShop({ storage: urlOf(one.folder, other.folder) });

@@ -27,10 +27,12 @@ const POOLER_LIMIT = new RegExp(
   "i",
 );
 
+const NO_PASSWORD = /client password must be/;
+
 /** For errors without a code of their own. Each pattern is matched against the message. */
 const TEXT_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [POOLER_LIMIT, "raise the pooler's limit of clients, or use smaller pools"],
-  [/client password must be/, "the server asks for a password: put it in the connection string or in PGPASSWORD"],
+  [NO_PASSWORD, "the server asks for a password: put it in the connection string or in PGPASSWORD"],
   [
     /tenant or user not found|tenant\/user .* not found/i,
     "check the pooler's host, and the user, which names the project",
@@ -64,6 +66,11 @@ export function isLockTimeout(error: unknown): boolean {
 /** Whether the server or a pooler has rejected a login because of a connection limit. Takes an error of `pg`. */
 export function isTooManyConnections(error: unknown): boolean {
   return codeOf(error) === "53300" || POOLER_LIMIT.test(textOf(error));
+}
+
+/** Whether the password or the database's name is wrong, which holds for every host of a cluster. Takes an error of `pg`. */
+export function isWrongLogin(error: unknown): boolean {
+  return ["28P01", "3D000"].includes(codeOf(error)) || NO_PASSWORD.test(textOf(error));
 }
 
 /** Returns the password of a connection string, and the pieces into which a malformed URL would split it. */

@@ -3,7 +3,7 @@
  * as libpq does with `target_session_attrs=read-write`, and stays with that server until it fails.
  */
 import { codeOf } from "../mishaps.js";
-import { isTooManyConnections } from "./errors.js";
+import { isTooManyConnections, isWrongLogin } from "./errors.js";
 import { queryJson, type SqlConnection, type SqlPool } from "./session.js";
 import { within } from "./within.js";
 
@@ -56,7 +56,8 @@ export class FailoverPool implements HostPool {
       }
     }
     // A standby's answer says nothing about why the primary cannot be used.
-    throw errors.find(isTooManyConnections) ?? errors.find((error) => codeOf(error) !== READ_ONLY) ?? errors[0];
+    const reasons = errors.filter((error) => codeOf(error) !== READ_ONLY);
+    throw reasons.find(isTooManyConnections) ?? reasons.find(isWrongLogin) ?? reasons[0] ?? errors[0];
   }
 
   async end(): Promise<void> {
