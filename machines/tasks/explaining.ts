@@ -19,7 +19,7 @@ import { describePause } from "./pauses.js";
 import { permitsOf, queueFor } from "./queues.js";
 import { oldestWindowMs, throttledTable } from "./rate-limits.js";
 import type { RateLimit } from "./requests.js";
-import { explainHolders, handlerWaitMs, revokedClaimOf } from "./revoked-claims.js";
+import { explainHolders, explainRevoked, handlerWaitMs, revokedClaimOf } from "./revoked-claims.js";
 import { isRate, limitsOf, type Stand, type Task } from "./rows.js";
 import { positionOf, sequenceOf } from "./sequences.js";
 import { describeTurns } from "./turns.js";
@@ -80,7 +80,7 @@ export function explain(board: Board, id: string): string {
       return `${stand.worker} has run it for ${forMs} ms, attempt ${stand.attempts + 1} of ${task.attemptsMax}${explainAbsence(board, task, stand)}${explainBlocker(board, id)}`;
     default: {
       const message = board.end(id)?.message ?? "";
-      return `${stand.state} ${forMs} ms ago${message === "" ? "" : `: ${message}`}`;
+      return `${stand.state} ${forMs} ms ago${message === "" ? "" : `: ${message}`}${explainRevoked(board, id)}`;
     }
   }
 }

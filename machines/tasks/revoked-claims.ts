@@ -9,6 +9,9 @@ import { graceMsOf } from "../state/grace-period.js";
 import type { Board } from "./board.js";
 import type { Claim, Task } from "./rows.js";
 
+/** In the explanation of an ended task. Orchestrators look for it, also those of other releases. */
+export const HANDLER_RUNS = "; its handler still runs at ";
+
 const NAMED_MAX = 3;
 /** An explanation is also made for each task that expires, so it must stay cheap after a bulk cancellation. */
 const SEARCHED_MAX = 1_000;
@@ -33,6 +36,12 @@ export function revokedClaimOf(board: Board, id: string): Claim | undefined {
 /** Returns how long the task's next attempt waits at most for an earlier handler, in milliseconds. */
 export function handlerWaitMs(board: Board, { id, runMs }: Task): number {
   return revokedClaimOf(board, id) === undefined ? 0 : graceMsOf(runMs ?? 0);
+}
+
+/** Returns a clause that says where the handler of an ended task still runs, or an empty string. */
+export function explainRevoked(board: Board, id: string): string {
+  const claim = revokedClaimOf(board, id);
+  return claim === undefined ? "" : HANDLER_RUNS + claim.worker;
 }
 
 /** Returns a clause that names the revoked handlers which hold something, or an empty string. */

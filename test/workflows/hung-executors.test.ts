@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { memoryLog, type Node } from "../../src/index.js";
 import { hosting } from "../../src/services.js";
-import { type Executor, serveSteps, workflows, type WorkflowsOptions } from "../../src/workflows.js";
+import { type Executor, serveSteps, workflows, type WorkflowsOptions, workSteps } from "../../src/workflows.js";
 import { forever, logbook, World } from "../tree/node/kit.js";
 import { settling } from "./kit.js";
 
@@ -112,6 +112,15 @@ describe("an executor that outlives its timeout", () => {
     expect(Number(starts[1]?.atMs) - Number(starts[0]?.atMs)).toBeGreaterThanOrEqual(40_000);
   });
 
+  it("delays a retry at another worker too", async () => {
+    const { world, executors, starts, member, orchestrator, started } = await setUp();
+    for (const name of ["b", "c"]) await world.settle(workSteps(await member(name), executors));
+    const { flows } = await orchestrator("a");
+    await flows.start([{ id: "hang", needs: [], timeoutMs: 8_000, retry: { initialDelayMs: 10 } }]);
+    await started(2);
+    expect(Number(starts[1]?.atMs) - Number(starts[0]?.atMs)).toBeCloseTo(16_000, -3);
+  });
+
   it("is abandoned at a node that serves it", async () => {
     const { world, executors, member, orchestrator, named, reasons } = await setUp();
     serveSteps(await member("b"), executors);
@@ -119,6 +128,16 @@ describe("an executor that outlives its timeout", () => {
     await world.run(7_000);
     expect(reasons()).toEqual(["timeout"]);
     expect(named("handler.abandoned")).toEqual(["r/hang"]);
+  });
+
+  it("keeps its run's slot after a cancellation", async () => {
+    const { world, starts, orchestrator, started } = await setUp();
+    const { flows } = await orchestrator("a", { runsMax: 1 });
+    await flows.start([{ id: "hang", timeoutMs: 2_000 }], { id: "r" });
+    await started(1);
+    await flows.cancel("r", { mode: "immediate" });
+    await flows.run([{ id: "ok" }]);
+    expect(world.nowMs - Number(starts[0]?.atMs)).toBeGreaterThanOrEqual(7_000);
   });
 
   it("gets the rest of its timeout after a cancellation", async () => {

@@ -1,6 +1,9 @@
 /** Runs an attempt as a task. The task queue measures `timeoutMs`, from the handler's start and without an orchestrator. */
+import { graceMsOf } from "../../../machines/state/grace-period.js";
 import { isSameData } from "../../../machines/state/plain-data.js";
+import { HANDLER_RUNS } from "../../../machines/tasks/revoked-claims.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
+import { retryDelayMs } from "../../../machines/workflows/retry.js";
 import { sleep } from "../../base/async/sleep.js";
 import { TaskFailedError } from "../../base/errors.js";
 import { codeOf, propertyOf } from "../../base/mishaps.js";
@@ -50,7 +53,10 @@ export async function runAsTask(node: Endpoint, attempt: Attempt, meta: Meta | n
   try {
     return await sendHandoff(node, attempt, send);
   } catch (error) {
-    return error instanceof TaskFailedError ? taskFailed(attempt, error) : notDelivered(attempt, error);
+    if (!(error instanceof TaskFailedError)) return notDelivered(attempt, error);
+    const outcome = taskFailed(attempt, error);
+    if (isRetriedTimeout(attempt, outcome)) await awaitHandler(node, attempt);
+    return outcome;
   } finally {
     watching.abort();
   }
@@ -81,6 +87,21 @@ function taskFailed({ assignment: { stepId, step } }: Attempt, error: TaskFailed
   const [reason, loss] = [why.split(NO_WORKER)[1], why.split(WORKER_LOST)[1]];
   if (loss !== undefined) return { status: "lost", reason: loss };
   return reason === undefined ? { status: "failed", error: toStepError(error) } : { status: "unrunnable", reason };
+}
+
+function isRetriedTimeout({ assignment: { step, attempt } }: Attempt, outcome: AttemptOutcome): boolean {
+  if (outcome.status !== "failed" || outcome.error.code !== "TIMED_OUT") return false;
+  return retryDelayMs(step.retry, { error: outcome.error, failures: attempt, random: 0 }) !== null;
+}
+
+/** The retry is another task, which the queue would start beside the timed-out handler. Waits one grace period at most. */
+async function awaitHandler(node: Endpoint, attempt: Attempt): Promise<void> {
+  const graceMs = graceMsOf(attempt.assignment.step.timeoutMs);
+  for (let waitedMs = 0; waitedMs < graceMs && !attempt.isOver; waitedMs += PROGRESS_MS) {
+    const task = await check(node, attempt);
+    if (task?.explanation.includes(HANDLER_RUNS) !== true) return;
+    await sleep(node.clock, PROGRESS_MS, attempt.signal);
+  }
 }
 
 async function followTask(node: Endpoint, attempt: Attempt, signal: AbortSignal): Promise<void> {

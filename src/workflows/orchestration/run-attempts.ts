@@ -35,7 +35,7 @@ export interface AttemptsOwner {
   readonly isOwned: boolean;
   /** Asks for a call of `flushProgress` soon. */
   progressed(): void;
-  /** An executor that had timed out has ended, or is abandoned. */
+  /** An executor that had timed out or was cancelled has ended, or is abandoned. */
   graceEnded(): void;
 }
 
@@ -63,7 +63,7 @@ export class RunAttempts {
     this.#attemptPort = { node, state, valueBytesMax, progressed };
   }
 
-  /** Whether an executor that has timed out still runs, within its grace period. */
+  /** Whether an executor that has timed out or was cancelled still runs, and keeps the run's slot. */
   get isInGrace(): boolean {
     return this.#inGrace > 0;
   }
@@ -136,7 +136,9 @@ export class RunAttempts {
   #abort(attempt: Attempt, reason: AbortReason, why: string): void {
     if (attempt.isOver) return;
     attempt.abort(reason, why);
-    if (reason !== "timeout") return this.#port.running.aborted(attempt.assignment, reason);
+    const keepsSlot =
+      reason === "timeout" || (reason === "cancelled" && attempt.assignment.step.timeoutMs !== undefined);
+    if (!keepsSlot) return this.#port.running.aborted(attempt.assignment, reason);
     this.#inGrace += 1;
     this.#port.running.aborted(attempt.assignment, reason, () => {
       this.#inGrace -= 1;

@@ -5,8 +5,8 @@
  * WD2. A run with nothing to do soon has no owner, and takes no memory anywhere.
  * WD3. Steps start only in a run that counts against `runsMax`. A ready run without such a slot queues in the state.
  * WD4. A step whose executor only another orchestrator has stays ready, and its run moves there.
- * WD5. During the grace period of an executor that has timed out, its run keeps its slot. A run that is due again also
- *      keeps its owner, so that no other process repeats the step.
+ * WD5. Until a timed-out or cancelled executor with a `timeoutMs` ends or is abandoned, its run keeps its slot. A run that
+ *      is due again also keeps its owner, so that no other process repeats the step.
  */
 import { advance } from "../../../machines/workflows/advance.js";
 import { letGo, reviveSteps, ringAlarms, startSteps, takeOver } from "../../../machines/workflows/attempts.js";
