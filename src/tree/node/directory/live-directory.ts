@@ -16,7 +16,6 @@ import type { Children } from "../children/children.js";
 import type { OpenLink } from "../children/pool-entrance.js";
 import type { NodeCore } from "../core/core.js";
 import { InvalidInput, type PreparedHandler } from "../handlers/executor.js";
-import type { Pulse } from "../heartbeat/pulse.js";
 import {
   FIND_LIVE,
   type LiveClaim,
@@ -34,7 +33,10 @@ import {
 import { ListedReplica, type ListedReplicaPort } from "./live-replica.js";
 import { lastReconnectionMs, noteLateness } from "./outages.js";
 
-type Root = Pick<ListedReplicaPort, "core" | "caller"> & { readonly children: Children; readonly pulse: Pulse };
+interface Root extends Pick<ListedReplicaPort, "core" | "caller"> {
+  readonly children: Children;
+  readonly pulse: { latenessMs(nowMs: number): number };
+}
 
 interface Entry {
   readonly replica: ListedReplica;
