@@ -220,9 +220,13 @@ class LiveDirectory implements ListedReplicaPort {
     if (listed !== undefined) this.#remove(listed);
     this.#replicas.set(path, replica);
     const { transport } = this.core.options;
+    const registeredAtMs = this.core.now();
     replica.endNotices = transport.subscribe(endSubject(transport, path), (payload) => {
       const notice = decodeEndNotice(payload);
-      if (notice !== null && compareEpochs(notice.epoch, identity.epoch) >= 0) this.lost(replica);
+      if (notice === null || compareEpochs(notice.epoch, identity.epoch) < 0) return;
+      // Notices are repeated, also when the replica has since ended its silence.
+      const isOutdated = notice.speaker === "silence" && this.core.now() - notice.ageMs < registeredAtMs;
+      if (!isOutdated) this.lost(replica);
     });
     return replica;
   }

@@ -21,6 +21,10 @@ it("finds an actor that started while the root was paused", async () => {
   expect((await new LiveRun(20_668).run()).broken).toEqual([]);
 });
 
+it("keeps a replica that is back from a cut, although the notice of its silence is repeated", async () => {
+  expect((await new LiveRun(21_457).run()).broken).toEqual([]);
+});
+
 it("replays a seed exactly", async () => {
   const [first, second] = [new LiveRun(9), new LiveRun(9)];
   expect(await first.run()).toEqual(await second.run());
