@@ -75,7 +75,7 @@ export class LiveCalls {
     if (queue.calls.size >= queueMax)
       throw liveError(call, "ACTOR_OVERLOADED", `${queueMax} calls already wait for it (queueMax); try again later`);
     let pending: Pending | undefined;
-    const timedOut = (reason: string): Error => liveError(call, "ACTOR_UNAVAILABLE", reason, outcomeOf(pending));
+    const timedOut = (reason: string): Error => liveError(call, "ACTOR_UNAVAILABLE", reason, giveUp(queue, pending));
     using deadline = this.#client.deadline(options, timedOut, () => queue.why);
     if (deadline.isOver) deadline.signal.throwIfAborted();
     const actor = this.#queues.has(key) ? undefined : this.#actors.get(call);
@@ -209,6 +209,9 @@ export class LiveCalls {
   }
 }
 
-function outcomeOf(pending: Pending | undefined): "notStarted" | "unknown" {
-  return pending === undefined || pending.sentTo === null ? "notStarted" : "unknown";
+/** Takes the call out of its queue at once, so that its outcome stays true (LC3). An answered call has already left it. */
+function giveUp(queue: Queue, pending: Pending | undefined): "notStarted" | "unknown" {
+  if (pending === undefined) return "notStarted";
+  const wasWaiting = queue.calls.delete(pending);
+  return wasWaiting && pending.sentTo === null ? "notStarted" : "unknown";
 }

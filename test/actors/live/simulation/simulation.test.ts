@@ -25,6 +25,10 @@ it("keeps a replica that is back from a cut, although the notice of its silence 
   expect((await new LiveRun(21_457).run()).broken).toEqual([]);
 });
 
+it("applies no event whose timeout fires in the same turn as a start", async () => {
+  expect((await new LiveRun(21_661).run()).broken).toEqual([]);
+});
+
 it("replays a seed exactly", async () => {
   const [first, second] = [new LiveRun(9), new LiveRun(9)];
   expect(await first.run()).toEqual(await second.run());
