@@ -27,7 +27,7 @@ export interface Job {
 /** What the processes of `startApp` and of the job queues answer. */
 export interface RunsJobs {
   cpuMicros(): Promise<number>;
-  enqueue(count: number, job?: Job): Promise<void>;
+  readonly enqueue: (count: number, job?: Job) => Promise<void>;
   drained(): Promise<void>;
 }
 

@@ -20,7 +20,7 @@ export const PREVIOUS = "ffb50437";
  * Unpacks a tarball, once for all test files, and returns the package's folder. It lies below this package so that it
  * finds its dependencies, and in a node_modules folder so that Vitest does not transform it.
  */
-export async function unpacked(name: string): Promise<string> {
+async function unpacked(name: string): Promise<string> {
   const modules = join(inject("programs"), "releases/node_modules");
   const folder = join(modules, name);
   if (existsSync(folder)) return folder;

@@ -69,7 +69,8 @@ const OTHER_FILES = {
     }
     @Post("fail")
     fail() {
-      void this.app.stop({ reason: "failed" });
+      const start = () => Promise.reject(new Error("no licence"));
+      void this.app.node.startChild({ id: "vital", critical: true, start }).catch(() => {});
     }
   }
 

@@ -122,7 +122,7 @@ test("create_task accepts the same options as the API", async () => {
   const answers = await rows("select accepts(value) from jsonb_array_elements($1)", json(all));
   const isAccepted = (options: object): boolean => {
     try {
-      return toWish({ ...options, type: "mail" } as TaskOptions).type === "mail";
+      return toWish({ ...options, type: "mail" }).type === "mail";
     } catch {
       return false;
     }

@@ -132,7 +132,7 @@ test("abandoned handlers show in the metric and in doctor, and fail liveness unt
   expect(await world.settle(checkHandlers(shop, rows, 1_000))).toMatchObject([
     { status: "warn", found: "shop.a still runs 2 abandoned handlers", cure: expect.stringContaining("task x (t)") },
   ]);
-  for (const { end } of starts) end("late");
+  for (const start of starts) start.end("late");
   await world.run(10);
   expect(a.health).toEqual({ live: true, ready: true, why: "" });
   expect(await world.settle(checkHandlers(shop, rows, 1_000))).toEqual([]);

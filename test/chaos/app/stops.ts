@@ -11,8 +11,7 @@ export function hasOnlyOrderlyStops(history: History, [fromMs, toMs]: Span): boo
   const { plan, processes } = history;
   const span: Span = [fromMs - 2 * plan.failoverMs, toMs];
   const ends = history.of("recovered");
-  const isHarmless = (what: string): boolean =>
-    DEPLOYS.has(what) || (what === "stopAll" && plan.roles.length === 1);
+  const isHarmless = (what: string): boolean => DEPLOYS.has(what) || (what === "stopAll" && plan.roles.length === 1);
   const hasFault = history
     .of("fault")
     .some(({ what, atMs }, place) => !isHarmless(what) && overlaps(span, [atMs, ends[place]?.atMs ?? Infinity]));

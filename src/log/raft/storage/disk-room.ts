@@ -8,7 +8,7 @@ import type { Disk } from "./disk.js";
 
 export interface DiskRoomPort {
   readonly disk: Disk;
-  readonly options: Whose & { readonly clock: Clock; onWarning(warning: Error): void };
+  readonly options: Whose & { readonly clock: Clock; readonly onWarning: (warning: Error) => void };
   readonly wal: { readonly length: number };
 }
 
