@@ -1,7 +1,7 @@
 /** The files of the NestJS guide, in a project from the template of `nest new` that has installed the tarball. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFile, rename, writeFile } from "node:fs/promises";
+import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { codeBlocksIn } from "../../docs/site/code-blocks.js";
@@ -67,11 +67,6 @@ const OTHER_FILES = {
       await signalled;
       await this.app.store.put("late", true);
     }
-    @Post("fail")
-    fail() {
-      const start = () => Promise.reject(new Error("no licence"));
-      void this.app.node.startChild({ id: "vital", critical: true, start }).catch(() => {});
-    }
   }
 
   @Module({ providers: [Database], controllers: [Orders], exports: [Database] })
@@ -129,8 +124,8 @@ function run(storage: string, ...args: readonly string[]) {
   return { child, closed, prints, output: () => output };
 }
 
-async function serve() {
-  const server = run("memory", "dist/main.js");
+async function serve(storage = "memory") {
+  const server = run(storage, "dist/main.js");
   await server.prints("http://127.0.0.1:");
   const url = /http:\/\/127\.0\.0\.1:\d+/.exec(server.output())?.[0] ?? "";
   return { ...server, post: (path: string) => fetch(`${url}/${path}`, { method: "POST" }) };
@@ -162,8 +157,10 @@ it("answers requests, then finishes tasks, and then destroys providers at SIGTER
 });
 
 it("exits with code 1 if the replica fails", SLOWLY, async () => {
-  const server = await serve();
-  await server.post("fail").catch(() => {});
+  const data = join(folder, "data");
+  const server = await serve(`file:${data}`);
+  await rm(data, { recursive: true });
+  await server.post("order").catch(() => {});
   expect(await server.closed, server.output()).toEqual([1, null]);
 });
 
