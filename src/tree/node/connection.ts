@@ -1,6 +1,6 @@
 /** What a node does when its transport is cut off from the server, or is back. */
 import type { Subscription } from "../transport/transport.js";
-import { noteReconnection } from "./directory/outages.js";
+import { noteReconnection } from "./core/outages.js";
 import { witnessRootConnection } from "./operating/witness.js";
 import type { NodeParts } from "./node-parts.js";
 

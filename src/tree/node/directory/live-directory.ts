@@ -15,6 +15,7 @@ import type { Caller } from "../caller/caller.js";
 import type { Children } from "../children/children.js";
 import type { OpenLink } from "../children/pool-entrance.js";
 import type { NodeCore } from "../core/core.js";
+import { lastReconnectionMs, noteLateness } from "../core/outages.js";
 import { InvalidInput, type PreparedHandler } from "../handlers/executor.js";
 import {
   FIND_LIVE,
@@ -31,7 +32,6 @@ import {
   toLiveReport,
 } from "./live-protocol.js";
 import { ListedReplica, type ListedReplicaPort } from "./live-replica.js";
-import { lastReconnectionMs, noteLateness } from "./outages.js";
 
 interface Root extends Pick<ListedReplicaPort, "core" | "caller"> {
   readonly children: Children;

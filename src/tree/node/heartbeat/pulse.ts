@@ -13,7 +13,7 @@ import { afterReading } from "../../../base/time/late-timer.js";
 import type { Children } from "../children/children.js";
 import type { Coordinator } from "../coordination/coordinator.js";
 import type { NodeCore } from "../core/core.js";
-import { noteLateness } from "../directory/outages.js";
+import { noteLateness } from "../core/outages.js";
 import type { OwnedChildren } from "../owned-children/owned-children.js";
 import type { Uplink } from "../parent/uplink.js";
 import type { Lease } from "./lease.js";

@@ -1,5 +1,5 @@
 /** Remembers when a root's latest outage ended, for its directory of live actors (LD5). */
-import type { NodeCore } from "../core/core.js";
+import type { NodeCore } from "./core.js";
 
 /** A longer stall of the root may have outlasted the wait of a `start`. */
 const STALL_MAX_MS = 1_000;
