@@ -150,8 +150,8 @@ it("reads few rows of large tables with the plans that it has made for empty one
   await runAll(1);
   await admin.query(`update grown.logs set last = 10000;
     insert into grown.log_records select 'shop', n, 'stamp', 'a' from generate_series(2, 10000) n;
-    insert into grown.task_backlog select 1, n, 0, n, int4send(n), int4send(n), '' from generate_series(1, 10000) n;
-    insert into grown.task_inbox (id, key, task) select int4send(n), int4send(n), '' from generate_series(1, 10000) n`);
+    insert into grown.task_backlog select 1, n, 0, n, n::text::bytea, n::text::bytea, '' from generate_series(1, 10000) n;
+    insert into grown.task_inbox (id, key, task) select n::text::bytea, n::text::bytea, '' from generate_series(1, 10000) n`);
   // A backend reports its counters only between transactions.
   await pool.query("begin");
   await runAll(9_000);

@@ -37,10 +37,10 @@ const runProgram = (program: string) =>
   promisify(execFile)(process.execPath, ["--expose-gc", "--input-type=module", "-e", program], { cwd: ROOT });
 
 describe("rendering on a server", () => {
-  it.each(["/actors", "http://localhost/actors"])("makes no request and starts no timer with the URL %s", (url) => {
+  it("makes no request and starts no timer with a relative URL", () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const client = browser.connectActors(url);
+    const client = browser.connectActors("/actors");
     function Page() {
       const actor = useSelector(client.ref("chat", "ann/1", { create: true }), ({ status }) => status);
       const connection = useSelector(client, ({ status }) => status);

@@ -89,7 +89,7 @@ export const HANDOFF_BUGS: readonly Bug[] = [
     "this.#handoffs.start();",
     "",
   ],
-  ["handoff-kept-for-ever", "a released task stays at the root", ROOT, 'board.drop("kept", id);', ""],
+  ["handoff-kept-for-ever", "a released task stays at the root", ROOT, 'if (board.drop("kept", id))', "if (false)"],
   [
     "handoff-awake",
     "each new owner wakes the actors that wait",
