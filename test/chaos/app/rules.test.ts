@@ -4,7 +4,6 @@ import { judge, unexercisedIn } from "./judge.js";
 import { at, create, enter, execute, fault, leave, runWith, storedTask, visitOf, worker } from "./made-up-history.js";
 import { type Release, RELEASES } from "./plan.js";
 import { type AppRecord, receiptOf } from "./records.js";
-import { viewDifferences } from "./view.js";
 
 type Pair = readonly [message: string, history: (isBroken: boolean) => AppRecord[]];
 
@@ -66,8 +65,7 @@ const PAIRS: Record<number, readonly Pair[]> = {
     [
       "t is missing in the view",
       (isBroken) => {
-        const view = isBroken ? [] : [{ id: "t", state: "completed", attempts: 0, result: null }];
-        const stored = { viewDifferences: viewDifferences(view, { t: storedTask("completed") }) };
+        const stored = { viewDifferences: isBroken ? ["t is missing in the view"] : [] };
         return runWith([create(1_000, "t"), execute(1_100, 1_200, "t")], stored);
       },
     ],

@@ -149,6 +149,7 @@ async function restore(world: World): Promise<void> {
 /**
  * Applies the remedies and reads, until no work is unfinished or there has long been no progress. A restored queue first
  * repeats tasks that have already ended once, so the first start of any work since then is progress too.
+ * Ticks never end, so they are none.
  */
 async function settle({ plan, fleet, folder, journal }: World): Promise<void> {
   const stuckMs = 15_000 + 5 * plan.failoverMs;
@@ -163,7 +164,7 @@ async function settle({ plan, fleet, folder, journal }: World): Promise<void> {
     const records = readJournals<AppEvent>(folder);
     const count = unfinishedIn([...records, { ...read, atMs: sharedNowMs(), process: "" }]);
     const works = records.flatMap((each) => (each.type === "started" && each.atMs > beganMs ? each.work : []));
-    const started = new Set(works).size;
+    const started = new Set(works.filter((work) => !work.startsWith("tick@"))).size;
     if (count < progress.count || started > progress.started)
       progress = { count: Math.min(count, progress.count), started, atMs: sharedNowMs() };
     if (count === 0 || atMs > progress.atMs + stuckMs || atMs > limitMs) return journal.write(read);

@@ -1,4 +1,5 @@
 /** Reads what the application has stored, through the API of one replica and with SQL. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { queryOnce } from "../../support/postgres-replica.js";
 import { account, ACTORS, ledger } from "./application.js";
 import type { Caller } from "./caller.js";
@@ -13,7 +14,7 @@ import {
   type WaitingActor,
   WAITS,
 } from "./records.js";
-import { readView, viewDifferences } from "./view.js";
+import { lastingDifferences, type Reading, readView, VIEW_LAG_MS } from "./view.js";
 
 const BACKLOG_ROWS = "select from fractal_tree.task_backlog union all select from fractal_tree.task_inbox";
 const READS_AT_ONCE = 50;
@@ -30,6 +31,10 @@ export async function readStored(caller: Caller, records: readonly AppRecord[]):
   const view = plan.storage === "postgres" ? await readView(storage) : null;
   const ids = new Set([...taskIds, ...(view ?? []).map(({ id }) => id)]);
   const tasks = await readEach([...ids], (id) => readTask(caller, id));
+  const readLater = async (some: readonly string[]): Promise<Reading> => {
+    await sleep(VIEW_LAG_MS);
+    return { view: await readView(storage), tasks: await readEach(some, (id) => readTask(caller, id)) };
+  };
   return {
     committed: (await query<{ id: string }>("select id from commits"))?.map(({ id }) => id) ?? [],
     backlog: { counted: (await app.tasks.stats()).backlog ?? 0, rows: (await query(BACKLOG_ROWS))?.length ?? 0 },
@@ -37,7 +42,7 @@ export async function readStored(caller: Caller, records: readonly AppRecord[]):
     notes: await idsIn(ledger, ACTORS),
     waiting: await readWaiting(caller),
     tasks: Object.fromEntries(Object.entries(tasks).filter(([id]) => taskIds.has(id))),
-    ...(view !== null && { viewDifferences: viewDifferences(view, tasks) }),
+    ...(view !== null && { viewDifferences: await lastingDifferences({ view, tasks }, readLater) }),
     runs: await readEach(idsOf(records, "submitted", "run"), (id) => readRun(caller, id)),
     effects: await query<Effect>("select run, step, execution from effects"),
   };
