@@ -164,7 +164,7 @@ async function settle({ plan, fleet, folder, journal }: World): Promise<void> {
     const records = readJournals<AppEvent>(folder);
     const count = unfinishedIn([...records, { ...read, atMs: sharedNowMs(), process: "" }]);
     const works = records.flatMap((each) => (each.type === "started" && each.atMs > beganMs ? each.work : []));
-    const started = new Set(works.filter((work) => !work.startsWith("tick@"))).size;
+    const started = new Set(works.filter((name) => !name.startsWith("tick@"))).size;
     if (count < progress.count || started > progress.started)
       progress = { count: Math.min(count, progress.count), started, atMs: sharedNowMs() };
     if (count === 0 || atMs > progress.atMs + stuckMs || atMs > limitMs) return journal.write(read);
