@@ -40,11 +40,10 @@ export interface RunningTask<Input = unknown> {
   readonly meta: Meta | null;
   /** 1 for the first; attempts that ended with their worker are not counted. */
   readonly attempt: number;
-  // A test may build a task without the next two, and a handler may read them as numbers. Only `any` allows both.
-  /** The number of attempts that the task has in all. If `attempt` equals it, a failure makes the task dead. */
-  readonly attemptsMax?: any; // oxlint-disable-line typescript/no-explicit-any
-  /** When the task was created, as a number of milliseconds since 1970. It is the same in every attempt. */
-  readonly createdAtMs?: any; // oxlint-disable-line typescript/no-explicit-any
+  /** How many attempts the task has in all. If `attempt` equals it, a failure makes the task dead. */
+  readonly attemptsMax: number;
+  /** When the task was created, in milliseconds since 1970. It is the same in every attempt. */
+  readonly createdAtMs: number;
   /** The fencing token of this attempt: larger than that of all before, also of other tasks. */
   readonly token: number;
   /**
@@ -63,14 +62,8 @@ export interface RunningTask<Input = unknown> {
   readonly blocked: (options: BlockerOptions, wait?: HostWaitOptions) => Promise<unknown>;
 }
 
-/** A task as a worker passes it, with every member. */
-export interface AssignedTask<Input = unknown> extends RunningTask<Input> {
-  readonly attemptsMax: number;
-  readonly createdAtMs: number;
-}
-
 /** A task that was claimed by hand. `await using` gives it back unless it was completed or failed. */
-export interface ClaimedTask<Input = unknown> extends AssignedTask<Input>, AsyncDisposable {
+export interface ClaimedTask<Input = unknown> extends RunningTask<Input>, AsyncDisposable {
   /** @throws TaskRevokedError, RequestRefusedError (`TOO_LARGE`, `STALE_TOKEN`), LeaseLostError */
   complete(result?: unknown, wait?: HostWaitOptions): Promise<void>;
   /** Fails the attempt. Another one follows, unless the failure is final or this was the last. */

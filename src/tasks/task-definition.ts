@@ -10,7 +10,7 @@ import { HandlerError } from "../tree/node/options/handler-error.js";
 import type { Signature } from "../tree/node/options/operation.js";
 import { validate } from "../tree/node/options/schema-issues.js";
 import { callable, known, positiveInteger, record } from "../base/option-checks.js";
-import type { AssignedTask } from "./claimed-task.js";
+import type { RunningTask } from "./claimed-task.js";
 import { withDefaults } from "./declared-defaults.js";
 import { withOwnSlots } from "./own-slots.js";
 import { taskName } from "./task-names.js";
@@ -56,7 +56,7 @@ export interface TaskDefinition<Input, Result, Taken = Input, Returned = Result,
    * @throws InvalidOptionError
    */
   handler(
-    run: (task: AssignedTask<Taken>) => Returned | PromiseLike<Returned>,
+    run: (task: RunningTask<Taken>) => Returned | PromiseLike<Returned>,
     options?: {
       /** Gives the type this many slots of its own in each replica or worker. It then uses no others. @default the shared slots */
       readonly slots?: number;
@@ -92,7 +92,7 @@ export function task<Input, Result, Taken, Returned, Errors>(
     input,
     output,
     defaults: { ...defaults },
-    handler: (run: (task: AssignedTask<Taken>) => unknown, options = {}) => ({
+    handler: (run: (task: RunningTask<Taken>) => unknown, options = {}) => ({
       [name]: withOptions(validating(callable<TaskHandler>("handler", run), input, output), defaults, options),
     }),
   });

@@ -14,6 +14,9 @@ const WRITTEN_BY_USERS =
 /** The arguments of handlers, which users build for their unit tests. */
 const BUILT_IN_TESTS = /^\S+ type:(?:RunningTask|RunningWorkstream|(?:Child|Handler|Hook|Start|Step)Context)$/;
 
+/** Required since 0.2.0, whose programs read them as numbers. Where releases conflict, the latest holds. */
+const REQUIRED_BY_LATER_RELEASE = / type:RunningTask now requires \.(?:attemptsMax|createdAtMs)$/;
+
 const helpTexts = new Map<string, Promise<string>>();
 
 /** Starts one process for each command, however many releases are compared. */
@@ -70,6 +73,7 @@ export async function breaksOf(listing: Listing, checkout: string, bundle: strin
     const isNewlyRequired = (name: string): boolean =>
       name.startsWith(".") && !before.includes(name) && !now.includes(`?${name.slice(1)}`);
     const required = WRITTEN_BY_USERS.test(place) || BUILT_IN_TESTS.test(place) ? now.filter(isNewlyRequired) : [];
-    return [...lost, ...required.map((name) => `${place} now requires ${name}`)];
+    const added = required.map((name) => `${place} now requires ${name}`);
+    return [...lost, ...added.filter((line) => !REQUIRED_BY_LATER_RELEASE.test(line))];
   });
 }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { operation, task } from "fractal-tree/app";
 import type { RunningTask } from "fractal-tree/services";
 
+// @ts-expect-error 0.2.0 requires two more members, and where releases conflict, the latest holds.
 const running: RunningTask<{ order: number }> = {
   id: "receipt-7",
   type: "receipt",
