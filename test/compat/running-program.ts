@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { assert, vi } from "vitest";
 import { PATIENTLY } from "../support/patience.js";
 
-/** Variables that would point a program at a server of whoever runs the tests, or colour its output. */
+/** Variables that would point a program at a developer's own server, or colour its output. */
 const NOT_INHERITED = /^(?:NATS_URL|DATABASE_URL|PROVIDER_URL|STORAGE|FORCE_COLOR)$/;
 
 export class RunningProgram {
