@@ -29,9 +29,12 @@ function markLoaded(id, entry, graph) {
   for (const imported of graph.getModuleInfo(id)?.importedIds ?? []) markLoaded(imported, entry, graph);
 }
 
+/** The module that loads the NATS client joins no group, so that an `import()` of its neighbours does not load it. */
 function entriesThatLoad(id, graph) {
   if (loadedBy.size === 0) for (const entry of PUBLIC_ENTRIES) markLoaded(resolve(entry), entry, graph);
-  return graph.getModuleInfo(id).isEntry ? [] : [...(loadedBy.get(id) ?? [])];
+  const { isEntry, importedIds } = graph.getModuleInfo(id);
+  const loadsNats = importedIds.some((imported) => imported.startsWith("@nats-io/"));
+  return isEntry || loadsNats ? [] : [...(loadedBy.get(id) ?? [])];
 }
 
 /**

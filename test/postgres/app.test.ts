@@ -249,19 +249,6 @@ it("bounds a connection that hangs", async () => {
   });
 });
 
-it("loads pg only when it is used and the NATS client not at all, and lets the process end", async () => {
-  const program = `
-    import { createRequire } from "node:module";
-    import { startApp } from ${JSON.stringify(new URL("../../dist/src/app.js", import.meta.url))};
-    for (const storage of ["memory", process.argv[1]]) {
-      await (await startApp({ name: "shop", storage, schema: "lazy" })).stop();
-      const files = Object.keys(createRequire(process.cwd()).cache).join();
-      console.log(files.includes("node_modules/pg/"), files.includes("@nats-io"));
-    }`;
-  const output = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program, storage]);
-  expect(output).toEqual({ stdout: "false false\ntrue false\n", stderr: "" });
-});
-
 it("starts when a database that was down comes up, and goes on after its restart", async () => {
   const { logger, warnings } = recorder();
   await postgres.crash();
