@@ -7,6 +7,7 @@
  */
 import { Draft } from "../state/draft.js";
 import type { Facts, Proposal, Tables } from "../state/log-machine.js";
+import type { MemoryFacts } from "../state/memory-facts.js";
 import { bytesOfData, bytesOfText } from "../state/plain-data.js";
 import { addKey, removeKey } from "./key-order.js";
 import { STORE_HOST, type StoreNotice, type StoreVersion } from "./requests.js";
@@ -69,7 +70,7 @@ interface Written {
 export class Ledger extends Draft<StoreNotice> {
   readonly #before: Tables;
   readonly #caller: string | null;
-  readonly #facts: Facts;
+  readonly #facts: MemoryFacts;
   readonly #changes: StoreVersion[] = [];
   #writtenBytes = 0;
   readonly #progress: { -readonly [Field in keyof Progress]: Progress[Field] };
@@ -84,6 +85,10 @@ export class Ledger extends Draft<StoreNotice> {
 
   get progress(): Progress {
     return this.#progress;
+  }
+
+  get whyFull(): string | undefined {
+    return this.#facts.whyFull;
   }
 
   /** Whether there is more of it than before the decision. */

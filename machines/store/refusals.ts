@@ -1,7 +1,7 @@
 /** Why the store refuses a request, and what to do instead. Each refusal names the field, its value and the rule. */
 import type { Refusal } from "../state/log-machine.js";
 import { bytesOfData } from "../state/plain-data.js";
-import type { Ledger, Progress } from "./ledger.js";
+import { type Ledger, type Progress, WORKFLOWS_PREFIX } from "./ledger.js";
 import type { StoreOperation, StoreOptions } from "./requests.js";
 
 export type StoreRefusalCode =
@@ -94,6 +94,17 @@ export function refuseSize(ledger: Ledger, { keysMax, bytesMax }: StoreLimits): 
   if (bytes <= bytesMax || !ledger.hasGrown("bytes")) return null;
   const fault = { field: "bytes", value: bytes, rule: `must be at most ${bytesMax} in all (bytesMax)` };
   return refuse("STORE_FULL", { ...fault, advice: "delete some keys, or raise the limit at the host" });
+}
+
+/** While the root's memory is full, only deletions and the writes of workflows go on. */
+export function refuseWhenFull(operations: readonly StoreOperation[], whyFull: string): StoreRefusal | null {
+  const put = operations.find(({ type, key }) => type === "put" && !key.startsWith(WORKFLOWS_PREFIX));
+  if (put === undefined) return null;
+  return {
+    code: "STORE_FULL",
+    message: whyFull,
+    details: { field: "key", value: put.key, rule: "must fit into memory" },
+  };
 }
 
 /** Somebody has the lock by now who has written already (SV6). */

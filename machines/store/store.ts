@@ -15,7 +15,7 @@
 import type { Decision, Effects, Facts, LogMachine, Proposal, Refusal, Tables } from "../state/log-machine.js";
 import { Ledger, latestOf, progressOf } from "./ledger.js";
 import { changesSince, healthOf, historyOf, listKeys } from "./reading.js";
-import { refuseKey, refuseOperations, refuseSize, type StoreLimits } from "./refusals.js";
+import { refuseKey, refuseOperations, refuseSize, refuseWhenFull, type StoreLimits } from "./refusals.js";
 import type { StoreAnswer, StoreNotice, StoreOperation, StoreOptions, StoreRequest, StoreResult } from "./requests.js";
 import { carryOut, holds } from "./transaction.js";
 import { endWatches, unwatch, watch, watchesOf } from "./watching.js";
@@ -113,11 +113,15 @@ function settle(
   limits: StoreLimits,
   toAnswer: (results: readonly StoreResult[], revision: number) => StoreAnswer,
 ): Decided {
+  // A root whose memory is full gives up the history first. Otherwise a deletion would free nothing.
+  const { whyFull } = ledger;
+  const isOutOfMemory = whyFull !== undefined && ledger.progress.pastBytes === 0;
+  const memory = whyFull === undefined ? limits : { ...limits, pastBytesMax: 0 };
   const results = carryOut(ledger, operations, lease);
   if ("refusal" in results) return results;
-  const refusal = refuseSize(ledger, limits);
+  const refusal = refuseSize(ledger, limits) ?? (isOutOfMemory ? refuseWhenFull(operations, whyFull) : null);
   if (refusal !== null) return { refusal };
-  return ledger.close(limits).answering(toAnswer(results, ledger.progress.revision));
+  return ledger.close(memory).answering(toAnswer(results, ledger.progress.revision));
 }
 
 const ALARM = "end ";

@@ -1,14 +1,9 @@
 /** A root whose memory is full takes no new task from a client. What actors, schedules and the inbox have accepted goes on. */
-import type { Facts } from "../state/log-machine.js";
+import type { MemoryFacts } from "../state/memory-facts.js";
 import type { Board } from "./board.js";
 import { createTask } from "./creation.js";
 import { isKnown } from "./late-arrivals.js";
 import type { TaskOutcome, TaskWish } from "./requests.js";
-
-export interface MemoryFacts extends Facts {
-  /** Set for a client's request while the root's process could not load more data. */
-  readonly whyFull?: string;
-}
 
 /** A repeated creation still finds its task. */
 export function createUnlessFull(board: Board, spec: TaskWish): TaskOutcome {

@@ -13,7 +13,7 @@ import { RETENTION_ALARMS } from "../../machines/settings/lenient-limits.js";
 import { type AppliedSettings, type Joined, SETTINGS } from "../../machines/settings/requests.js";
 import type { StoreOptions } from "../../machines/store/requests.js";
 import { DECLARED_ALARM } from "../../machines/tasks/limit-changes.js";
-import type { MemoryFacts } from "../../machines/tasks/memory-guard.js";
+import type { MemoryFacts } from "../../machines/state/memory-facts.js";
 import type { TaskRequest } from "../../machines/tasks/requests.js";
 import type { Decide, Decided } from "../log/decisions.js";
 import { BUSY_MS, MachineAlarms } from "../log/machine-alarms.js";
@@ -279,14 +279,14 @@ export class Host {
 
   #propose(proposed: Proposed, proposal: Proposal, caller: string | null): Promise<Outcome | Gone> {
     const [, service, bytes] = proposal;
-    if (service !== "tasks") return this.#decide(this.#decisions.propose(proposed, proposal, caller));
-    if (this.#feeder === null) return this.#decide(this.#guarded(this.#decisions.propose(proposed, proposal, caller)));
+    if (service !== "tasks" || this.#feeder === null)
+      return this.#decide(this.#guarded(this.#decisions.propose(proposed, proposal, caller)));
     const request = decodePayload(bytes, "request") as TaskRequest;
     const propose = this.#guarded(this.#decisions.propose(proposed, proposal, caller, request));
     return this.#feeder.withRows(request, proposed.lease, (withRows) => this.#decide(withRows(propose)));
   }
 
-  /** Lets the tasks machine know when the root's memory is full. */
+  /** Lets the machines know when the root's memory is full. */
   #guarded<Result>(decide: Decide<Result>): Decide<Result> {
     const { whyFull } = this.#port;
     if (whyFull === undefined) return decide;

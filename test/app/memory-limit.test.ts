@@ -81,6 +81,26 @@ it("rejects only new tasks on another storage, and takes them again after a dele
   expect(await create(1_000)).toMatchObject({ isNew: true });
 });
 
+it("rejects writes to the store before they fill the heap, and takes them again after a deletion", async () => {
+  limitHeap(48 * MIB);
+  await using app = await startApp({ name: "archive", storage: "memory", logger: recorder().logger });
+  const fillStore = async () => {
+    for (let id = 0; id < 1_000; id++) await app.store.put(`k-${id}`, "x".repeat(60_000));
+  };
+  const message = expect.stringMatching(/memory is full/) as string;
+  await expect(fillStore()).rejects.toMatchObject({ reason: "STORE_FULL", message });
+  expect(await app.store.get("k-0")).not.toBeNull();
+  for (let id = 0; id < 5; id++) await app.store.delete(`k-${id}`);
+  await expect(app.store.put("small", 1)).resolves.toBeDefined();
+});
+
+it("forgets the store's history before it rejects work", async () => {
+  limitHeap(48 * MIB);
+  await using app = await startApp({ name: "archive", storage: "memory", logger: recorder().logger });
+  for (let count = 0; count < 300; count++) await app.store.put("report", "x".repeat(60_000));
+  expect(await app.tasks.create(double, 1)).toMatchObject({ isNew: true });
+});
+
 it.each([
   ["--max-old-space-size=64", 256, 64],
   ["--max-old-space-size=32 --max_old_space_size=128", 320, 128],
