@@ -1,14 +1,10 @@
 /** One attempt at a task, at the worker that has it. */
+import { graceMsOf } from "../../machines/state/grace-period.js";
 import type { Assignment, RequestOf } from "../../machines/tasks/requests.js";
 import { waitOptionsOf } from "../base/async/deadline.js";
 import type { Registry } from "../tree/calls/registry.js";
 import { TaskRevokedError } from "../base/errors.js";
-import {
-  abandonHandler,
-  type AbandonedHandler,
-  graceMsOf,
-  logLeftBehind,
-} from "../tree/node/core/abandoned-handlers.js";
+import { abandonHandler, type AbandonedHandler, logLeftBehind } from "../tree/node/core/abandoned-handlers.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { ActivityEnd } from "../tree/node/options/activity.js";
 import type { Measured } from "../tree/node/options/instruments.js";

@@ -8,7 +8,7 @@
 import type { Assignment } from "../../machines/tasks/requests.js";
 import { sleepForLimit } from "../base/async/sleep.js";
 import { Registry } from "../tree/calls/registry.js";
-import { graceMsOf } from "../tree/node/core/abandoned-handlers.js";
+import { graceMsOf } from "../../machines/state/grace-period.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../tree/node/node.js";
 import { firstOf } from "../base/shared-listeners.js";

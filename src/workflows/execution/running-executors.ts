@@ -3,7 +3,7 @@
  * of that step must not start beside it. Ask `holdsBack` before a start, run each executor through `track`, and call
  * `aborted` when its signal aborts.
  */
-import { graceMsOf } from "../../tree/node/core/abandoned-handlers.js";
+import { graceMsOf } from "../../../machines/state/grace-period.js";
 import { followAborted } from "../../tree/node/core/aborted-handlers.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../tree/node/node.js";

@@ -1,7 +1,7 @@
 /** The running promises, callbacks and observables of one actor. They follow its committed record. */
 import type { AnyEventObject } from "xstate";
 import { isInvoked, retryOf } from "../../../../machines/actors/progress.js";
-import { graceMsOf } from "../../../tree/node/core/abandoned-handlers.js";
+import { graceMsOf } from "../../../../machines/state/grace-period.js";
 import { type EndingNode, followAborted } from "../../../tree/node/core/aborted-handlers.js";
 import type { Measured } from "../../../tree/node/options/instruments.js";
 import type { Meta } from "../../../tree/protocol/messages.js";

@@ -7,8 +7,6 @@
  */
 import type { NodeCore } from "./core.js";
 
-export { graceMsOf } from "../../../../machines/state/grace-period.js";
-
 /** A handler that has outlived its timeout and its grace period, and still runs. */
 export interface AbandonedHandler {
   readonly kind: "task" | "step" | "invocation";
