@@ -75,6 +75,17 @@ export function overlaps(one: Span, other: Span): boolean {
   return one[0] < other[1] && other[0] < one[1];
 }
 
+/** Returns the same time as few spans, in order. */
+export function merged(spans: readonly Span[]): Span[] {
+  const result: [number, number][] = [];
+  for (const [fromMs, toMs] of spans.toSorted((a, b) => a[0] - b[0])) {
+    const last = result.at(-1);
+    if (last !== undefined && fromMs <= last[1]) last[1] = Math.max(last[1], toMs);
+    else result.push([fromMs, toMs]);
+  }
+  return result;
+}
+
 /** Returns the parts of the span that no hole covers, in order. */
 function without(span: Span, holes: readonly Span[]): Span[] {
   const parts: Span[] = [];

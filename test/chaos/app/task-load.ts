@@ -29,7 +29,9 @@ const LANES: readonly { readonly key: string; readonly options: Options; readonl
 
 export function startTaskLoad(caller: Caller): void {
   void caller.every(700, () => createSingle(caller));
-  void caller.every(5_000, () => createTask(caller, { behaviour: longBehaviour(caller) }));
+  // A long task lasts for several failovers. At this rate they take 1.5 slots, whatever the plan.
+  const longEveryMs = (5 * caller.plan.failoverMs) / 3;
+  void caller.every(longEveryMs, () => createTask(caller, { behaviour: longBehaviour(caller) }));
   void caller.every(3_000, () => fillLane(caller));
   void caller.every(2_000, () => repeatId(caller));
   void caller.every(4_000, () => supersede(caller));

@@ -1,5 +1,5 @@
 /** Promise 3: no slot stays idle while a task is due that it could run, and no priority starves another. */
-import { CALM_MS, lengthOf, overlaps, type Span } from "../calm.js";
+import { CALM_MS, lengthOf, merged, overlaps, type Span } from "../calm.js";
 import { groupBy } from "../check.js";
 import { broken, type Finding, held, undecided } from "../finding.js";
 import { type History, type Task } from "../history.js";
@@ -30,7 +30,7 @@ function* checkIdleSlots(
   const situation = "a due task";
   const explanations = groupBy(history.of("explained"), ({ work }) => work);
   const byLimit = groupBy(history.tasks, ({ limitKey }) => limitKey);
-  const busy = [...fullSpans(history), ...blocked];
+  const busy = merged([...fullSpans(history), ...blocked]);
   for (const task of history.tasks) {
     const { work, limitKey, executions, accepted, creating } = task;
     if (accepted === undefined || task.isCancelled || (task.sharedId ?? task.replaces) !== undefined) continue;
