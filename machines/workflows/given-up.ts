@@ -4,6 +4,8 @@
  * WGU1. Such a run does not start its steps again, unless an operator forces it. Its undo can always be retried.
  * WGU2. While it may still undo steps, it is a predecessor of its actor's new runs of the same workflow, and they start
  *      no step. A failed undo counts, because an operator may retry it.
+ * WGU3. A child run that has ended starts again only through its parent, unless an operator forces it or nothing above it
+ *      can be cancelled. The parent no longer waits for such a child, so a cancellation would not reach it.
  */
 import { hashOf } from "../pools/choice.js";
 import type { WorkflowDefinition } from "./definition.js";

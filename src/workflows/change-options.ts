@@ -26,7 +26,10 @@ export interface SendSignalOptions extends SignalOptions, ChangeOptions {
 
 /** What the changes take that let steps of a run start again. */
 export interface RestartOptions extends ChangeOptions {
-  /** Also applies to a run that its durable actor no longer waits for. The actor does not get the result. @default false */
+  /**
+   * Also applies to a run that its durable actor or parent run no longer waits for. That owner does not get the result,
+   * and does not cancel or undo the run. @default false
+   */
   readonly force?: boolean;
 }
 

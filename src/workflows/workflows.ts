@@ -50,7 +50,7 @@ import type { Executor } from "./execution/executor.js";
 import { headersIn, runActivity } from "./execution/measured-steps.js";
 import { wallMs } from "./execution/waiting.js";
 import { HeldRuns } from "./held/held-runs.js";
-import { topRunOf, whyGivenUp } from "./held/owners.js";
+import { topRunOf, whyNotRestarted } from "./held/owners.js";
 import { begin, creation } from "./orchestration/creation.js";
 import { checkRetention, resolveOptions, type RunOptions, type WorkflowsOptions } from "./orchestration/options.js";
 import { Orchestrator } from "./orchestration/orchestrator.js";
@@ -316,7 +316,7 @@ class WorkflowsOfNode implements Workflows {
     if (force === true) return () => null;
     const [stored] = await this.#state.list({ ids: [checkName("id", id)] });
     const top = await topRunOf(this.#state, stored);
-    return (run) => whyGivenUp(run, top);
+    return (run) => whyNotRestarted(run, top);
   }
 
   async delete(id: string, wait: WaitOptions = {}): Promise<boolean> {

@@ -1,5 +1,6 @@
-/** Finds the durable actor that owns a run, and keeps a run that it has given up from starting again. */
+/** Finds the durable actor that owns a run, and keeps a run from starting again where its owner would not know of it. */
 import { isGivenUp } from "../../../machines/workflows/given-up.js";
+import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
@@ -7,7 +8,7 @@ import type { StateManager } from "../state/state-manager.js";
 
 const USE_FORCE = "use force to run it anyway";
 
-/** Whether a change of a run was rejected because the run's actor has given it up. */
+/** Whether a change of a run was rejected because its actor or its top run has given it up. */
 export function isGivenUpError(error: unknown): boolean {
   return codeOf(error) === "WORKFLOW_REFUSED" && textOf(error).endsWith(USE_FORCE);
 }
@@ -22,8 +23,21 @@ export async function topRunOf(
   return await topRunOf(state, parent);
 }
 
-/** Returns why the steps of a run must not start again, or null (WGU1). `top` is the result of `topRunOf`. */
-export function whyGivenUp({ summary, hold }: Run, top: RunSummary | undefined): string | null {
+/** Returns why the steps of a run must not start again, or null. `top` is the result of `topRunOf`. */
+export function whyNotRestarted(run: Run, top: RunSummary | undefined): string | null {
+  return whyGivenUp(run, top) ?? whyOnlyWithParent(run, top);
+}
+
+/** WGU3 */
+function whyOnlyWithParent(run: Run, top: RunSummary | undefined): string | null {
+  if (run.summary.parent === null || top === undefined || !hasEnded(run)) return null;
+  if (top.status === "cancelled") return `run ${top.id}, of which it is a part, was cancelled; ${USE_FORCE}`;
+  if (top.actor === undefined && hasEnded(top)) return null;
+  return `it is a part of run ${top.id}; re-run that run, which resumes its failed children, or use force to run it alone`;
+}
+
+/** WGU1 */
+function whyGivenUp({ summary, hold }: Run, top: RunSummary | undefined): string | null {
   const isChild = summary.parent !== null;
   const owned = isChild ? top : { ...summary, hold };
   if (owned === undefined || !isGivenUp(owned)) return null;

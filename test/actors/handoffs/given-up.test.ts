@@ -36,6 +36,11 @@ const LOGIC = {
       .build(),
   ),
   shipping: fromWorkflow(shipping),
+  checkout: fromWorkflow(
+    declare("checkout")
+      .step("child", shipping, () => ({}))
+      .build(),
+  ),
 } satisfies Record<string, AnyActorLogic>;
 
 /** Each event enters the state of its name. The `unhandled` states have no `onError`. */
@@ -43,7 +48,16 @@ function orderKind() {
   const invoking = Object.keys(LOGIC).map((src) => [src, { invoke: { src, onDone: "done", onError: "failed" } }]);
   const unhandled = { invoke: { src: "task", onDone: "done" } };
   const unhandledRun = { invoke: { src: "run", onDone: "done" } };
-  const states = { idle: {}, done: {}, failed: {}, unhandled, unhandledRun, ...Object.fromEntries(invoking) };
+  const unhandledChild = { invoke: { src: "checkout", onDone: "done" } };
+  const states = {
+    idle: {},
+    done: {},
+    failed: {},
+    unhandled,
+    unhandledRun,
+    unhandledChild,
+    ...Object.fromEntries(invoking),
+  };
   const on = Object.fromEntries(Object.keys(states).map((name) => [name, `.${name}`]));
   const machine = createMachine({ initial: "idle", states, on } as never, { actors: LOGIC });
   return actorKind("order", machine, { retry: ONCE });
@@ -188,6 +202,43 @@ describe("a run", () => {
     deliver();
     await pass(15_000);
     expect((await settle(flows.get(id))).status).toBe("cancelled");
+  });
+});
+
+describe("a child run that has ended", () => {
+  it("starts again only through its parent while its actor waits, and is then cancelled with the actor", async () => {
+    const { flows, orders, calls, failing, takesMs, send, settle, pass } = await startShop();
+    failing.add("label");
+    await send("unhandledChild");
+    failing.clear();
+    const parent = firstId(await settle(flows.list({ parent: null })));
+    const child = firstId(await settle(flows.list({ parent })));
+    const pointer = `it is a part of run ${parent}; re-run that run`;
+    await expect(settle(flows.rerun(child))).rejects.toThrow(pointer);
+    await expect(settle(flows.rollback(child, 1))).rejects.toThrow(pointer);
+    await expect(settle(flows.updateStep(child, "label", { status: "completed" }))).rejects.toThrow(pointer);
+    takesMs.set("label", 5_000);
+    await settle(flows.rerun(parent));
+    await pass(1_000);
+    await settle(orders.delete("o"));
+    await pass(15_000);
+    expect(calls.filter((name) => name === "hold" || name === "free")).toEqual(["hold", "free", "hold", "free"]);
+  });
+
+  it("needs force without an actor too, unless its parent has failed or completed", async () => {
+    const { flows, failing, settle, pass } = await startShop();
+    const failedChildOf = async (retry: { maxAttempts: number; initialDelayMs?: number }) => {
+      const parent = await settle(flows.start([{ id: "child", workflow: payment.definition, retry }]));
+      await pass(1_000);
+      return { parent, child: firstId(await settle(flows.list({ parent }))) };
+    };
+    failing.add("charge");
+    const retrying = await failedChildOf({ maxAttempts: 2, initialDelayMs: 60_000 });
+    await expect(settle(flows.rerun(retrying.child))).rejects.toThrow("re-run that run");
+    await settle(flows.cancel(retrying.parent));
+    await expect(settle(flows.rerun(retrying.child))).rejects.toThrow("was cancelled");
+    expect(await settle(flows.rerun(retrying.child, { force: true }))).toMatchObject({ reset: ["pay"] });
+    expect(await settle(flows.rerun((await failedChildOf(ONCE)).child))).toMatchObject({ reset: ["pay"] });
   });
 });
 

@@ -8,7 +8,7 @@ import { assign, enqueueActions, setup } from "xstate";
 import type { ProcessJournal } from "../process-journal.js";
 import { Executions } from "./executions.js";
 import type { AppPlan, Release } from "./plan.js";
-import { dispatch, hold, payment, type Purchase, release, shipping, type WorkInput } from "./purchase.js";
+import { checkout, dispatch, hold, payment, type Purchase, release, shipping, type WorkInput } from "./purchase.js";
 import { type AppEvent, RECEIPT_SLOTS, receiptOf, STEPS } from "./records.js";
 
 export const ACTORS = Array.from({ length: 6 }, (_, place) => `a${place}`);
@@ -86,7 +86,7 @@ export function hostedBy(host: Host, { valueBytesMax, everyMs }: Release): Parti
   return {
     actors: [account, ledger, purchase],
     tasks: handlersOf(host, executions),
-    workflows: { definitions: [order, shipping], executors: executorsOf(host, executions) },
+    workflows: { definitions: [order, shipping, checkout], executors: executorsOf(host, executions) },
     schedules: { [TICK]: { everyMs, task: { type: TICK } } },
     parts: {
       services: { tasks: { ...plan.tasks, valueBytesMax } },

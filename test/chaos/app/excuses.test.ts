@@ -1,7 +1,7 @@
 /** Each excuse of the rules gets pairs of made-up histories: the promise allows the first, and forbids the second. */
 import { describe, expect, it } from "vitest";
 import { judge } from "./judge.js";
-import { at, create, execute, fault, runWith, worker } from "./made-up-history.js";
+import { at, create, enter, execute, fault, leave, runWith, visitOf, worker } from "./made-up-history.js";
 import { type Release, RELEASES } from "./plan.js";
 import { type AppRecord, receiptOf, type TaskSpec } from "./records.js";
 
@@ -219,6 +219,26 @@ describe("the warning tasks.heldUp", () => {
     [
       "explains a receipt's wait for a minute",
       (isBroken) => lateReceipt(heldUp(isBroken ? -50_000 : 500, noRoomFor("receipt"))),
+    ],
+  ]);
+});
+
+describe("a given-up run that is not undone", () => {
+  const visit = visitOf("v", "run", 1_000);
+  const hold = [enter(visit), ...execute(1_100, 1_200, "v", { step: "hold" })];
+  const dispatch = (toMs: number) => execute(1_300, toMs, "v", { step: "dispatch" });
+  const deletion = at(3_000, { type: "operated", action: "deleteActor", target: "p", calledMs: 2_990 });
+  const exit = leave(2_000, visit, "event");
+
+  itJudges(7, "v was not undone", [
+    [
+      "it completed before its actor was deleted",
+      (isBroken) => runWith([hold, dispatch(isBroken ? 4_000 : 1_400), deletion]),
+    ],
+    ["its first step may not have been stored", (isBroken) => runWith([hold, isBroken ? dispatch(1_400) : [], exit])],
+    [
+      "no calm time has followed",
+      (isBroken) => runWith([hold, dispatch(1_400), exit, fault(2_100, isBroken ? 9_000 : 59_000)]),
     ],
   ]);
 });

@@ -3,7 +3,7 @@ import { sharedNowMs } from "../records.js";
 import { TICK } from "./application.js";
 import { type Caller, codeOf } from "./caller.js";
 import { DAY_MS, pick, RELEASES } from "./plan.js";
-import { payment, shipping } from "./purchase.js";
+import { checkout, payment, shipping } from "./purchase.js";
 import { type Action, PAUSED_TYPE } from "./records.js";
 import { OVERLOAD } from "./task-load.js";
 
@@ -58,9 +58,14 @@ export async function operate(caller: Caller, action: Action): Promise<void> {
 }
 
 async function retryAll(caller: Caller): Promise<void> {
-  const { tasks, workflows } = caller.app;
-  await tasks.redriveMany();
-  const failed = await workflows.list({ name: shipping.definition.name, status: "failed", limit: 1_000 });
+  await caller.app.tasks.redriveMany();
+  await rerunFailed(caller, shipping.definition.name);
+  await rerunFailed(caller, checkout.definition.name);
+}
+
+async function rerunFailed(caller: Caller, name: string): Promise<void> {
+  const { workflows } = caller.app;
+  const failed = await workflows.list({ name, status: "failed", limit: 1_000 });
   // The oldest runs for which an actor waits must get their turn, however many newer ones have failed.
   const chosen = failed.filter(({ hold }, place) => place < RERUNS_MAX || hold !== undefined);
   for (const { id } of chosen) await acceptRejection(caller, () => workflows.rerun(id));

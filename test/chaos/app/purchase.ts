@@ -25,6 +25,13 @@ export const shipping = workflow("shipping", operation<WorkInput, { parcel: stri
   }))
   .returns(({ resultOf }) => ({ parcel: resultOf("dispatch") }));
 
+/** Has `shipping` as a child run, which the operator also tries to re-run by itself. */
+export const checkout = workflow("checkout", operation<WorkInput, { parcel: string }>())
+  .step("shipping", shipping, ({ variable }) => ({
+    input: { work: variable("work"), behaviour: variable("behaviour") },
+  }))
+  .returns(({ resultOf }) => resultOf("shipping"));
+
 interface Context {
   readonly visit: Visit | null;
   readonly steppedMs: number;
@@ -46,7 +53,7 @@ export function purchaseKind(journal: ProcessJournal<AppEvent>) {
   const after = { limit: leave("timeout") };
   const machine = setup({
     types: { context: {} as Context, events: {} as Event },
-    actors: { pay: fromTask(payment), ship: fromWorkflow(shipping) },
+    actors: { pay: fromTask(payment), ship: fromWorkflow(shipping), checkout: fromWorkflow(checkout) },
     delays: { limit: ({ context }) => context.visit?.limitMs ?? 0 },
     actions: {
       remember: assign(({ event }) => ({
@@ -79,7 +86,7 @@ export function purchaseKind(journal: ProcessJournal<AppEvent>) {
       task: { invoke: { src: "pay", ...guarded }, after },
       taskBare: { invoke: { src: "pay", ...bare } },
       run: { invoke: { src: "ship", ...guarded }, after },
-      runBare: { invoke: { src: "ship", ...bare } },
+      runBare: { invoke: { src: "checkout", ...bare } },
       post: {
         on: { paid: { guard: ({ context, event }) => event.visit === context.visit?.id, ...leave("done") } },
         after,

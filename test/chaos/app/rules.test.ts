@@ -277,6 +277,21 @@ const PAIRS: Record<number, readonly Pair[]> = {
         ]),
     ],
     [
+      "v was not undone after p had given it up",
+      (isBroken) =>
+        runWith([
+          enter(RUN),
+          execute(1_100, 1_200, "v", { step: "hold" }),
+          execute(1_300, 1_400, "v", { step: "dispatch", outcome: "failed" }),
+          execute(1_500, 1_600, "v", { step: "release" }),
+          retryAll(2_000),
+          execute(2_100, 2_200, "v", { step: "hold" }),
+          execute(2_300, 4_000, "v", { step: "dispatch" }),
+          at(3_000, { type: "operated", action: "deleteActor", target: "p", calledMs: 2_990 }),
+          isBroken ? [] : execute(4_100, 4_200, "v", { step: "release" }),
+        ]),
+    ],
+    [
       "p started the run of w before the run of v was undone",
       (isBroken) =>
         runWith([
