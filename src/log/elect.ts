@@ -68,10 +68,10 @@ const OPTIONS = ["log", "id", "signal", "drainTimeoutMs", "snapshotEvery", "deci
 export function elect(name: string, options: ElectOptions): Election {
   assertPath("name", name);
   known("options", options, OPTIONS);
-  const { id = randomId(Math.random, 8), signal, log } = options;
+  const { random = Math.random, clock = realClock } = options;
+  const { id = randomId(random, 8), signal, log } = options;
   withMethods("log", log, ["open"]);
   assertToken("id", id);
-  const { random = Math.random, clock = realClock } = options;
   const drainTimeoutMs = drainTimeoutOf(options);
   const election = new RunningElection({
     log,

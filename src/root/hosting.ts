@@ -9,6 +9,7 @@ import { tasksMachine } from "../../machines/tasks/tasks.js";
 import { createWorkstreams } from "../../machines/workstreams/workstreams.js";
 import { InvalidOptionError, WrongStateError } from "../base/errors.js";
 import { checkLog, elect, type Election } from "../log/elect.js";
+import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { Log } from "../log/log.js";
 import { processOfLog } from "../log/memory-log.js";
 import { endRequested, type Term } from "../log/term.js";
@@ -97,7 +98,11 @@ export function hostingIn(
   const ignoreBacklog = flag("ignoreBacklog", options.ignoreBacklog ?? false);
   let term: Term | null = null;
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
-    const candidacy = { clock: node.clock, ...(replica && { id: replica.id }) };
+    const candidacy = {
+      clock: node.clock,
+      random: coreOf(node)?.options.random ?? Math.random,
+      ...(replica && { id: replica.id }),
+    };
     const election = "open" in on ? elect(node.path, { log: on, ...candidacy }) : null;
     term = election === null ? (on as Term) : await standBy(election, replica, signal);
     const host = new Host({

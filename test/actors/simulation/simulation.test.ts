@@ -19,8 +19,11 @@ it.each([5, 15, 25])("keeps the invariants of tasks and runs with seed %i", asyn
   expect((await new HandoffsRun(seed).run()).broken).toEqual([]);
 });
 
-it("replays a seed exactly", async () => {
-  const [first, second] = [new ActorsRun(7), new ActorsRun(7)];
+it.each([
+  ["actors", () => new ActorsRun(7)],
+  ["tasks and runs", () => new HandoffsRun(5)],
+])("replays a seed of %s exactly", async (_, start) => {
+  const [first, second] = [start(), start()];
   expect(await first.run()).toEqual(await second.run());
   expect(first.journal.lines).toEqual(second.journal.lines);
 });
