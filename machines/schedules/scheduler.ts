@@ -131,10 +131,12 @@ export class Scheduler {
     if (missed === "all" || tables.nowMs - nextMs <= graceMs) return scheduled(name, nextMs);
     // A run that was cancelled for this tick gets its replacement, however long it takes to end.
     const isReplacing = overlap === "replace" && retry?.failures === 0;
-    const firstMs =
-      missed === "latest" || isReplacing
-        ? Math.max(nextMs, timetable.latest(timing, tables.nowMs) ?? nextMs)
-        : timetable.next(timing, tables.nowMs - graceMs - 1);
+    const inGraceMs = timetable.next(timing, tables.nowMs - graceMs - 1);
+    const latestMs = Math.max(nextMs, timetable.latest(timing, tables.nowMs) ?? nextMs);
+    // Under the other policies only one of several due ticks would run, and that should be the latest.
+    const runsEach = overlap === "allow" || overlap === "queue";
+    const oldestMs = runsEach ? Math.min(latestMs, inGraceMs ?? latestMs) : latestMs;
+    const firstMs = missed === "latest" || isReplacing ? oldestMs : inGraceMs;
     const keptMs = firstUnfired(tables.state(name), timetable, timing, firstMs);
     if (keptMs !== nextMs) {
       tables.record(name, { ...scheduled(name, nextMs), outcome: "missed" });

@@ -44,6 +44,17 @@ describe("daylight saving", () => {
   });
 });
 
+test.each([
+  ["allow", ["10:00", "10:20", "10:40"]],
+  ["skip", ["10:40"]],
+] as const)('missed: "latest" drops no tick within graceMs that overlap: %s can run', (overlap, ticks) => {
+  const host = new MachineHost(Date.parse("2027-01-01T00:00:05Z"));
+  declare(host, "report", { timing: { everyMs: 20_000 }, overlap });
+  host.changeRoot(Date.parse("2027-01-01T00:10:50Z") - host.nowMs);
+  host.advance(1_000);
+  expect(host.createdTasks.map((id) => id.slice(-"00:00Z".length, -1))).toEqual(ticks);
+});
+
 test("idle schedules share one timer, and an unchanged declaration writes nothing", () => {
   const host = new MachineHost(0);
   for (let index = 0; index < 1_000; index++) declare(host, `tenant-${index}`, {});
