@@ -8,10 +8,11 @@
  * BA5. Generations grow, also from a barrier to the next one of its name.
  * BA6. A participant counts once in a generation.
  * BA7. No barrier is above itself.
+ * BA8. A crash breaks a generation also for the known participants that have not arrived: their next arrival fails, once.
  */
 import type { Decision, Facts, LogMachine, Proposal } from "../state/log-machine.js";
 import { arriveAt, breakUp, settle } from "./gates.js";
-import { type Barrier, type Counts, Hall, type Plan, publicCounts } from "./hall.js";
+import { type Barrier, type Counts, type Crash, Hall, type Plan, publicCounts, type Seat, settledAt } from "./hall.js";
 import { endLease, join, leave, type Of, type Outcome, remove } from "./membership.js";
 import {
   refuseCycle,
@@ -165,6 +166,9 @@ function arrive(
   const isLate = seat === undefined ? counts.late > 0 : seat.at < counts.released;
   if (isLate) return passLate(hall, name, participant, lease, counts);
   if (plan.isDouble && gate !== gateOf(counts)) return { refusal: refuseGate(name, gateOf(counts)) };
+  const { crash } = counts;
+  if (seat !== undefined && crash !== undefined && hasMissed(seat, crash))
+    return failLate(hall, name, participant, lease, { ...counts, crash });
   if (seat === undefined) hall.count(name, { ...counts, seated: counts.seated + 1 });
   arriveAt(hall, name, participant, { lease, at: 0, isBarrier: false }, facts);
   return { type: "barrier.waiting", ...publicCounts(name, counts), arrived: counts.arrived + 1 };
@@ -174,9 +178,29 @@ function arrive(
 function passLate(hall: Hall, name: string, participant: string, lease: string, counts: Counts): Outcome {
   const { released, seated, late } = counts;
   const isNew = hall.seat(name, participant) === undefined;
-  hall.sit(name, participant, { lease, at: released, isBarrier: false });
+  hall.sit(name, participant, { lease, at: settledAt(counts), isBarrier: false });
   if (isNew) hall.count(name, { ...counts, seated: seated + 1, late: late - 1 });
   return { type: "barrier.released", late: true, ...publicCounts(name, counts), generation: released };
+}
+
+/** A named participant without a process belongs only to a generation in which others were waiting. */
+function hasMissed({ at, lease }: Seat, { generation, hadWaiters }: Crash): boolean {
+  return at < generation && (lease !== null || hadWaiters);
+}
+
+/** The participant arrives in the generation that a crash has broken, and is told so at once (BA8). */
+function failLate(
+  hall: Hall,
+  name: string,
+  participant: string,
+  lease: string,
+  counts: Counts & { crash: Crash },
+): Outcome {
+  const { generation, message } = counts.crash;
+  const broken = { ...publicCounts(name, counts), generation };
+  hall.sit(name, participant, { lease, at: generation, isBarrier: false });
+  hall.tell(lease, { type: "barrier.broken", reason: "crash", message, ...broken });
+  return { type: "barrier.waiting", ...broken };
 }
 
 function gateOf({ isInside }: Counts): Gate {

@@ -25,6 +25,14 @@ export interface Counts {
   readonly isForced: boolean;
   /** Of a double barrier: all have entered. */
   readonly isInside: boolean;
+  /** The latest generation that a crash has broken. Older roots ignore it. */
+  readonly crash?: Crash;
+}
+
+export interface Crash {
+  readonly generation: number;
+  readonly message: string;
+  readonly hadWaiters: boolean;
 }
 
 export interface Barrier {
@@ -35,7 +43,7 @@ export interface Barrier {
 export interface Seat {
   /** Null for a barrier, and for who has not come yet or has to come back. */
   readonly lease: string | null;
-  /** The generation in which it arrived last. */
+  /** The latest generation that it has arrived in, or has nothing more to learn of. */
   readonly at: number;
   readonly isBarrier: boolean;
 }
@@ -79,4 +87,9 @@ export class Hall extends Draft<BarrierNotice> {
 
 export function publicCounts(name: string, { generation, arrived, expected }: Counts): BarrierCounts {
   return { name, generation, arrived, expected };
+}
+
+/** The `at` of a participant that has missed nothing, and has not arrived in the present generation. */
+export function settledAt({ released, crash }: Counts): number {
+  return Math.max(released, crash?.generation ?? 0);
 }

@@ -1,7 +1,7 @@
 /** Participants that come and go. */
 import type { Facts } from "../state/log-machine.js";
 import { breakUp, settle } from "./gates.js";
-import type { Barrier, Counts, Hall } from "./hall.js";
+import { type Barrier, type Counts, type Hall, settledAt } from "./hall.js";
 import { refuseSeat, refuseSize } from "./refusals.js";
 import type { BarrierAnswer, BarrierRefusal, BarrierRequest, BarriersOptions } from "./requests.js";
 
@@ -16,11 +16,11 @@ export function join(
   { participantsMax }: Required<BarriersOptions>,
 ): Outcome {
   if (hall.seat(name, participant) !== undefined) return { type: "barrier.joined" };
-  const { expected, seated, released } = counts;
+  const { expected, seated } = counts;
   const refusal = refuseSize(hall, expected + 1, { participantsMax, barriersMax: Infinity });
   if (refusal !== null) return { refusal };
   hall.count(name, { ...counts, expected: expected + 1, seated: seated + 1 });
-  hall.sit(name, participant, { lease, at: released, isBarrier: false });
+  hall.sit(name, participant, { lease, at: settledAt(counts), isBarrier: false });
   return { type: "barrier.joined" };
 }
 
@@ -50,7 +50,7 @@ function unseat(hall: Hall, name: string, participant: string, how: "gone" | "na
   const seat = hall.seat(name, participant);
   if (counts === undefined || seat === undefined) return;
   const isThere = seat.at === counts.generation;
-  const at = isThere ? counts.released : seat.at;
+  const at = isThere ? settledAt(counts) : seat.at;
   const arrived = counts.arrived - Number(isThere);
   const expected = counts.expected - Number(how === "gone");
   hall.sit(name, participant, how === "named" ? { ...seat, lease: null, at } : null);
@@ -72,17 +72,35 @@ export function remove(hall: Hall, name: string, why: string, facts: Facts): voi
 
 /** What the end of a process means is the barrier's choice. All of its participants are gone before any barrier goes on. */
 export function endLease(hall: Hall, lease: string, facts: Facts): Hall {
-  const lost = new Map<string, string>();
+  const lost = new Map<string, string[]>();
   for (const [name, participant] of hall.placesOf(lease)) {
     const plan = hall.plan(name);
     const isNamed = typeof plan?.participants === "object";
     unseat(hall, name, participant, plan?.onCrash === "shrink" ? "gone" : isNamed ? "named" : "anybody");
-    lost.set(name, participant);
+    if (!lost.has(name)) lost.set(name, []);
+    lost.get(name)?.push(participant);
   }
-  for (const [name, participant] of lost) {
-    const isBroken = hall.plan(name)?.onCrash === "break";
-    if (isBroken) breakUp(hall, name, "crash", `the process of ${participant} has ended`, facts);
+  // A barrier that breaks takes those below it along, so their counts are read first.
+  const before = new Map(Array.from(lost.keys(), (name) => [name, hall.counts(name)]));
+  for (const [name, participants] of lost) {
+    const counts = before.get(name);
+    if (counts !== undefined && hall.plan(name)?.onCrash === "break")
+      breakByCrash(hall, name, participants, counts, facts);
     goOn(hall, name, facts);
   }
   return hall;
+}
+
+/** Ends the generation even if no participant waits, and records it for those that are still to come (BA8). */
+function breakByCrash(hall: Hall, name: string, crashed: readonly string[], before: Counts, facts: Facts): void {
+  const { generation, arrived, released } = before;
+  const message = `the process of ${crashed.at(-1)} has ended`;
+  breakUp(hall, name, "crash", message, facts);
+  const counts = hall.counts(name) as Counts;
+  const next = counts.generation === generation ? facts.token() : counts.generation;
+  hall.count(name, { ...counts, generation: next, crash: { generation, message, hadWaiters: arrived > 0 } });
+  for (const participant of crashed) {
+    const seat = hall.seat(name, participant);
+    if (seat !== undefined && seat.at >= released) hall.sit(name, participant, { ...seat, at: generation });
+  }
 }

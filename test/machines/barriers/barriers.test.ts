@@ -190,6 +190,35 @@ describe("a crash", () => {
     expect(barriers.heard("a", "b2", "c")).toEqual(["released", "released", "released"]);
   });
 
+  it("breaks it also for a participant that arrives afterwards, once", () => {
+    const barriers = withBarrier({ participants: 3, timeoutMs: null });
+    for (const who of ["a", "b", "c"]) barriers.arrive("x", who);
+    expect(barriers.heard("a", "b", "c")).toEqual(["released", "released", "released"]);
+    barriers.leave("b");
+    for (const who of ["a", "c"]) barriers.arrive("x", who);
+    expect(barriers.heard("a", "c")).toEqual(["broken: crash", "broken: crash"]);
+    for (const who of ["a", "b2", "c"]) barriers.arrive("x", who);
+    expect(barriers.heard("a", "b2", "c")).toEqual(["released", "released", "released"]);
+  });
+
+  it("breaks the first round for a named participant that has not come yet", () => {
+    const barriers = withBarrier({ participants: ["a", "b", "c"] });
+    for (const who of ["a", "b"]) barriers.arrive("x", who);
+    barriers.leave("b");
+    for (const who of ["b", "c"]) barriers.arrive("x", who);
+    expect(barriers.heard("a", "b", "c")).toEqual(["broken: crash", "", "broken: crash"]);
+  });
+
+  it("does not break the next job after all participants have ended", () => {
+    const all = ["a", "b", "c"];
+    const barriers = withBarrier({ participants: all });
+    for (const who of all) barriers.arrive("x", who);
+    barriers.heard(...all);
+    for (const who of all) barriers.leave(who);
+    for (const who of all) barriers.arrive("x", who);
+    expect(barriers.heard(...all)).toEqual(["released", "released", "released"]);
+  });
+
   it("shrinks it: the others go on without", () => {
     const barriers = withBarrier({ participants: ["a", "b", "c"], onCrash: "shrink" });
     for (const who of ["a", "b", "c"]) barriers.arrive("x", who);

@@ -6,6 +6,8 @@ interface Member {
   /** The others have gone on without it. */
   isMissed: boolean;
   hasProcess: boolean;
+  /** A crash has broken the round before it came. */
+  isBroken?: boolean;
 }
 
 type Given = Required<Pick<BarrierOptions, "participants" | "threshold" | "onTimeout" | "onCrash">>;
@@ -41,8 +43,13 @@ export class BarrierModel {
     if (member?.isThere === true) return "ALREADY_ARRIVED";
     const isMissed = member === undefined ? this.#strangersMissed > 0 : member.isMissed;
     if (member === undefined && isMissed) this.#strangersMissed -= 1;
-    this.members.set(who, { isThere: !isMissed, isMissed: false, hasProcess: true });
+    const isBroken = member?.isBroken === true;
+    this.members.set(who, { isThere: !isMissed && !isBroken, isMissed: false, hasProcess: true });
     if (isMissed) return "released late";
+    if (isBroken) {
+      this.told.push(`${who} broken: crash`);
+      return `waiting ${this.there.length}/${this.expected}`;
+    }
     if (this.there.length === 1) this.#dueAtMs = this.nowMs + this.#timeoutMs;
     const answer = `waiting ${this.there.length}/${this.expected}`;
     this.#look();
@@ -70,7 +77,11 @@ export class BarrierModel {
     if (onCrash === "shrink") return void this.quit(who);
     if (typeof participants === "number") this.members.delete(who);
     else Object.assign(member, { isThere: false, hasProcess: false });
-    if (onCrash === "break") this.#end("broken: crash");
+    if (onCrash !== "break") return;
+    const hasWaiters = this.there.length > 0;
+    for (const [name, other] of this.members)
+      other.isBroken = !other.isThere && name !== who && (other.hasProcess || hasWaiters);
+    this.#end("broken: crash");
   }
 
   tick(): void {
@@ -91,7 +102,8 @@ export class BarrierModel {
     for (const who of this.there) this.told.push(`${who} ${outcome}`);
     if (outcome === "released") {
       this.releases += 1;
-      for (const member of this.members.values()) if (!member.isThere) member.isMissed = true;
+      for (const member of this.members.values())
+        if (!member.isThere) Object.assign(member, { isMissed: true, isBroken: false });
       this.#strangersMissed = this.expected - this.members.size;
     }
     for (const member of this.members.values()) member.isThere = false;
