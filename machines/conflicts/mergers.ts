@@ -1,11 +1,14 @@
 /** Merge functions that agree whatever the order in which they get the values, and however often. */
-import { textOfData } from "../state/plain-data.js";
+import { isSameData, textOfData } from "../state/plain-data.js";
 import type { Merger } from "./strategies.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 
 /** What each actor has added and taken away. */
 export type Counter = Readonly<Record<string, readonly [added: number, taken: number]>>;
+
+/** The merger of the fields, on a result of `mapOf`. */
+const FIELD_MERGER = Symbol.for("fractal-tree.fieldMerger");
 
 export const mergers = {
   /** Lists as sets: each value once, in an order of its own. What one side has removed comes back if the other has it. */
@@ -23,7 +26,36 @@ export const mergers = {
 
 /** Objects, field by field. */
 export function mapOf(merge: Merger): Merger {
-  return (one, other) => mergeFields(one, other, merge);
+  return Object.assign((one: unknown, other: unknown) => mergeFields(one, other, merge), { [FIELD_MERGER]: merge });
+}
+
+/**
+ * Moves what a write adds to a counter under the name `from` to the name `to`. A restarted replica may not know yet what
+ * it has counted under `from`, and the merge would keep only the larger of the two counts.
+ *
+ * Returns the value as it is unless it is a counter, or a map of counters, in which only the count of `from` has grown.
+ */
+export function moveCounts(merge: Merger, before: unknown, value: unknown, from: string, to: string): unknown {
+  if (!isFields(value)) return value;
+  const old = isFields(before) ? before : {};
+  if (merge === mergers.counter) return moveCount(old as Counter, value as Counter, from, to);
+  const inner = (merge as { readonly [FIELD_MERGER]?: Merger })[FIELD_MERGER];
+  if (inner === undefined) return value;
+  const fields = Object.entries(value).map(([field, each]) => [field, moveCounts(inner, old[field], each, from, to)]);
+  return Object.fromEntries(fields);
+}
+
+function moveCount(before: Counter, counter: Counter, from: string, to: string): Counter {
+  const { [from]: own, ...others } = counter;
+  const { [from]: [oldAdded, oldTaken] = [0, 0], ...oldOthers } = before;
+  if (!Array.isArray(own) || !isSameData(others, oldOthers)) return counter;
+  const [added, taken] = [own[0] - oldAdded, own[1] - oldTaken];
+  if (added < 0 || taken < 0 || added + taken === 0) return counter;
+  return addToCounter(addToCounter(before, to, added), to, -taken);
+}
+
+function isFields(value: unknown): value is Fields {
+  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
 /** The counter after `change` by this actor, which is the writing replica's own. */

@@ -15,10 +15,12 @@
  * CF6. No two processes write as one actor: the same count with different values is refused, never resolved.
  * CF7. An ended incarnation leaves the clocks when every member knows its successor: nothing more can come from it.
  * CF8. What it wrote and nobody had heard is written anew by an heir, over what it was written over.
+ * CF9. Until a life has met every member, what it adds to a counter under the member's name is stored under its own.
  */
 import type { Refusal } from "../state/log-machine.js";
 import { isSameData } from "../state/plain-data.js";
 import { compareTimes, HYBRID_BEGIN, type HybridTime, nextTime } from "./hybrid-clock.js";
+import { moveCounts } from "./mergers.js";
 import { refuseDuplicate, refuseGap, refuseStranger, refuseSuperseded } from "./refusals.js";
 import type { ReplicaLegacy, ReplicaMessage, SavedReplica, WaitingWrite } from "./replica-message.js";
 import { type ConflictStrategy, type Reading, resolve, type Version } from "./strategies.js";
@@ -114,9 +116,19 @@ export class Replica {
   /** Writes over all that this replica has of the key. Undefined deletes it. */
   put(key: string, value: unknown, nowMs: number): void {
     this.#time = nextTime(this.#time, nowMs);
-    const write: WaitingWrite = { time: this.#time, ...(value !== undefined && { value }) };
+    const written = this.hasMetAll ? value : this.#countedByThisLife(key, value);
+    const write: WaitingWrite = { time: this.#time, ...(written !== undefined && { value: written }) };
     if (this.hasMetAll) this.#write(key, write, []);
     else this.#waiting.set(key, write); // CF5
+  }
+
+  /** CF9 */
+  #countedByThisLife(key: string, value: unknown): unknown {
+    const strategy = this.#strategyOf(key);
+    if (strategy.type !== "merge_function") return value;
+    const reading = this.get(key);
+    const before = reading.kind === "value" ? reading.value : undefined;
+    return moveCounts(strategy.merge, before, value, this.#name, this.#actor);
   }
 
   delete(key: string, nowMs: number): void {

@@ -273,3 +273,29 @@ describe("what replicas exchange", () => {
     expect(group.tell("a", "b", { ...group.send("a", "b"), from: "z" })).toBe("UNKNOWN_REPLICA");
   });
 });
+
+it.each(["plain", "in a map"])("a counter keeps what a member counts right after a restart: %s", (shape) => {
+  const isMap = shape !== "plain";
+  const group = new Group("abc", {
+    "": { type: "merge_function", merge: isMap ? mapOf(mergers.counter) : mergers.counter },
+  });
+  const counterIn = (value: unknown) => {
+    if (value === "none") return undefined;
+    return (isMap ? (value as { visits: Counter }).visits : value) as Counter;
+  };
+  const add = (change: number): void => {
+    const visits = addToCounter(counterIn(group.read("a")), "a", change);
+    group.put("a", "x", isMap ? { visits } : visits);
+  };
+  add(10);
+  group.exchange();
+  group.start("a");
+  add(3);
+  group.tell("a", "b");
+  group.tell("b", "a");
+  add(-1);
+  group.exchange();
+  add(5);
+  group.exchange();
+  expect(group.readAll().map((value) => counterTotal(counterIn(value)))).toEqual([17, 17, 17]);
+});
