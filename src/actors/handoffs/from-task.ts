@@ -40,6 +40,7 @@ export function fromTask<Input, Result>(
   return handoffLogic({
     type: "task",
     name: task.name,
+    input: task.input,
     output: task.output,
     prepare: (input): TaskWish => {
       checkInputNow(`the task ${task.name}`, task.input, input);

@@ -64,7 +64,15 @@ export function fromWorkflow<Types extends WorkflowTypes>(
     checkInputNow(`the workflow ${name}`, workflow.input, input);
     return { name, digest, input, options: checked(options, input) };
   };
-  const spec: WorkflowSpec = { type: "workflow", name, output: workflow.output, workflow, digest, prepare };
+  const spec: WorkflowSpec = {
+    type: "workflow",
+    name,
+    input: workflow.input,
+    output: workflow.output,
+    workflow,
+    digest,
+    prepare,
+  };
   return handoffLogic(spec);
 }
 

@@ -12,7 +12,8 @@ export interface HandoffSpec {
   readonly type: HandoffType;
   /** Of the task type or the workflow. */
   readonly name: string;
-  /** The schema of the result, if the declaration has one. */
+  /** The schemas of the input and the result, if the declaration has them. */
+  readonly input: StandardSchemaV1 | null;
   readonly output: StandardSchemaV1 | null;
   /** Checks the input within the step, and returns the plain data that the start carries. */
   prepare(input: unknown): unknown;

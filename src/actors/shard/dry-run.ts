@@ -12,6 +12,7 @@ import { statePath } from "../../tree/statechart/view.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
 import type { KindStore, StoredActor } from "../state/state.js";
+import { type RejectedInput, rejectedInputs } from "./handoffs/stored-inputs.js";
 import {
   activate,
   snapshotBytesMax,
@@ -54,7 +55,7 @@ export async function dryRun(kind: ActorKind, store: KindStore, options: DryRunO
   const warnings = new Map<string, Warning>();
   const { maxProblems = 100 } = options;
   for await (const row of rowsOf(store, options.signal)) {
-    const verdict = verdictOn(around, row);
+    const verdict = await verdictOn(around, row);
     counts.checked++;
     if (verdict.problem === null) counts.migrated += Number(row.status !== "done" && row.version !== kind.version);
     else if (++counts.failed <= maxProblems) {
@@ -98,7 +99,7 @@ async function* rowsOf(store: KindStore, signal: AbortSignal | undefined): Async
   } while (after !== undefined);
 }
 
-function verdictOn(around: Surroundings, row: StoredActor): Verdict {
+async function verdictOn(around: Surroundings, row: StoredActor): Promise<Verdict> {
   const { kind } = around;
   const tooNew = tooNewReason(kind, row);
   if (tooNew !== null) return { problem: tooNew, warnings: versionWarnings(row.version).map(({ reason }) => reason) };
@@ -113,7 +114,10 @@ function verdictOn(around: Surroundings, row: StoredActor): Verdict {
     if (oversleeps(row, record, activation.migrated)) findings.push({ severity: "warning", reason: OVERSLEEPS });
     if (isFilteredOtherwise(row, current))
       findings.push({ severity: "warning", reason: activation.migrated === null ? STALE_UNVERSIONED : STALE });
-    return verdictFrom(findings, row.version !== kind.version || kind.version === "");
+    const verdict = verdictFrom(findings, row.version !== kind.version || kind.version === "");
+    return record.handoffs.length === 0
+      ? verdict
+      : withInputs(verdict, await rejectedInputs(record, activation.effects));
   } catch (thrown) {
     return { problem: `the restored snapshot cannot be stored again: ${textOf(thrown)}`, warnings: [] };
   }
@@ -171,4 +175,11 @@ function verdictFrom(findings: readonly Finding[], mayHaveChanged: boolean): Ver
     problem: stuck === undefined ? null : `the actor would be stuck: ${stuck.reason}`,
     warnings: findings.filter((finding) => finding !== stuck).map(({ reason }) => reason),
   };
+}
+
+/** A handler fails a task whose input it rejects. A run has the definition with which it began, so it may still succeed. */
+function withInputs({ problem, warnings }: Verdict, rejected: readonly RejectedInput[]): Verdict {
+  const fatal = problem === null ? rejected.find(({ type }) => type === "task") : undefined;
+  const others = rejected.filter((each) => each !== fatal).map(({ reason }) => reason);
+  return { problem: fatal?.reason ?? problem, warnings: [...warnings, ...others] };
 }
