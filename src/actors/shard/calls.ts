@@ -118,7 +118,7 @@ function answerOf(
   isDuplicate: boolean,
   content: Content | undefined,
 ): ActorView {
-  if (type === "explain") return explanationOf(kind.name, record);
+  if (type === "explain") return explanationOf(kind, record);
   const view = viewOf(record, content);
   return type === "send" || type === "create" || type === "import" ? Object.assign(view, { isDuplicate }) : view;
 }

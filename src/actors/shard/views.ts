@@ -2,9 +2,11 @@
 import type { StateValue } from "xstate";
 import { handoffOf, MESSAGE_SERIAL, retryOf } from "../../../machines/actors/progress.js";
 import { copyIfSmall } from "../../tree/protocol/payload-copy.js";
+import { describeMachine, takesEvents } from "../../tree/statechart/describe.js";
 import type { StepResult } from "../../tree/statechart/durable-actor.js";
 import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../tree/statechart/snapshot-codec.js";
 import { innermostStates } from "../../tree/statechart/view.js";
+import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorExplanation, ActorHandoff, ActorRetry, ActorView, UndeliveredMessages } from "../kind/views.js";
 import { decodeRecentEvents } from "./steps/recent-events.js";
 import { type ActorRecord, invocationKey, statusOf } from "./steps/record.js";
@@ -54,7 +56,7 @@ export function contentOf(snapshot: Uint8Array): Content {
   }
 }
 
-export function explanationOf(kind: string, record: ActorRecord): ActorExplanation {
+export function explanationOf(kind: ActorKind, record: ActorRecord): ActorExplanation {
   const { pause } = record;
   const retry = (serial: number): ActorRetry | null => {
     const found = retryOf(record, serial);
@@ -62,13 +64,13 @@ export function explanationOf(kind: string, record: ActorRecord): ActorExplanati
     return found === undefined ? null : { failures: found.failures, retryAtMs: found.retryAtMs, error: found.error };
   };
   const details = {
-    summary: summaryOf(record),
+    summary: summaryOf(kind, record),
     pause: pause && { cause: pause.cause, reason: pause.reason, atMs: pause.atMs, error: pause.error },
     timers: record.timers.map(({ type, dueAtMs, path, serial }) => ({ type, dueAtMs, path, retry: retry(serial) })),
     invocations: record.invocations.map(({ path, src, serial }) => ({
       path,
       src,
-      idempotencyKey: invocationKey(kind, record, serial),
+      idempotencyKey: invocationKey(kind.name, record, serial),
       ...linkOf(record, serial),
       retry: retry(serial),
     })),
@@ -100,7 +102,7 @@ export function withUndelivered(
   return { ...explanation, summary, undelivered };
 }
 
-function summaryOf(record: ActorRecord): string {
+function summaryOf({ machine }: ActorKind, record: ActorRecord): string {
   const { pause, timers, invocations, retries } = record;
   const leaves = innermostStates(record.states);
   const where = leaves.length === 0 ? "" : ` in ${leaves.join(", ")}`;
@@ -118,8 +120,9 @@ function summaryOf(record: ActorRecord): string {
       return handoff ? `the ${handoff.type} ${handoff.name} (${handoff.id})` : `the invocation ${path.join("/")}`;
     }),
     ...timers.slice(0, 1).map(({ dueAtMs }) => `a timer at ${timeOf(dueAtMs)}`),
-    "an event",
+    ...(takesEvents(describeMachine(machine), record.states) ? ["an event"] : []),
   ];
+  if (awaited.length === 0) return `It stays${where}, where it handles no events and waits for nothing.`;
   return `It waits${where} for ${awaited.join(" or ")}.`;
 }
 

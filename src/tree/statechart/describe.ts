@@ -160,3 +160,12 @@ export function handles(descriptor: string, type: string): boolean {
 export function hasTransitionFor({ transitions }: MachineChart, type: string): boolean {
   return transitions.some(({ event }) => handles(event, type));
 }
+
+/**
+ * Whether a machine in these states has a transition that an event of a caller can cause. `states` are the paths of all
+ * active states.
+ */
+export function takesEvents({ transitions }: MachineChart, states: readonly string[]): boolean {
+  const active = new Set(["", ...states]);
+  return transitions.some(({ from, event }) => active.has(from) && !/^$|^xstate\./.test(event));
+}
