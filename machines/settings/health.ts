@@ -1,4 +1,5 @@
 /** Finds where running replicas disagree, and describes it for the log and for `doctor`. */
+import { spokenDuration } from "../state/spoken-duration.js";
 import type { ScheduleAnswer, ScheduleSpec } from "../schedules/requests.js";
 import type { LinkedFacts } from "../state/linked-machine.js";
 import { textOfData } from "../state/plain-data.js";
@@ -87,7 +88,7 @@ function ofSchedules(
 
 /** Leaves out the input, which may be secret. */
 function describeSpec({ timing, target }: ScheduleSpec): string {
-  const when = "cron" in timing ? `at "${timing.cron}" ${timing.timeZone}` : `every ${timing.everyMs} ms`;
+  const when = "cron" in timing ? `at "${timing.cron}" ${timing.timeZone}` : `every ${spokenDuration(timing.everyMs)}`;
   return `${target.kind} ${target.name} ${when}`;
 }
 

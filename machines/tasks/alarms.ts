@@ -1,4 +1,5 @@
 /** What the board does by itself: when a time is over, or where one record could not hold all. */
+import { spokenDuration } from "../state/spoken-duration.js";
 import { freeAllowances, placePermitted, placeThrottled } from "./admission.js";
 import { becomeDue } from "./backlog/inbox-order.js";
 import type { Board } from "./board.js";
@@ -50,7 +51,10 @@ function ofTask(act: (board: Board, task: Task) => void): Ring {
 
 /** It waited for too long: whatever it waited for is told. */
 function expire(board: Board, { id, waitMs }: Task): void {
-  endTask(board, id, { state: "expired", message: `it waited for ${waitMs} ms: ${explain(board, id)}` });
+  endTask(board, id, {
+    state: "expired",
+    message: `it waited for ${spokenDuration(waitMs ?? 0)}: ${explain(board, id)}`,
+  });
 }
 
 /** The attempt fails when its worker answers: a dead one does not, and is to cost no attempt (TK5). */

@@ -1,4 +1,5 @@
 /** Why a task does not go on, in one sentence with what would change that (TK6). */
+import { spokenDuration } from "../state/spoken-duration.js";
 import { findEarlierOverflow, findEarlierRows } from "./backlog/stored-order.js";
 import type { Board } from "./board.js";
 import { ableKinds, isAble, isAvoided } from "./crew.js";
@@ -60,8 +61,8 @@ export function explain(board: Board, id: string): string {
       if (dueMsOf(board, task, stand) - stand.sinceMs < handlerWaitMs(board, task))
         return explainHandler(board, task, forMs);
       return stand.attempts === 0
-        ? `not due yet: it was created to begin ${stand.dueMs - task.createdMs} ms later, ${board.nowMs - task.createdMs} ms ago`
-        : `attempt ${stand.attempts} of ${task.attemptsMax} failed ${forMs} ms ago at ${stand.worker}; the next one is due in ${Math.max(0, dueMsOf(board, task, stand) - board.nowMs)} ms`;
+        ? `not due yet: it was created to begin ${spokenDuration(stand.dueMs - task.createdMs)} later, ${spokenDuration(board.nowMs - task.createdMs)} ago`
+        : `attempt ${stand.attempts} of ${task.attemptsMax} failed ${spokenDuration(forMs)} ago at ${stand.worker}; the next one is due in ${spokenDuration(dueMsOf(board, task, stand) - board.nowMs)}`;
     case "limited":
       return (
         explainPause(board, task) ??
@@ -77,10 +78,10 @@ export function explain(board: Board, id: string): string {
         explainWait(board, task, stand) + explainSlotHolders(board, task)
       );
     case "running":
-      return `${stand.worker} has run it for ${forMs} ms, attempt ${stand.attempts + 1} of ${task.attemptsMax}${explainAbsence(board, task, stand)}${explainBlocker(board, id)}`;
+      return `${stand.worker} has run it for ${spokenDuration(forMs)}, attempt ${stand.attempts + 1} of ${task.attemptsMax}${explainAbsence(board, task, stand)}${explainBlocker(board, id)}`;
     default: {
       const message = board.end(id)?.message ?? "";
-      return `${stand.state} ${forMs} ms ago${message === "" ? "" : `: ${message}`}${explainRevoked(board, id)}`;
+      return `${stand.state} ${spokenDuration(forMs)} ago${message === "" ? "" : `: ${message}`}${explainRevoked(board, id)}`;
     }
   }
 }
@@ -88,7 +89,7 @@ export function explain(board: Board, id: string): string {
 function explainHandler(board: Board, task: Task, forMs: number): string {
   const leftMs = Math.max(0, handlerWaitMs(board, task) - forMs);
   const worker = revokedClaimOf(board, task.id)?.worker;
-  return `its handler still runs at ${worker} after its timeout or cancellation: the next attempt waits for it, for at most ${leftMs} ms more`;
+  return `its handler still runs at ${worker} after its timeout or cancellation: the next attempt waits for it, for at most ${spokenDuration(leftMs)} more`;
 }
 
 function explainKeyHolders(board: Board, task: Task): string {
@@ -113,7 +114,7 @@ function explainAbsence(board: Board, { id, runMs }: Task, { worker, lease }: St
   if (board.worker(worker ?? "")?.lease !== lease) return `; that worker has left or was replaced: ${elsewhere}`;
   const isOverdue = board.get("overdue", id) !== undefined;
   return isOverdue
-    ? `; its ${runMs} ms are over, but the worker does not answer, or started it late: ${elsewhere}`
+    ? `; its time limit of ${spokenDuration(runMs ?? 0)} is over, but the worker does not answer, or started it late: ${elsewhere}`
     : "";
 }
 
@@ -147,7 +148,7 @@ function explainGate(board: Board, task: Task, [gate, held]: GateWait): string {
   const limit = limitAt(task, gate);
   const waiting = linesAt(board, gate).reduce((sum, line) => sum + board.size(line), 0);
   const rule = isRate(limit)
-    ? `the rate limit ${limit.key} allows ${limit.max} starts in ${limit.perMs} ms`
+    ? `the rate limit ${limit.key} allows ${limit.max} starts in ${spokenDuration(limit.perMs)}`
     : `${permitsOf(board, limit.key)} tasks with the key ${limit.key} run or are next, and ${limit.max} may`;
   return [
     `${rule}: ${waiting} tasks wait for it`,
@@ -183,11 +184,11 @@ function explainRateLimit(board: Board, id: string, own: RateLimit): string {
   const { key, max, perMs } = first.rateLimit ?? own;
   const windowMs = oldestWindowMs(board, key) ?? perMs;
   return [
-    `the rate limit ${key} allows ${max} starts in ${perMs} ms: ${waiting.size} tasks wait for it`,
+    `the rate limit ${key} allows ${max} starts in ${spokenDuration(perMs)}: ${waiting.size} tasks wait for it`,
     ...(max === own.max && perMs === own.perMs
       ? []
       : [`that is the limit of task ${first.id}, which is ahead of this one`]),
-    ...(windowMs > perMs ? [`starts under an earlier limit still count for ${windowMs} ms each`] : []),
+    ...(windowMs > perMs ? [`starts under an earlier limit still count for ${spokenDuration(windowMs)} each`] : []),
   ].join("; ");
 }
 

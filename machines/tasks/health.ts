@@ -1,4 +1,5 @@
 /** Finds the limits that hold up the task queue, for the root's log, for metrics and for `doctor`. */
+import { spokenDuration } from "../state/spoken-duration.js";
 import { allLanes, blockingLimitOf, countIn, type Lane } from "./backlog/lanes.js";
 import { describeFullMemory, isMemoryFullFor } from "./backlog/room.js";
 import { stalledGates } from "./backlog/stored-order.js";
@@ -105,7 +106,7 @@ function oldWindows({ max, perMs }: RateLimit, windows: readonly Window[]): stri
   const count = longer.reduce((sum, window) => sum + window.count, 0);
   if (2 * count < max) return null;
   const longestMs = longer.reduce((longest, window) => Math.max(longest, window.perMs), 0);
-  return `${count} earlier starts count against it for up to ${longestMs} ms: wait, or use a new key`;
+  return `${count} earlier starts count against it for up to ${spokenDuration(longestMs)}: wait, or use a new key`;
 }
 
 /** A row of `cooling` is named `START PER_MS KEY`: see `beginWindow`. */
@@ -125,5 +126,5 @@ function isSlower(one: RateLimit, other: RateLimit): boolean {
 }
 
 function rateText({ max, perMs }: RateLimit): string {
-  return `${max} starts in ${perMs} ms`;
+  return `${max} starts in ${spokenDuration(perMs)}`;
 }

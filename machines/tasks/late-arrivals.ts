@@ -1,4 +1,5 @@
 /** Creates the tasks that reach the root some time after their creator's call. Their `waitMs` has been running since. */
+import { spokenDuration } from "../state/spoken-duration.js";
 import { isKeyed } from "./admission.js";
 import { rowById, rowByKey } from "./backlog/outbox.js";
 import type { Board } from "./board.js";
@@ -40,6 +41,9 @@ function addExpired(board: Board, wish: TaskWish, { by, creator, createdMs }: Or
   board.note("task.created", task.id, null);
   // A waiting task would give back permits that this one never took.
   board.move(task.id, isKeyed(task) ? "task.limited" : "task.queued");
-  endEarly(board, task.id, { state: "expired", message: `it reached the queue after its ${task.waitMs} ms (waitMs)` });
+  endEarly(board, task.id, {
+    state: "expired",
+    message: `it reached the queue after its ${spokenDuration(task.waitMs ?? 0)} (waitMs)`,
+  });
   return CREATED;
 }

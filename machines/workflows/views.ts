@@ -1,4 +1,5 @@
 /** A run as users see it, and why it does not go on. */
+import { spokenDuration } from "../state/spoken-duration.js";
 import { failuresOf, verdictOn } from "./advance.js";
 import { failurePolicyOf, signalsOf, type WorkflowDefinition } from "./definition.js";
 import { withAwaited } from "./given-up.js";
@@ -189,7 +190,7 @@ function explainStep(run: Run, step: Step): string {
   if (status === "unrunnable") return `cannot run: ${reason}; it continues once its executor is available`;
   if (status === "waiting" && step.signal === undefined) return explainWait(step);
   if (status === "retrying")
-    return `is tried again in ${Math.max(0, dueMs - run.nowMs)} ms; attempt ${failures} failed: ${error?.message}`;
+    return `is tried again in ${spokenDuration(dueMs - run.nowMs)}; attempt ${failures} failed: ${error?.message}`;
   if (verdictOn(run, step) === "wait") {
     if (step.record.isCleanup === true)
       return "cleans up once the steps before it and the cancelled attempts have ended";

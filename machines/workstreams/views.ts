@@ -1,4 +1,5 @@
 /** How groups stand, for people: everything that waits says what for. */
+import { spokenDuration } from "../state/spoken-duration.js";
 import { choreOf } from "./chores.js";
 import { lateForCheckpoint } from "./convergence.js";
 import { type Attempt, type Beat, clip, type Desk, type Stream } from "./desk.js";
@@ -76,7 +77,7 @@ function explainStream(
       if (wait !== undefined) return `it waits for ${describeShares(wait.shares)}`;
       const { isReceiving = false, watch } = desk.attempt(token) ?? {};
       if (!isReceiving) return "its handler is at work";
-      const limit = `the guardian wakes after ${desk.settings(group).timeoutMs} ms of that`;
+      const limit = `the guardian wakes after ${spokenDuration(desk.settings(group).timeoutMs)} of that`;
       return watch === "on" ? `it waits for a message that no stream can send now: ${limit}` : "it waits for a message";
     }
     case "questioned":

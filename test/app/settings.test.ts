@@ -290,7 +290,7 @@ it("names each disagreement and the value that applies, in the log and for docto
   const messages = [
     `parts.services.tasks.endedMax: 2 in ${two}, but 1 in ${one}; 2 applies, because its replica started last`,
     `parts.services.ignoreBacklog: true in ${one}, but none in ${two}; true applies, because the root uses its own`,
-    `schedules.purge: version 2 (task purge every 172800000 ms) in ${two}, but version 1 (task purge every 86400000 ms) in ${one}; version 2 (task purge every 172800000 ms) applies, because its replica started last`,
+    `schedules.purge: version 2 (task purge every 2 days) in ${two}, but version 1 (task purge every 1 day) in ${one}; version 2 (task purge every 2 days) applies, because its replica started last`,
   ].map((text) => `running replicas disagree on ${text}`);
   expect(warnings).toMatchObject(messages.map((message) => ({ event: "app.settingsDiffer", message })));
   expect(await settled(checkSettings(older.node))).toMatchObject([

@@ -29,7 +29,7 @@ test.for(ENGINES)("$name: a rate limit counts retries, spans types and holds no 
   expect([await world.settle(other.result), starts.length]).toEqual([1, 2]);
   expect(await world.settle(tasks(shop).explain(created[3]?.id ?? ""))).toMatchObject({
     state: "limited",
-    explanation: expect.stringContaining("the rate limit partner allows 2 starts in 1000 ms") as string,
+    explanation: expect.stringContaining("the rate limit partner allows 2 starts in 1 s") as string,
   });
   await world.settle(Promise.all(created.map(({ result }) => result)));
   expect(starts).toHaveLength(8);

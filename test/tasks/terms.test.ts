@@ -80,7 +80,7 @@ test("a worker that dies costs no attempt, also of a task with runMs", async () 
   await world.settle(tasks(b).work({ t: () => "done" }));
   await world.run(2_000);
   const { explanation } = await world.settle(tasks(shop).explain(id));
-  expect(explanation).toContain("its 1000 ms are over, but the worker does not answer");
+  expect(explanation).toContain("its time limit of 1 s is over, but the worker does not answer");
   expect(await world.settle(result)).toBe("done");
   expect(await world.settle(tasks(shop).explain(id))).toMatchObject({ attempts: 0, interruptions: 1 });
 });

@@ -272,7 +272,7 @@ it("says why a failed stream waits for its turn behind one that waits for its me
     expect(explanation).toContain("it runs one stream at a time");
     expect(streams.map((each) => each.explanation)).toEqual([
       "it waits for its turn; failed attempts: 1, the last: kaputt",
-      "it waits for a message that no stream can send now: the guardian wakes after 600000 ms of that",
+      "it waits for a message that no stream can send now: the guardian wakes after 10 min of that",
     ]);
   }));
 

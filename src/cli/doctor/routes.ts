@@ -1,4 +1,5 @@
 /** Finds the direct pools of a tree, and why calls to them, or to actor hosts, go through the tree. */
+import { spokenDuration } from "../../../machines/state/spoken-duration.js";
 import { clientName, type Endpoint, type NodeDetail, nodeOperations, poolAt, type TreeRow } from "../../index.js";
 import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
 import { isReservedName, OPERATION_HEADER, TICKET_REQUEST } from "../../tree/protocol/direct.js";
@@ -86,7 +87,7 @@ function refusalsAt({ routeRefusals = [], atMs: nowMs }: NodeDetail, own: string
     .map(({ target, caller, name, message, atMs }) => ({
       check: "routes",
       status: "warn",
-      found: `a call of ${name} by ${caller || "a node"} to ${target} got no direct route ${secondsAgo(nowMs - atMs)}`,
+      found: `a call of ${name} by ${caller || "a node"} to ${target} got no direct route ${spokenDuration(nowMs - atMs)} ago`,
       cure: message,
     }));
 }
@@ -97,11 +98,7 @@ function fallbacksAt({ path, events, atMs: nowMs }: NodeDetail): Finding[] {
     .map(({ text, atMs }) => ({
       check: "routes",
       status: "warn",
-      found: `${path} logged ${secondsAgo(nowMs - atMs)}: ${text}`,
+      found: `${path} logged ${spokenDuration(nowMs - atMs)} ago: ${text}`,
       cure: 'see "When a call goes through the tree" in docs/guides/pools.md',
     }));
-}
-
-function secondsAgo(ms: number): string {
-  return `${Math.max(0, Math.round(ms / 1_000))} s ago`;
 }

@@ -1,6 +1,7 @@
 /** Checks of this process and of the NATS servers, by what they say of themselves. */
+import { spokenDuration } from "../../../machines/state/spoken-duration.js";
 import type { NatsConnection, ServerInfo } from "@nats-io/transport-node";
-import { formatBytes, formatCount } from "../format.js";
+import { formatBytes } from "../format.js";
 import { isLoopback } from "../loopback.js";
 import { type Finding, isOlder, judged } from "./finding.js";
 
@@ -72,7 +73,7 @@ export interface ClockReading {
 export function checkClock({ serverMs, fromMs, untilMs }: ClockReading): Finding {
   const skewMs = Math.max(0, fromMs - serverMs, serverMs - untilMs);
   const way = serverMs > untilMs ? "behind" : "ahead of";
-  const found = skewMs === 0 ? `within ${untilMs - fromMs + 1} ms of` : `${formatCount(skewMs)} ms ${way}`;
+  const found = skewMs === 0 ? `within ${spokenDuration(untilMs - fromMs + 1)} of` : `${spokenDuration(skewMs)} ${way}`;
   const cure =
     "run NTP on both: roots without a log take their epoch from the clock, and delays of tasks and workflows count by it";
   return judged("clock", `this machine is ${found} the server`, [skewMs > SKEW_MAX_MS, "warn", cure]);

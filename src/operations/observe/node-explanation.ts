@@ -1,4 +1,5 @@
 /** Why a node does not go on: what its parent knows, what it says itself, and what happened to it last. */
+import { spokenDuration } from "../../../machines/state/spoken-duration.js";
 import type { CallUnderWay, NodeDetail } from "../../tree/node/operating/node-operations.js";
 import type { TreeRow } from "../../tree/node/view/tree-view.js";
 import type { Incident } from "../../tree/protocol/incident.js";
@@ -86,7 +87,7 @@ function troublesOf({ problem, unseen, queued, running, lagMs, draining }: TreeR
     problem,
     unseen,
     queued > 0 ? `${queued} commands wait while ${running} handlers run` : "",
-    lagMs > 0 ? `its heartbeat is ${lagMs} ms overdue` : "",
+    lagMs > 0 ? `its heartbeat is ${spokenDuration(lagMs)} overdue` : "",
     draining ? "it is draining and accepts no new commands" : "",
   ].filter(Boolean);
 }
