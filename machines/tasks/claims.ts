@@ -3,6 +3,7 @@ import { exponentialDelayMs } from "../state/exponential-delay.js";
 import { type Board, weigh, type Worker } from "./board.js";
 import { type Demand, findIdle, roomOf, setLoad } from "./crew.js";
 import { firstTokenOf } from "./interruptions.js";
+import { ownerOf } from "./owners.js";
 import { dequeue, enqueue, findQueue, nextFairTask, nextTask, openQueue, queueFor } from "./queues.js";
 import { awaitStart } from "./rate-limits.js";
 import { ASSIGNED_BYTES_MAX, type Assignment } from "./requests.js";
@@ -94,6 +95,9 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
   const isLarge = bytes + metaBytes > ASSIGNED_BYTES_MAX;
   board.count(task.type.length + (isLarge ? 0 : bytes) + metaBytes);
   const attempt = attempts + 1;
+  // A new task may be assigned before its actor's hold is stored. Only a forced retry runs without an owner that waits.
+  const ownership = ownerOf(board, id, board.row(id));
+  const isAwaited = ownership !== undefined && (ownership.isAwaited === true || stand.round === 0);
   return {
     worker,
     token,
@@ -110,6 +114,7 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
     isRated: rates !== null || undefined,
     aloneMs,
     firstToken: stand.token === null ? undefined : firstTokenOf(board, id),
+    isAwaited: isAwaited || undefined,
     attemptsMax: owner.isDetailed === true ? task.attemptsMax : undefined,
     createdMs: owner.isDetailed === true ? task.createdMs : undefined,
   };

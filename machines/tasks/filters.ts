@@ -1,13 +1,15 @@
 /** Finds the tasks that match a filter, for lists and bulk operations. */
 import type { Board } from "./board.js";
+import { isGivenUp } from "./owners.js";
 import type { TaskFilter } from "./requests.js";
 import type { TaskState } from "./task.js";
 
-function matches(board: Board, id: string, { state, taskType, capability }: TaskFilter): boolean {
+function matches(board: Board, id: string, { state, taskType, capability, omitsGivenUp }: TaskFilter): boolean {
   return (
     (taskType === undefined || board.row(id)[0] === taskType) &&
     (state === null || board.stand(id).state === state) &&
-    (capability === undefined || Object.hasOwn(board.task(id).needs, capability))
+    (capability === undefined || Object.hasOwn(board.task(id).needs, capability)) &&
+    (omitsGivenUp !== true || !isGivenUp(board, id))
   );
 }
 

@@ -26,6 +26,11 @@ export function ownerOf(board: Board, id: string, row: TaskRow): Pick<TaskSummar
   return { isAwaited: !board.has(id) || (board.end(id) === undefined && board.stand(id).round === 0) };
 }
 
+/** Whether the task has ended, and its owner has taken the outcome or no longer wants it. */
+export function isGivenUp(board: Board, id: string): boolean {
+  return board.endRow(id) !== undefined && ownerOf(board, id, board.row(id))?.isAwaited === false;
+}
+
 /** Returns why an ended task must not run again, or null. */
 export function refuseGivenUp(board: Board, id: string): TaskRefusal | null {
   const { actor, isAwaited } = ownerOf(board, id, board.row(id)) ?? {};

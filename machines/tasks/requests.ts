@@ -67,6 +67,8 @@ export interface TaskFilter {
   readonly state: TaskState | null;
   readonly taskType?: string;
   readonly capability?: string;
+  /** Leaves out the ended tasks that their actor or workflow step has given up. Older roots ignore it. */
+  readonly omitsGivenUp?: true;
 }
 
 /** What is left of a bulk operation. */
@@ -370,6 +372,8 @@ export interface Assignment {
   readonly aloneMs?: number | undefined;
   /** The task was interrupted: the worker adopts an attempt at it that has at least this token, instead of starting one. */
   readonly firstToken?: number | undefined;
+  /** An actor or a workflow step waits for the task, and gets its failure. Older roots leave it out. */
+  readonly isAwaited?: true | undefined;
   /** Both are left out by older roots, and for workers without `isDetailed`. */
   readonly attemptsMax?: number | undefined;
   readonly createdMs?: number | undefined;

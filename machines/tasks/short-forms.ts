@@ -39,7 +39,8 @@ export function shortAssignment(assignment: Assignment): Short["assignment"] {
   const { worker, token, id, type, attempt, input, cost, isLarge, isOffer, meta, queuedMs } = assignment;
   if ((assignment.runMs ?? assignment.isRated ?? assignment.aloneMs ?? assignment.firstToken) !== undefined)
     return assignment;
-  if (attempt > 1 || (cost ?? isLarge ?? isOffer ?? meta ?? queuedMs) !== undefined) return assignment;
+  if (attempt > 1 || (cost ?? isLarge ?? isOffer ?? meta ?? queuedMs ?? assignment.isAwaited) !== undefined)
+    return assignment;
   const { createdMs, attemptsMax = 0 } = assignment;
   if (createdMs !== undefined) {
     if (input === undefined) return [createdMs, attemptsMax, worker, token, id, type];

@@ -46,6 +46,7 @@ import {
   type ListOptions,
   listQueues,
   listTasks,
+  listUnhandled,
   type QueueListOptions,
   type RedriveResult,
   SELECTION,
@@ -100,6 +101,11 @@ export interface WorkDefaults {
 
 export function setWorkDefaults(node: Endpoint, defaults: WorkDefaults): void {
   workDefaults.set(node, defaults);
+}
+
+/** Lists dead tasks that need an operator: those whose failure no actor or workflow step has taken. */
+export function unhandledTasks(node: Endpoint, limit: number): Promise<readonly TaskSummary[]> {
+  return serviceOf(node).listUnhandled(limit);
 }
 
 export function heldTasksOf(node: Endpoint): HeldTasks {
@@ -293,6 +299,10 @@ class TasksOfNode implements Tasks {
       Promise.all([this.#board.read(id, "input", until), this.#board.read(id, "result", until)]),
     );
     return { input, result };
+  }
+
+  listUnhandled(limit: number): Promise<readonly TaskSummary[]> {
+    return listUnhandled(this.#board, limit);
   }
 
   list(options: TaskListOptions = {}, wait?: HostWaitOptions): Promise<readonly TaskSummary[]> {

@@ -1,11 +1,14 @@
 /** Every reader finds an ended task that only the table of records has. The tests insert such records by hand. */
 import { Pool } from "pg";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
+import { createMachine } from "xstate";
 import { firstStand, type TaskRow, toStandRow } from "../../machines/tasks/rows.js";
 import type { TaskState } from "../../machines/tasks/task.js";
-import { type App, startApp } from "../../src/app.js";
+import { actorKind, type App, fromTask, operation, startApp, task } from "../../src/app.js";
 import { encodeOutcome } from "../../src/tasks/backlog/record-codec.js";
 import { encodeRow } from "../../src/tasks/backlog/row-codec.js";
+import { unhandledTasks } from "../../src/tasks/tasks.js";
+import { recorder } from "../app/shop.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
 interface Evicted {
@@ -49,15 +52,15 @@ async function insert(schema: string, evicted: Evicted, nowMs: number): Promise<
   const { id, state = "completed", type = "mail", key, input = 0, ageMs = 1_000 } = evicted;
   const endedMs = nowMs - ageMs;
   const createdMs = endedMs - 1_000;
-  const task: TaskRow = [type, key === undefined ? null : { idempotencyKey: key }, null, "0", createdMs, null, input];
-  const stand = toStandRow({ ...firstStand(task), state, sinceMs: endedMs });
+  const row: TaskRow = [type, key === undefined ? null : { idempotencyKey: key }, null, "0", createdMs, null, input];
+  const stand = toStandRow({ ...firstStand(row), state, sinceMs: endedMs });
   const end = state === "completed" ? ([stand, "", null, 42] as const) : ([stand, "it failed", null] as const);
   const outcome = encodeOutcome({ end, failures: [] });
   const names = [id, key, type].map((name) => (name === undefined ? null : Buffer.from(name)));
   await admin.query(
     `insert into ${schema}.task_records (id, key, type, state, number, attempts, created_ms, due_ms, ended_ms, task, outcome)
      values ($1, $2, $3, $4, $5, 0, $6, $6, $7, $8, $9)`,
-    [...names, state, ++numbers, createdMs, endedMs, encodeRow(task), outcome],
+    [...names, state, ++numbers, createdMs, endedMs, encodeRow(row), outcome],
   );
 }
 
@@ -152,4 +155,18 @@ it("lists and redrives more evicted tasks than one read returns, and reports tho
   expect(listed[0]).toMatchObject({ isAwaited: false });
   expect(await tasks.redriveMany({ state: "cancelled" })).toEqual({ count: 41, skipped: 1, reasons: { GIVEN_UP: 1 } });
   expect((await tasks.stats()).tasks).toMatchObject({ waiting: 41, cancelled: 1 });
+});
+
+it("finds the dead task that needs an operator behind one that its actor has handled", async () => {
+  const charge = task("charge", operation<void, void>(), { retry: { maxAttempts: 1 } });
+  const states = { charging: { invoke: { src: fromTask(charge), onError: "declined" } }, declined: {} };
+  const order = actorKind("order", createMachine({ initial: "charging", states }));
+  const tasks = charge.handler(() => Promise.reject(new Error("declined")));
+  const { logger } = recorder();
+  await using app = await startApp({ name: "shop", storage, schema: "handled", actors: [order], tasks, logger });
+  await app.actors.of(order).create("o");
+  await app.actors.of(order).until("o", "declined");
+  const { result } = await app.tasks.create({ id: "own", type: "charge", attempts: 1 });
+  await expect(result).rejects.toThrow("declined");
+  await expect.poll(() => unhandledTasks(app.node, 1), { timeout: 20_000 }).toMatchObject([{ id: "own" }]);
 });

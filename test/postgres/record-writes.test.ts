@@ -51,6 +51,7 @@ function recordOf(id: string, endedMs: number | null, result = ""): TableChange[
     endedMs,
     bytes: 1,
     isPinned: false,
+    isGivenUp: false,
   };
   return { record, number: 1 };
 }

@@ -66,6 +66,8 @@ export interface TaskRecord {
   readonly bytes: number;
   /** The task has ended, but has to stay in memory. */
   readonly isPinned: boolean;
+  /** The task has ended, and its actor or workflow step no longer waits for it. */
+  readonly isGivenUp: boolean;
 }
 
 /** Tells the root whose records a decision has outdated. */

@@ -27,11 +27,12 @@ export function evictedIdOfKey(queue: Queue, key: string): string | undefined {
   return id === undefined || evictedTask(queue, id) === undefined ? undefined : id;
 }
 
-export function recordFilterOf(queue: Queue, { state, taskType, capability }: TaskFilter): RecordFilter {
+export function recordFilterOf(queue: Queue, { state, taskType, capability, omitsGivenUp }: TaskFilter): RecordFilter {
   return {
     state,
     ...(taskType !== undefined && { taskType }),
     ...(capability !== undefined && { capability }),
+    ...(omitsGivenUp === true && { omitsGivenUp }),
     keptAfter: keptAfter(queue),
   };
 }

@@ -3,6 +3,7 @@ import { type Board, weigh } from "../board.js";
 import { isLatestEnded } from "../coalescing.js";
 import { dueMsOf } from "../waits.js";
 import { holdOf } from "../holds.js";
+import { isGivenUp } from "../owners.js";
 import { removeEnded } from "../retention.js";
 import { startedMsOf } from "../rows.js";
 import type { PendingRecords, RecordsRequest, TaskRecord } from "./contract.js";
@@ -60,6 +61,7 @@ function recordOf(board: Board, id: string): TaskRecord {
     endedMs: end === null ? null : stand.sinceMs,
     bytes: RECORD_BYTES + values + weigh(failures) + weigh(progress),
     isPinned: end !== null && isPinned(board, id),
+    isGivenUp: isGivenUp(board, id),
   };
 }
 

@@ -4,7 +4,7 @@
  */
 
 /** The object ids of the built-in element types. */
-const ELEMENT_TYPES = { bytea: 17, bigint: 20, text: 25 } as const;
+const ELEMENT_TYPES = { boolean: 16, bytea: 17, bigint: 20, text: 25 } as const;
 
 const LENGTH_BYTES = 4;
 const BIGINT_BYTES = 8;

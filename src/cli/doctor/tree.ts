@@ -2,7 +2,7 @@
 import { withDeadline } from "../../base/async/deadline.js";
 import { type ClientOptions, createClient, type Endpoint, type TreeRow } from "../../index.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
-import { tasks } from "../../tasks/tasks.js";
+import { tasks, unhandledTasks } from "../../tasks/tasks.js";
 import { realClock } from "../../base/time/real-clock.js";
 import { storeState } from "../../workflows/state/store-state.js";
 import { formatCounted } from "../format.js";
@@ -15,6 +15,7 @@ import { checkRoutes, type RoutesCheck } from "./routes.js";
 import { checkRuns } from "./runs.js";
 import { checkSettings } from "./settings.js";
 
+const DEAD_MAX = 200;
 const NAMED_MAX = 10;
 const WAIT_MAX_MS = 60_000;
 
@@ -80,16 +81,15 @@ async function checkTasks(client: Endpoint): Promise<readonly Finding[]> {
     [unrunnable > 0, "warn", "start a worker with the handlers and capabilities that these tasks need"],
     [longestWaitMs > WAIT_MAX_MS, "warn", "a task has waited for more than a minute: add workers or slots"],
   );
-  if (counts.dead === 0) return [services];
-  const dead = await tasks(client).list({ state: "dead", limit: NAMED_MAX });
+  const dead = counts.dead === 0 ? [] : await unhandledTasks(client, DEAD_MAX);
+  if (dead.length === 0) return [services];
+  const count = `${dead.length < DEAD_MAX ? "" : "at least "}${formatCounted(dead.length, "dead task")}`;
   const named = dead
-    .map(({ id, type, isAwaited }) => `${id} (${type}${isAwaited === false ? ", given up by its owner" : ""})`)
+    .slice(0, NAMED_MAX)
+    .map(({ id, type }) => `${id} (${type})`)
     .join(", ");
   const cure = `see why with "fractal-tree explain task ID", fix the cause, then run "fractal-tree task retry ID": ${named}`;
-  return [
-    services,
-    { check: "tasks", status: "warn", found: `${formatCounted(counts.dead, "dead task")} will not run again`, cure },
-  ];
+  return [services, { check: "tasks", status: "warn", found: `${count} will not run again`, cure }];
 }
 
 function unanswered(check: string, error: unknown): Finding {

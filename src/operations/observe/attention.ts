@@ -2,6 +2,7 @@
 import { WrongStateError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { schedulesHealth } from "../../coordination/client/job-health.js";
+import { unhandledTasks } from "../../tasks/tasks.js";
 import type { RunQuery } from "../../workflows/state/state-manager.js";
 import { ACTOR_READINGS } from "./actors.js";
 import { AGREEMENT_READINGS } from "./agreement.js";
@@ -81,8 +82,10 @@ async function checkDeadLetters(source: Source, kind: string): Promise<Concern[]
 async function checkTasks(source: Source): Promise<Concern[]> {
   const { tasks, unrunnable } = await TASK_READINGS.board.read(source, {});
   const { total } = await TASK_READINGS.pausedTypes.read(source, WINDOW);
+  const { length } = tasks.dead === 0 ? [] : await unhandledTasks(source.endpoint, LIMIT_MAX);
+  const dead = ifAny(length, "dead task", "failed", ["tasks", "", { state: "dead" }]);
   return [
-    ...ifAny(tasks.dead, "dead task", "failed", ["tasks", "", { state: "dead" }]),
+    ...(length < LIMIT_MAX ? dead : dead.map(atLeast)),
     ...ifAny(unrunnable, "unrunnable task", "blocked", ["tasks"]),
     ...ifAny(total ?? 0, "paused task type", "paused", ["tasks"]),
   ];
@@ -110,12 +113,15 @@ async function checkRuns(source: Source): Promise<Concern[]> {
   ];
 }
 
-/** A run that was undone is settled, a failed undo has an entry of its own, and a child is its parent's concern. */
+/**
+ * A run is settled if it was undone, or if its actor no longer waits for it. A failed undo has an entry of its own, and a
+ * child is its parent's concern.
+ */
 async function checkFailedRuns({ runs, endpoint }: Source): Promise<Concern[]> {
   const flows = await runs();
   const latest = await flows.list({ status: "failed", parent: null, orderBy: "endedMs", limit: FAILED_RUNS_MAX });
   const recent = latest.filter(({ endedMs }) => (endedMs ?? Infinity) >= endpoint.clock.wallNow() - FAILED_RUN_MS);
-  const { length } = recent.filter(({ undo }) => undo === undefined);
+  const { length } = recent.filter(({ undo, isAwaited }) => undo === undefined && isAwaited !== false);
   const found = ifAny(length, "failed workflow run", "failed", ["workflows", "", { status: "failed" }]);
   return recent.length < FAILED_RUNS_MAX ? found : found.map(atLeast);
 }

@@ -103,7 +103,8 @@ function orderedTimeOf({ state }: RecordFilter): string {
   return ENDED_STATES.has(state) ? "ended_ms" : "created_ms + 0";
 }
 
-function conditionOf({ state, taskType, capability, keptAfter }: RecordFilter, parameters: Parameters): string {
+function conditionOf(filter: RecordFilter, parameters: Parameters): string {
+  const { state, taskType, capability, omitsGivenUp, keptAfter } = filter;
   const conditions: string[] = [];
   const time = (ms: number): string => parameters.add(ms, "bigint");
   if (state === null) {
@@ -116,6 +117,7 @@ function conditionOf({ state, taskType, capability, keptAfter }: RecordFilter, p
   }
   if (taskType !== undefined) conditions.push(`type = ${parameters.add(Buffer.from(taskType), "bytea")}`);
   if (capability !== undefined) conditions.push(`${parameters.add(Buffer.from(capability), "bytea")} = any (needs)`);
+  if (omitsGivenUp === true) conditions.push("is_given_up is not true");
   return conditions.join(" and ");
 }
 

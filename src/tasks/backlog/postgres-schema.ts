@@ -132,6 +132,14 @@ export const BACKLOG_LEDGER: Ledger = {
         ${createTaskFunctions(s)}
         grant execute on function ${PUBLIC_FUNCTIONS.map((name) => `${s}.${name}`).join(", ")} to public;`,
     },
+    {
+      name: "given-up records",
+      oldestReader: 1,
+      sql: (s) => `
+        alter table ${s}.task_records add is_given_up boolean;
+        create index task_records_dead on ${s}.task_records (ended_ms, number)
+          where state = 'dead' and is_given_up is not true;`,
+    },
   ],
 };
 

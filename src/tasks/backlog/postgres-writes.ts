@@ -5,7 +5,7 @@ import { FETCH_MS } from "../../../machines/tasks/retention.js";
 import { toTask } from "../../../machines/tasks/rows.js";
 import type { CachedStatement } from "../../base/postgres/cached-statements.js";
 import { GENERATION } from "../../base/postgres/generation.js";
-import { bigints, byteas, texts, utf8 } from "./postgres-arrays.js";
+import { bigints, booleans, byteas, texts, utf8 } from "./postgres-arrays.js";
 import { encodeOutcome } from "./record-codec.js";
 import { encodeRow } from "./row-codec.js";
 import type { NumberedRecord, Position, Purge, TableChange } from "./table.js";
@@ -29,9 +29,10 @@ const COPIED = [
   "started_ms",
   "ended_ms",
   "state",
+  "is_given_up",
 ];
 const RECORD_COLUMNS = `id, ${COPIED.join(", ")}`;
-const RECORD_TYPES = [...arrays("bytea", 5), ...arrays("bigint", 5), "text[]", "bigint[]", "text[]"];
+const RECORD_TYPES = [...arrays("bytea", 5), ...arrays("bigint", 5), "text[]", "boolean[]", "bigint[]", "text[]"];
 
 /** Each receipt is looked up by its key: with outdated statistics, a join would scan the table. */
 export const WRITE: CachedStatement = {
@@ -160,6 +161,7 @@ function recordValues(numbered: readonly NumberedRecord[]): readonly (Buffer | n
     bigints(records.map(({ startedMs }) => wholeMs(startedMs))),
     bigints(records.map(({ endedMs }) => wholeMs(endedMs))),
     texts(records.map(({ state }) => state)),
+    booleans(records.map(({ isGivenUp }) => isGivenUp)),
     bigints(numbered.map(({ number }) => number)),
     texts(records.map(({ needs }) => byteaArrayText(needs))),
   ];

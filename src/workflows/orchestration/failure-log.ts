@@ -16,7 +16,7 @@ export function skipStoredFailures({ steps }: Run): void {
   for (const { record } of steps.byId.values()) if (record.error !== undefined) logged.add(record.error);
 }
 
-export function logFailures(node: Endpoint, runId: string, { steps, events }: RunChange): void {
+export function logFailures(node: Endpoint, run: Run, { steps, events }: RunChange): void {
   for (const record of steps) {
     const { error, token } = record;
     if (error === undefined || token === undefined || logged.has(error)) continue;
@@ -24,7 +24,7 @@ export function logFailures(node: Endpoint, runId: string, { steps, events }: Ru
     const isByHand = events.some(
       ({ type, step }) => REWINDS.has(type) || (type === "step.updated" && step === record.id),
     );
-    if (!isByHand) log(node, runId, record, error);
+    if (!isByHand) log(node, run, record, error);
   }
 }
 
@@ -36,12 +36,16 @@ export function logRestart(node: Endpoint): void {
   );
 }
 
-function log(node: Endpoint, runId: string, { id: stepId, status, failures = 1 }: StepRecord, error: StepError): void {
+/** The failure of an awaited run is a warning. Its actor or parent logs an error if it does not handle the failure. */
+function log(node: Endpoint, { summary, hold }: Run, record: StepRecord, error: StepError): void {
+  const { id: runId, parent } = summary;
+  const { id: stepId, status, failures = 1, undoes } = record;
+  const goesToOwner = undoes === undefined && (hold !== undefined || parent !== null);
   const willRetry = status !== "failed" && status !== "cancelled";
   const err = Object.assign(new Error(error.message), { stack: `${error.name}: ${error.message}` }, error);
   const fields = { path: node.path, runId, stepId, attempt: failures, willRetry, err };
   const message = `step ${stepId} of run ${runId} failed: ${error.message}`;
   const logger = coreOf(node)?.log;
-  if (willRetry) logger?.warn({ event: "step.failed", ...fields }, message);
+  if (willRetry || goesToOwner) logger?.warn({ event: "step.failed", ...fields }, message);
   else logger?.error({ event: "step.failed", ...fields }, message);
 }

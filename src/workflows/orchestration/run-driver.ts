@@ -128,8 +128,8 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     return placed(run, this.#decision.isParked);
   }
 
-  committed(change: RunChange): void {
-    logFailures(this.#port.node, this.#id, change);
+  committed(run: Run, change: RunChange): void {
+    logFailures(this.#port.node, run, change);
   }
 
   written(run: Run | null, change: Pick<RunChange, "steps" | "events"> | null): void {

@@ -48,7 +48,7 @@ export interface WriterListener {
   decide(run: Run): void;
   /** Returns the summary to store for the change that was just decided. */
   summarize(run: Run): RunSummary;
-  committed(change: RunChange): void;
+  committed(run: Run, change: RunChange): void;
   /** This is written; null if the run is not there. `change` is null if it was loaded, so that anything may differ. */
   written(run: Run | null, change: Pick<RunChange, "steps" | "events"> | null): void;
   rested(): void;
@@ -138,7 +138,7 @@ export class RunWriter {
     const writing = batch.filter((operation, place) => results[place] === true && hasWrites(operation));
     if (change === null) await this.#unreserve();
     else if (!(await this.#commit(run, change, writing))) return this.#forget();
-    if (change !== null) this.#listener.committed(change);
+    if (change !== null) this.#listener.committed(run, change);
     this.#isContended = false;
     this.#failures = 0;
     for (const [place, operation] of batch.entries()) this.#answer(operation, results[place]); // WK1

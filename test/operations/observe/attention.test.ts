@@ -1,8 +1,8 @@
 /** The checks of an application's overview. */
 import { expect, test, vi } from "vitest";
-import { createMachine } from "xstate";
+import { createMachine, setup } from "xstate";
 import { actors } from "../../../src/actors.js";
-import { actorKind, type App } from "../../../src/app.js";
+import { actorKind, type App, fromTask, fromWorkflow, operation, stepType, task, workflow } from "../../../src/app.js";
 import type { Endpoint } from "../../../src/tree/node/node.js";
 import { LIMIT_MAX } from "../../../src/operations/observe/params.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
@@ -103,3 +103,43 @@ test("a schedule and a kind that have lost their only node are listed", async ()
     "blocked: 1 blocked schedule",
   ]);
 });
+
+test.for(["task", "run"] as const)(
+  "a failed %s counts, and is an error, only if its actor does not handle it",
+  async (src) => {
+    const decline = (): Promise<never> => Promise.reject(new Error("declined"));
+    const charge = task("charge", operation<void, void>(), ONCE);
+    const pay = stepType("pay", operation<void, void>());
+    const payment = workflow("payment", operation<void, void>()).step("pay", pay, ONCE).build();
+    const states = {
+      idle: {},
+      declined: {},
+      handled: { invoke: { src, onError: "declined" } },
+      bare: { invoke: { src } },
+    };
+    const machine = setup({ actors: { task: fromTask(charge), run: fromWorkflow(payment) } }).createMachine({
+      initial: "idle",
+      on: { handled: ".handled", bare: ".bare" },
+      states,
+    });
+    const order = actorKind("order", machine, ONCE);
+    const levels: string[] = [];
+    const note = (level: string) => (fields: object) =>
+      void levels.push(`${level} ${(fields as { event: string }).event}`);
+    const logger = { debug() {}, info() {}, warn: note("warn"), error: note("error") };
+    const work = { tasks: charge.handler(decline), workflows: { executors: { pay: decline } } };
+    await using app = await testApp({ name: "shop", logger, actors: [order], ...work });
+    const send = async (type: "handled" | "bare"): Promise<void> => {
+      await app.actors.of(order).create(type);
+      await app.actors.of(order).send(type, { type });
+      await app.pass(1_000);
+    };
+    await send("handled");
+    expect(await concernsOf(app)).toEqual([]);
+    expect(levels).toEqual([src === "task" ? "warn task.failed" : "warn step.failed"]);
+    await send("bare");
+    const failed = src === "task" ? "failed: 1 dead task" : "failed: 1 failed workflow run";
+    expect(await concernsOf(app)).toEqual(["blocked: 1 paused order actor", failed]);
+    expect(levels.filter((line) => line.startsWith("error"))).toEqual(["error actor.paused"]);
+  },
+);

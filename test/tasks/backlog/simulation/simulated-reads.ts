@@ -67,13 +67,14 @@ export function readEnded(records: Records, { filter, after, untilMs, limit }: E
 
 function matching(
   records: Records,
-  { state, taskType, capability, keptAfter }: RecordFilter,
+  { state, taskType, capability, omitsGivenUp, keptAfter }: RecordFilter,
 ): readonly NumberedRecord[] {
   return [...records.values()].filter(
     ({ record }) =>
       (state === null || record.state === state) &&
       (taskType === undefined || record.type === taskType) &&
       (capability === undefined || record.needs.includes(capability)) &&
+      (omitsGivenUp !== true || !record.isGivenUp) &&
       (record.endedMs ?? Infinity) > (record.state === "dead" ? keptAfter.deadMs : keptAfter.otherMs),
   );
 }
