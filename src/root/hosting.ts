@@ -8,7 +8,7 @@ import { createStore } from "../../machines/store/store.js";
 import { tasksMachine } from "../../machines/tasks/tasks.js";
 import { createWorkstreams } from "../../machines/workstreams/workstreams.js";
 import { InvalidOptionError, WrongStateError } from "../base/errors.js";
-import { checkLog, elect, type Election } from "../log/elect.js";
+import { checkLog, elect, type Election, type ElectOptions } from "../log/elect.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { Log } from "../log/log.js";
 import { processOfLog } from "../log/memory-log.js";
@@ -98,12 +98,7 @@ export function hostingIn(
   const ignoreBacklog = flag("ignoreBacklog", options.ignoreBacklog ?? false);
   let term: Term | null = null;
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
-    const candidacy = {
-      clock: node.clock,
-      random: coreOf(node)?.options.random ?? Math.random,
-      ...(replica && { id: replica.id }),
-    };
-    const election = "open" in on ? elect(node.path, { log: on, ...candidacy }) : null;
+    const election = "open" in on ? elect(node.path, { log: on, ...candidacyOf(node, replica) }) : null;
     term = election === null ? (on as Term) : await standBy(election, replica, signal);
     const host = new Host({
       node,
@@ -143,6 +138,11 @@ export function hostingIn(
       node.onStart("host", ({ signal }) => begin(node, signal));
     },
   };
+}
+
+function candidacyOf(node: Node, replica: HostingReplica | null): Omit<ElectOptions, "log"> {
+  const random = coreOf(node)?.options.random ?? Math.random;
+  return { clock: node.clock, random, ...(replica && { id: replica.id }) };
 }
 
 /** @throws InvalidOptionError */

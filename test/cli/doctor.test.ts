@@ -152,7 +152,7 @@ test("what no server here can show: a wrong clock, an old Node.js, an open serve
   expect(checkClock({ serverMs: 9_000, fromMs: 0, untilMs: 10_000 }).status).toBe("ok");
   expect(checkClock({ serverMs: 5_010, fromMs: 0, untilMs: 10 })).toMatchObject({
     status: "warn",
-    found: "this machine is 5,000 ms behind the server",
+    found: "this machine is 5 s behind the server",
   });
   expect(["20.9.0", "20.19.0", "22.1.0"].map((version) => checkNode(version).status)).toEqual(["fail", "ok", "ok"]);
   expect(checkSecurity("127.example.org:4222", { auth_required: true }).status).toBe("warn");

@@ -23,7 +23,7 @@ it("names the rate limit of the task that is first in line", () => {
 it("names the longer period for which an earlier start counts", () => {
   const board = afterHourlyStart();
   board.create("new", { rateLimit: { key: "k", max: 1, perMs: 1_000 } });
-  expect(board.describe("new").explanation).toContain("still count for 3600000 ms");
+  expect(board.describe("new").explanation).toContain("still count for 1 h");
 });
 
 it("names the concurrency limit of the task that is first in line", () => {

@@ -2,7 +2,16 @@
 import { expect, test, vi } from "vitest";
 import { createMachine, setup } from "xstate";
 import { actors } from "../../../src/actors.js";
-import { actorKind, type App, fromTask, fromWorkflow, operation, stepType, task, workflow } from "../../../src/app.js";
+import {
+  actorKind,
+  type App,
+  fromTask,
+  fromWorkflow,
+  operation,
+  stepType,
+  task,
+  workflow as declare,
+} from "../../../src/app.js";
 import type { Endpoint } from "../../../src/tree/node/node.js";
 import { LIMIT_MAX } from "../../../src/operations/observe/params.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
@@ -110,7 +119,7 @@ test.for(["task", "run"] as const)(
     const decline = (): Promise<never> => Promise.reject(new Error("declined"));
     const charge = task("charge", operation<void, void>(), ONCE);
     const pay = stepType("pay", operation<void, void>());
-    const payment = workflow("payment", operation<void, void>()).step("pay", pay, ONCE).build();
+    const payment = declare("payment", operation<void, void>()).step("pay", pay, ONCE).build();
     const states = {
       idle: {},
       declined: {},
