@@ -116,13 +116,12 @@ export class Replica {
   /** Writes over all that this replica has of the key. Undefined deletes it. */
   put(key: string, value: unknown, nowMs: number): void {
     this.#time = nextTime(this.#time, nowMs);
-    const written = this.hasMetAll ? value : this.#countedByThisLife(key, value);
+    const written = this.hasMetAll ? value : this.#countedByThisLife(key, value); // CF9
     const write: WaitingWrite = { time: this.#time, ...(written !== undefined && { value: written }) };
     if (this.hasMetAll) this.#write(key, write, []);
     else this.#waiting.set(key, write); // CF5
   }
 
-  /** CF9 */
   #countedByThisLife(key: string, value: unknown): unknown {
     const strategy = this.#strategyOf(key);
     if (strategy.type !== "merge_function") return value;

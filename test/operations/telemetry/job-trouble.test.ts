@@ -110,7 +110,7 @@ const HOURLY = { max: 1, perMs: 3_600_000 };
 
 test.each([
   ["older tasks wait", [HOURLY, HOURLY, { max: 100, perMs: 1_000 }], 2, /100 starts in 1 s.* keep 1 starts in 1 h/],
-  ["an old start still counts", [HOURLY, { max: 1, perMs: 1_000 }], 1, /1 earlier starts .* 3600000 ms/],
+  ["an old start still counts", [HOURLY, { max: 1, perMs: 1_000 }], 1, /1 earlier starts .* 1 h/],
   ["the rate is unchanged", [HOURLY, HOURLY, HOURLY], 0, /^$/],
   ["the rate is lowered", [{ max: 1, perMs: 60_000 }, { max: 1, perMs: 60_000 }, HOURLY], 0, /^$/],
 ])("the report of an old rate when %s", async (_, rates, waiting, finding) => {
