@@ -10,7 +10,7 @@ export { logActors } from "./actors/state/log/log-actors.js";
 export { actorLogNames } from "./actors/state/log/names.js";
 export { postgresActors } from "./actors/state/postgres/postgres-actors.js";
 export { ActorError, StateManagerError } from "./base/errors.js";
-export { stepTimeMs } from "./base/user-context.js";
+export { eventTimeMs, stepTimeMs } from "./base/user-context.js";
 export type {
   ActorCallOptions,
   ActorCheck,
@@ -20,6 +20,7 @@ export type {
   ActorLocation,
   ActorResumeOptions,
   Actors,
+  ActorSendOptions,
   ActorsOf,
   ActorsOfOptions,
   ActorWriteOptions,

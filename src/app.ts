@@ -46,7 +46,7 @@ export { healthHandler } from "./tree/node/health.js";
 export { operation } from "./tree/node/options/contract.js";
 export { HandlerError } from "./tree/node/options/handler-error.js";
 export { task, taskFailureOf } from "./tasks/task-definition.js";
-export { stepTimeMs } from "./base/user-context.js";
+export { eventTimeMs, stepTimeMs } from "./base/user-context.js";
 export { payload, workflow } from "./workflows/declarations/builder.js";
 export { stepType } from "./workflows/declarations/step-type.js";
 export type {

@@ -11,6 +11,8 @@ export interface TestContext {
 interface UserContext {
   /** Set during a durable step. */
   stepMs: number | undefined;
+  /** Set during a durable step whose cause has a time of its own. */
+  eventMs?: number | undefined;
   /** Set by the first `testApp`. */
   tests: AsyncLocalStorage<TestContext> | undefined;
 }
@@ -36,14 +38,34 @@ export function stepTimeMs(): number {
   return userContext.stepMs ?? userContext.tests?.getStore()?.nowMs() ?? Date.now();
 }
 
-/** Runs code as a step at this time. */
-export function atStepTime<Result>(stepMs: number, code: () => Result): Result {
+/**
+ * Returns the time at which the cause of a durable actor's current step happened, in milliseconds since 1970: a timer's
+ * deadline, the `post` call, or the end of a task or workflow run. Use it in guards and `assign` whose result must not
+ * depend on how late the actor runs.
+ *
+ * For any other event, and outside a durable actor, it equals `stepTimeMs()`. It is never later than that.
+ *
+ * @example
+ * ```ts
+ * const discountEndsMs = Date.UTC(2027, 0, 17);
+ * const guards = { isInTime: () => eventTimeMs() <= discountEndsMs };
+ * ```
+ */
+export function eventTimeMs(): number {
+  return Math.min(userContext.eventMs ?? Infinity, stepTimeMs());
+}
+
+/** Runs code as a step at this time. `eventMs` is the time of the step's cause. */
+export function atStepTime<Result>(stepMs: number, code: () => Result, eventMs?: number): Result {
   const outerMs = userContext.stepMs;
+  const outerEventMs = userContext.eventMs;
   userContext.stepMs = stepMs;
+  userContext.eventMs = eventMs;
   try {
     return code();
   } finally {
     userContext.stepMs = outerMs;
+    userContext.eventMs = outerEventMs;
   }
 }
 

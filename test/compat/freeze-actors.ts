@@ -5,6 +5,7 @@
  * With `--enqueues`, it writes the tasks of `enqueueTask` to test/compat/frozen-enqueues/NAME.
  * With `--transactions`, it writes waiting posts and signals to test/compat/frozen-transactions/NAME.
  * With `--creations`, it writes a waiting creation of an actor to test/compat/frozen-creations/NAME.
+ * With `--create-option`, it writes waiting events with that option to test/compat/frozen-create-option/NAME.
  * With `--retries`, it writes tasks that wait in the backlog for a retry to test/compat/frozen-retries/NAME.
  * With `--records`, it writes ended tasks, a row of `create_task` and their backup to test/compat/frozen-records/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
@@ -15,6 +16,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { stopPostgres } from "./postgres-dumps.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
+import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
 import { ACTOR_FORMATS, dataFolder, type Origin } from "./stored-formats.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
@@ -30,6 +32,7 @@ if (!/^\w[\w.-]*$/.test(name)) throw new Error("usage: npx tsx test/compat/freez
 const FORMATS = {
   actors: ACTOR_FORMATS,
   backlog: BACKLOG_FORMATS,
+  "create-option": CREATE_OPTION_FORMATS,
   creations: CREATION_FORMATS,
   enqueues: ENQUEUE_FORMATS,
   history: HISTORY_FORMATS,

@@ -10,6 +10,7 @@ import { stopPostgres } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
 import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat } from "./stored-formats.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
+import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
@@ -20,6 +21,7 @@ import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js"
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
 const FROZEN_ACTORS = fileURLToPath(new URL("frozen-actors", import.meta.url));
 const FROZEN_BACKLOG = fileURLToPath(new URL("frozen-backlog", import.meta.url));
+const FROZEN_CREATE_OPTION = fileURLToPath(new URL("frozen-create-option", import.meta.url));
 const FROZEN_CREATIONS = fileURLToPath(new URL("frozen-creations", import.meta.url));
 const FROZEN_ENQUEUES = fileURLToPath(new URL("frozen-enqueues", import.meta.url));
 const FROZEN_HISTORY = fileURLToPath(new URL("frozen-history", import.meta.url));
@@ -108,6 +110,12 @@ describe.for(Object.entries(TRANSACTION_FORMATS))("posts and signals in %s", ([e
 describe.for(Object.entries(CREATION_FORMATS))("creations of actors in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_CREATIONS))("are applied from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_CREATIONS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(CREATE_OPTION_FORMATS))("events with the option create in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_CREATE_OPTION))("are applied from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_CREATE_OPTION, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 

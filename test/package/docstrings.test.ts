@@ -29,7 +29,7 @@ import { connectApp, enqueueTask, sharedApp, startApp } from "fractal-tree/app";
 import { postgresBacklog, postgresLog, postgresTransport } from "fractal-tree/postgres";
 import { SkippingClock, testApp } from "fractal-tree/testing";
 import { stepType, workflow } from "fractal-tree/workflows";
-import { stepTimeMs } from "fractal-tree/actors";
+import { eventTimeMs, stepTimeMs } from "fractal-tree/actors";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 declare const node: Node;
 declare const commands: Commands;

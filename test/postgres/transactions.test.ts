@@ -2,7 +2,7 @@
 import { Pool, type PoolClient } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createMachine } from "xstate";
-import { actorKind, postgresActors } from "../../src/actors.js";
+import { actorKind, postgresActors, sendToActor } from "../../src/actors.js";
 import { type App, startApp } from "../../src/app.js";
 import { postgresBacklog } from "../../src/postgres.js";
 import { partsOf } from "../../src/tasks/backlog/table.js";
@@ -46,6 +46,39 @@ async function newTill(id: string) {
 async function count(table: string): Promise<number | null> {
   return (await pool.query(`select from fractal_tree.${table}`)).rowCount;
 }
+
+describe("a committed create", () => {
+  it("is found by each call and message that follows the commit", async () => {
+    const states = { open: { on: { pay: "paid" } }, paid: {} };
+    const on = { tell: { actions: sendToActor("bill", "message", { type: "pay" }) } };
+    const machine = createMachine({ context: ({ input }) => ({ input }), initial: "open", states, on });
+    const bill = actorKind("bill", machine, { history: { keepMs: 60_000 } });
+    await using own = await startApp({ name: "found", storage, schema: "found", actors: [bill], logger });
+    const bills = own.actors.of(bill);
+    await bills.create("sender");
+    const found = { context: { input: "committed" } };
+    const tell = () => bills.send("sender", { type: "tell" }).then(() => bills.until("message", "paid"));
+    const calls: Readonly<Record<string, readonly [(id: string) => Promise<unknown>, object]>> = {
+      get: [(id) => bills.get(id), found],
+      send: [(id) => bills.send(id, { type: "pay" }), found],
+      creatingSend: [(id) => bills.send(id, { type: "pay" }, { create: { input: "later" } }), found],
+      create: [(id) => bills.create(id, "later"), { ...found, isDuplicate: true }],
+      until: [(id) => bills.until(id, "open"), found],
+      explain: [(id) => bills.explain(id), found],
+      resume: [(id) => bills.resume(id), found],
+      history: [(id) => bills.history(id), [{ source: "create" }]],
+      delete: [async (id) => [await bills.delete(id), await bills.get(id)], [true, null]],
+      message: [tell, found],
+    };
+    const transaction = await begin("select");
+    for (const [id, [call, answer]] of Object.entries(calls)) {
+      await transaction.query("begin");
+      await bills.create(id, "committed", { transaction });
+      await transaction.query("commit");
+      expect({ [id]: await call(id) }).toMatchObject({ [id]: answer });
+    }
+  });
+});
 
 describe("post", () => {
   it("follows the commits, whatever their order, and an open transaction holds up no other", async () => {

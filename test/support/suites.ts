@@ -13,7 +13,7 @@ export const SLOW = [
   "test/chaos/app/short-run.test.ts",
   "test/cli/{actor-backup,actor-commands,compose,consensus,doctor*,folder-backup,runbook,serve,terminal}.test.ts",
   "test/cli/work-commands.test.ts",
-  "test/compat/{older-root-handoffs,transactions,workflow-features}.test.ts",
+  "test/compat/{create-option,older-root-handoffs,transactions,workflow-features}.test.ts",
   "test/coordination/{faults,store-watch}.test.ts",
   "test/coordination/simulation/simulation.test.ts",
   "test/log/raft/folder.test.ts",

@@ -5,8 +5,9 @@ import type { WaitOptions } from "../../base/async/deadline.js";
 import { ActorError, InvalidOptionError, UnsupportedPayloadError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { flag, known, positiveInteger, record } from "../../base/option-checks.js";
-import { encodePayload, type Payload, toPayload } from "../../tree/protocol/payload.js";
+import { encodePayload, type Payload, payloadBytes, toPayload } from "../../tree/protocol/payload.js";
 import type { MachineChart } from "../../tree/statechart/describe.js";
+import { checkCreation, type Creation } from "../kind/create-option.js";
 import type { ActorHistoryEntry } from "../kind/history.js";
 import type { StreamChunk, StreamOptions } from "../kind/chunks.js";
 import type { ActorAnswer, ActorChange, ActorDeadLetter, ActorExplanation, ActorView } from "../kind/views.js";
@@ -20,6 +21,7 @@ import type {
   ActorListOptions,
   ActorLocation,
   ActorResumeOptions,
+  ActorSendOptions,
   ActorsOf,
   ActorWriteOptions,
 } from "./api.js";
@@ -28,7 +30,7 @@ import { type BulkPort, deleteMany, migrateAll, resumeMany } from "./bulk/bulk.j
 import { FILTER_FIELDS, filterOf, text } from "./filters.js";
 import { type Goal, untilState, watchActor } from "./watches/following.js";
 import { type ActorHistoryQuery, listHistory } from "./history.js";
-import type { ActorOperation } from "./messages.js";
+import type { ActorOperation, CreatingEvent } from "./messages.js";
 import type { ActorCall } from "./calls/pending-call.js";
 import { type ActorPostOptions, post } from "./posts/post.js";
 import { type ActorCount, countActors, listActors, listDeadLetters, type ListedActor } from "./queries.js";
@@ -54,6 +56,7 @@ const COPY_BYTES_MAX = 1_024;
 const WAIT = ["timeoutMs", "signal"];
 const WRITE = ["idempotencyKey", ...WAIT];
 const CREATE = ["transaction", ...WRITE];
+const SEND = ["create", ...WRITE];
 const RESUME = ["discard", ...WRITE];
 const FILTER = [...FILTER_FIELDS, ...WAIT];
 
@@ -84,12 +87,17 @@ export class KindHandle implements ActorsOf {
     return await this.#write("import", id, data, options);
   }
 
-  send(id: string, event: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer> {
+  send(id: string, event: unknown, options: ActorSendOptions = {}): Promise<ActorAnswer> {
     try {
       if (propertyOf(options, "transaction") !== undefined) throw sendInTransaction();
-      checkCall(id, options, WRITE);
+      checkCall(id, options, SEND);
       checkEvent(this.kind, id, event);
-      const answer = this.#write<ActorAnswer>("send", id, this.#encode(id, event, "event"), options);
+      const create = checkCreation(options.create);
+      const data = this.#encode(id, event, "event");
+      const answer =
+        create === undefined
+          ? this.#write<ActorAnswer>("send", id, data, options)
+          : this.#write<ActorAnswer>("createAndSend", id, this.#withInput(id, data, create), options);
       return options.idempotencyKey === undefined ? answer.then(asFirst) : answer;
     } catch (error) {
       // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- it may be the reason of the user's signal
@@ -217,11 +225,17 @@ export class KindHandle implements ActorsOf {
     const { calls } = this.#client;
     const { telemetry } = calls.core.options;
     if (telemetry === null) return calls.call(call, options, this.#queueMax);
-    const [name, about] = [`actor.${this.kind}.${call.operation}`, `${this.kind}/${call.id}`];
+    const method = call.operation === "createAndSend" ? "send" : call.operation;
+    const [name, about] = [`actor.${this.kind}.${method}`, `${this.kind}/${call.id}`];
     const activity = { kind: "call", name, path: calls.core.path, about, meta: null } as const;
     return telemetry.around(activity, (meta) =>
       calls.call({ ...call, meta: meta ?? undefined }, options, this.#queueMax),
     );
+  }
+
+  #withInput(id: string, event: Payload, { input }: Creation): Payload {
+    const parts: CreatingEvent = [payloadBytes(event), payloadBytes(this.#encode(id, input, "input"))];
+    return encodePayload(parts, "event");
   }
 
   /** Encodes or copies at the time of the call, so the caller may change its object afterwards. */

@@ -4,6 +4,7 @@ import type { WaitOptions } from "../../base/async/deadline.js";
 import type { MachineChart } from "../../tree/statechart/describe.js";
 import type { StateOf } from "../../tree/statechart/view.js";
 import type { ActorEvent, ActorInput, ActorKind } from "../kind/actor-kind.js";
+import type { CreateOption } from "../kind/create-option.js";
 import type { ActorHistoryEntry } from "../kind/history.js";
 import type { StreamChunk, StreamOptions } from "../kind/chunks.js";
 import type {
@@ -94,6 +95,15 @@ export interface ActorWriteOptions extends ActorCallOptions {
   readonly idempotencyKey?: string;
 }
 
+export interface ActorSendOptions<Machine extends AnyStateMachine = AnyStateMachine> extends ActorWriteOptions {
+  /** Given as `{ input }`. If there is no such actor, it is created, and gets this event before any other. @default none */
+  readonly create?: CreateOption<ActorInput<Machine>>;
+}
+
+/** The options of `post`. */
+export type PostEventOptions<Machine extends AnyStateMachine> = ActorPostOptions &
+  Pick<ActorSendOptions<Machine>, "create">;
+
 export interface ActorResumeOptions extends ActorWriteOptions {
   /** Drops the timer or message that paused the actor. @default false */
   readonly discard?: boolean;
@@ -143,8 +153,8 @@ export type InputArguments<Input, Options> = undefined extends Input
 export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   readonly kind: string;
   /**
-   * Stores an actor's creation in your open PostgreSQL transaction, in order with the posts to it. The actor exists
-   * shortly after you commit. If it exists already, nothing changes. If its first step fails, a dead letter says why.
+   * Stores an actor's creation in your open PostgreSQL transaction, in order with the posts to it. Calls to the actor
+   * find it once you have committed. If it exists already, nothing changes. If its first step fails, a dead letter says why.
    *
    * @throws InvalidOptionError if the actors are not stored in the transaction's database; the transaction stays usable
    */
@@ -158,15 +168,20 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
    * @throws ActorError (`ACTOR_INVALID_SNAPSHOT`) if the snapshot does not fit the machine
    */
   import(id: string, snapshot: unknown, options?: ActorWriteOptions): Promise<ActorAnswer<Machine>>;
-  /** Applies an event exactly once, and resolves with the actor's state after the commit. */
-  send(id: string, event: ActorEvent<Machine>, options?: ActorWriteOptions): Promise<ActorAnswer<Machine>>;
+  /**
+   * Applies an event exactly once, and resolves with the actor's state after the commit. `isHandled` in the answer says
+   * whether the machine took a transition for it.
+   *
+   * @throws WrongStateError if `create` is given, and the actor's host runs a release without that option
+   */
+  send(id: string, event: ActorEvent<Machine>, options?: ActorSendOptions<Machine>): Promise<ActorAnswer<Machine>>;
   /**
    * Stores an event in your open PostgreSQL transaction. It is applied exactly once if you commit, and never otherwise.
-   * If the actor does not exist by then, or the event fails the kind's schema, it becomes a dead letter.
+   * It becomes a dead letter if it fails the kind's schema, or if the actor does not exist and `create` is not given.
    *
    * @throws InvalidOptionError if the actors are not stored in the transaction's database; the transaction stays usable
    */
-  post(id: string, event: ActorEvent<Machine>, options: ActorPostOptions): Promise<void>;
+  post(id: string, event: ActorEvent<Machine>, options: PostEventOptions<Machine>): Promise<void>;
   /** Returns the committed state of an actor, or null if there is no such actor. */
   get(id: string, options?: ActorCallOptions): Promise<ActorView<Machine> | null>;
   /**

@@ -6,7 +6,10 @@ import type { ActorFilter } from "../state/state.js";
 
 /** The operations on one actor. They take an `ActorRequest`, and answer with an `ItemResult` for each item. */
 const ACTOR_OPERATIONS = ["create", "import", "send", "get", "explain", "history", "resume", "delete"] as const;
-export type ActorOperation = (typeof ACTOR_OPERATIONS)[number] | FilteredOperation;
+export type ActorOperation = (typeof ACTOR_OPERATIONS)[number] | FilteredOperation | "createAndSend";
+
+/** The `data` of an item of `createAndSend`, which is `send` with the option `create` and travels as `create`. Both are encoded. */
+export type CreatingEvent = readonly [event: Uint8Array, input: Uint8Array];
 
 /** Variants of `resume` and `delete`, under whose names they travel. They answer false if the actor does not match. */
 export type FilteredOperation = "resumeMatching" | "deleteMatching";
@@ -22,7 +25,7 @@ const QUERY_OPERATIONS = ["list", "count", "deadLetters"] as const;
 export type QueryOperation = (typeof QUERY_OPERATIONS)[number];
 
 export const HOST_OPERATIONS = [...ACTOR_OPERATIONS, ...QUERY_OPERATIONS, "watch", "deliver", "describe"] as const;
-export type HostOperation = (typeof HOST_OPERATIONS)[number] | FilteredOperation;
+export type HostOperation = (typeof HOST_OPERATIONS)[number] | ActorOperation;
 
 /** A host's answer. A rejection means that the call changed nothing, and `owner` is where to try next. */
 export type Reply<Value> = { readonly value: Value } | { readonly owner: string | null; readonly why: string };

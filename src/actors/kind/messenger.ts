@@ -2,12 +2,14 @@
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { parentPath } from "../../tree/protocol/path.js";
+import type { Creation } from "./create-option.js";
 
 /** What `sendToActor` leaves in its step. The id and the event are not yet checked. */
 export interface OutgoingMessage {
   readonly kind: string;
   readonly id: unknown;
   readonly event: unknown;
+  readonly create?: Creation | undefined;
 }
 
 export interface Messenger {

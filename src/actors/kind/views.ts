@@ -25,6 +25,11 @@ export interface ActorView<Machine extends AnyStateMachine = AnyStateMachine> ex
 export interface ActorAnswer<Machine extends AnyStateMachine = AnyStateMachine> extends ActorView<Machine> {
   /** True if the actor already existed, or the idempotency key was already used. The call then changed nothing. */
   readonly isDuplicate: boolean;
+  /**
+   * Only from `send`: whether the machine took a transition for the event, with or without a target. A repeated call gets
+   * the first call's answer while the event is among the kind's `recentEvents`. After that, the field is absent.
+   */
+  readonly isHandled?: boolean;
 }
 
 /** What caused a revision. `action` is an event that the machine's own code sent with `self.send`. */

@@ -32,7 +32,7 @@ class Outbox implements Messenger {
   }
 
   /** @throws InvalidOptionError, ActorError for what is no id or no event */
-  send({ kind, id, event }: OutgoingMessage): void {
+  send({ kind, id, event, create }: OutgoingMessage): void {
     checkId(id);
     checkEvent(kind, id, event);
     const { core } = runtimeOf(this.node);
@@ -40,7 +40,9 @@ class Outbox implements Messenger {
       const fields = { event: "live.messageLost", path: core.path, kind, id, type: event.type, err: toError(error) };
       core.log.warn(fields, `a message of sendToActor was given up: ${textOf(error)}`);
     };
-    const sent = actors(this.node).of(kind).send(id, event, DELIVERY);
+    const sent = actors(this.node)
+      .of(kind)
+      .send(id, event, create ? { ...DELIVERY, create } : DELIVERY);
     const settled: Promise<unknown> = sent.catch(lost).finally(() => this.#settled(settled));
     this.#inFlight.add(settled);
     this.#cancelWarning ??= core.wait(() => {

@@ -2,15 +2,17 @@
 import { ActorError, type ActorErrorCode } from "../../base/errors.js";
 import { toFailure } from "../../tree/statechart/durable-actor.js";
 import { StepFailure } from "../../tree/statechart/step-failure.js";
+import type { Creation } from "../kind/create-option.js";
 import type { ActorView } from "../kind/views.js";
 import { failureError, type Validated } from "./checks.js";
 import { readStorage, type ShardContext } from "./context.js";
 import { deletionKey } from "./steps/deletion-key.js";
+import { wasHandled } from "./steps/recent-events.js";
 import type { ActorRecord } from "./steps/record.js";
 import type { Stepper } from "./steps/stepper.js";
 import type { Call, Cause, Change } from "./steps/steps.js";
 import { describePause } from "./steps/supervision.js";
-import { type Content, explanationOf, viewOf } from "./views.js";
+import { explanationOf, viewOf } from "./views.js";
 
 /** The actor that a call is for. */
 export interface Callee {
@@ -33,7 +35,7 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     return stepper.add({ input: call, done: () => void fail(context, callee, call, change) });
   const record = change.record === undefined ? stepper.head : change.record;
   const isNew = change.record !== undefined;
-  const { cause, effects, messages, deadLetters, content, done: afterChange } = change;
+  const { cause, effects, messages, deadLetters, done: afterChange } = change;
   const done = (): void => {
     afterChange?.();
     if (isDuplicate) context.observer.count?.("duplicate");
@@ -41,7 +43,7 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     else if (call.type === "delete") void answerUnapplied(context, callee.id, call, key as string, record !== null);
     else if (record === null && call.type === "get") call.resolve(null);
     else if (record === null) call.reject(missing(context.kind.name, callee.id, call));
-    else call.resolve(answerOf(context, call, record, !isNew, content));
+    else call.resolve(answerOf(context, call, record, change));
   };
   const isKept = !isDuplicate && (isNew || call.type !== "delete");
   if (key !== undefined && isKept) keys.add(key);
@@ -57,8 +59,9 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   });
 }
 
-function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): Change | ActorError {
+function changeFor(context: ShardContext, callee: Callee, call: Call): Change | ActorError {
   const kind = context.kind.name;
+  const { id, stepper } = callee;
   const { head } = stepper;
   const rejection = (code: ActorErrorCode, reason: string): ActorError => new ActorError({ code, kind, id, reason });
   const checked = (what: string, change: Change | StepFailure | ActorError): Change | ActorError =>
@@ -67,22 +70,41 @@ function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): 
     return unavailable(kind, id, "an earlier event of the same call failed", "notStarted");
   if (call.type === "get" || call.type === "explain") return {};
   if (call.type === "create" || call.type === "import")
-    return head === null ? checked("its creation", creation(stepper, call)) : {};
+    return head === null ? checked("its creation", creation(stepper, call, call.argument)) : {};
   if (call.type === "delete") return head === null ? {} : stepper.deletion();
-  if (head === null) return notFound(kind, id);
+  if (head === null)
+    return call.create === undefined ? notFound(kind, id) : createAndApply(kind, callee, call, call.create);
   if (call.type === "resume") {
     if (head.pause?.cause === "snapshot") return rejection("ACTOR_PAUSED", `it stays paused: ${head.pause.reason}`);
     return head.pause === null ? {} : checked("its resumption", stepper.resumption(call.argument === true, call.meta));
   }
+  return applyEvent(kind, stepper, call, head);
+}
+
+function applyEvent(kind: string, stepper: Stepper, call: Call, head: ActorRecord): Change | ActorError {
+  const { id } = head;
+  const rejection = (code: ActorErrorCode, reason: string): ActorError => new ActorError({ code, kind, id, reason });
   const event = call.argument as Validated;
   if (typeof event === "string") return rejection("ACTOR_INVALID_EVENT", event);
   if (head.isDone) return rejection("ACTOR_DONE", "it has reached a final state, and takes no more events");
   if (head.pause !== null) return rejection("ACTOR_PAUSED", `it is paused: ${describePause(head)}`);
-  const cause: Cause = { source: "caller", event, meta: call.meta };
-  return checked(`the event ${event.type}`, stepper.attempt({ type: "event", event }, cause));
+  const cause: Cause = { source: "caller", event, meta: call.meta, key: call.key };
+  const change = stepper.attempt({ type: "event", event }, cause, head);
+  return change instanceof StepFailure ? failureError(kind, id, `the event ${event.type}`, change) : change;
 }
 
-function creation(stepper: Stepper, { type, argument, meta }: Call): Change | StepFailure | ActorError {
+/** Adds the creation, and returns the event's change, which the caller must add next. If either fails, nothing changes. */
+function createAndApply(kind: string, { id, stepper }: Callee, call: Call, { input }: Creation): Change | ActorError {
+  const created = creation(stepper, call, input);
+  if (created instanceof StepFailure) return failureError(kind, id, "its creation", created);
+  if (created instanceof ActorError) return created;
+  const change = applyEvent(kind, stepper, call, created.record as ActorRecord);
+  if (change instanceof ActorError) stepper.reset(null);
+  else stepper.add({ ...created, isJoined: true });
+  return change;
+}
+
+function creation(stepper: Stepper, { type, meta }: Call, argument: unknown): Change | StepFailure | ActorError {
   try {
     return stepper.creation(argument, meta, type === "import" ? "import" : "call");
   } catch (thrown) {
@@ -111,16 +133,14 @@ async function answerUnapplied(
   call.reject(new ActorError({ code: "ACTOR_KEY_REUSED", kind, id, reason }));
 }
 
-function answerOf(
-  { kind }: ShardContext,
-  { type }: Call,
-  record: ActorRecord,
-  isDuplicate: boolean,
-  content: Content | undefined,
-): ActorView {
+function answerOf({ kind }: ShardContext, { type, key }: Call, record: ActorRecord, change: Change): ActorView {
   if (type === "explain") return explanationOf(kind, record);
-  const view = viewOf(record, content);
-  return type === "send" || type === "create" || type === "import" ? Object.assign(view, { isDuplicate }) : view;
+  const view = viewOf(record, change.content);
+  const isDuplicate = change.record === undefined;
+  if (type === "create" || type === "import") return Object.assign(view, { isDuplicate });
+  if (type !== "send") return view;
+  const isHandled = isDuplicate ? wasHandled(record.recent, key as string) : change.isHandled;
+  return Object.assign(view, isHandled === undefined ? { isDuplicate } : { isDuplicate, isHandled });
 }
 
 /** An event that fails now may have been applied earlier under the same key. Its caller then gets a duplicate's answer. */
@@ -149,8 +169,7 @@ function notFound(kind: string, id: string): ActorError {
     code: "ACTOR_NOT_FOUND",
     kind,
     id,
-    reason:
-      "it does not exist; check the id, or create the actor first (right after a create in a transaction, use post)",
+    reason: "it does not exist; check the id, create the actor first, or give send the option create",
   });
 }
 

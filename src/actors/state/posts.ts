@@ -6,10 +6,10 @@
  * APO2. A post is removed only when the shard's counter `from:posts` has reached its number. The commit that stores a
  *       message with its receiver also stores that counter.
  * APO3. Posts are numbered in the order in which they were written, among those that are committed.
- * APO4. A host that does not know creations gets no creation, and no later post to that actor.
+ * APO4. A host that does not know creations, or the option `create`, gets no such post, and no later post to that actor.
  */
 
-/** The data of a post that creates its actor begins with this byte, which begins no encoded message. */
+/** This byte begins no encoded message. It precedes a creation once, and an event with the option `create` twice. */
 export const CREATION_MARK = 0xc1;
 
 /** The source of a shard's posts, as a batch of messages names it. */
@@ -19,7 +19,7 @@ export interface Post {
   readonly kind: string;
   readonly id: string;
   readonly key: string | undefined;
-  /** An encoded message. That of a creation follows `CREATION_MARK`. */
+  /** An encoded message, which may follow `CREATION_MARK`. */
   readonly data: Uint8Array;
   /** Returns the actor's shard among this many. */
   shardOf(shards: number): number;

@@ -1,5 +1,5 @@
 import type { AnyStateMachine } from "xstate";
-import type { InputArguments } from "../../actors/cluster/api.js";
+import type { InputArguments, PostEventOptions } from "../../actors/cluster/api.js";
 import type { ActorPostOptions } from "../../actors/cluster/posts/post.js";
 import type { ActorEvent, ActorInput, ActorKind } from "../../actors/kind/actor-kind.js";
 import type { WaitOptions } from "../../base/async/deadline.js";
@@ -60,8 +60,8 @@ export interface ConnectedActorsOf<Machine extends AnyStateMachine> {
   readonly kind: string;
   /** Stores an actor's creation. If the actor exists, nothing changes. If its first step fails, a dead letter says why. */
   create(id: string, ...rest: InputArguments<ActorInput<Machine>, Partial<ActorPostOptions>>): Promise<void>;
-  /** Stores an event, which is applied once. If the actor does not exist by then, the event becomes a dead letter. */
-  post(id: string, event: ActorEvent<Machine>, options?: Partial<ActorPostOptions>): Promise<void>;
+  /** Stores an event, which is applied once. Without `create`, it becomes a dead letter if the actor does not exist. */
+  post(id: string, event: ActorEvent<Machine>, options?: Partial<PostEventOptions<Machine>>): Promise<void>;
 }
 
 export interface ConnectedWorkflows extends Pick<Workflows, "start" | "signal"> {

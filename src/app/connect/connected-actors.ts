@@ -19,11 +19,11 @@ export function connectedActors(writer: Writer): ConnectedActors {
   const posts = new PostWriter(database);
   let hasKinds = database.has("actor_kinds");
   const store = async (kind: string, call: PostCall, options: Options): Promise<void> => {
-    checkPost(kind, call, options);
+    const { create } = checkPost(kind, call, options);
     const { transaction, idempotencyKey } = options;
     // The key lets the writer repeat the call after the loss of its connection.
     const key = idempotencyKey ?? (transaction === undefined ? randomUUID() : undefined);
-    const post = encodePost(kind, call, { key, nowMs: realClock.wallNow() });
+    const post = encodePost(kind, call, { key, create, nowMs: realClock.wallNow() });
     const run = async (session: SqlSession): Promise<void> => {
       hasKinds ||= await hasTableOfKinds(database, session);
       if (!hasKinds) throw neverHosted(kind, call.id);

@@ -116,11 +116,11 @@ export const ACTOR_ACTIONS = {
         const handle = handleOf(source, kind);
         // The chart's host may be down while the actor's is up.
         const briefly = { ...source.within, timeoutMs: Math.ceil(source.within.timeoutMs / 3) };
-        const [{ value }, chart] = await Promise.all([
+        const [{ value, isHandled }, chart] = await Promise.all([
           handle.send(id, eventOf(type, data), source.within),
           handle.describe(briefly).catch(() => null),
         ]);
-        return { effect: sentText(`${kind} ${id}`, type, value, chart) };
+        return { effect: sentText(`${kind} ${id}`, type, value, chart, isHandled) };
       },
     },
   ),

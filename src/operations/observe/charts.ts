@@ -30,8 +30,15 @@ export function handledEvents(chart: MachineChart, value: StateValue): string[] 
 }
 
 /** What an operator is told after sending an event. A type that no state handles is probably misspelt. */
-export function sentText(receiver: string, type: string, value: StateValue, chart: MachineChart | null): string {
+export function sentText(
+  receiver: string,
+  type: string,
+  value: StateValue,
+  chart: MachineChart | null,
+  isHandled = true,
+): string {
   const state = `its state is ${stateText(value)}`;
-  if (chart === null || hasTransitionFor(chart, type)) return `${receiver} has processed ${type}, and ${state}`;
+  if (chart === null || hasTransitionFor(chart, type))
+    return `${receiver} has ${isHandled ? "processed" : "ignored"} ${type}, and ${state}`;
   return `${receiver} has ignored ${type}, which no state of its machine handles, and ${state}`;
 }

@@ -15,6 +15,7 @@ import {
   type AnyEventObject,
   type AnyMachineSnapshot,
   type AnyStateMachine,
+  type AnyTransitionDefinition,
   createActor,
   type InspectionEvent,
   type Snapshot,
@@ -70,10 +71,12 @@ export interface DurableOptions {
   send(path: ActorPath, event: AnyEventObject): void;
 }
 
-export type StepInput =
+/** `eventMs` is what `eventTimeMs` returns in the step. */
+export type StepInput = { readonly eventMs?: number | undefined } & (
   | { readonly type: "event"; readonly event: AnyEventObject; readonly path?: ActorPath }
   | { readonly type: "timer"; readonly serial: number; readonly isDiscarded?: boolean }
-  | { readonly type: "report"; readonly serial: number; readonly report: InvocationReport };
+  | { readonly type: "report"; readonly serial: number; readonly report: InvocationReport }
+);
 
 export interface StepResult extends Pending {
   readonly bytes: Uint8Array;
@@ -84,6 +87,8 @@ export interface StepResult extends Pending {
   readonly states: readonly string[];
   readonly tags: ReadonlySet<string>;
   readonly isDone: boolean;
+  /** Whether the top machine took a transition for the first event that it got in the step. */
+  readonly isHandled: boolean;
   readonly effects: readonly Effect[];
   /** What the step's `messageAction`s returned. */
   readonly messages: readonly unknown[];
@@ -109,6 +114,8 @@ export class DurableActor implements Tree {
   #mode: "idle" | "stepping" | "restoring" | "reading" = "idle";
   #serial = 1;
   #microsteps = 0;
+  /** Undefined until the top machine's first microstep in the current step. */
+  #isHandled: boolean | undefined;
   #failure: StepFailure | undefined;
   #effects: Effect[] | undefined;
   #messages: unknown[] | undefined;
@@ -135,8 +142,8 @@ export class DurableActor implements Tree {
   }
 
   /** Takes the initial step. @throws StepFailure */
-  create(input: unknown, nowMs: number): StepResult {
-    this.#run("stepping", nowMs, () => this.#createRoot({ input }).start());
+  create(input: unknown, nowMs: number, eventMs?: number): StepResult {
+    this.#run("stepping", nowMs, eventMs, () => this.#createRoot({ input }).start());
     return this.save();
   }
 
@@ -147,7 +154,7 @@ export class DurableActor implements Tree {
   restore({ root, serial, isMarked }: DecodedSnapshot, bytes?: Uint8Array): readonly Effect[] {
     this.#serial = serial;
     this.#handleAt = this.publisher.resume(bytes);
-    this.#run("restoring", 0, () => {
+    this.#run("restoring", 0, undefined, () => {
       const ref = this.#createRoot({ snapshot: root as unknown as Snapshot<unknown> });
       if (isMarked) reviveMarkers(this.#root as Member, root);
       restoreTimers(this.#root as Member, root, this.#timers);
@@ -171,7 +178,7 @@ export class DurableActor implements Tree {
   /** `prunedIds` are those of the `PrunedChildFailure`s that this input has caused. @throws StepFailure */
   step(input: StepInput, nowMs: number, prunedIds: readonly string[] = NONE): StepResult {
     this.#prunedIds = prunedIds;
-    this.#run("stepping", nowMs, () => {
+    this.#run("stepping", nowMs, input.eventMs, () => {
       const root = this.#root as Member;
       if (input.type === "report") this.#report(input.serial, withOwnReferences(root, input.report));
       else if (input.type === "event") {
@@ -264,12 +271,13 @@ export class DurableActor implements Tree {
     this.#failure ??= toFailure(thrown);
   }
 
-  #run(mode: "stepping" | "restoring", nowMs: number, work: () => unknown): void {
+  #run(mode: "stepping" | "restoring", nowMs: number, eventMs: number | undefined, work: () => unknown): void {
     this.#mode = mode;
+    this.#isHandled = undefined;
     this.#microsteps = 0;
     this.#timers.nowMs = nowMs;
     try {
-      if (mode === "stepping") atStepTime(nowMs, work);
+      if (mode === "stepping") atStepTime(nowMs, work, eventMs);
       else work();
     } catch (thrown) {
       this.fail(thrown);
@@ -295,9 +303,11 @@ export class DurableActor implements Tree {
   }
 
   readonly #inspect = (event: InspectionEvent): void => {
-    if (event.type === "@xstate.microstep") this.#countMicrostep();
-    else if (event.type === "@xstate.actor")
-      this.#adopt(event.actorRef as AnyActor, (event.actorRef as AnyActor).logic);
+    if (event.type === "@xstate.actor") this.#adopt(event.actorRef as AnyActor, (event.actorRef as AnyActor).logic);
+    if (event.type !== "@xstate.microstep") return;
+    // oxlint-disable-next-line no-underscore-dangle -- XState's name
+    if (event.actorRef === this.#root?.ref) this.#isHandled ??= event._transitions.some(hasEffect);
+    this.#countMicrostep();
   };
 
   #countMicrostep(): void {
@@ -382,6 +392,7 @@ export class DurableActor implements Tree {
       states: outline.states,
       tags,
       isDone: status !== "active",
+      isHandled: this.#isHandled === true,
       timers: outline.timers,
       invocations: outline.invocations,
       effects: this.#publishing(bytes, entries),
@@ -462,6 +473,11 @@ export class DurableActor implements Tree {
     if (reference.snapshot !== undefined) (this.#departed ??= new Set()).add(member);
     return reference;
   };
+}
+
+/** As in XState's `can`: a transition with neither a target nor an action forbids its event. */
+function hasEffect({ target, actions }: AnyTransitionDefinition): boolean {
+  return target !== undefined || actions.length > 0;
 }
 
 function hasFinishedParent({ parent }: Member): boolean {

@@ -46,6 +46,20 @@ const machine = setup({
 
 async function call(orders: ActorsOf<typeof machine>): Promise<void> {
   const created = await orders.create("o", { sku: "A1" });
+  await orders.send("o", { type: "cancel" }, { create: { input: { sku: "A1" } } });
+  // @ts-expect-error: the machine needs an input
+  await orders.send("o", { type: "cancel" }, { create: {} });
+  const kind = actorKind("order", machine);
+  setup({ types: { context: {} as { sku: string } } }).createMachine({
+    context: { sku: "A1" },
+    entry: [
+      sendToActor(kind, "o", { type: "cancel" }, { create: { input: ({ context }) => ({ sku: context.sku }) } }),
+      sendToActor("order", "o", { type: "cancel" }, { create: { input: ({ context }) => context.sku } }),
+      sendToActor(stock, "main", { type: "reserve", sku: "A1" }, { create: {} }),
+      // @ts-expect-error: the input has another type
+      sendToActor(kind, "o", { type: "cancel" }, { create: { input: { sku: 1 } } }),
+    ],
+  });
   expectTypeOf(created.context).toEqualTypeOf<{ sku: string; cents: number }>();
   expectTypeOf(created.value).toEqualTypeOf<"unpaid" | { paid: "packing" | "shipped" }>();
   expectTypeOf(created.output).toEqualTypeOf<{ total: number } | undefined>();

@@ -69,7 +69,7 @@ it("answers an event with a copy of what a later read returns", async () => {
   const shard = await rig.host(actorKind("room", machine));
   await rig.run(shard.create("a", undefined));
   for (const value of [{ list: [-0, { gone: undefined }] }, { at: new Date(1) }, { text: "x".repeat(10_000) }]) {
-    const { isDuplicate: _, ...answer } = await rig.run(shard.send("a", note(value)));
+    const { isDuplicate: _, isHandled: __, ...answer } = await rig.run(shard.send("a", note(value)));
     const stored = await rig.run(shard.get("a"));
     expect(answer).toStrictEqual(stored);
     Object.assign(answer.context.note, { changed: true });

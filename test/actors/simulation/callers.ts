@@ -18,6 +18,8 @@ export interface Send {
   readonly event: RecorderEvent;
   /** Only such a send may be repeated. */
   readonly hasKey: boolean;
+  /** Whether it has the option `create`. */
+  readonly mayCreate?: boolean;
 }
 
 /** `answered`, or the code of the error. */
@@ -86,13 +88,14 @@ export class Callers {
     });
   }
 
-  send(caller: Caller, { id, event, hasKey }: Send, timeoutMs: number): Promise<Result> {
+  send(caller: Caller, { id, event, hasKey, mayCreate }: Send, timeoutMs: number): Promise<Result> {
     const name = nameOf(event);
     const isRepeated = this.#possible.has(name);
     const number = this.calls;
     this.#count(name, 1);
     return this.#call(caller, id, name, async (check, mark) => {
-      const options = { timeoutMs, ...(hasKey && { idempotencyKey: name }) };
+      const create = { input: { id, life: `create-${name}`, ballast: "x".repeat(this.#settings.ballastBytes) } };
+      const options = { timeoutMs, ...(hasKey && { idempotencyKey: name }), ...(mayCreate === true && { create }) };
       const answer = await caller.actors.send(id, event, options).catch((error: unknown) => {
         if (error instanceof ActorError && error.outcome === "notStarted") this.#count(name, -1);
         throw error;

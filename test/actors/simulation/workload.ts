@@ -144,7 +144,10 @@ export class Workload {
       effects.failures.set(`message ${op}.1`, failures);
     }
     // The history knows a `finish` by its key.
-    const send = { id, event, hasKey: type === "finish" || random() < 0.5 };
+    const hasKey = type === "finish" || random() < 0.5;
+    // The history finds an actor that is created and deleted in one commit only by the key of a `create`.
+    const mayCreate = !this.#options.isDeleting && id === this.ids.at(-1) && this.#sends.length % 2 === 0;
+    const send = { id, event, hasKey, mayCreate };
     this.#sends.push(send);
     return send;
   }

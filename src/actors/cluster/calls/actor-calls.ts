@@ -28,7 +28,7 @@ interface Window {
   readonly waiting: Set<() => void>;
 }
 
-const ADDS_DATA: ReadonlySet<ActorOperation> = new Set(["create", "import", "send"]);
+const ADDS_DATA: ReadonlySet<ActorOperation> = new Set(["create", "import", "send", "createAndSend"]);
 const BATCH_MAX = 128;
 /** What the answers to one request should take together. They may take more, because an actor can grow. */
 const ANSWERS_BYTES = 524_288;

@@ -7,12 +7,16 @@
  */
 import { WrongStateError } from "../../../base/errors.js";
 import { codeOf, propertyOf } from "../../../base/mishaps.js";
+import { createsReceiver } from "../../shard/messages/messages.js";
+import type { MessageBatch } from "../../shard/ports.js";
 import type { HostOperation } from "../messages.js";
 
 /** The operation under whose name each variant travels. */
 const VARIANTS = new Map<unknown, HostOperation>([
   ["resumeMatching", "resume"],
   ["deleteMatching", "delete"],
+  ["createAndSend", "create"],
+  ["deliver", "deliver"],
   ["list", "list"],
   ["count", "count"],
 ]);
@@ -42,9 +46,15 @@ export function openEnvelope(operation: HostOperation, input: unknown): readonly
 function featureOf(operation: HostOperation, input: unknown): string | null {
   if (operation === "resumeMatching") return "resumeMany";
   if (operation === "deleteMatching") return "deleteMany";
+  if (operation === "createAndSend" || (operation === "deliver" && hasCreation(input))) return "the option create";
   if (operation !== "list" && operation !== "count") return null;
   const field = ["updatedSinceMs", "updatedBeforeMs"].find((name) => propertyOf(input, name) !== undefined);
   return field === undefined ? null : `the filter ${field}`;
+}
+
+function hasCreation(delivery: unknown): boolean {
+  const { messages } = propertyOf(delivery, "batch") as MessageBatch;
+  return messages.some(({ data }) => createsReceiver(data));
 }
 
 /** A node that has just stopped hosting the kind does not know the operation either, but it knows no other. */

@@ -22,6 +22,7 @@ import { HeldAnswers, isPartRequest } from "../calls/large-answers.js";
 import type {
   ActorOperation,
   ActorRequest,
+  CreatingEvent,
   FilteredRequest,
   HostOperation,
   ItemResult,
@@ -50,7 +51,7 @@ const CLAIM_WAIT_MS = 500;
 
 type Apply = (shard: Shard, id: string, call: SentEvent) => Promise<unknown>;
 
-const APPLY: Readonly<Record<Exclude<ActorOperation, "send">, Apply>> = {
+const APPLY: Readonly<Record<Exclude<ActorOperation, "send" | "createAndSend">, Apply>> = {
   create: (shard, id, { event: input, key, meta }) => shard.create(id, input, key, meta),
   import: (shard, id, { event: snapshot, key, meta }) => shard.import(id, snapshot as Uint8Array, key, meta),
   get: (shard, id) => shard.get(id),
@@ -196,7 +197,16 @@ function start(
   calls: readonly SentEvent[],
 ): readonly Promise<unknown>[] {
   if (operation === "send") return shard.sendAll(id, calls);
+  if (operation === "createAndSend") return shard.sendAll(id, calls.map(withCreation));
   return calls.map((call) => APPLY[operation](shard, id, call));
+}
+
+function withCreation(call: SentEvent): SentEvent {
+  const parts = call.event as CreatingEvent;
+  if (!isList(parts) || parts.length !== 2 || !parts.every((part) => ArrayBuffer.isView(part)))
+    throw malformed("create");
+  const [event, input] = parts.map((part) => decodePayload(part, "input"));
+  return { ...call, event, create: { input } };
 }
 
 function filtered(operation: HostOperation, call: SentEvent): SentEvent {

@@ -4,6 +4,7 @@ import { shardOf } from "../../../../machines/actors/placement.js";
 import { ActorError, UnsupportedPayloadError } from "../../../base/errors.js";
 import { known, record } from "../../../base/option-checks.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
+import { checkCreation, type Creation } from "../../kind/create-option.js";
 import { checkEvent, checkId, checkKey } from "../../shard/checks.js";
 import { encodeMessage, type Message } from "../../shard/messages/messages.js";
 import { CREATION_MARK, type Post } from "../../state/posts.js";
@@ -14,6 +15,7 @@ export type PostCall =
 
 interface PostDetails {
   readonly key: string | undefined;
+  readonly create: Creation | undefined;
   readonly nowMs: number;
   readonly meta?: Meta | undefined;
 }
@@ -21,22 +23,29 @@ interface PostDetails {
 /** No receiver in PostgreSQL can take more. */
 const POST_BYTES_MAX = 5_000_000;
 const NO_ACTOR = { kind: "", id: "" } as const;
+const OPTIONS = { create: ["transaction", "idempotencyKey"], post: ["transaction", "idempotencyKey", "create"] };
 
-/** @throws InvalidOptionError, ActorError */
-export function checkPost(kind: string, call: PostCall, options: { readonly idempotencyKey?: string }): void {
+/** Returns what the options say about the post. @throws InvalidOptionError, ActorError */
+export function checkPost(
+  kind: string,
+  call: PostCall,
+  options: { readonly idempotencyKey?: string; readonly create?: unknown },
+): Pick<PostDetails, "key" | "create"> {
   checkId(call.id);
-  known("options", record("options", options), ["transaction", "idempotencyKey"]);
+  known("options", record("options", options), OPTIONS[call.operation]);
   checkKey(options.idempotencyKey);
   if (call.operation === "post") checkEvent(kind, call.id, call.event);
+  return { key: options.idempotencyKey, create: checkCreation(options.create) };
 }
 
 /** Takes a checked call. @throws ActorError */
-export function encodePost(kind: string, call: PostCall, { key, nowMs, meta }: PostDetails): Post {
+export function encodePost(kind: string, call: PostCall, { key, create, nowMs, meta }: PostDetails): Post {
   const { id, operation } = call;
   const event = call.operation === "post" ? (call.event as AnyEventObject) : { type: "create", input: call.input };
   const message = { format: 1, from: NO_ACTOR, to: { kind, id }, event, sentAtMs: Math.floor(nowMs), meta } as const;
-  const encoded = encode(message, operation);
-  const data = operation === "post" ? encoded : Buffer.concat([Uint8Array.of(CREATION_MARK), encoded]);
+  const encoded = encode({ ...message, create }, operation);
+  const marks = operation === "create" ? 1 : create === undefined ? 0 : 2;
+  const data = marks === 0 ? encoded : Buffer.concat([Buffer.alloc(marks, CREATION_MARK), encoded]);
   return { kind, id, key, data, shardOf: (shards) => shardOf(id, shards) };
 }
 

@@ -34,11 +34,11 @@ export async function post(
 ): Promise<void> {
   const { kind, clock } = router;
   const { core } = router.runtime;
-  checkPost(kind, call, options);
+  const checked = checkPost(kind, call, options);
   const state = given ?? states.get(core)?.get(kind) ?? states.get(core)?.get(null);
   const write = async (meta: Meta | null): Promise<void> => {
     if (state?.post === undefined) throw withoutPostgres(state, call);
-    const details = { key: options.idempotencyKey, nowMs: clock.wallNow(), meta: meta ?? undefined };
+    const details = { ...checked, nowMs: clock.wallNow(), meta: meta ?? undefined };
     await state.post(encodePost(kind, call, details), options.transaction);
   };
   const name = `actor.${kind}.${call.operation}`;

@@ -100,9 +100,19 @@ export function takeHandoff(context: ShardContext, taker: HandoffTaker, input: H
 }
 
 /** The report that applies the result of one of the actor's hand-offs. */
-export function reportOf({ incarnation, handoffs }: ActorRecord, { id, outcome, meta }: HandoffResult): Report {
+export function reportOf(
+  { incarnation, handoffs }: ActorRecord,
+  { id, outcome, endedAtMs, meta }: HandoffResult,
+): Report {
   const { serial } = handoffs.find((each) => each.id === id) as Handoff;
-  return { type: "report", incarnation, serial, report: { type: "snapshot", snapshot: snapshotOf(outcome) }, meta };
+  return {
+    type: "report",
+    incarnation,
+    serial,
+    report: { type: "snapshot", snapshot: snapshotOf(outcome) },
+    endedAtMs,
+    meta,
+  };
 }
 
 /** Notes that an operator resumes an actor which a hand-off has paused (HST5). */

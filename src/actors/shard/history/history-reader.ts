@@ -5,7 +5,7 @@ import type { StoredEntry } from "../../state/history.js";
 import type { ShardHistory, ShardStore } from "../../state/state.js";
 import { unavailable } from "../calls.js";
 import type { ShardContext } from "../context.js";
-import type { HistoryPage, HistoryRequest } from "../ports.js";
+import type { HistoryPage, HistoryRequest, PostSource } from "../ports.js";
 import { fromRow } from "../steps/record.js";
 
 const PAGE_ENTRIES_MAX = 1_000;
@@ -13,7 +13,7 @@ const PAGE_BYTES_MAX = 1_048_576;
 
 /** `confirm` resolves with true once a later commit has succeeded, so that what was read is stored. @throws ActorError */
 export async function readHistory(
-  { kind, store }: ShardContext,
+  { kind, store, posts }: ShardContext,
   id: string,
   request: HistoryRequest,
   confirm: () => Promise<boolean>,
@@ -23,7 +23,7 @@ export async function readHistory(
     const reason = `its host keeps no history, because ${settings ? "its storage has none" : "the kind lacks the option history"}`;
     throw new ActorError({ code: "ACTOR_NO_HISTORY", kind: kind.name, id, reason });
   }
-  const source = { store, history: store.history, keepsDeleted: settings.keepAfterDelete };
+  const source = { store, posts, history: store.history, keepsDeleted: settings.keepAfterDelete };
   const page = await readPage(source, id, request).catch((thrown: unknown) => {
     throw unavailable(kind.name, id, `its history cannot be read: ${textOf(thrown)}`, "notStarted");
   });
@@ -33,6 +33,7 @@ export async function readHistory(
 
 interface Source {
   readonly store: ShardStore;
+  readonly posts: PostSource | undefined;
   readonly history: ShardHistory;
   readonly keepsDeleted: boolean;
 }
@@ -51,7 +52,12 @@ async function readPage(source: Source, id: string, request: HistoryRequest): Pr
  * deleted the actor, or created it again.
  */
 async function findIncarnation(source: Source, id: string, previous: number): Promise<string | undefined> {
-  const current = await currentIncarnation(source.store, id);
+  let current = await currentIncarnation(source.store, id);
+  if (current === undefined && source.posts !== undefined) {
+    // A transaction may have committed the actor's creation.
+    await source.posts.flush();
+    current = await currentIncarnation(source.store, id);
+  }
   if (previous === 0 && current !== undefined) return current;
   if (!source.keepsDeleted) return undefined;
   const stored = await source.history.incarnations(id, previous + 1);

@@ -8,6 +8,7 @@ import { StepFailure } from "../../../tree/statechart/step-failure.js";
 import { eventProblem } from "../../../tree/statechart/view.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
+import type { Creation } from "../../kind/create-option.js";
 import type { OutgoingMessage } from "../../kind/messenger.js";
 import type { ActorAddress, ActorDeadLetter } from "../../kind/views.js";
 import { CREATION_MARK } from "../../state/posts.js";
@@ -21,6 +22,8 @@ export interface Message {
   readonly to: ActorAddress;
   readonly event: AnyEventObject;
   readonly sentAtMs: number;
+  /** Creates a receiver that does not exist. Hosts of earlier releases must not get it (APO4, `older-hosts.ts`). */
+  readonly create?: Creation | undefined;
   /** The headers of the trace in which it was sent. */
   readonly meta?: Meta | undefined;
   /** It was stored for an actor that was too new for its host. The host that applies it checks it against the schema. */
@@ -58,7 +61,7 @@ const ENVELOPE = ["format", "from", "to", "sentAtMs", "isUnchecked"] as const;
 /** @throws StepFailure */
 export function encodeOutgoing(
   from: ActorAddress,
-  { kind, id, event }: OutgoingMessage,
+  { kind, id, event, create }: OutgoingMessage,
   sentAtMs: number,
   meta: Meta | undefined,
 ): EncodedMessage {
@@ -66,7 +69,15 @@ export function encodeOutgoing(
     checkId(id);
     const problem = eventProblem(event);
     if (problem !== null) throw new Error(problem);
-    const data = encodeMessage({ format: 1, from, to: { kind, id }, event: event as AnyEventObject, sentAtMs, meta });
+    const data = encodeMessage({
+      format: 1,
+      from,
+      to: { kind, id },
+      event: event as AnyEventObject,
+      sentAtMs,
+      create,
+      meta,
+    });
     return { kind, id, sentAtMs, data };
   } catch (thrown) {
     throw new StepFailure("notStorable", `a message to ${kind} is invalid: ${textOf(thrown)}`);
@@ -110,14 +121,28 @@ function shortField(map: Uint8Array | null, name: string): unknown {
   return field === null || hasMoreValues(field, VALUES_MAX) ? undefined : decodeOrNull(field);
 }
 
-/** Returns the message within a post that creates its actor, or null for other data. Its event has the `input`. */
-export function creationIn(data: Uint8Array): Uint8Array | null {
-  return data[0] === CREATION_MARK ? data.slice(1) : null;
+/** Whether the data is that of `create` in a transaction. The event of its message has the `input`. */
+export function isCreation(data: Uint8Array): boolean {
+  return data[0] === CREATION_MARK && data[1] !== CREATION_MARK;
+}
+
+/** Returns the encoded message in the data of a post. */
+export function withoutMarks(data: Uint8Array): Uint8Array {
+  return data[0] === CREATION_MARK ? data.subarray(isCreation(data) ? 1 : 2) : data;
+}
+
+/** Whether the encoded message has the option `create`. */
+export function createsReceiver(data: Uint8Array): boolean {
+  return encodedField(data, "create") !== null;
 }
 
 /** When `post` was called. Undefined for a message from an actor. */
 export function postedAtMs(data: Uint8Array): number | undefined {
-  const message = peekMessage(creationIn(data) ?? data);
+  return postTimeOf(peekMessage(withoutMarks(data)));
+}
+
+/** As `postedAtMs`, for a decoded message. */
+export function postTimeOf(message: Message | null): number | undefined {
   return message?.from?.kind === "" ? message.sentAtMs : undefined;
 }
 

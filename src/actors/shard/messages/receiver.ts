@@ -7,10 +7,11 @@
 import { InvalidOptionError } from "../../../base/errors.js";
 import { isBytes } from "../../../base/realms.js";
 import { isStorableName } from "../../state/names.js";
+import { POSTS_SOURCE } from "../../state/posts.js";
 import { unavailable } from "../calls.js";
 import type { Committer } from "../steps/committer.js";
-import type { ShardContext } from "../context.js";
-import { checkMessage, creationIn } from "./messages.js";
+import { flushPosts, type ShardContext } from "../context.js";
+import { checkMessage, isCreation, withoutMarks } from "./messages.js";
 import type { MessageBatch } from "../ports.js";
 import type { Residents } from "../residents/residents.js";
 import type { Arrival } from "../steps/steps.js";
@@ -48,9 +49,14 @@ export class Receiver {
     for (const resident of targets) resident.holds++;
     const arrivals = await Promise.all(fresh.map(({ sequence, data }) => this.#arrivalOf(counter, sequence, data)));
     let taken = 0;
+    let hasPosts = batch.source === POSTS_SOURCE;
     for (const resident of targets) {
       const arrival = arrivals[taken] as Arrival;
       if (!resident.isLoaded) await this.#residents.whenLoaded([resident.id]);
+      if (!hasPosts && resident.mayHavePostedCreation) {
+        await flushPosts(this.#context);
+        hasPosts = true;
+      }
       while (this.#stepsMs >= STEPS_MS_MAX) await this.#pause();
       if (this.#context.hasEnded) break;
       if (arrival.sequence > last()) {
@@ -79,10 +85,9 @@ export class Receiver {
   }
 
   async #arrivalOf(counter: string, sequence: number, data: Uint8Array): Promise<Arrival> {
-    const original = new Uint8Array(data);
-    const creation = creationIn(original);
-    if (creation !== null)
-      return { type: "message", counter, sequence, original, data: creation, problem: null, isCreation: true };
+    const original = new Uint8Array(withoutMarks(data));
+    if (isCreation(data))
+      return { type: "message", counter, sequence, original, data: original, problem: null, isCreation: true };
     return { type: "message", counter, sequence, original, ...(await checkMessage(this.#context, original)) };
   }
 }

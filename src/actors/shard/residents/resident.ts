@@ -12,7 +12,7 @@ import type { StoredActor } from "../../state/state.js";
 import { tooNewReason } from "./activation.js";
 import { type Callee, takeCall } from "../calls.js";
 import { CatchUp } from "../steps/catch-up.js";
-import type { ShardContext } from "../context.js";
+import { flushPosts, type ShardContext } from "../context.js";
 import { takeFilteredCall } from "../filtered-calls.js";
 import type { HandoffResult } from "../handoffs/handoff-port.js";
 import { resumedHandoffs, takeHandoff } from "../handoffs/handoff-steps.js";
@@ -21,7 +21,7 @@ import { Inbox } from "./inbox.js";
 import { withoutOwnMarks, withRestartsMarked } from "../invocations/crash-marks.js";
 import { Invocations } from "../invocations/invocations.js";
 import { bytesOfStep } from "./memory-budget.js";
-import { markUnchecked } from "../messages/messages.js";
+import { createsReceiver, markUnchecked } from "../messages/messages.js";
 import { Overflow } from "../messages/overflow.js";
 import { type ActorRecord, fromRow, type Handoff, isReadableFormat } from "../steps/record.js";
 import { Revision } from "../steps/revision.js";
@@ -90,6 +90,9 @@ export class Resident implements StepOwner, Callee {
   #catchUp: CatchUp | undefined;
   /** This many inputs had arrived when the last finished catch-up began. They wait for no further one. */
   #caughtUpInputs = 0;
+  #isFlushingPosts = false;
+  /** This many inputs had arrived when the last flush of the shard's posts began. */
+  #flushedInputs = 0;
 
   constructor(context: ShardContext, port: ResidentPort, id: string) {
     this.id = id;
@@ -116,6 +119,11 @@ export class Resident implements StepOwner, Callee {
 
   get exists(): boolean {
     return this.#committed !== null && this.tooNew === null;
+  }
+
+  /** Whether it is missing, and a transaction may have committed its creation. */
+  get mayHavePostedCreation(): boolean {
+    return this.stepper.head === null && this.isLoaded && this.tooNew === null && this.#context.posts !== undefined;
   }
 
   get snapshotBytes(): number {
@@ -190,6 +198,7 @@ export class Resident implements StepOwner, Callee {
     else if (input.type === "handoff") takeHandoff(this.#context, this, input);
     else if (input.type === "page") this.#takePage(input);
     else if (input.isCreation === true) stepper.createPosted(input);
+    else if (stepper.head === null && createsReceiver(input.data)) stepper.createFor(input);
     else this.#park(input);
     if (input.type === "message" || input.type === "page" || input.type === "resume") stepper.advance();
   }
@@ -289,6 +298,7 @@ export class Resident implements StepOwner, Callee {
     const { stepper } = this;
     const { head } = stepper;
     const { posts, clock } = this.#context;
+    if (this.#awaitsPosts(input)) return false;
     if (head === null || this.tooNew !== null || (posts === undefined && head.handoffs.length === 0)) return true;
     if (isUnordered(input) || (input.type === "get" && this.#catchUp?.isSlow === true)) return true;
     // A filter is tested before the machine is loaded.
@@ -296,6 +306,20 @@ export class Resident implements StepOwner, Callee {
       return true;
     stepper.advance(resultIn(input));
     return stepper.gap === null || (stepper.gap === "catchUp" && this.#inbox.taken < this.#caughtUpInputs);
+  }
+
+  /** A call finds the actor missing only after the posts that were committed before the call have been delivered. */
+  #awaitsPosts(input: Input | undefined): boolean {
+    const isUnchecked = this.mayHavePostedCreation && this.#inbox.taken >= this.#flushedInputs;
+    return (isUnchecked || this.#isFlushingPosts) && isCall(input);
+  }
+
+  async #flushPosts(): Promise<void> {
+    this.#isFlushingPosts = true;
+    this.#flushedInputs = this.#inbox.taken + this.#inbox.size;
+    await flushPosts(this.#context);
+    this.#isFlushingPosts = false;
+    this.drain();
   }
 
   #startCatchUp(): void {
@@ -383,6 +407,7 @@ export class Resident implements StepOwner, Callee {
     if (overflow?.isReading === false && this.tooNew === null && overflow.isDue(this.stepper.head)) {
       if (!this.#port.isClosing()) void this.#readOverflow(overflow);
     }
+    if (!this.#isFlushingPosts && this.#awaitsPosts(this.#inbox.first)) void this.#flushPosts();
     const needsCatchUp = this.stepper.gap === "catchUp" && this.stepper.head !== null && this.#catchUp === undefined;
     if (needsCatchUp && !this.#context.hasEnded) this.#startCatchUp();
     if (this.#uncommitted > 0) return;

@@ -1,12 +1,20 @@
-/** The latest events of an actor. They stay encoded, because each commit writes all of them and only `explain` reads them. */
+/** The latest events of an actor. They stay encoded, because each commit writes all of them and few calls read them. */
 import type { StateValue } from "xstate";
+import { shardOf } from "../../../../machines/actors/placement.js";
 import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
 import { survey } from "../../../tree/protocol/well-formed.js";
 import { Writer } from "../../../tree/protocol/writer.js";
 import { KEPT_SLAB_BYTES } from "../../../tree/statechart/snapshot-codec.js";
 import type { StepSource } from "../../kind/views.js";
 
-export type Recent = readonly [type: string, source: StepSource, atMs: number, value: StateValue];
+/** An event from `send` has a `receipt`, which earlier releases keep and ignore. */
+export type Recent = readonly [
+  type: string,
+  source: StepSource,
+  atMs: number,
+  value: StateValue,
+  receipt?: number | undefined,
+];
 
 export class RecentEvents {
   readonly count: number;
@@ -32,7 +40,7 @@ export function toRecentEvents(events: readonly Recent[]): RecentEvents {
 /** Appends an event, whose type must be well-formed, and drops the oldest ones beyond `countMax`. */
 export function withEvent(
   { count, bytes }: RecentEvents,
-  [type, source, atMs, value]: Recent,
+  [type, source, atMs, value, receipt]: Recent,
   countMax: number,
 ): RecentEvents {
   if (countMax === 0) return NO_RECENT_EVENTS;
@@ -40,13 +48,27 @@ export function withEvent(
   let start = 0;
   for (let left = count; left >= countMax; left--) start = survey(bytes, start, ANY_PAYLOAD).end;
   writer.raw(bytes.subarray(start));
-  writer.list(4);
+  writer.list(receipt === undefined ? 4 : 5);
   writer.text(type);
   writer.text(source);
   writer.number(atMs);
   if (typeof state === "string") writer.text(state);
   else writer.raw(state);
+  if (receipt !== undefined) writer.number(receipt);
   return new RecentEvents(Math.min(count + 1, countMax), writer.take());
+}
+
+/** Packs a 31-bit hash of a call's idempotency key, and whether its event was handled. It is part of the stored format. */
+export function receiptOf(key: string, isHandled: boolean): number {
+  return 2 * shardOf(key, 2 ** 31) + Number(isHandled);
+}
+
+/** Whether the event with this used key was handled, or undefined if it is not among these. */
+export function wasHandled(events: RecentEvents, key: string): boolean | undefined {
+  const [ignored, handled] = [receiptOf(key, false), receiptOf(key, true)];
+  const receipts = decodeRecentEvents(events).map(([, , , , receipt]) => receipt);
+  const found = receipts.findLast((receipt) => receipt === ignored || receipt === handled);
+  return found === undefined ? undefined : found === handled;
 }
 
 /** Writes the events as one list. */

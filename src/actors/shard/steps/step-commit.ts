@@ -91,7 +91,8 @@ export function countFitting(steps: readonly Step[], stepsMax: number, bytesMax:
   const sizes = new Map<StepOwner | undefined, number>();
   let bytes = 0;
   let count = 0;
-  for (const { owner, record, key, entry, overflow, messages = [], deadLetters = [] } of steps) {
+  let fitting = 0;
+  for (const { owner, record, key, entry, overflow, isJoined, messages = [], deadLetters = [] } of steps) {
     if (record !== undefined && record !== null) {
       const size = bytesOf(record);
       bytes += size - (sizes.get(owner) ?? 0);
@@ -103,8 +104,9 @@ export function countFitting(steps: readonly Step[], stepsMax: number, bytesMax:
     if (overflow !== undefined) bytes += (overflow.appended?.length ?? 0) + 4 * idBytes;
     for (const { data } of messages) bytes += data.length + ENTRY_BYTES;
     for (const { data, reason } of deadLetters) bytes += data.length + reason.length + idBytes + ENTRY_BYTES;
-    if (count >= stepsMax || (count > 0 && bytes > bytesMax)) break;
+    if (fitting > 0 && (count >= stepsMax || bytes > bytesMax)) return fitting;
     count++;
+    if (isJoined !== true) fitting = count;
   }
   return count;
 }

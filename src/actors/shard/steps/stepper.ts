@@ -34,10 +34,11 @@ import {
   decodingProblem,
   type EncodedMessage,
   encodeOutgoing,
+  postTimeOf,
   sizeProblem,
   type Undeliverable,
 } from "../messages/messages.js";
-import { NO_RECENT_EVENTS, withEvent } from "./recent-events.js";
+import { NO_RECENT_EVENTS, receiptOf, withEvent } from "./recent-events.js";
 import { type ActorRecord, NO_HANDOFFS } from "./record.js";
 import { Revision } from "./revision.js";
 import type { Amendment, Arrival, Cause, Change, Input } from "./steps.js";
@@ -127,14 +128,14 @@ export class Stepper {
   }
 
   /** Takes the initial step, or imports `input`. The caller adds the change. @throws StepFailure, ActorError */
-  creation(input: unknown, meta: Meta | undefined, origin: "call" | "import" | "post"): Change {
+  creation(input: unknown, meta: Meta | undefined, origin: "call" | "import" | "post", eventMs?: number): Change {
     const isImport = origin === "import";
     const incarnation = randomId(this.#context.random, 20);
     const actor = newActor(this.#context, this.#id, incarnation, this.#publisher);
     const atMs = wholeNowMs(this.#context);
     const result = isImport
       ? restoreImport(this.#context, this.#id, actor, input as Uint8Array, atMs)
-      : actor.create(input, atMs);
+      : actor.create(input, atMs, eventMs);
     const blank = { id: this.#id, incarnation, revision: 0, createdAtMs: atMs, updatedAtMs: atMs, pause: null };
     const base = {
       ...blank,
@@ -157,17 +158,34 @@ export class Stepper {
   /** Applies a creation from a transaction, unless the actor exists. If the first step fails, it becomes a dead letter. */
   createPosted(input: Arrival): void {
     if (this.#head !== null) return this.add({ input });
-    let change: Change;
+    this.add({ ...this.#creationFrom(input.data), input });
+  }
+
+  /** Creates the missing actor for a message with the option `create`, and applies the message before anything that is due. */
+  createFor(input: Arrival): void {
+    const { data } = input;
+    const problem = input.problem ?? sizeProblem(data, this.#context.bytesMax);
+    const change = problem === null ? this.#creationFrom(data) : { deadLetters: this.#undeliverable([data], problem) };
+    const { record } = change;
+    if (!record) return this.add({ ...change, input });
+    if (record.isDone)
+      return this.add({ ...change, input, deadLetters: this.#undeliverable([data], "the receiver has finished") });
+    this.add({ ...change, input, record: { ...record, parked: [data] }, isJoined: true });
+    this.#applyMessage(0);
+  }
+
+  /** Returns the initial step, or a dead letter. */
+  #creationFrom(data: Uint8Array): Change {
     try {
-      const problem = decodingProblem(input.data, this.#context.bytesMax);
+      const problem = decodingProblem(data, this.#context.bytesMax);
       if (problem !== null) throw new Error(problem);
-      const message = decodeMessage(input.data);
+      const message = decodeMessage(data);
       if (message === null) throw new Error("it cannot be read");
-      change = this.creation(message.event["input"], isMeta(message.meta) ? message.meta : undefined, "post");
+      const input: unknown = message.create === undefined ? message.event["input"] : message.create.input;
+      return this.creation(input, isMeta(message.meta) ? message.meta : undefined, "post", postTimeOf(message));
     } catch (thrown) {
-      change = { deadLetters: this.#undeliverable([input.data], `its creation failed: ${toFailure(thrown).message}`) };
+      return { deadLetters: this.#undeliverable([data], `its creation failed: ${toFailure(thrown).message}`) };
     }
-    this.add({ ...change, input });
   }
 
   /** Steps the machine from `base`, which is the head with changed bookkeeping. The caller adds the change. */
@@ -238,7 +256,7 @@ export class Stepper {
 
   /** Applies what an invocation reports, unless its state was left or its run was given up. */
   report(input: Extract<Input, { type: "report" }>): void {
-    const { incarnation, serial, report, meta, isOverrun = false } = input;
+    const { incarnation, serial, report, endedAtMs, meta, isOverrun = false } = input;
     const head = this.#head;
     // The step is added even so: if the steps before it are rolled back, the report may count after all.
     if (head?.incarnation !== incarnation || !isInvoked(head, serial)) return this.add({ input });
@@ -253,7 +271,7 @@ export class Stepper {
           "tooLarge",
           "it sends events faster than they can be committed, and exceeds callbackBytesMax; send fewer, or raise the limit",
         )
-      : this.attempt({ type: "report", serial, report }, step, base);
+      : this.attempt({ type: "report", serial, report, eventMs: endedAtMs }, step, base);
     const outcome = change instanceof StepFailure ? (input.remedy?.(head) ?? change) : change;
     if (outcome instanceof StepFailure) this.#failed({ cause: "invocation", serial, name, step }, outcome, input);
     else this.add({ ...outcome, input });
@@ -321,7 +339,7 @@ export class Stepper {
     const { serial, type, dueAtMs } = (this.#head as ActorRecord).timers[0] as ActorRecord["timers"][number];
     const event = (this.#context.recorder && this.#actor?.delayedEvent(serial)) ?? { type };
     const step: Cause = { source: "timer", event, dueAtMs };
-    const change = this.attempt({ type: "timer", serial }, step); // SP2
+    const change = this.attempt({ type: "timer", serial, eventMs: dueAtMs }, step); // SP2
     if (change instanceof StepFailure) this.#failed({ cause: "timer", serial, name: type, step }, change, undefined);
     else this.add(change);
   }
@@ -329,14 +347,15 @@ export class Stepper {
   #applyMessage(place: number): void {
     if (place > 0) this.#moveToFront(place);
     const head = this.#head as ActorRecord;
-    const { event, meta } = decodeMessage(head.parked[0] as Uint8Array) ?? {};
+    const message = decodeMessage(head.parked[0] as Uint8Array);
+    const { event, meta } = message ?? {};
     const retries = head.retries.filter(({ serial }) => serial !== MESSAGE_SERIAL);
     const base = { ...head, parked: head.parked.slice(1), retries }; // SP2
     if (event === undefined) {
       return this.add({ record: base, deadLetters: this.#undeliverable(head.parked.slice(0, 1), "it cannot be read") });
     }
     const step: Cause = { source: "message", event, meta: isMeta(meta) ? meta : undefined };
-    const change = this.attempt({ type: "event", event }, step, base);
+    const change = this.attempt({ type: "event", event, eventMs: postTimeOf(message) }, step, base);
     if (change instanceof StepFailure)
       this.#failed({ cause: "message", serial: MESSAGE_SERIAL, name: event.type, step }, change, undefined);
     else this.add(change);
@@ -397,19 +416,20 @@ export class Stepper {
   }
 
   #machineChangeOf(base: ActorRecord, stepped: Stepped, result: StepResult, atMs: number, cause: Cause): Change {
-    const { value, effects, messages: outgoing } = result;
+    const { value, effects, isHandled, messages: outgoing } = result;
     const messages = outgoing.length === 0 ? undefined : this.#encode(outgoing as readonly Outgoing[], cause);
     const content = cause.source === "caller" ? copyContent(result) : undefined;
-    if (!stepped.isDone)
-      return { record: this.#revise(base, cause, stepped, value, atMs), cause, effects, messages, content };
-    const deadLetters = this.#undeliverable(base.parked, "the receiver has finished");
-    return {
-      record: this.#revise({ ...base, parked: [] }, cause, stepped, value, atMs),
+    const record = this.#revise(
+      stepped.isDone ? { ...base, parked: [] } : base,
       cause,
-      effects,
-      messages,
-      deadLetters,
-    };
+      stepped,
+      value,
+      atMs,
+      isHandled,
+    );
+    if (!stepped.isDone) return { record, cause, effects, messages, content, isHandled };
+    const deadLetters = this.#undeliverable(base.parked, "the receiver has finished");
+    return { record, cause, effects, messages, deadLetters, isHandled };
   }
 
   #encode(outgoing: readonly Outgoing[], cause: Cause): readonly EncodedMessage[] {
@@ -456,13 +476,16 @@ export class Stepper {
 
   #revise(
     base: ActorRecord,
-    { source, event }: Cause,
+    { source, event, key }: Cause,
     stepped: Stepped = base,
     value: StateValue = contentOf(stepped.snapshot).value,
     updatedAtMs: number = this.#timeAfter(base),
+    isHandled = false,
   ): ActorRecord {
     const { recentEvents } = this.#context.kind.settings;
-    const recent = withEvent(base.recent, [shortened(event.type, 100), source, updatedAtMs, value], recentEvents);
+    const receipt = key === undefined ? undefined : receiptOf(key, isHandled);
+    const type = shortened(event.type, 100);
+    const recent = withEvent(base.recent, [type, source, updatedAtMs, value, receipt], recentEvents);
     return new Revision(base, stepped, updatedAtMs, recent, value);
   }
 }

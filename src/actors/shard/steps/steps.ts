@@ -5,6 +5,7 @@ import type { Meta } from "../../../tree/protocol/messages.js";
 import type { Effect } from "../../../tree/statechart/durable-logic.js";
 import type { InvocationReport } from "../../../tree/statechart/invocation.js";
 import type { ActorPath } from "../../../tree/statechart/snapshot-codec.js";
+import type { Creation } from "../../kind/create-option.js";
 import type { HandoffType } from "../../kind/handoff-logic.js";
 import type { StepSource } from "../../kind/views.js";
 import type { StoredEntry } from "../../state/history.js";
@@ -22,6 +23,8 @@ export interface SentEvent {
   readonly meta?: Meta | undefined;
   /** What the actor must match for a `resume` or `delete` to apply. */
   readonly filter?: ActorFilter | undefined;
+  /** The option `create` of `send`. */
+  readonly create?: Creation | undefined;
 }
 
 export type CallType = "create" | "import" | "send" | "get" | "explain" | "resume" | "delete";
@@ -48,6 +51,7 @@ export class Call {
   /** The headers of the caller's trace. */
   readonly meta: Meta | undefined;
   readonly filter: ActorFilter | undefined;
+  readonly create: Creation | undefined;
   /** It is applied only if this call has not failed. */
   readonly after: Call | undefined;
   /** An asynchronous schema has not answered yet. */
@@ -59,12 +63,13 @@ export class Call {
   /** Null once it has its outcome. */
   #caller: Answered | null;
 
-  constructor(type: CallType, { event, key, meta, filter }: SentEvent, caller: Answered, after?: Call) {
+  constructor(type: CallType, { event, key, meta, filter, create }: SentEvent, caller: Answered, after?: Call) {
     this.type = type;
     this.argument = event;
     this.key = key;
     this.meta = meta;
     this.filter = filter;
+    this.create = create;
     this.after = after;
     this.#caller = caller;
   }
@@ -155,6 +160,8 @@ export type Input =
       readonly incarnation: string;
       readonly serial: number;
       readonly report: InvocationReport;
+      /** Of the result of a task or run. */
+      readonly endedAtMs?: number | undefined;
       /** Too many bytes of earlier reports were waiting, so the run has failed. */
       readonly isOverrun?: boolean;
       /** Returns what is done instead if the step fails. */
@@ -171,12 +178,14 @@ export function isCall(input: Input | undefined): input is Call {
 export interface Cause {
   readonly source: StepSource;
   readonly event: AnyEventObject;
-  /** It is a creation from a transaction, which has no caller that could be rejected. */
+  /** It is a creation by a post or a message, which has no caller that could be rejected. */
   readonly isPosted?: boolean;
   /** The headers of the trace that the step continues. */
   readonly meta?: Meta | undefined;
   /** Of a timer. */
   readonly dueAtMs?: number;
+  /** The idempotency key of a caller's event. */
+  readonly key?: string | undefined;
 }
 
 /** The actor of a step, as the committer sees it. */
@@ -189,7 +198,7 @@ export interface StepOwner {
   replay(input: Input | undefined): void;
 }
 
-/** One change, or one answer without a change. Any prefix of a shard's steps can be committed. */
+/** One change, or one answer without a change. Any prefix of a shard's steps can be committed, unless it ends with a joined step. */
 export interface Step {
   readonly owner: StepOwner | undefined;
   /** Set on one step of each input. */
@@ -204,6 +213,8 @@ export interface Step {
   readonly messages?: readonly EncodedMessage[] | undefined;
   readonly deadLetters?: readonly Undeliverable[] | undefined;
   readonly overflow?: OverflowChange | undefined;
+  /** It shares its commit with the next step. */
+  readonly isJoined?: boolean;
   /** Runs after the commit and the effects. */
   readonly done?: (() => void) | undefined;
   /** Runs in place of `done` if the shard ends first. */
@@ -214,4 +225,5 @@ export interface Step {
 export interface Change extends Omit<Step, "owner" | "abandoned"> {
   /** For the answer to a caller's event. */
   readonly content?: Content | undefined;
+  readonly isHandled?: boolean;
 }

@@ -11,11 +11,17 @@ import { CREATION_MARK } from "../posts.js";
 /** A host that knows creations turns this setting on for the statement that takes posts (APO4). */
 export const TAKES_CREATIONS = "fractal_tree.takes_creations";
 
+/** The same for events with the option `create`. */
+export const TAKES_CREATE_OPTION = "fractal_tree.takes_create_option";
+
 /** A host sets this to the lowest `ordinal` that a row can have (`InboxPoll`), for the statement that takes posts. */
 export const POSTS_FLOOR = "fractal_tree.posts_floor";
 
 /** The function exists once the inbox may hold creations. */
 export const IS_CREATION = "actors_is_creation";
+
+/** The function exists once the inbox may hold events with the option `create`. */
+export const IS_TOO_NEW = "actors_is_too_new";
 
 export const INBOX_LEDGER: Ledger = {
   table: "actor_inbox_migrations",
@@ -26,7 +32,8 @@ export const INBOX_LEDGER: Ledger = {
       sql: (s) => [inboxTable, shardsFunction, takeFunction].map((sql) => sql(s)).join("\n"),
     },
     { name: "creations of actors", oldestReader: 1, sql: creationFunctions },
-    { name: "takes from a floor", oldestReader: 1, sql: takeFromFloorFunction },
+    { name: "takes from a floor", oldestReader: 1, sql: (s) => takeFromFloorFunction(s, TAKES_CREATIONS, IS_CREATION) },
+    { name: "events that create their actors", oldestReader: 1, sql: createOptionFunctions },
   ],
 };
 
@@ -175,8 +182,10 @@ end $$;`;
  * Makes `actors_take_posts` skip the deleted rows that a long snapshot keeps in the table, and write its counter only when
  * it changes. With a floor it removes the stored posts before the first one without a number, and the others in a later call.
  * There, `coalesce` keeps the planner from the index `actor_inbox_taken`, which has no `ordinal`.
+ *
+ * A host that does not turn `setting` on gets no post for which the function `isTooNew` holds.
  */
-function takeFromFloorFunction(s: string): string {
+function takeFromFloorFunction(s: string, setting: string, isTooNew: string): string {
   const ofShard = "kind = _kind and shard = _shard";
   const unnumbered = `${s}.actor_inbox where ${ofShard} and ordinal >= _floor and sequence is null`;
   const unstored = `${s}.actor_inbox where ${ofShard} and sequence > _stored`;
@@ -185,7 +194,7 @@ create or replace function ${s}.actors_take_posts(_kind text, _shard integer, _t
   _bytes bigint, _keys_expire bigint)
 returns json language plpgsql ${PLANNING} as $$
 declare
-  _is_older boolean := current_setting('${TAKES_CREATIONS}', true) is distinct from 'on';
+  _is_older boolean := current_setting('${setting}', true) is distinct from 'on';
   _floor bigint := coalesce(nullif(current_setting('${POSTS_FLOOR}', true), ''), '0');
   _last bigint; _stored bigint; _first bigint; _post record; _has_more boolean := false;
 begin
@@ -204,7 +213,7 @@ begin
     delete from ${s}.actor_inbox
       where ${ofShard} and ordinal >= _floor and ordinal < _first and coalesce(sequence <= _stored, false); -- APO2
   end if;
-  if _is_older and exists (select from ${unstored} and ${s}.${IS_CREATION}(data)) then
+  if _is_older and exists (select from ${unstored} and ${s}.${isTooNew}(data)) then
     update ${s}.actor_inbox set sequence = null, key = null where ${ofShard} and sequence > _stored;
   end if;
   if _last > _stored and exists (select from ${unstored}) then
@@ -213,7 +222,7 @@ begin
     _stored := _last; -- each earlier number is stored, or was taken back
     for _post in select * from (
         select ordinal, id, key, octet_length(data) as bytes,
-          bool_or(_is_older and ${s}.${IS_CREATION}(data)) over (partition by id order by ordinal) as is_held
+          bool_or(_is_older and ${s}.${isTooNew}(data)) over (partition by id order by ordinal) as is_held
         from (select * from ${unnumbered}
           order by ordinal limit case when _is_older then 4096 else _limit + 1 end) page) posts
         where not is_held order by ordinal loop -- APO3, APO4
@@ -238,4 +247,14 @@ begin
   return json_build_array(_has_more, array(
     select json_build_array(sequence, id, encode(data, 'base64')) from ${unstored} order by sequence));
 end $$;`;
+}
+
+/** Makes `actors_take_posts` also hold events with the option `create` back from a host that knows only creations (APO4). */
+function createOptionFunctions(s: string): string {
+  return `
+create function ${s}.${IS_TOO_NEW}(_data bytea) returns boolean language sql stable as $$
+  select case when current_setting('${TAKES_CREATIONS}', true) = 'on'
+    then substring(_data from 1 for 2) = decode('${CREATION_MARK.toString(16).repeat(2)}', 'hex')
+    else ${s}.${IS_CREATION}(_data) end
+$$;${takeFromFloorFunction(s, TAKES_CREATE_OPTION, IS_TOO_NEW)}`;
 }

@@ -7,7 +7,7 @@ import { realClock } from "../../../base/time/real-clock.js";
 import type { PostListener, PostPage, PostQuery, ShardPosts } from "../posts.js";
 import type { ClaimStatements } from "./claim-statements.js";
 import { fromBase64, fromText, toJsonList, toTime } from "./encoding.js";
-import { INBOX_LEDGER, POSTS_FLOOR, TAKES_CREATIONS } from "./inbox-schema.js";
+import { INBOX_LEDGER, POSTS_FLOOR, TAKES_CREATE_OPTION, TAKES_CREATIONS } from "./inbox-schema.js";
 
 export interface PostClaim {
   readonly kind: string;
@@ -119,6 +119,7 @@ export class PostReader {
          from rows from (json_to_recordset($1) as (kind text, shard integer, token bigint, "limit" integer,
            "bytesMax" bigint, "keysExpireAtMs" bigint)) with ordinality q
          where set_config('${TAKES_CREATIONS}', 'on', true) = 'on'
+           and set_config('${TAKES_CREATE_OPTION}', 'on', true) = 'on'
            and set_config('${POSTS_FLOOR}', ${floor}::text, true) is not null) taken) sized`,
       [toJsonList(group), mark, number],
     )) as [readonly (PageRow | null)[]];

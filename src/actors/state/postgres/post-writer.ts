@@ -5,10 +5,11 @@ import { joinTransaction, type TransactionNeeds } from "../../../base/postgres/j
 import { queryJson, type SqlSession } from "../../../base/postgres/session.js";
 import { CREATION_MARK, type Post } from "../posts.js";
 import { toText } from "./encoding.js";
-import { INBOX_LEDGER, IS_CREATION } from "./inbox-schema.js";
+import { INBOX_LEDGER, IS_CREATION, IS_TOO_NEW } from "./inbox-schema.js";
 
 const NEEDS: TransactionNeeds = { tables: { actor_inbox: "insert", actor_kinds: "select" }, ledger: INBOX_LEDGER };
 const CREATION_NEEDS: TransactionNeeds = { ...NEEDS, routine: IS_CREATION };
+const CREATE_OPTION_NEEDS: TransactionNeeds = { ...NEEDS, routine: IS_TOO_NEW };
 
 export class PostWriter {
   readonly #database: Database;
@@ -22,8 +23,7 @@ export class PostWriter {
   }
 
   async write(post: Post, transaction: SqlSession): Promise<void> {
-    const needs = post.data[0] === CREATION_MARK ? CREATION_NEEDS : NEEDS;
-    const joined = await joinTransaction(this.#database, transaction, needs);
+    const joined = await joinTransaction(this.#database, transaction, needsOf(post));
     const insert = async (): Promise<unknown> => {
       const shard = post.shardOf(await this.#shardsOf(post, joined));
       const key = post.key === undefined ? null : toText(post.key);
@@ -47,6 +47,11 @@ export class PostWriter {
     this.#shards.set(kind, shards);
     return shards;
   }
+}
+
+function needsOf({ data }: Post): TransactionNeeds {
+  if (data[0] !== CREATION_MARK) return NEEDS;
+  return data[1] === CREATION_MARK ? CREATE_OPTION_NEEDS : CREATION_NEEDS;
 }
 
 export function neverHosted(kind: string, id: string): ActorError {
