@@ -50,6 +50,7 @@ import type { RequestOf, Short, TaskAnswer, TaskNotice, TaskOutcome, TaskRequest
 import { fullRequest, shortAssignment, shortNotice, shortOutcome } from "./short-forms.js";
 import { counted, statsOf } from "./stats.js";
 import { confirmTrail, keepTrail, readTrail } from "./trail.js";
+import { isTrendRequest, trendOf } from "./trend.js";
 import { ask, endLease, register, unregister, updateWorker } from "./workers.js";
 
 const DEFAULTS: TasksLimits = {
@@ -150,6 +151,7 @@ function ofFeeder(board: Board, request: unknown): TaskAnswer {
 }
 
 function answer(board: Board, request: TaskRequest): TaskOutcome {
+  if (isTrendRequest(request)) return { type: "task.value", value: board.loaded?.trend ?? trendOf(board) };
   return (board.window === null ? null : answerWithBacklog(board, request)) ?? answerAtRoot(board, request);
 }
 

@@ -56,6 +56,25 @@ function recordOf(id: string, endedMs: number | null, result = ""): TableChange[
   return { record, number: 1 };
 }
 
+it("the trend counts the kept records exactly, and samples the waits of a burst evenly", async () => {
+  await using backlog = postgresBacklog({ connectionString: storage, schema: "trend" });
+  await backlog.migrate();
+  const insert = (state: string, count: number, endedMs: string, waitMs: string) =>
+    admin.query(`insert into trend.task_records (id, type, state, number, attempts, created_ms, due_ms, started_ms, ended_ms, task)
+      select convert_to('${state} ${count} ' || n, 'UTF8'), '', '${state}', n, 0, 0, 0, ${waitMs}, ${endedMs}, ''
+      from generate_series(1, ${count}) n`);
+  await insert("completed", 7, "n", "0");
+  await insert("completed", 5_000, "1000000 + n", "n");
+  await insert("dead", 3, "n", "0");
+  const read = () => partsOf(backlog).table.readTrend?.({ deadMs: -1, otherMs: 7 }, 3_600_000);
+  const first = await read();
+  expect(first?.completed.values.filter(Boolean)).toEqual([5_000]);
+  expect(first?.waits.values.filter(Boolean)).toEqual([expect.closeTo(2_500, -2)]);
+  expect([first?.completed.fromMs, first?.dead.fromMs, first?.dead.values[0]]).toEqual([960_000, 0, 3]);
+  await insert("completed", 2, "3600000 * n", "40");
+  expect((await read())?.completed.values.filter(Boolean)).toEqual([5_000, 2]);
+});
+
 it("a record follows its task until it is deleted", async () => {
   await using app = await start("follows");
   const created = await app.tasks.create({ type: "mail", id: "a", needs: { 'g"p\\u': true } });

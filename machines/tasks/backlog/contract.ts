@@ -14,6 +14,7 @@ import type { EndedCursor, Page, PageWish, TaskFilter, TaskRequest } from "../re
 import type { DeadRow, EndRow, TaskRow } from "../rows.js";
 import type { Position } from "../sequences.js";
 import type { TaskState } from "../task.js";
+import type { TaskTrend } from "../trend.js";
 
 export interface BacklogLimits {
   readonly windowSize: number;
@@ -245,6 +246,7 @@ export interface LoadedRows {
   readonly endedKeys?: ReadonlyMap<string, string>;
   /** The ended tasks that only the table of records has. */
   readonly counts?: readonly EndedCount[];
+  readonly trend?: TaskTrend;
 }
 
 export interface BacklogFacts extends Facts {

@@ -23,6 +23,7 @@ import {
   type Taken,
 } from "../../../machines/tasks/backlog/contract.js";
 import type { TaskRequest } from "../../../machines/tasks/requests.js";
+import { isTrendRequest } from "../../../machines/tasks/trend.js";
 import { GroupCommit } from "../../base/async/group-commit.js";
 import { SerialQueue } from "../../base/async/serial-queue.js";
 import { sleep } from "../../base/async/sleep.js";
@@ -165,11 +166,12 @@ export class Feeder {
     const lookUp = (): Lookup | null =>
       this.#machine.peek({ type: "backlog.lookup", request, lease, isBehind: tracker.isBehind });
     const first = lookUp();
-    if (first === null) return decide((decision) => decision);
-    const called = first.followsInbox && { calledMs: Math.floor(this.#port.clock.wallNow()) };
+    if (first === null && !isTrendRequest(request)) return decide((decision) => decision);
+    const called = first?.followsInbox === true && { calledMs: Math.floor(this.#port.clock.wallNow()) };
     const decideWith = async (loaded: LoadedRows): Promise<Result> =>
       await decide((decision) => (tables, facts) => decision(tables, { ...facts, ...called, loaded } as BacklogFacts));
     const unavailable = (error: unknown): never => this.#unavailable(error);
+    if (first === null) return this.#loadTrend().then(decideWith, unavailable);
     if (request.type === "task.list" || request.type === "task.latest")
       return this.#loadList(first, lookUp).then(decideWith, unavailable);
     return new Promise((resolve, reject) => {
@@ -215,6 +217,18 @@ export class Feeder {
     // A task may have moved to a lane that the statement did not know, as a retry does.
     if (this.#writer.newestLane !== newestLane) list = await this.#inTurn(() => this.#writer.drain("all").then(read));
     return { ...NO_ROWS, ...indexed(endedIn(list.items)), list };
+  }
+
+  /** It takes no turn, so it holds up nothing, and lacks the tasks whose records are not written yet. */
+  async #loadTrend(): Promise<LoadedRows> {
+    const { dead, other } = this.#machine.peek({ type: "backlog.retention" });
+    const nowMs = Math.floor(this.#port.clock.wallNow());
+    const before = (ms: number): number => Math.max(-1, Math.floor(nowMs - ms));
+    const trend = await this.#port.table.readTrend?.(
+      { deadMs: before(dead.keepMs), otherMs: before(other.keepMs) },
+      nowMs,
+    );
+    return { ...NO_ROWS, ...(trend && { trend }) };
   }
 
   #unavailable(error: unknown): never {

@@ -4,6 +4,7 @@ import {
   type EndedPage,
   type EndedRead,
   INBOX,
+  type KeptAfter,
   type LaneRead,
   type ListedRecord,
   type ListRead,
@@ -11,6 +12,7 @@ import {
   type StoredRow,
 } from "../../../machines/tasks/backlog/contract.js";
 import type { Page } from "../../../machines/tasks/requests.js";
+import type { TaskTrend } from "../../../machines/tasks/trend.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import type { CachedStatement } from "../../base/postgres/cached-statements.js";
 import type { Database } from "../../base/postgres/database.js";
@@ -20,6 +22,7 @@ import { isJsonRow } from "./json-row.js";
 import { deleteDuplicates } from "./postgres-duplicates.js";
 import { readEnded, readList } from "./postgres-record-pages.js";
 import { countEnded, endedRecordOf, READ_COUNTS, type SelectedRecord, selectEnded } from "./postgres-record-reads.js";
+import { READ_PERIODS, TrendReader } from "./postgres-trend.js";
 import { bigints, byteas, utf8 } from "./postgres-arrays.js";
 import { IS_AT, positionValues, PURGE, purgeValues, selectUnfinished, WRITE, writeValues } from "./postgres-writes.js";
 import { decodeRow } from "./row-codec.js";
@@ -73,18 +76,29 @@ const READ_INBOX: CachedStatement = {
     ),
 };
 
-export const BACKLOG_STATEMENTS = [WRITE, PURGE, FIND.all, FIND.backlog, READ_LANES, READ_INBOX, READ_COUNTS];
+export const BACKLOG_STATEMENTS = [
+  WRITE,
+  PURGE,
+  FIND.all,
+  FIND.backlog,
+  READ_LANES,
+  READ_INBOX,
+  READ_COUNTS,
+  READ_PERIODS,
+];
 
 export class PostgresTable implements BacklogTable {
   readonly #database: Database;
   readonly #s: string;
   readonly #inbox: InboxPoll;
+  readonly #trend: TrendReader;
   /** Only roots write the backlog, so `status` keeps its first wake time until a call that may come with a change. */
   #firstWake: { ms?: number | null } = {};
 
   constructor(database: Database) {
     this.#database = database;
     this.#s = database.schema;
+    this.#trend = new TrendReader(database);
     this.#inbox = new InboxPoll(`${database.schema}.task_inbox`, "number", () => database.poll.stayActive());
   }
 
@@ -197,6 +211,10 @@ export class PostgresTable implements BacklogTable {
 
   readList(read: ListRead): Promise<Page<StoredRow | ListedRecord>> {
     return readList(this.#database, read);
+  }
+
+  readTrend(keptAfter: KeptAfter, nowMs: number): Promise<TaskTrend> {
+    return this.#trend.read(keptAfter, nowMs);
   }
 
   readEnded(read: EndedRead): Promise<EndedPage> {

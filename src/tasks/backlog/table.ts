@@ -5,6 +5,7 @@ import type {
   EndedPage,
   EndedRead,
   EndedRecord,
+  KeptAfter,
   LaneRead,
   ListedRecord,
   ListRead,
@@ -16,6 +17,7 @@ import type {
 } from "../../../machines/tasks/backlog/contract.js";
 import type { Page, TaskWish } from "../../../machines/tasks/requests.js";
 import type { TaskState } from "../../../machines/tasks/task.js";
+import type { TaskTrend } from "../../../machines/tasks/trend.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import type { RecordLimits } from "./record-cache.js";
 
@@ -118,6 +120,8 @@ export interface BacklogTable {
   readPage(read: PageRead): Promise<readonly StoredRow[]>;
   readList(read: ListRead): Promise<Page<StoredRow | ListedRecord>>;
   readEnded(read: EndedRead): Promise<EndedPage>;
+  /** A table that no dashboard reads lacks it. */
+  readTrend?(keptAfter: KeptAfter, nowMs: number): Promise<TaskTrend>;
   readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]>;
   /** Returns the time on the clock that stamps the inbox's rows, in milliseconds since 1970. */
   now(): Promise<number>;
