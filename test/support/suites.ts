@@ -26,7 +26,7 @@ export const SLOW = [
   "test/nats/{half-open,jet-stream-*,outage,overload,permissions,raft-log,raft-recovery,schedules}.test.ts",
   "test/nats/{server-errors,services,versions,watch,workflow-features,workstream*}.test.ts",
   "test/nats/processes/*.test.ts",
-  "test/operations/dashboard/{application,inspector,live-actors,machines,nodes,operating,services}.test.ts",
+  "test/operations/dashboard/{application,inspector,live-actors,machines,nodes,operating,overview,services}.test.ts",
   "test/operations/observe/services.test.ts",
   "test/package/{docstrings,required-programs,site}.test.ts",
   "test/postgres/{actor-state,cached-statements,connect-app,going-back,idle,live,log,long-snapshot}.test.ts",

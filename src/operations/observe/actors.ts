@@ -61,7 +61,7 @@ export const ACTOR_READINGS = {
     },
   ),
 
-  /** Events are listed newest first. */
+  /** Events are listed newest first. `failedAtMs` is the time of the latest that reports a failed invocation. */
   actor: reading(ACTOR, async (source, { kind, id }) => {
     const [actor, chart] = await ifHosted(source, kind, (handle) =>
       Promise.all([handle.explain(id, source.within), handle.describe(source.within)]),
@@ -97,6 +97,7 @@ export const ACTOR_READINGS = {
         state: stateText(value),
         cause,
       })),
+      failedAtMs: actor.recentEvents.findLast(({ type }) => type.startsWith("xstate.error."))?.atMs ?? null,
     };
   }),
 

@@ -10,6 +10,7 @@ import { inTime } from "./in-time.js";
 import { LIMIT_MAX } from "./params.js";
 import { reading, type Source } from "./source.js";
 import { TASK_READINGS } from "./tasks.js";
+import { unhandledRuns } from "./unhandled-runs.js";
 import { counted } from "./words.js";
 
 export interface Concern {
@@ -25,9 +26,6 @@ type RunFilter = { readonly status: "paused" } | { readonly waitsFor: string };
 const WINDOW = { offset: 0, limit: LIMIT_MAX };
 /** Dead letters cannot be dismissed, so only recent ones count. */
 const DEAD_LETTER_MS = 86_400_000;
-/** Nor can failed runs, which PostgreSQL keeps for ever. They count for as long as dead tasks are kept by default. */
-const FAILED_RUN_MS = 7 * 86_400_000;
-const FAILED_RUNS_MAX = 1_000;
 /** An answer is kept for so many times as long as it took, because the overview stays open for long. */
 const KEPT_FACTOR = 20;
 
@@ -80,10 +78,10 @@ async function checkDeadLetters(source: Source, kind: string): Promise<Concern[]
 }
 
 async function checkTasks(source: Source): Promise<Concern[]> {
-  const { tasks, unrunnable } = await TASK_READINGS.board.read(source, {});
+  const { tasks, unrunnable } = await TASK_READINGS.board.read(source, { type: undefined });
   const { total } = await TASK_READINGS.pausedTypes.read(source, WINDOW);
   const { length } = tasks.dead === 0 ? [] : await unhandledTasks(source.endpoint, LIMIT_MAX);
-  const dead = ifAny(length, "dead task", "failed", ["tasks", "", { state: "dead" }]);
+  const dead = ifAny(length, "dead task", "failed", ["tasks", "", { state: "dead", show: "unhandled" }]);
   return [
     ...(length < LIMIT_MAX ? dead : dead.map(atLeast)),
     ...ifAny(unrunnable, "unrunnable task", "blocked", ["tasks"]),
@@ -113,17 +111,11 @@ async function checkRuns(source: Source): Promise<Concern[]> {
   ];
 }
 
-/**
- * A run is settled if it was undone, or if its actor no longer waits for it. A failed undo has an entry of its own, and a
- * child is its parent's concern.
- */
-async function checkFailedRuns({ runs, endpoint }: Source): Promise<Concern[]> {
-  const flows = await runs();
-  const latest = await flows.list({ status: "failed", parent: null, orderBy: "endedMs", limit: FAILED_RUNS_MAX });
-  const recent = latest.filter(({ endedMs }) => (endedMs ?? Infinity) >= endpoint.clock.wallNow() - FAILED_RUN_MS);
-  const { length } = recent.filter(({ undo, isAwaited }) => undo === undefined && isAwaited !== false);
-  const found = ifAny(length, "failed workflow run", "failed", ["workflows", "", { status: "failed" }]);
-  return recent.length < FAILED_RUNS_MAX ? found : found.map(atLeast);
+async function checkFailedRuns(source: Source): Promise<Concern[]> {
+  const { items, isPartial } = await unhandledRuns(source);
+  const query = { status: "failed", show: "unhandled" };
+  const found = ifAny(items.length, "failed workflow run", "failed", ["workflows", "", query]);
+  return isPartial ? found.map(atLeast) : found;
 }
 
 async function checkSchedules({ endpoint }: Source): Promise<Concern[]> {
@@ -131,7 +123,7 @@ async function checkSchedules({ endpoint }: Source): Promise<Concern[]> {
   if (health === null) throw new WrongStateError("the root runs an older release");
   return [
     ...ifAny(health.blocked.count, "blocked schedule", "blocked", ["schedules"]),
-    ...ifAny(health.paused, "paused schedule", "paused", ["schedules"]),
+    ...ifAny(health.paused, "paused schedule", "paused", ["schedules", "", { show: "paused" }]),
   ];
 }
 

@@ -8,6 +8,7 @@ import type { RunQuery } from "../../workflows/state/state-manager.js";
 import { param, present } from "./params.js";
 import { RUN_STATUSES } from "./run-picture.js";
 import { serviceAction, type Source } from "./source.js";
+import { SHOW, unhandledRuns } from "./unhandled-runs.js";
 import { counted, signedBy } from "./words.js";
 
 export const RUN_FILTER = {
@@ -35,17 +36,21 @@ interface BulkChange {
 
 export const BULK_RUN_ACTIONS = {
   /** A child run is retried through its parent, unless `parent` asks for the children of one run. */
-  "run.retryMany": serviceAction(BULK, {
-    check: (source, { status }) => checkFilter(source, status, ["failed"]),
-    run(source, { reason, ...filter }, by) {
-      const query = { parent: null, ...present(filter), status: "failed" } as const;
-      return changeAll(source, query, {
-        verb: "retried",
-        skips: ({ isAwaited }) => isAwaited === false,
-        change: (flows, id) => flows.rerun(id, signedBy(by, reason)),
-      });
+  "run.retryMany": serviceAction(
+    { ...BULK, ...SHOW },
+    {
+      check: (source, { status }) => checkFilter(source, status, ["failed"]),
+      async run(source, { reason, show, ...filter }, by) {
+        const ids = show && (await unhandledRuns(source)).items.map(({ id }) => id);
+        const query = { parent: null, ...present({ ...filter, ids }), status: "failed" } as const;
+        return await changeAll(source, query, {
+          verb: "retried",
+          skips: ({ isAwaited }) => isAwaited === false,
+          change: (flows, id) => flows.rerun(id, signedBy(by, reason)),
+        });
+      },
     },
-  }),
+  ),
 
   "run.cancelMany": serviceAction(BULK, {
     async check(source, { reason: _reason, ...filter }) {

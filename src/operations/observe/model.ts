@@ -1,4 +1,5 @@
 /** All that can be read of a tree and done to it. The dashboard and the terminal draw this, and nothing else. */
+import { ACTOR_FAILURE_READINGS } from "./actor-failure.js";
 import { ACTOR_HISTORY_READINGS } from "./actor-history.js";
 import { ACTOR_ACTIONS, ACTOR_READINGS } from "./actors.js";
 import { AGREEMENT_READINGS } from "./agreement.js";
@@ -12,6 +13,7 @@ import { NODE_ACTIONS, NODE_READINGS } from "./nodes.js";
 import type { Given } from "./params.js";
 import { SCHEDULE_ACTIONS, SCHEDULE_READINGS } from "./schedules.js";
 import { SEQUENCE_READINGS } from "./sequence.js";
+import { TREND_READINGS } from "./task-trend.js";
 import { TASK_ACTIONS, TASK_READINGS } from "./tasks.js";
 import { RUN_ACTIONS, RUN_READINGS } from "./workflows.js";
 import { GROUP_ACTIONS, GROUP_READINGS } from "./workstreams.js";
@@ -19,6 +21,7 @@ import { GROUP_ACTIONS, GROUP_READINGS } from "./workstreams.js";
 export const READINGS = {
   ...AGREEMENT_READINGS,
   ...TASK_READINGS,
+  ...TREND_READINGS,
   ...GROUP_READINGS,
   ...RUN_READINGS,
   ...SCHEDULE_READINGS,
@@ -26,6 +29,7 @@ export const READINGS = {
   ...MACHINE_READINGS,
   ...ACTOR_READINGS,
   ...BULK_ACTOR_READINGS,
+  ...ACTOR_FAILURE_READINGS,
   ...ACTOR_HISTORY_READINGS,
   ...LIVE_READINGS,
   ...EXPLANATION_READINGS,

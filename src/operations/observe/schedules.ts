@@ -1,14 +1,24 @@
 /** Readings and actions for schedules. */
 import { WrongStateError } from "../../base/errors.js";
 import { type Schedule, schedules } from "../../schedules/schedules.js";
-import { mapped, readWindow } from "./lists.js";
+import { mapped, type Range, readWindow, windowOf } from "./lists.js";
 import { param, WINDOW } from "./params.js";
 import { reading, serviceAction, type Source } from "./source.js";
 
+const FILTER = { prefix: param.optional(param.text, ""), show: param.optional(param.oneOf(["paused"] as const)) };
+/** The root has no filter for paused schedules. */
+const SEARCHED = { offset: 0, limit: 10_000 };
+const PAUSED_KEPT_MS = 5_000;
+
 export const SCHEDULE_READINGS = {
   /** Sorted by name. */
-  schedules: reading({ prefix: param.optional(param.text, ""), ...WINDOW }, async (source, { prefix, ...range }) => {
-    const window = await readWindow(range, (part) => schedules(source.endpoint).list({ prefix, ...part }));
+  schedules: reading({ ...FILTER, ...WINDOW }, async (source, { prefix, show, ...range }) => {
+    const list = (part: Range) => schedules(source.endpoint).list({ prefix, ...part });
+    const listPaused = async () => (await list(SEARCHED)).filter(({ isPaused }) => isPaused);
+    const window =
+      show === undefined
+        ? await readWindow(range, list)
+        : windowOf(await source.memo.get(["paused schedules", prefix], listPaused, () => PAUSED_KEPT_MS), range);
     return mapped(window, (schedule) => ({ ...schedule, actions: actionsOf(schedule) }));
   }),
 };

@@ -5,11 +5,12 @@ import { TASK_STATES } from "../../../machines/tasks/task.js";
 import { WrongStateError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import type { TaskListOptions } from "../../tasks/task-lists.js";
-import { tasks } from "../../tasks/tasks.js";
-import { mapped, type Range, readWindow, windowOf } from "./lists.js";
-import { param, present, WINDOW } from "./params.js";
+import { tasks, unhandledTasks } from "../../tasks/tasks.js";
+import { mapped, type Range, readWindow, type Window, windowOf } from "./lists.js";
+import { LIMIT_MAX, param, present, WINDOW } from "./params.js";
 import { payload, shownError, stepOf } from "./payloads.js";
 import { reading, serviceAction, type Source } from "./source.js";
+import { SHOW } from "./unhandled-runs.js";
 import { counted, signedBy } from "./words.js";
 
 const FILTER = {
@@ -22,28 +23,44 @@ const FILTER = {
 const TASKS_PER_MS = 20;
 /** The same for the database, which filters the tasks of a root with a backlog. */
 const ROWS_PER_MS = 500;
+const UNHANDLED_KEPT_MS = 10;
+const QUEUES_SEARCHED_MAX = 1_000;
 
 export const TASK_READINGS = {
-  board: reading({}, statsOf),
+  board: reading(
+    { type: FILTER.type },
+    async (source, { type }) => (await statsOfType(source, type)) ?? statsOf(source),
+  ),
 
-  tasks: reading({ ...FILTER, ...WINDOW }, async (source, wanted) => {
+  /** `show` replaces the filter. */
+  tasks: reading({ ...FILTER, ...SHOW, ...WINDOW }, async (source, { show, ...wanted }) => {
+    if (show !== undefined) return mapped(await unhandledWindow(source, wanted), withActions);
     const stats = await statsOf(source);
-    const inState = wanted.state === undefined ? sizeOf(stats) : stats.tasks[wanted.state];
+    const ofType = wanted.type === undefined ? stats : await statsOfType(source, wanted.type);
+    const inState = ofType && (wanted.state === undefined ? sizeOf(ofType) : ofType.tasks[wanted.state]);
     const list = (range: Range) => listNewestFirst(source, { ...wanted, ...range });
     const window = await source.memo.get(
       ["tasks", wanted],
       () => readWindow(wanted, list),
       () => sizeOf(stats) / (stats.backlog === undefined ? TASKS_PER_MS : ROWS_PER_MS),
     );
-    return { ...mapped(window, withActions), total: (wanted.type ?? wanted.capability) === undefined ? inState : null };
+    return { ...mapped(window, withActions), total: wanted.capability === undefined ? inState : null };
   }),
 
-  queues: reading(WINDOW, async (source, wanted) => {
+  /** With `type`, it looks among the longest queues. */
+  queues: reading({ type: FILTER.type, ...WINDOW }, async (source, { type, ...wanted }) => {
     const { limited } = (await statsOf(source)).tasks;
     const list = (range: Range) => tasks(source.endpoint).queues({ ...range, includeLimited: true });
     const window = await source.memo.get(
-      ["queues", wanted],
-      () => readWindow(wanted, list),
+      ["queues", type, wanted],
+      async () => {
+        if (type === undefined) return await readWindow(wanted, list);
+        const longest = await list({ offset: 0, limit: QUEUES_SEARCHED_MAX });
+        return windowOf(
+          longest.filter((queue) => queue.type === type),
+          wanted,
+        );
+      },
       () => limited / TASKS_PER_MS,
     );
     return mapped(window, (queue) => ({ ...queue, needs: labelsOf(queue.needs) }));
@@ -147,6 +164,16 @@ export const TASK_ACTIONS = {
   }),
 };
 
+/** The oldest first, as far as the overview counts them. */
+async function unhandledWindow({ endpoint, memo }: Source, range: Range): Promise<Window<TaskSummary>> {
+  const all = await memo.get(
+    ["unhandled tasks"],
+    () => unhandledTasks(endpoint, LIMIT_MAX),
+    ({ length }) => length * UNHANDLED_KEPT_MS,
+  );
+  return windowOf(all, range);
+}
+
 /** A root of an earlier release lists the oldest first. */
 function listNewestFirst({ endpoint }: Source, options: TaskListOptions): Promise<readonly TaskSummary[]> {
   const list = (more: TaskListOptions) => tasks(endpoint).list({ ...options, ...more });
@@ -179,6 +206,17 @@ function statsOf({ endpoint, memo }: Source): Promise<TasksStats> {
     () => tasks(endpoint).stats(),
     (stats) => countVisited(stats) / TASKS_PER_MS,
   );
+}
+
+/** Returns null if the root is too old to count one type. */
+async function statsOfType(source: Source, type: string | undefined): Promise<TasksStats | null> {
+  const all = await statsOf(source);
+  if (type === undefined) return all;
+  const count = () =>
+    tasks(source.endpoint)
+      .stats({ type })
+      .catch(ifRootTooOld(() => null));
+  return source.memo.get(["board", type], count, () => countVisited(all) / TASKS_PER_MS);
 }
 
 function sizeOf(stats: TasksStats): number {

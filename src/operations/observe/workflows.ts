@@ -1,5 +1,6 @@
 /** The runs of workflows. */
 import type { RunStatus } from "../../../machines/workflows/lifecycles.js";
+import type { RunSummary } from "../../../machines/workflows/records.js";
 import { WrongStateError } from "../../base/errors.js";
 import type { RunQuery } from "../../workflows/state/state-manager.js";
 import { RUN_FILTER } from "./bulk-runs.js";
@@ -7,6 +8,7 @@ import { mapped, readWindow, tally, windowOf } from "./lists.js";
 import { type Checked, param, present, WINDOW } from "./params.js";
 import { loadPicture, RUN_STATUSES, type RunPicture, STEP_STATUSES, withActions } from "./run-picture.js";
 import { reading, serviceAction, type Source } from "./source.js";
+import { SHOW, unhandledRuns } from "./unhandled-runs.js";
 import { signedBy } from "./words.js";
 
 /** The latest runs that are counted by status. */
@@ -14,7 +16,7 @@ const COUNTED_MAX = 1_000;
 /** How long a list is kept for each run that was counted, and a run for each of its steps and versions. */
 const [RUN_KEPT_MS, STEP_KEPT_MS] = [3, 1];
 
-const RUNS = { ...RUN_FILTER, ...WINDOW };
+const RUNS = { ...RUN_FILTER, ...SHOW, ...WINDOW };
 
 /** `step` selects one, and `status` filters the steps. `limit` is that of both the steps and the events. */
 const RUN = {
@@ -26,8 +28,9 @@ const RUN = {
 };
 
 export const RUN_READINGS = {
-  /** The latest first. `isPartial`: there may be older runs than those that `counts` are of. */
-  runs: reading(RUNS, async ({ runs, memo }, { status, offset, limit, ...filter }) => {
+  /** The latest first. `isPartial`: there may be older runs than those that `counts` are of. `show` replaces the filter. */
+  runs: reading(RUNS, async (source, { status, show, offset, limit, ...filter }) => {
+    const { runs, memo } = source;
     const [scope, range] = [present(filter), { offset, limit }];
     const list = (query: RunQuery, counted = 0) =>
       memo.get(
@@ -37,12 +40,16 @@ export const RUN_READINGS = {
       );
     const latest = await list({ ...scope, limit: COUNTED_MAX });
     const isPartial = latest.length === COUNTED_MAX;
-    const window = isPartial
-      ? await readWindow(range, (part) => list({ ...scope, ...part, ...present({ status }) }, COUNTED_MAX))
-      : windowOf(
-          latest.filter((run) => run.status === (status ?? run.status)),
-          range,
-        );
+    const readPage = async () => {
+      if (show !== undefined) return windowOf(await listUnhandled(source), range);
+      if (isPartial)
+        return await readWindow(range, (part) => list({ ...scope, ...part, ...present({ status }) }, COUNTED_MAX));
+      return windowOf(
+        latest.filter((run) => run.status === (status ?? run.status)),
+        range,
+      );
+    };
+    const window = await readPage();
     return {
       ...mapped(window, withActions),
       isPartial,
@@ -63,6 +70,15 @@ export const RUN_READINGS = {
     return { ...partOf(picture, wanted), nowMs };
   }),
 };
+
+async function listUnhandled(source: Source): Promise<readonly RunSummary[]> {
+  const { items } = await source.memo.get(
+    ["unhandled runs"],
+    () => unhandledRuns(source),
+    (found) => RUN_KEPT_MS * found.items.length,
+  );
+  return items;
+}
 
 function partOf(picture: RunPicture, { step, status, offset, eventOffset, limit }: Checked<typeof RUN>) {
   return {

@@ -1,6 +1,6 @@
 /** The dashboard of an application in a real browser, on a folder and on PostgreSQL. */
 import { mkdtemp, rm } from "node:fs/promises";
-import { hostname, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { createMachine, fromPromise, setup } from "xstate";
@@ -98,7 +98,6 @@ test("on a folder, it opens on what needs attention, and its lists say what acto
   await using app = await startBilling(`file:${folder}`);
   await using _ = await show(app);
   await stage.sees(CALM, "Needs attention");
-  expect(hostname()).toContain(await stage.page.locator('section[aria-label="Replicas"] td a').innerText());
   expect((await menuEntries()).join().replaceAll(/\s/g, "")).toBe(
     "Overview1,Actors2,Tasks3,Workflows4,Schedules5,Incidents6",
   );
@@ -106,7 +105,7 @@ test("on a folder, it opens on what needs attention, and its lists say what acto
   await causeTrouble(app);
   await checkTrouble();
   await stage.page.mouse.move(0, 0);
-  await stage.look("overview");
+  await stage.look("overview-troubled");
 
   await stage.page.keyboard.press("2");
   await follow(/^subscription$/);
@@ -137,7 +136,7 @@ test("on a folder, it opens on what needs attention, and its lists say what acto
   await stage.open("actors/subscription");
   await stage.sees("acme", "Actors");
   await stage.look("actors-narrow", "dark", "Actors");
-  await stage.page.setViewportSize({ width: 1360, height: 860 });
+  await stage.page.setViewportSize({ width: 1280, height: 860 });
 });
 
 test("on PostgreSQL, it also reports an outage, and a replica that drains", async () => {

@@ -127,7 +127,7 @@ test("an actor shows its timer, and takes an event from the form", async () => {
   await stage.open("actors/order");
   await stage.page.getByLabel("Open an actor by its id").fill("o-30");
   await stage.page.keyboard.press("Enter");
-  await stage.sees(/after 30 d in unpaid.*\(in 30 d\)/s, "Pending timers");
+  await stage.sees(/after 30 d in unpaid.*\(in 30 days\)/s, "Pending timers");
   await expect.poll(litStates).toEqual(["unpaid"]);
   await fillEvent("pay", '{ "cents": 1250 }');
   expect(await stage.confirm()).toBe("order o-30 has processed pay, and its state is paid.packing");
@@ -146,7 +146,7 @@ test("a paused actor says why, and is resumed", async () => {
   await stage.sees(/An invoked actor kept failing.*the printer is out of labels/s, "Why it is paused");
   expect(await stage.page.getByRole("button", { name: "Send event" }).isDisabled()).toBe(true);
   await stage.sees(/printLabel.*1, the last with “the printer is out of labels”\.\s*$/s, "Invoked actors");
-  await stage.look("actor", "light");
+  await stage.look("paused-actor", "light");
   unprintable.clear();
   await stage.page.getByRole("button", { name: "Resume" }).click();
   expect(await stage.confirm()).toBe("order o-10 is resumed");

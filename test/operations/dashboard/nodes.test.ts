@@ -97,7 +97,7 @@ test("a command's form is made of its contract; the node's refusal is shown, and
   await page.getByLabel("Operation").selectOption("orders@1.reserve");
   await page.getByLabel("delivery").selectOption({ label: "express" });
   await page.getByLabel("quantity").fill("3");
-  const size = { width: 1360, height: 860 };
+  const size = { width: 1280, height: 860 };
   await page.setViewportSize({ ...size, height: 400 });
   await page.getByLabel("sku").fill("B7");
   await press("Enter");

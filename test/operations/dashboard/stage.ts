@@ -15,7 +15,11 @@ const BASE = "/a/b";
 export const TOKEN = "a-token-for-the-tests";
 
 /** The folder into which `look` puts pictures. */
-const SCREENSHOTS = process.env["SCREENSHOTS"];
+export const SCREENSHOTS = process.env["SCREENSHOTS"];
+
+/** The headings of the tables that are wider than their room. */
+const CUT_OFF = `[...document.querySelectorAll("main, .scrolls:has(> table), [role=treegrid]")]
+  .filter((part) => part.scrollWidth > part.clientWidth + 1).map((part) => part.innerText.split("\\n")[0])`;
 
 export class Stage {
   server!: NatsServer;
@@ -69,7 +73,7 @@ export class Stage {
     return answer;
   }
 
-  /** Checks the accessibility of what is on the screen, and takes its picture, or that of one card, where that is asked for. */
+  /** Checks that the screen is accessible and no column is cut off. Takes its picture, or that of one card, if asked to. */
   async look(name: string, colorScheme: "dark" | "light" = "dark", card?: string): Promise<void> {
     const { page } = this;
     await page.emulateMedia({ colorScheme });
@@ -77,6 +81,7 @@ export class Stage {
     const part = card === undefined ? page : page.locator(`section[aria-label="${card}"]`);
     if (SCREENSHOTS) await part.screenshot({ path: `${SCREENSHOTS}/${name}.png`, caret: "initial" });
     await this.checkAccessibility();
+    if ((page.viewportSize()?.width ?? 0) >= 1280) expect(await page.evaluate(CUT_OFF)).toEqual([]);
   }
 
   async checkAccessibility(): Promise<void> {
@@ -111,7 +116,7 @@ export class Stage {
   async #startBrowser(): Promise<void> {
     const browser = await startChromium();
     this.#ends.push(() => browser.close());
-    const context = await browser.newContext({ viewport: { width: 1360, height: 860 }, colorScheme: "dark" });
+    const context = await browser.newContext({ viewport: { width: 1280, height: 860 }, colorScheme: "dark" });
     context.setDefaultTimeout(PATIENCE_MS);
     this.page = await context.newPage();
     this.page.on("pageerror", (error) => this.#errors.push(String(error.stack)));

@@ -10,7 +10,7 @@ const HELP = {
   "/": "Filter",
   "j, k": "Next row, previous row",
   Enter: "Open the row",
-  "←, →": "Fold and unfold in the tree",
+  "←, →": "Fold and unfold in the tree; move through a chart",
   "g, G": "First and last row of the tree",
   t: "Dark or light",
   Esc: "Leave a field or a dialog",
@@ -64,7 +64,7 @@ export function onKey(event: KeyboardEvent): void {
 }
 
 function focusRow(step: number): void {
-  const links = Array.from(document.querySelectorAll("tbody tr, .concern"), (row) =>
+  const links = Array.from(document.querySelectorAll("tbody tr, .concern, .branch, .kind, .trend, .queue"), (row) =>
     row.querySelector<HTMLElement>("a, button:enabled"),
   );
   const stops = [document.querySelector<HTMLElement>("[role=treegrid]"), ...links].filter((stop) => stop !== null);

@@ -10,7 +10,7 @@ import { LiveActorScreen, LiveActorsScreen } from "./screens/live-actors.js";
 import { MachineScreen } from "./screens/machine.js";
 import { MachinesScreen } from "./screens/machines.js";
 import { NodeScreen } from "./screens/node.js";
-import { FirstScreen } from "./screens/overview.js";
+import { FirstScreen } from "./screens/overview/overview.js";
 import { RunScreen } from "./screens/run.js";
 import { SchedulesScreen } from "./screens/schedules.js";
 import { TaskScreen, TasksScreen } from "./screens/tasks.js";

@@ -97,7 +97,7 @@ export function StateFilter({
       {Object.entries({ "": all, ...counts }).map(([state, value]) => (
         <a
           key={state}
-          href={hrefWith({ [name]: state, [list]: "" })}
+          href={hrefWith({ [name]: state, [list]: "", show: "" })}
           aria-current={state === (route.value.query[name] ?? "")}
         >
           {wordsOf(state || "all")}
@@ -148,7 +148,7 @@ export function ActiveFilters({ names, list }: { names: readonly string[]; list:
       {names
         .filter((name) => query[name])
         .map((name) => (
-          <a key={name} class="chip" title="Remove this filter" href={hrefWith({ [name]: "", [list]: "" })}>
+          <a key={name} class="chip" title="Remove this filter" href={hrefWith({ [name]: "", [list]: "", show: "" })}>
             {name}: {query[name]} ×
           </a>
         ))}

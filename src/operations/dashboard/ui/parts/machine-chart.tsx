@@ -1,13 +1,13 @@
 /** The statechart of a user's machine. Active states are lit, and so are the transitions that leave them. */
 import "./machine-chart.css";
-import { useMemo } from "preact/hooks";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { MachineChart } from "../../../../tree/statechart/describe.js";
 import type { ChartArrow, StateBox } from "../chart-layout.js";
 import { count } from "../format.js";
-import type * as Layout from "../graph-layout.js";
 import { useLayoutScript } from "./layout-script.js";
 import { Card, type Tone } from "./layout.js";
 import { Loaded } from "./reading.js";
+import { useSize } from "./size.js";
 
 interface ChartProps {
   readonly chart: MachineChart;
@@ -18,39 +18,87 @@ interface ChartProps {
   readonly counts?: ReadonlyMap<string, number>;
 }
 
-/** A chart that would have to be smaller to fit scrolls instead. */
-const ZOOM_MIN = 0.75;
+/** A chart that would have to be smaller to fit scrolls instead, and centres on its active state. */
+const ZOOM_MIN = 0.68;
+const ZOOM_SCROLLED = 0.85;
+/** Room around the drawing, and for a scroll bar. */
+const MARGIN = 16;
 const COUNT_WIDTH = 56;
 const LINE = 15;
 
 export function MachineChartCard(props: ChartProps) {
   const layout = useLayoutScript();
-  const { version } = props.chart;
+  const { chart, counts } = props;
+  const layOut = layout.value?.chartLaidOut;
+  const root = useMemo(() => layOut?.(chart, counts ? COUNT_WIDTH : 0), [layOut, JSON.stringify(chart)]);
+  const { ref, width, height } = useSize();
+  const [isWhole, setWhole] = useState(false);
+  const zoomFor = (room: number, size = 1): number => Math.min(1, (room - MARGIN) / size);
+  const fit = Math.min(zoomFor(width, root?.width), zoomFor(height, root?.height));
+  const zoom = isWhole ? Math.max(0, fit) : readable(fit);
+  const wantedHeight = root && root.height * readable(zoomFor(width, root.width)) + MARGIN;
+  useLayoutEffect(
+    () => centreOnActive(ref.current as Element),
+    [root, zoom, width, height, counts ? "" : props.active.join()],
+  );
+  const tools = (
+    <>
+      {chart.version && <span class="muted">version {chart.version}</span>}
+      {root && fit < ZOOM_MIN && <button onClick={() => setWhole(!isWhole)}>{isWhole ? "Zoom in" : "Show all"}</button>}
+    </>
+  );
   return (
-    <Card title="Statechart" tools={version && <span class="muted">version {version}</span>}>
-      <Loaded live={layout}>{({ chartLaidOut }) => <Drawing {...props} layOut={chartLaidOut} />}</Loaded>
+    <Card title="Statechart" tools={tools}>
+      <div
+        ref={ref}
+        class="machine-chart scrolls"
+        tabIndex={0}
+        style={{ height: wantedHeight && `${Math.ceil(wantedHeight) + 1}px` }}
+      >
+        <Loaded live={layout}>{() => root && <Drawing of={props} root={root} zoom={zoom} />}</Loaded>
+      </div>
     </Card>
   );
 }
 
-function Drawing({ layOut, ...props }: ChartProps & { layOut: typeof Layout.chartLaidOut }) {
-  const { chart, active, tone, counts } = props;
-  const root = useMemo(() => layOut(chart, counts ? COUNT_WIDTH : 0), [JSON.stringify(chart)]);
+function readable(zoom: number): number {
+  return zoom < ZOOM_MIN ? ZOOM_SCROLLED : zoom;
+}
+
+/** Of several innermost active states that do not fit into the view together, it centres on the first. */
+function centreOnActive(view: Element): void {
+  const boxes = Array.from(view.querySelectorAll(".state.lit:not(:has(.state.lit)) > rect"), (rect) =>
+    rect.getBoundingClientRect(),
+  );
+  const [first] = boxes;
+  if (first === undefined) return;
+  const frame = view.getBoundingClientRect();
+  const [left, top] = [Math.min(...boxes.map((box) => box.left)), Math.min(...boxes.map((box) => box.top))];
+  const [right, bottom] = [Math.max(...boxes.map((box) => box.right)), Math.max(...boxes.map((box) => box.bottom))];
+  const fits = right - left <= view.clientWidth && bottom - top <= view.clientHeight;
+  const shown = fits ? { left, top, right, bottom } : first;
+  view.scrollBy(
+    (shown.left + shown.right - view.clientWidth) / 2 - frame.left,
+    (shown.top + shown.bottom - view.clientHeight) / 2 - frame.top,
+  );
+}
+
+function Drawing({ of, root, zoom }: { of: ChartProps; root: StateBox; zoom: number }) {
+  const { active, tone, counts } = of;
   const summary = counts
     ? `Actors by state: ${Array.from(counts, ([path, actors]) => `${actors} in ${path}`).join(", ")}`
     : `Active states: ${active.join(", ")}`;
   return (
-    <div class="machine-chart scrolls" tabIndex={0}>
-      <svg
-        class={tone}
-        role="img"
-        aria-label={summary}
-        viewBox={`0 0 ${root.width} ${root.height}`}
-        style={{ minWidth: `${root.width * ZOOM_MIN}px`, maxWidth: `${root.width}px` }}
-      >
-        <State box={root} of={props} />
-      </svg>
-    </div>
+    <svg
+      class={tone}
+      role="img"
+      aria-label={summary}
+      viewBox={`0 0 ${root.width} ${root.height}`}
+      width={root.width * zoom}
+      height={root.height * zoom}
+    >
+      <State box={root} of={of} />
+    </svg>
   );
 }
 

@@ -44,12 +44,15 @@ export function UndoState({ of }: { of: string | undefined }) {
   return of === undefined ? null : <Badge tone={toneOfState(of)}>Undo {of}</Badge>;
 }
 
+/** A longer name may wrap, so that no table needs more than the width of the screen. */
+const SHORT_NAME_MAX = 14;
+
 /** A name that a user chose, of any length. With `screen` it links to what it names, and with `link` to that. */
 export function Name({ of, screen, link }: { of: string | null | undefined; screen?: string; link?: string }) {
   if (!of) return <span class="muted">–</span>;
   const target = screen ? href(screen, of) : link;
   return (
-    <bdi class="named" title={of}>
+    <bdi class={of.length > SHORT_NAME_MAX ? "named long" : "named"} title={of}>
       {target ? <a href={target}>{of}</a> : of}
     </bdi>
   );

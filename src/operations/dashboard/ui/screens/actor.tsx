@@ -1,4 +1,5 @@
 /** One durable actor: its statechart, what it waits for, why it is paused, and its recent events. */
+import "./actor.css";
 import type { Read } from "../../../observe/model.js";
 import { useReading } from "../api.js";
 import { withLocalTimes } from "../format.js";
@@ -7,19 +8,13 @@ import { Card, Facts, Heading, NodeLink, TableCard, Time } from "../parts/layout
 import { MachineChartCard } from "../parts/machine-chart.js";
 import { RecentEvents, SendEvent, Status, Timers, toneOfStatus } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
-import { Deadline, Name, Payloads, Prose, State, Thrown, Why } from "../parts/services.js";
+import { Deadline, Name, Payloads, Prose, State } from "../parts/services.js";
 import { href, type Route } from "../router.js";
 import { historyHref } from "./actor-history.js";
+import { ActorWhy } from "./actor-why.js";
 
 type Actor = Read<"actor">;
 type Pause = NonNullable<Actor["pause"]>;
-
-const CAUSES: Readonly<Record<Pause["cause"], string>> = {
-  timer: "A timer kept failing",
-  message: "A message from another actor kept failing",
-  invocation: "An invoked actor kept failing",
-  snapshot: "The stored snapshot does not fit the machine",
-};
 
 export function ActorScreen({ id, query: { kind = "" } }: Route) {
   const live = useReading("actor", { kind, id });
@@ -71,8 +66,10 @@ function Details({ of }: { of: Actor }) {
   );
   return (
     <>
-      {pause ? <Paused of={pause} /> : <Why state={stateOf(of)}>{withLocalTimes(of.summary)}</Why>}
-      <MachineChartCard chart={chart} active={active} tone={toneOfStatus(status)} />
+      <div class="stack first-view">
+        <ActorWhy of={of} />
+        <MachineChartCard chart={chart} active={active} tone={toneOfStatus(status)} />
+      </div>
       <div class="columns">
         <Timers of={timers} more={timers.some(({ retry }) => retry) ? { Failures: failures } : {}} />
         <RecentEvents of={events} more={{ From: ({ cause }) => cause }} />
@@ -112,27 +109,6 @@ function handoffStatus({ handoff }: Actor["invocations"][number]) {
       <State of={state} /> {withLocalTimes(explanation)}
       {attempts > 0 && <div class="muted">Failed attempts: {attempts}</div>}
     </Prose>
-  );
-}
-
-/** The state whose colour the summary has. */
-function stateOf({ status, invocations }: Actor): string {
-  if (status === "done") return "completed";
-  return invocations.some(({ handoff }) => handoff?.isBlocked) ? "unrunnable" : "running";
-}
-
-function Paused({ of: { cause, reason, atMs, error } }: { of: Pause }) {
-  return (
-    <Card title="Why it is paused">
-      <Facts
-        of={{
-          Cause: CAUSES[cause],
-          Reason: reason,
-          Since: <Time atMs={atMs} />,
-          Error: error && <Thrown error={error} />,
-        }}
-      />
-    </Card>
   );
 }
 

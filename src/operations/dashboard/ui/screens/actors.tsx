@@ -1,4 +1,5 @@
 /** One kind of durable actor: how many are in each state, the actors, their hosts and their dead letters. */
+import { useState } from "preact/hooks";
 import type { Read } from "../../../observe/model.js";
 import { payloadText, waitsOf } from "../../../observe/words.js";
 import { useReading } from "../api.js";
@@ -41,11 +42,15 @@ function OneKind({ kind }: { kind: string }) {
 function Details({ of }: { of: Kind }) {
   const { kind, chart, counts, hosts } = of;
   const byState = new Map(Object.entries(counts.byState));
+  // Who comes by a link to some of the actors wants their list first. A later filter moves nothing.
+  const [isListFirst] = useState(() => Boolean(route.value.query["state"] ?? route.value.query["status"]));
+  const list = <Actors of={of} byState={byState} />;
   return (
     <>
       <StateFilter counts={counts.byStatus} name="status" list="after" />
+      {isListFirst && list}
       <MachineChartCard chart={chart} active={[...byState.keys()]} tone="active" counts={byState} />
-      <Actors of={of} byState={byState} />
+      {!isListFirst && list}
       <div class="columns">
         <TableCard
           title="Hosts"

@@ -3,14 +3,14 @@ import type { Read } from "../../../observe/model.js";
 import { timingText } from "../../../observe/words.js";
 import { Filter } from "../parts/controls.js";
 import { Badge, Heading, Time } from "../parts/layout.js";
-import { List, rangeOf, useSteady } from "../parts/lists.js";
+import { ActiveFilters, List, rangeOf, useSteady } from "../parts/lists.js";
 import { Actions, Deadline, Hosted, Name, Prose, State } from "../parts/services.js";
 import { href, type Route } from "../router.js";
 
 type Schedule = Read<"schedules">["items"][number];
 
-export function SchedulesScreen({ query: { q: prefix } }: Route) {
-  const live = useSteady("schedules", { prefix, ...rangeOf("schedules") });
+export function SchedulesScreen({ query: { q: prefix, show } }: Route) {
+  const live = useSteady("schedules", { prefix, show, ...rangeOf("schedules") });
   return (
     <>
       <Heading title="Schedules" note="Times are in your browser's time zone">
@@ -24,7 +24,7 @@ export function SchedulesScreen({ query: { q: prefix } }: Route) {
             live={{ value }}
             keyOf={({ name }) => name}
             empty={
-              prefix
+              prefix || show
                 ? "No schedule matches."
                 : "There are no schedules. Pass them to startApp({ schedules }), or to schedules(node).declare()."
             }
@@ -43,7 +43,9 @@ export function SchedulesScreen({ query: { q: prefix } }: Route) {
               "Last tick": (schedule) => <LastTick of={schedule} />,
               Actions: ({ name, actions }) => <Actions of={actions} id={name} />,
             }}
-          />
+          >
+            <ActiveFilters names={["show"]} list="schedules" />
+          </List>
         )}
       </Hosted>
     </>

@@ -24,11 +24,11 @@ import {
 import { BulkTasks, PauseType } from "../parts/work-actions.js";
 import { href, type Route } from "../router.js";
 
-/** With a filter, the list that it filters is all there is. */
+/** With a filter, the list that it filters is all there is, after the reasons why its tasks wait. */
 export function TasksScreen({ query }: Route) {
-  const live = useReading("board", {});
+  const { type, state } = query;
+  const live = useSteady("board", { type });
   const paused = useSteady("pausedTypes", { limit: 200 }).value?.items ?? [];
-  const { type } = query;
   const isFiltered = Boolean(query["state"] ?? query["type"] ?? query["capability"]);
   return (
     <>
@@ -48,6 +48,7 @@ export function TasksScreen({ query }: Route) {
                 <Workers />
               </>
             )}
+            {isFiltered && (state === "waiting" || state === "limited" || (type && !state)) && <Queues type={type} />}
             <Tasks query={query} />
           </>
         )}
@@ -82,12 +83,13 @@ function PausedTypes({ of }: { of: Read<"pausedTypes">["items"] }) {
   );
 }
 
-function Queues() {
+function Queues({ type: wanted }: { type?: string | undefined }) {
+  const live = useSteady("queues", { type: wanted, ...rangeOf("queues") });
   return (
     <List
       title="Waiting, by type and capability"
       name="queues"
-      live={useSteady("queues", rangeOf("queues"))}
+      live={live}
       empty="No task waits for a worker."
       columns={{
         Type: ({ type, waiting }) => typeLink(type, waiting > 0 ? "waiting" : "limited"),
@@ -151,11 +153,11 @@ function Workers() {
   );
 }
 
-function Tasks({ query: { state, type, capability } }: Pick<Route, "query">) {
-  const live = useSteady("tasks", { state, type, capability, ...rangeOf("tasks") });
+function Tasks({ query: { state, type, capability, show } }: Pick<Route, "query">) {
+  const live = useSteady("tasks", { state, type, capability, show, ...rangeOf("tasks") });
   return (
     <List
-      title="Tasks, newest first"
+      title={show ? "Dead tasks that need attention, oldest first" : "Tasks, newest first"}
       name="tasks"
       live={live}
       keyOf={({ id }) => id}
@@ -176,7 +178,7 @@ function Tasks({ query: { state, type, capability } }: Pick<Route, "query">) {
         ),
       }}
     >
-      <ActiveFilters names={["state", "type", "capability"]} list="tasks" />
+      <ActiveFilters names={["state", "type", "capability", "show"]} list="tasks" />
       <BulkTasks filter={{ state, type, capability }} />
     </List>
   );

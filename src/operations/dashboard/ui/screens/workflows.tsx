@@ -13,8 +13,8 @@ import { replicaPool } from "../tree.js";
 const ELSEWHERE =
   "For runs that are kept in PostgreSQL, set FRACTAL_TREE_POSTGRES_URL for the command, or pass the option runs to dashboard().";
 
-export function WorkflowsScreen({ query: { status, name, parent, tag, waitsFor } }: Route) {
-  const filter = { status, name, parent, tag, waitsFor };
+export function WorkflowsScreen({ query: { status, name, parent, tag, waitsFor, show } }: Route) {
+  const filter = { status, name, parent, tag, waitsFor, show };
   const live = useSteady("runs", { ...filter, ...rangeOf("runs") });
   return (
     <>
@@ -54,7 +54,7 @@ function Runs({ value, filter }: { value: Read<"runs">; filter: Route["query"] }
       }
       columns={{
         Run: ({ id }) => <Name of={id} screen="run" />,
-        Workflow: (run) => <Name of={workflowText(run)} link={hrefWith({ name: run.name, runs: "" })} />,
+        Workflow: (run) => <Name of={workflowText(run)} link={hrefWith({ name: run.name, runs: "", show: "" })} />,
         Status: ({ status, undo }) => (
           <span class="row">
             <State of={status} />
@@ -66,7 +66,7 @@ function Runs({ value, filter }: { value: Read<"runs">; filter: Route["query"] }
           <>
             <Chips
               of={waitsFor.map((each) => (
-                <a key={each} href={hrefWith({ waitsFor: each, runs: "" })}>
+                <a key={each} href={hrefWith({ waitsFor: each, runs: "", show: "" })}>
                   {each}
                 </a>
               ))}

@@ -1,0 +1,112 @@
+/** The overview's tasks: how many have ended over time, how long they had waited, and why the others still wait. */
+import type { Series } from "../../../../../../machines/tasks/trend.js";
+import type { Read } from "../../../../observe/model.js";
+import { count, duration, withLocalTimes } from "../../format.js";
+import { BarChart } from "../../parts/bar-chart.js";
+import { Card, type Tone } from "../../parts/layout.js";
+import { Loaded } from "../../parts/reading.js";
+import { age, Name } from "../../parts/services.js";
+import { href } from "../../router.js";
+import { useOverviewReading } from "./pace.js";
+
+type Queue = Read<"queues">["items"][number];
+
+const QUEUES_READ = 200;
+const TYPES_MAX = 5;
+
+export function TaskTrends() {
+  const tasks = useOverviewReading("board", {}).value?.tasks;
+  const states = ["running", "waiting", "limited", "delayed"] as const;
+  const tools = states.map(
+    (state) =>
+      Boolean(tasks?.[state]) && (
+        <a key={state} class="chip" href={href("tasks", "", { state })}>
+          {count(tasks?.[state] ?? 0)} {state}
+        </a>
+      ),
+  );
+  return (
+    <Card title="Tasks" tools={tools}>
+      <Loaded live={useOverviewReading("taskTrend", {})}>
+        {({ completed, dead, waits }) => (
+          <>
+            <Ended label="Completed" state="completed" tone="good" of={completed} total={tasks?.completed} />
+            <Ended label="Failed (dead)" state="dead" tone="bad" of={dead} total={tasks?.dead} />
+            <Waits of={waits} />
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+interface EndedProps {
+  readonly label: string;
+  readonly state: string;
+  readonly tone: Tone;
+  readonly of: Series;
+  /** As the list counts them. The chart may be a few seconds behind. */
+  readonly total: number | undefined;
+}
+
+function Ended({ label, state, tone, of, total }: EndedProps) {
+  return (
+    <div class="trend">
+      <a href={href("tasks", "", { state })}>
+        {label} <b>{total === undefined ? "–" : count(total)}</b>
+      </a>
+      <BarChart label={`${label}, over time`} tone={tone} {...of} format={count} isSum />
+    </div>
+  );
+}
+
+function Waits({ of }: { of: Series }) {
+  const latest = of.values.findLast((waitMs) => waitMs !== null);
+  return (
+    <div class="trend">
+      <div title="The latest mean time from due to started">
+        Waiting time <b>{latest === undefined ? "–" : duration(latest)}</b>
+      </div>
+      <BarChart label="Mean waiting time, over time" tone="active" {...of} format={duration} />
+    </div>
+  );
+}
+
+/** The root lists first what no worker can run, and then the longest queues. */
+export function WaitingTasks() {
+  const live = useOverviewReading("queues", { limit: QUEUES_READ });
+  const types = [...Map.groupBy(live.value?.items ?? [], ({ type }) => type)];
+  const more = types.length > TYPES_MAX && <a href={href("tasks")}>All queues</a>;
+  return (
+    <Card title="Queues" tools={more}>
+      <Loaded live={live}>
+        {() => types.slice(0, TYPES_MAX).map(([type, queues]) => <Waiting key={type} type={type} queues={queues} />)}
+      </Loaded>
+      {live.value?.items.length === 0 && <p class="queue muted">No task is waiting.</p>}
+    </Card>
+  );
+}
+
+function Waiting({ type, queues }: { type: string; queues: readonly Queue[] }) {
+  const { isUnrunnable, explanation } = queues[0] as Queue;
+  const link = (state: "waiting" | "limited") => {
+    const tasks = queues.reduce((sum, queue) => sum + (queue[state] ?? 0), 0);
+    if (tasks === 0) return null;
+    return (
+      <a class={`badge ${isUnrunnable ? "bad" : "warning"}`} href={href("tasks", "", { type, state })}>
+        {count(tasks)} {state}
+      </a>
+    );
+  };
+  return (
+    <div class="queue">
+      <div class="row">
+        <Name of={type} link={href("tasks", "", { type })} />
+        {link("waiting")}
+        {link("limited")}
+        <span class="muted">the first has waited {age(Math.min(...queues.map(({ sinceMs }) => sinceMs)))}</span>
+      </div>
+      <p class="muted">{withLocalTimes(explanation)}</p>
+    </div>
+  );
+}
