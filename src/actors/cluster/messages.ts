@@ -8,7 +8,7 @@ import type { ActorFilter } from "../state/state.js";
 const ACTOR_OPERATIONS = ["create", "import", "send", "get", "explain", "history", "resume", "delete"] as const;
 export type ActorOperation = (typeof ACTOR_OPERATIONS)[number] | FilteredOperation | "createAndSend";
 
-/** The `data` of an item of `createAndSend`, which is `send` with the option `create` and travels as `create`. Both are encoded. */
+/** The `data` of an item of `createAndSend`, which is `send` with the option `create`. Both are encoded. */
 export type CreatingEvent = readonly [event: Uint8Array, input: Uint8Array];
 
 /** Variants of `resume` and `delete`, under whose names they travel. They answer false if the actor does not match. */

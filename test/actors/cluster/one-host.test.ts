@@ -326,6 +326,13 @@ describe("bad input", () => {
 });
 
 describe("authorize", () => {
+  it("forbids a send with the option create by the rule for send", async () => {
+    const authorize = ({ name }: PassingCall): boolean => !name.endsWith(".send");
+    const { cluster, lists } = await oneHost({ root: { authorize } });
+    const sent = lists.send("x", { type: "add", item: 1 } as never, { create: {} });
+    await expect(cluster.settle(sent)).rejects.toMatchObject({ code: "FORBIDDEN" });
+  });
+
   it("decides by kind and operation, also for nodes below the host", async () => {
     const authorize = ({ name }: PassingCall): boolean =>
       !name.startsWith("ft.actor.list.") || /\.(hosts|get)$/.test(name);

@@ -15,7 +15,7 @@ import type { HostOperation } from "../messages.js";
 const VARIANTS = new Map<unknown, HostOperation>([
   ["resumeMatching", "resume"],
   ["deleteMatching", "delete"],
-  ["createAndSend", "create"],
+  ["createAndSend", "send"],
   ["deliver", "deliver"],
   ["list", "list"],
   ["count", "count"],

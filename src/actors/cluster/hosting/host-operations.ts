@@ -203,8 +203,7 @@ function start(
 
 function withCreation(call: SentEvent): SentEvent {
   const parts = call.event as CreatingEvent;
-  if (!isList(parts) || parts.length !== 2 || !parts.every((part) => ArrayBuffer.isView(part)))
-    throw malformed("create");
+  if (!isList(parts) || parts.length !== 2 || !parts.every((part) => ArrayBuffer.isView(part))) throw malformed("send");
   const [event, input] = parts.map((part) => decodePayload(part, "input"));
   return { ...call, event, create: { input } };
 }
