@@ -134,6 +134,14 @@ function complete(run: Run, step: Step, result: unknown, hasUndoableChild: boole
   run.move(step, "step.completed", { result, error: undefined, completionOrder: run.steps.completions + 1 });
 }
 
+/** Times a running step out by its nearer limit, although the time of the run has not reached that limit. */
+export function timeOutNow(run: Run, step: Step, rules: AttemptRules): void {
+  const { totalTimeoutMs } = step.definition;
+  if (totalTimeoutMs === undefined || step.alarmMs < step.deadlineMs) return timeOut(run, step, "timeoutMs", rules);
+  run.amend(step, { startedMs: run.nowMs - totalTimeoutMs });
+  timeOut(run, step, "totalTimeoutMs", rules);
+}
+
 function timeOut(run: Run, step: Step, limit: "timeoutMs" | "totalTimeoutMs", rules: AttemptRules): void {
   const error = stepError("TIMED_OUT", `step ${step.id} took longer than ${step.definition[limit]} ms (${limit})`);
   run.giveUp(step);

@@ -2,6 +2,7 @@
 import type { ActorState } from "../actors/state/state.js";
 import type { Log } from "../log/log.js";
 import type { TaskBacklog } from "../tasks/backlog/table.js";
+import type { Endpoint } from "../tree/node/node.js";
 import type { Transport } from "../tree/transport/transport.js";
 import type { StateManager } from "../workflows/state/state-manager.js";
 import type { StandbyList } from "./standby.js";
@@ -16,6 +17,8 @@ export interface AppStorage {
   readonly actors: ActorState | undefined;
   /** Undefined for the root's store. */
   readonly workflows: StateManager | undefined;
+  /** Creates a state in the root's store that replaces the usual one. */
+  readonly workflowsInStore?: (node: Endpoint) => StateManager;
   /** Returns the paths of the replicas whose connections to the storage have closed. */
   readonly findDead?: () => Promise<readonly string[]>;
   /** Without it, every candidate for the root follows the log. */

@@ -195,7 +195,7 @@ export class Replica implements App {
   async #runWorkflows(signal: AbortSignal): Promise<void> {
     const { name: app, workflows: given, logger } = this.#options;
     const { definitions = [], executors = {}, ...options } = given ?? { runsMax: 0 };
-    const state = this.#storage.workflows;
+    const state = this.#storage.workflows ?? this.#storage.workflowsInStore?.(this.node);
     const onError = (error: unknown): void =>
       logger.warn({ event: "app.workflowsDelayed", app, err: toError(error) }, textOf(error));
     const held = this.#gate.hold(this.#cutoff.track(executors));

@@ -4,8 +4,19 @@ import type { AsyncLocalStorage } from "node:async_hooks";
 /** The surroundings of code that a `testApp` runs. */
 export interface TestContext {
   nowMs(): number;
+  /** Whether this is a handler, executor or invoked promise that has not ended. */
+  isWork(): boolean;
   /** The code waits for the application until the returned function is called. */
   beginWait(): () => void;
+}
+
+/** What a long wait is for, so that `testApp` can warn a test that waits in vain. */
+export interface WaitSubject {
+  /** The application's clock. Only a manual clock watches waits. */
+  readonly clock: { now(): number; watchWait?(what: string, id: string): () => void };
+  /** A noun, such as `"run"`. */
+  readonly what: string;
+  readonly id: string;
 }
 
 interface UserContext {
@@ -70,12 +81,19 @@ export function atStepTime<Result>(stepMs: number, code: () => Result, eventMs?:
 }
 
 /** Marks a call that may end only at a later date, so that `testApp` does not wait for the handler that made it. */
-export function asLongWait<Value>(call: Promise<Value>): Promise<Value> {
-  const end = beginLongWait();
+export function asLongWait<Value>(call: Promise<Value>, subject?: WaitSubject): Promise<Value> {
+  const end = beginLongWait(subject);
   return end === undefined ? call : call.finally(end);
 }
 
 /** Returns the function that ends such a wait, or undefined outside a `testApp`. */
-export function beginLongWait(): (() => void) | undefined {
-  return userContext.tests?.getStore()?.beginWait();
+export function beginLongWait(subject?: WaitSubject): (() => void) | undefined {
+  const context = userContext.tests?.getStore();
+  if (context !== undefined) return context.beginWait();
+  return subject?.clock.watchWait?.(subject.what, subject.id);
+}
+
+/** Returns whether the caller is a handler, executor or invoked promise of a `testApp`. */
+export function isInTestedWork(): boolean {
+  return userContext.tests?.getStore()?.isWork() === true;
 }

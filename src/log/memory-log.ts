@@ -5,6 +5,7 @@
  */
 import type { Clock } from "../base/time/clock.js";
 import { realClock } from "../base/time/real-clock.js";
+import { inMicrotask } from "../base/microtask.js";
 import type { Log, LogReader, OpenLog } from "./log.js";
 import { processIdentity } from "./process-identity.js";
 
@@ -103,7 +104,7 @@ class OpenMemoryLog implements OpenLog {
   notify(): void {
     if (this.#isWaiting) return;
     this.#isWaiting = true;
-    queueMicrotask(() => this.#read());
+    inMicrotask(() => this.#read());
   }
 
   append(record: Uint8Array): void {

@@ -135,8 +135,6 @@ export class Claim implements ClaimedTask {
   #closing: Closing["type"] | null = null;
   #timeout: Timer | null = null;
   #progress: ProgressReporter | null = null;
-  /** Lets the date of a test move on without the handler. */
-  #work: AbortController | null = null;
 
   constructor(port: ClaimPort) {
     const { id, type, attempt, token, input, attemptsMax = 0, createdMs = 0 } = port.assignment;
@@ -268,7 +266,6 @@ export class Claim implements ClaimedTask {
     void this.giveBack();
     this.#isGivenUp = true;
     this.onGivenUp?.();
-    this.#work?.abort();
   }
 
   /** Returns whether `start` is to follow; if not, the task is given back. One that the user has chosen waits for no other. */
@@ -362,9 +359,8 @@ export class Claim implements ClaimedTask {
     const task = runningTaskOf(this);
     const { clock } = this.#port.crew.board;
     if (!isManual(clock)) return this.#call(handler, task);
-    this.#work = new AbortController();
     const name = `the handler of task ${this.id} (${this.type})`;
-    return runAsWork(clock, name, () => this.#call(handler, task), this.#work.signal);
+    return runAsWork(clock, name, () => this.#call(handler, task), this.signal);
   }
 
   #call(handler: (task: RunningTask) => unknown, task: RunningTask): unknown {

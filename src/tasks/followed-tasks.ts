@@ -40,7 +40,7 @@ export class FollowedTasks {
 
   /** Before the board is asked; `confirm`, `forget` or `fail` is to follow. */
   add(id: string): Follower {
-    const follower = new Follower(id);
+    const follower = new Follower(id, this.#board.clock);
     const others = this.#followers.get(id);
     if (others === undefined) this.#followers.add(id, new Set<Follower>().add(follower));
     else others.add(follower);

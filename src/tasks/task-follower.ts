@@ -1,5 +1,6 @@
 /** The promise of a task's result, and what settles it. */
 import type { TaskEnd } from "../../machines/tasks/requests.js";
+import type { Clock } from "../base/time/clock.js";
 import { beginLongWait } from "../base/user-context.js";
 
 const nothing = (): void => {};
@@ -51,13 +52,15 @@ export class Follower {
   end: TaskEnd | null = null;
   /** The next end that is told may be that of a deleted task with the same id. */
   mayGetFormerEnd = false;
+  readonly #clock: Clock;
   #result: TaskResult | WeakRef<TaskResult> = new TaskResult(this);
   #isAwaited = false;
   /** Ends the waits of handlers under `testApp`. Null once the task is no longer followed. */
   #endWaits: (() => void) | null = nothing;
 
-  constructor(id: string) {
+  constructor(id: string, clock: Clock) {
     this.id = id;
+    this.#clock = clock;
   }
 
   /** Read it before `weaken`. */
@@ -74,7 +77,7 @@ export class Follower {
     this.#isAwaited = true;
     this.#result = result;
     const endOthers = this.#endWaits;
-    const end = endOthers === null ? undefined : beginLongWait();
+    const end = endOthers === null ? undefined : beginLongWait({ clock: this.#clock, what: "task", id: this.id });
     if (end === undefined) return;
     this.#endWaits = () => {
       endOthers?.();

@@ -1,6 +1,7 @@
 /** What the runtime is tested with, for users' tests too: virtual time, seeded randomness, a network full of faults. */
 export { ActorTestError, NodeTestError } from "../base/errors.js";
 export { actorPaths, testActor } from "./actors/test-actor.js";
+export { runningTask } from "./app/running-task.js";
 export { testApp } from "./app/test-app.js";
 export { nodePaths } from "./nodes/node-paths.js";
 export { seededRandom } from "./world/prng.js";

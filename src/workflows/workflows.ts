@@ -397,7 +397,8 @@ class WorkflowsOfNode implements Workflows {
   }
 
   async #result(id: string, options: WaitOptions, start?: () => Promise<unknown>): Promise<WorkflowState> {
-    const state = await asLongWait(this.#orchestrator.ended(id, options, start));
+    const subject = { clock: this.#node.clock, what: "run", id };
+    const state = await asLongWait(this.#orchestrator.ended(id, options, start), subject);
     if (state.status !== "completed") throw new ExecutionError(state);
     return state;
   }

@@ -38,7 +38,7 @@ export const SLOW = [
   "test/simulation/routes/{capacity,simulation}.test.ts",
   "test/tasks/{flow-control,late-result,workers}.test.ts",
   "test/tasks/simulation/simulation.test.ts",
-  "test/testing/{test-actor,test-app-hang}.test.ts",
+  "test/testing/{test-actor,test-app-hang,test-app-waits}.test.ts",
   "test/tree/fuzz/floods.test.ts",
   "test/tree/machine-node/rejected-events.test.ts",
   "test/tree/node/{detection,generated-paths,unacknowledged}.test.ts",

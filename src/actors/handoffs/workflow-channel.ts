@@ -11,6 +11,7 @@ import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { withDeadline } from "../../base/async/deadline.js";
 import { sleep } from "../../base/async/sleep.js";
 import { ExecutionError, WrongStateError } from "../../base/errors.js";
+import { awaitAsWork } from "../../base/time/manual-clock.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { toLiveError } from "../../tree/statechart/snapshot-codec.js";
 import type { DeclaredWorkflow } from "../../workflows/declarations/builder-types.js";
@@ -170,7 +171,8 @@ export class WorkflowChannel implements HandoffChannel {
 
   #validated<Value>(validate: () => Promise<Value>): Promise<Value> {
     const wait = { clock: this.#node.clock, what: "the workflow's schema" };
-    return withDeadline({ timeoutMs: this.#kind.settings.validationTimeoutMs }, wait, validate);
+    const inTime = withDeadline({ timeoutMs: this.#kind.settings.validationTimeoutMs }, wait, validate);
+    return awaitAsWork(wait.clock, wait.what, inTime);
   }
 }
 

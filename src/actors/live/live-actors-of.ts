@@ -4,7 +4,7 @@ import { deadlineOf, type WaitOptions } from "../../base/async/deadline.js";
 import { InvalidOptionError, UnsupportedPayloadError } from "../../base/errors.js";
 import { EventStream } from "../../base/event-stream.js";
 import { abortSignal, known, list, positiveInteger, record } from "../../base/option-checks.js";
-import { asLongWait } from "../../base/user-context.js";
+import { asLongWait, type WaitSubject } from "../../base/user-context.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { encodeKept } from "../../tree/protocol/payload.js";
 import { describeMachine } from "../../tree/statechart/describe.js";
@@ -94,7 +94,7 @@ export class LiveKindHandle implements LiveActorsOf {
       watches.follow(address, listener, deadline.signal).catch(reject);
     });
     try {
-      return await asLongWait(deadline.race(found));
+      return await asLongWait(deadline.race(found), this.#subjectOf(id));
     } finally {
       deadline.end(null);
     }
@@ -115,7 +115,7 @@ export class LiveKindHandle implements LiveActorsOf {
     followed.then(close, close);
     return {
       next: async () => {
-        const next = await asLongWait(results.next());
+        const next = await asLongWait(results.next(), this.#subjectOf(id));
         try {
           if (next.done === true) return await followed.then(() => next);
           return { done: false, value: next.value && viewIn(next.value) };
@@ -151,6 +151,10 @@ export class LiveKindHandle implements LiveActorsOf {
       { kind, id, event, idempotencyKey: options.idempotencyKey ?? null, queueMax },
       options,
     );
+  }
+
+  #subjectOf(id: string): WaitSubject {
+    return { clock: this.#port.client.core.options.clock, what: "live actor", id };
   }
 
   #address(id: string, options: object, names: readonly string[]): Address {

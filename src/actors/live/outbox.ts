@@ -1,5 +1,7 @@
 /** Delivers the `sendToActor` messages of machines that are not stored: in order, and from memory. */
 import { textOf, toError } from "../../base/mishaps.js";
+import type { Timer } from "../../base/time/clock.js";
+import { setLimit } from "../../base/time/manual-clock.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { actors } from "../cluster/actors.js";
 import { runtimeOf } from "../cluster/directory-client.js";
@@ -25,7 +27,7 @@ export function outboxOf(node: Endpoint): Outbox {
 class Outbox implements Messenger {
   readonly node: Endpoint;
   readonly #inFlight = new Set<Promise<unknown>>();
-  #cancelWarning: (() => void) | null = null;
+  #warning: Timer | null = null;
 
   constructor(node: Endpoint) {
     this.node = node;
@@ -45,11 +47,12 @@ class Outbox implements Messenger {
       .send(id, event, create ? { ...DELIVERY, create } : DELIVERY);
     const settled: Promise<unknown> = sent.catch(lost).finally(() => this.#settled(settled));
     this.#inFlight.add(settled);
-    this.#cancelWarning ??= core.wait(() => {
+    const warn = (): void => {
       const fields = { event: "live.messagesWaiting", path: core.path, kind, messages: this.#inFlight.size };
       if (!core.isOver)
         core.log.warn(fields, `messages of sendToActor wait; check the storage, and that a replica hosts ${kind}`);
-    }, STALL_MS);
+    };
+    this.#warning ??= setLimit(this.node.clock, warn, STALL_MS);
   }
 
   /** Resolves when the messages that are in flight now have been applied or given up. */
@@ -59,7 +62,7 @@ class Outbox implements Messenger {
 
   #settled(message: Promise<unknown>): void {
     this.#inFlight.delete(message);
-    this.#cancelWarning?.();
-    this.#cancelWarning = null;
+    if (this.#warning !== null) this.node.clock.clearTimeout(this.#warning);
+    this.#warning = null;
   }
 }

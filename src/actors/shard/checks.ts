@@ -10,6 +10,7 @@ import type { StepFailure } from "../../tree/statechart/step-failure.js";
 import { eventProblem } from "../../tree/statechart/view.js";
 import type { Clock } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";
+import { awaitAsWork } from "../../base/time/manual-clock.js";
 import type { KindSettings } from "../kind/actor-kind.js";
 import { isStorableName, NAME_BYTES_MAX } from "../state/names.js";
 
@@ -48,7 +49,8 @@ export function validateEvent(
     const result = settings.events["~standard"].validate(event);
     if (!("then" in result)) return read(result);
     const wait = { clock, what: "the schema" };
-    return withDeadline({ timeoutMs: settings.validationTimeoutMs }, wait, async () => await result)
+    const inTime = withDeadline({ timeoutMs: settings.validationTimeoutMs }, wait, async () => await result);
+    return awaitAsWork(clock, "the schema of an event", inTime)
       .then(read)
       .catch((thrown: unknown) => failed(textOf(thrown)));
   } catch (thrown) {

@@ -1,5 +1,6 @@
 /** Writes that arrive together share one transaction. A write never waits for others to arrive. */
 import type { Settlers } from "./settlers.js";
+import { inMicrotask } from "../microtask.js";
 
 export interface GroupCommitOptions<Item, Outcome> {
   /** Transactions in flight at a time. */
@@ -25,7 +26,7 @@ export class GroupCommit<Item, Outcome> {
 
   add(item: Item): Promise<Outcome> {
     return new Promise((resolve, reject) => {
-      if (this.#waiting.push({ item, resolve, reject }) === 1) queueMicrotask(() => this.#flush());
+      if (this.#waiting.push({ item, resolve, reject }) === 1) inMicrotask(() => this.#flush());
     });
   }
 

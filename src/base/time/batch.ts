@@ -5,12 +5,13 @@
  * its socket after each of a thousand frames; a microtask of its own costs each five times as much (decision 29).
  */
 import { AsyncResource } from "node:async_hooks";
+import { inMicrotask } from "../microtask.js";
 import { surface } from "../mishaps.js";
 
 /** Taken once: what was armed while a test has put its own in place is dropped with that. */
-const { setImmediate, queueMicrotask } = globalThis;
+const { setImmediate } = globalThis;
 
-class Batch<Item> {
+export class Batch<Item> {
   #waiting: Item[] = [];
   readonly #schedule: (run: () => void) => void;
   readonly #end: (item: Item) => void;
@@ -46,4 +47,4 @@ class Batch<Item> {
 export const endOfTurn = new Batch<() => void>(setImmediate, (callback) => callback());
 
 /** Flushes at the end of this job, before anything else of the event loop. */
-export const endOfJob = new Batch<{ flush(): void }>(queueMicrotask, (each) => each.flush());
+export const endOfJob = new Batch<{ flush(): void }>(inMicrotask, (each) => each.flush());

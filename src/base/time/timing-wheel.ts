@@ -29,14 +29,14 @@ interface Entry {
 
 export interface NativeTimers {
   now(): number;
-  setTimeout(callback: () => void, delayMs: number): NodeJS.Timeout;
-  clearTimeout(timer: NodeJS.Timeout | undefined): void;
+  setTimeout(callback: () => void, delayMs: number): object;
+  clearTimeout(timer: object | undefined): void;
 }
 
 const GLOBAL_TIMERS: NativeTimers = {
   now: () => performance.now(),
   setTimeout: (callback, delayMs) => setTimeout(callback, delayMs),
-  clearTimeout: (timer) => clearTimeout(timer),
+  clearTimeout: (timer) => clearTimeout(timer as NodeJS.Timeout | undefined),
 };
 
 function cleared(): void {}
@@ -52,7 +52,7 @@ export class TimingWheel {
   #tick = 0;
   #count = 0;
   #armedTick = Infinity;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: object | undefined;
 
   constructor(native: NativeTimers = GLOBAL_TIMERS) {
     this.#native = native;

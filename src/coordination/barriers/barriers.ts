@@ -222,7 +222,8 @@ class OpenBarrier implements Barrier {
     try {
       wait.signal?.throwIfAborted();
       const request = { type: "barrier.arrive", name: this.name, participant, ...(gate !== null && { gate }) } as const;
-      const notice = await asLongWait(deadline.race(this.#listenFor(request, deadline)));
+      const subject = { clock, what: "barrier", id: this.name };
+      const notice = await asLongWait(deadline.race(this.#listenFor(request, deadline)), subject);
       if (notice.type === "barrier.broken") throw new BarrierBrokenError(notice);
       const { generation, arrived, expected, late } = notice;
       return { generation, arrived, expected, late };

@@ -7,6 +7,7 @@
  */
 import { onAbort } from "../../base/shared-listeners.js";
 import type { Clock } from "../../base/time/clock.js";
+import { inMicrotask } from "../../base/microtask.js";
 
 export interface Permit {
   readonly bytes: number;
@@ -64,7 +65,7 @@ export class FlowWindow {
         this.#waiters.delete(waiter);
         reject(signal.reason as Error);
         // Later, so that other waiters on the same signal have left the queue.
-        queueMicrotask(() => this.#admit());
+        inMicrotask(() => this.#admit());
       });
       this.#waiters.add(waiter);
       this.#admit();

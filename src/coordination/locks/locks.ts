@@ -149,7 +149,8 @@ class LocksOfNode implements Locks {
       if (former !== undefined) await deadline.race(former);
       const lease = await deadline.race(this.#client.lease());
       wait = new LockWait({ lease, id, owner: flow, locks: wanted, isTry, waits: this.#waits });
-      const grant = await asLongWait(deadline.race(wait.outcome));
+      const subject = { clock: this.#client.node.clock, what: "lock", id: wanted[0]?.name ?? "" };
+      const grant = await asLongWait(deadline.race(wait.outcome), subject);
       const held = grant === null ? null : new GrantedLock(this.#client, lease, grant, wanted[0]?.name ?? "");
       wait.close();
       return held;

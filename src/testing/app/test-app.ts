@@ -6,9 +6,13 @@ import { startReplica } from "../../app/start-app.js";
 import { openStorage } from "../../app/storage.js";
 import { InvalidOptionError, NodeEndedError, WrongStateError } from "../../base/errors.js";
 import { duration, instant, record } from "../../base/option-checks.js";
+import type { UserWrite } from "../../workflows/state/state-manager.js";
 import { actorsWithPosts } from "./memory-posts.js";
 import { passUntil } from "./pass.js";
+import { RecordingState, RunRecords } from "./recording-state.js";
 import { TestClock } from "./test-clock.js";
+import { nextTurn } from "./unfaked-clock.js";
+import { Warnings } from "./warnings.js";
 
 /** The options of `startApp`. Those that concern the storage or other replicas are ignored. */
 export interface TestAppOptions<Inputs = Record<string, unknown>> extends Omit<
@@ -29,9 +33,12 @@ export interface TestAppOptions<Inputs = Record<string, unknown>> extends Omit<
 export interface TestApp extends App {
   /** The application's date, in milliseconds since 1970. */
   readonly nowMs: number;
+  /** The SQL writes that steps and calls of workflows have committed, in order. They are never executed. */
+  readonly writes: readonly UserWrite[];
   /**
-   * Moves the date forward, and runs all that falls due, in order and each at its own time. Before each move and at the
-   * end, it waits for running handlers, executors and invoked promises, unless they wait for the application.
+   * Moves the date forward, and runs all that falls due, in order and each at its own time. While a handler, executor or
+   * invoked promise runs, the date moves no faster than real time, unless that code waits for the application. At the
+   * end, `pass` waits for such code.
    *
    * @throws InvalidOptionError; WrongStateError during another `pass`; WaitTimeoutError if a handler takes over 10 seconds
    */
@@ -44,7 +51,7 @@ const ISO_INSTANT = /^(\d{4}-\d\d-\d\d)(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-
 
 /**
  * Starts a whole application in memory, for tests. Timers, delays, retries, rate limits, sleeps and schedules follow
- * its date. The `timeoutMs` of a call stays real time, and so does `Date.now()`.
+ * its date. The `timeoutMs` of the test's own calls stays real time, and so does `Date.now()`.
  *
  * @throws InvalidOptionError
  * @example
@@ -61,27 +68,43 @@ export async function testApp<Inputs>(options: TestAppOptions<Inputs>): Promise<
     throw new InvalidOptionError("clock", "a clock", "left out, because testApp has its own; use startAt and pass");
   const clock = new TestClock(startOf(startAt));
   const inMemory = { ...given, ...IN_MEMORY, shutdownTimeoutMs, clock } as AppOptions;
-  const app = await clock.work.runAsRuntime(() => startReplica(inMemory, openWithPosts));
+  const runs = new RunRecords();
+  const open: typeof openStorage = async (resolved, closers, signal) => ({
+    ...(await openStorage(resolved, closers, signal)),
+    actors: closers.add(actorsWithPosts(clock)),
+    workflowsInStore: (node) => new RecordingState(node, runs),
+  });
+  const app = await clock.work.runAsRuntime(() => startReplica(inMemory, open));
+  const warnings = new Warnings(app, clock, runs, given.workflows !== undefined);
+  clock.watchWait = (what, id) => warnings.watchWait(what, id);
   const ended = new AbortController();
-  void app.ended.then((reason) => ended.abort(new NodeEndedError(app.node.path, reason)));
-  let isPassing = false;
+  void app.ended.then((reason) => {
+    warnings.close();
+    return ended.abort(new NodeEndedError(app.node.path, reason));
+  });
   const pass = async (ms: number): Promise<void> => {
     const targetMs = clock.wallNow() + Math.ceil(duration("ms", ms, 0));
-    if (isPassing) throw new WrongStateError("time is already passing; await each pass before the next");
-    isPassing = true;
+    if (clock.isPassing) throw new WrongStateError("time is already passing; await each pass before the next");
+    clock.beginPass(targetMs);
     try {
-      await passUntil(clock, targetMs, ended.signal);
+      await passUntil({ clock, targetMs, warnings, signal: ended.signal });
     } finally {
-      isPassing = false;
+      clock.endPass();
     }
   };
-  return Object.defineProperties(app, { pass: { value: pass }, nowMs: { get: () => clock.wallNow() } }) as TestApp;
+  const stopReplica = app.stop.bind(app);
+  const stop: App["stop"] = async (stopOptions) => {
+    await stopReplica(stopOptions);
+    do await nextTurn();
+    while (clock.hasDeferred);
+  };
+  return Object.defineProperties(app, {
+    pass: { value: pass },
+    stop: { value: stop, writable: true, configurable: true },
+    nowMs: { get: () => clock.wallNow() },
+    writes: { get: () => [...runs.writes] },
+  }) as TestApp;
 }
-
-const openWithPosts: typeof openStorage = async (options, closers, signal) => ({
-  ...(await openStorage(options, closers, signal)),
-  actors: closers.add(actorsWithPosts(options.clock)),
-});
 
 function startOf(startAt: Date | number | string): number {
   if (typeof startAt !== "string") return Math.floor(instant("startAt", startAt));

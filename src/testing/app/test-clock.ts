@@ -14,6 +14,7 @@ const SHORT_SLEEP_MAX_MS = 200;
 export class TestClock implements ManualClock {
   readonly isManual = true;
   readonly work = new RunningWork(() => this.#dateMs);
+  watchWait: ManualClock["watchWait"] = () => () => {};
   readonly #timers = new TimerHeap();
   readonly #chores = new TimerHeap();
   readonly #own = new WeakSet<Timer>();
@@ -24,6 +25,10 @@ export class TestClock implements ManualClock {
   readonly #limits = new Map<Timer, Timer>();
   /** The later dates at which the polls will find something. */
   readonly #pollDates = new Set<number>();
+  /** The limits that have ended in real time and that the present pass will reach, with the functions that end them. */
+  readonly #overdue = new Map<Timer, { readonly atMs: number; readonly expire: () => void }>();
+  /** The date at which the present pass ends. */
+  #targetMs: number | null = null;
   #isPollDue = false;
   #dateMs: number;
   #deferred = 0;
@@ -35,6 +40,19 @@ export class TestClock implements ManualClock {
   /** Whether the runtime has work at the current date. Users' code may run although it has none. */
   get isBusy(): boolean {
     return this.#deferred > 0 || this.#shortSleeps.size > 0;
+  }
+
+  get hasDeferred(): boolean {
+    return this.#deferred > 0;
+  }
+
+  get isPassing(): boolean {
+    return this.#targetMs !== null;
+  }
+
+  /** Whether a limit has ended in real time, so that the date must move on to it without waiting for users' code. */
+  get isBehind(): boolean {
+    return this.#overdue.size > 0 && [...this.#overdue.values()].some(({ atMs }) => atMs > this.#dateMs);
   }
 
   /** The next date at which something is due, or Infinity. */
@@ -86,12 +104,18 @@ export class TestClock implements ManualClock {
   }
 
   setLimit(callback: () => void, delayMs: number): Timer {
-    const timer = this.#setOnce(callback, delayMs);
+    const atMs = Math.ceil(this.#dateMs + delayMs);
     const expire = (): void => {
       this.clearTimeout(timer);
       callback();
     };
-    this.#limits.set(timer, this.setAt(expire, this.#dateMs + delayMs));
+    const expireInRealTime = (): void => {
+      if (this.#targetMs === null || atMs > this.#targetMs) return expire();
+      this.#overdue.set(timer, { atMs, expire });
+      this.work.notify();
+    };
+    const timer = this.setTimeout(expireInRealTime, delayMs);
+    this.#limits.set(timer, this.setAt(expire, atMs));
     return timer;
   }
 
@@ -99,6 +123,7 @@ export class TestClock implements ManualClock {
     const onDate = this.#limits.get(timer);
     if (onDate !== undefined) this.clearTimeout(onDate);
     this.#limits.delete(timer);
+    this.#overdue.delete(timer);
     this.#shortSleeps.delete(timer);
     this.#pauses.delete(timer);
     if (this.#own.has(timer)) (timer as OwnTimer).callback = null;
@@ -115,8 +140,18 @@ export class TestClock implements ManualClock {
     }, atMs);
   }
 
-  beginWork(name: string): UserWork {
-    return this.work.begin(name);
+  beginWork(name: string, signal?: AbortSignal): UserWork {
+    return this.work.begin(name, signal);
+  }
+
+  beginPass(targetMs: number): void {
+    this.#targetMs = targetMs;
+  }
+
+  /** A pass that has failed may not have reached the overdue limits. */
+  endPass(): void {
+    this.#targetMs = null;
+    for (const { expire } of this.#overdue.values()) this.work.runAsRuntime(expire);
   }
 
   /** Sets the date, and fires the timers that are due by then. */

@@ -5,6 +5,7 @@
  * BT2. A thread ends with its process: the nodes of both are told.
  */
 import { hasStarterMark } from "./starter-mark.js";
+import { inMicrotask } from "../../base/microtask.js";
 
 type Tell = (boots: readonly string[]) => void;
 
@@ -17,7 +18,7 @@ let untold: string[] = [];
 /** Nodes with these boot ids were made in this thread, or in one that it started (BT2). */
 export function noteBoots(boots: readonly string[]): void {
   if (!isStarted) return;
-  if (untold.length === 0) queueMicrotask(tellUntold); // BT1
+  if (untold.length === 0) inMicrotask(tellUntold); // BT1
   for (const boot of boots) untold.push(boot);
 }
 

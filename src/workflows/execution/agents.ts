@@ -159,7 +159,7 @@ async function answer(
   const { signal } = carrier;
   const progress = (value: unknown): void => callUser(carrier.progress, value, () => {}); // it may be lost
   const surroundings = { handoff, signal, progress, write: refuseWrite, valueBytesMax: Infinity };
-  const ended = running.track(assignment, () => execute(executor, assignment, surroundings));
+  const ended = running.track(assignment, surroundings, () => execute(executor, assignment, surroundings));
   const aborted = (): void =>
     running.aborted(assignment, propertyOf(signal.reason, "reason") === "timeout" ? "timeout" : "cancelled");
   const unfollow = via === "call" ? whenAborted(signal, aborted) : null;

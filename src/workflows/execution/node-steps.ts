@@ -5,7 +5,7 @@
  * node that does not, the orchestrator measures it from the call.
  */
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
-import { sleep } from "../../base/async/sleep.js";
+import { sleepForLimit } from "../../base/async/sleep.js";
 import { CommandError } from "../../base/errors.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import type { Meta } from "../../tree/protocol/messages.js";
@@ -26,7 +26,7 @@ export async function runAtNode(node: Endpoint, attempt: Attempt, meta: Meta | n
   attempt.signal.addEventListener("abort", () => over.abort(attempt.signal.reason), { once: true });
   const answer = call(node, attempt, meta, over.signal);
   const expiry = async (): Promise<AttemptOutcome> => {
-    await sleep(node.clock, timeoutMs, over.signal);
+    await sleepForLimit(node.clock, timeoutMs, over.signal);
     if (over.signal.aborted || (await measuresTimeouts(node, attempt, over.signal))) return answer;
     return timedOut(attempt.assignment.stepId, timeoutMs);
   };

@@ -8,15 +8,13 @@ import { followAborted } from "../../tree/node/core/aborted-handlers.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { intervalNow, isManual, pollAt, runAsWork } from "../../base/time/manual-clock.js";
-import type { AbortReason, Assignment } from "./executor.js";
+import type { AbortReason, Assignment, Surroundings } from "./executor.js";
 
 export type AttemptName = Pick<Assignment, "runId" | "stepId" | "attempt" | "idempotencyKey">;
 
 interface Running {
   readonly assignment: Assignment;
   readonly startedMs: number;
-  /** Only under a manual clock, whose date does not wait for an abandoned executor. */
-  readonly work: AbortController | null;
   /** Set once its signal has aborted. */
   onEnd?: () => void;
   /** When it first held back another attempt. */
@@ -32,16 +30,19 @@ export class RunningExecutors {
     this.#node = node;
   }
 
-  async track<Result>(assignment: Assignment, execute: () => Promise<Result>): Promise<Result> {
+  async track<Result>(
+    assignment: Assignment,
+    attempt: Pick<Surroundings, "signal">,
+    execute: () => Promise<Result>,
+  ): Promise<Result> {
     const { clock } = this.#node;
-    const work = isManual(clock) ? new AbortController() : null;
-    const running: Running = { assignment, startedMs: intervalNow(clock), work };
+    const running: Running = { assignment, startedMs: intervalNow(clock) };
     this.#byStep.set(keyOf(assignment), running);
     this.#byAttempt.set(assignment, running);
     try {
       if (!isManual(clock)) return await execute();
       const name = `the executor of step ${assignment.stepId} of run ${assignment.runId}`;
-      return await runAsWork(clock, name, execute, work?.signal);
+      return await runAsWork(clock, name, execute, attempt.signal);
     } finally {
       this.#forget(running);
       running.onEnd?.();
@@ -61,7 +62,6 @@ export class RunningExecutors {
       graceMs: graceLeftMs(step.timeoutMs, ranMs, reason),
       release: () => {
         this.#forget(running);
-        running.work?.abort();
         released?.();
       },
     });

@@ -4,7 +4,7 @@ import { isSameData } from "../../../machines/state/plain-data.js";
 import { HANDLER_RUNS } from "../../../machines/tasks/revoked-claims.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import { retryDelayMs } from "../../../machines/workflows/retry.js";
-import { sleep } from "../../base/async/sleep.js";
+import { sleep, sleepForLimit } from "../../base/async/sleep.js";
 import { TaskFailedError } from "../../base/errors.js";
 import { codeOf, propertyOf } from "../../base/mishaps.js";
 import type { Endpoint } from "../../tree/node/node.js";
@@ -100,7 +100,7 @@ async function awaitHandler(node: Endpoint, attempt: Attempt): Promise<void> {
   for (let waitedMs = 0; waitedMs < graceMs && !attempt.isOver; waitedMs += PROGRESS_MS) {
     const task = await check(node, attempt);
     if (task?.explanation.includes(HANDLER_RUNS) !== true) return;
-    await sleep(node.clock, PROGRESS_MS, attempt.signal);
+    await sleepForLimit(node.clock, PROGRESS_MS, attempt.signal);
   }
 }
 

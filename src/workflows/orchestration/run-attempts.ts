@@ -3,10 +3,17 @@
  *
  * WD1. They are those that the written run has, while this process is its owner; all others are aborted.
  */
-import { attemptOf, type AttemptOutcome, type AttemptRules, endAttempt } from "../../../machines/workflows/attempts.js";
+import {
+  attemptOf,
+  type AttemptOutcome,
+  type AttemptRules,
+  endAttempt,
+  timeOutNow,
+} from "../../../machines/workflows/attempts.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import { sleep } from "../../base/async/sleep.js";
+import { isManual } from "../../base/time/manual-clock.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { toStepError } from "../definition/step-error.js";
 import { Attempt, type AttemptPort } from "../execution/attempt.js";
@@ -148,13 +155,29 @@ export class RunAttempts {
 
   async #perform(attempt: Attempt, step: Step): Promise<void> {
     this.byStep.set(step.id, attempt);
+    const unlimit = this.#limitRealTime(attempt);
     const outcome = await this.#port.perform(attempt, step);
+    unlimit?.();
     // The step's next attempt may wait for this executor.
     if (attempt.isOver && step.vertex.kind === "local" && this.#owner.isOwned) this.#owner.writer.wake();
     const isOverdue = step.isDetached && !attempt.isOver && attempt.alarmMs <= wallMs(this.#port.clock);
     if ((isOverdue && !(await this.#isInTime(attempt, step))) || attempt.isOver) return;
     attempt.isOver = true;
     this.#owner.writer.submit(this.#ending(attempt, outcome));
+  }
+
+  /** A step's alarm follows the date, which a manual clock may never reach. Returns the function that ends the limit. */
+  #limitRealTime(attempt: Attempt): (() => void) | undefined {
+    const { clock, rules } = this.#port;
+    if (!isManual(clock) || attempt.alarmMs === Infinity) return undefined;
+    const expire = (): void => {
+      if (attempt.isOver || attempt.alarmMs <= wallMs(clock)) return;
+      this.#owner.writer.submit({ apply: onAttempt(attempt, (run, step) => timeOutNow(run, step, rules)) });
+    };
+    const timer = clock.setLimit(expire, attempt.alarmMs - wallMs(clock));
+    const unlimit = (): void => clock.clearTimeout(timer);
+    attempt.signal.addEventListener("abort", unlimit);
+    return unlimit;
   }
 
   #ending(attempt: Attempt, outcome: AttemptOutcome): Operation {

@@ -76,7 +76,7 @@ export function storeState(node: Endpoint): StateManager {
   return state;
 }
 
-class StoreState implements StateManager {
+export class StoreState implements StateManager {
   readonly retention = { endedMax: 1_000 };
   readonly #store: Store;
   readonly #clock: Clock;

@@ -250,7 +250,7 @@ export class Router {
 
   async #discover(): Promise<void> {
     try {
-      await this.#lookUp();
+      await this.lookUp();
     } catch (error) {
       if (!isTransient(error)) throw error;
       this.#why = `the root does not list its hosts: ${textOf(error)}`;
@@ -262,12 +262,13 @@ export class Router {
     if (this.#isLookingUp || this.clock.now() < this.#lookedUpAtMs + LOOKUP_GAP_MS) return;
     this.#isLookingUp = true;
     this.#lookedUpAtMs = this.clock.now();
-    void this.#lookUp()
+    void this.lookUp()
       .catch(() => (this.#hasLookupFailed = true))
       .finally(() => (this.#isLookingUp = false));
   }
 
-  async #lookUp(): Promise<void> {
+  /** Asks the root for the hosts once. */
+  async lookUp(): Promise<void> {
     const { hosts, isKnown } = await askDirectory<KindListing>(this.runtime, actorOperation(this.kind, "hosts"));
     this.#hasLookupFailed = false;
     this.isUnknown = !isKnown && this.shards === 0;

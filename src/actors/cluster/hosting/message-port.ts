@@ -1,11 +1,12 @@
 /** Carries the messages between actors: from the outbox of a shard on this node to the owner of the receiving shard. */
 import { shardOf } from "../../../../machines/actors/placement.js";
 import { codeOf } from "../../../base/mishaps.js";
+import { isManual } from "../../../base/time/manual-clock.js";
 import { createsReceiver, isTooLarge } from "../../shard/messages/messages.js";
 import type { MessageBatch, MessagePort } from "../../shard/ports.js";
 import type { Delivery } from "./host-operations.js";
 import type { Router } from "../calls/router.js";
-import { untilAnswered, withinWait } from "../calls/waits.js";
+import { unknownKind, untilAnswered, withinWait } from "../calls/waits.js";
 
 /** How long one delivery is tried before the shard hears that it failed, in milliseconds. */
 const DELIVERY_MS = 20_000;
@@ -14,7 +15,7 @@ export function messagePort(routerOf: (kind: string) => Router): MessagePort {
   return {
     shardOf: async (kind, id, signal) => {
       const router = routerOf(kind);
-      if (router.shards === 0) await withinWait(router, { signal }, async () => {});
+      if (router.shards === 0) await untilHosted(router, signal);
       return shardOf(id, router.shards);
     },
     // A host on this node needs no transport. If another host owns the receiver after all, the message is a dead letter.
@@ -28,6 +29,15 @@ export function messagePort(routerOf: (kind: string) => Router): MessagePort {
       return withinWait(router, { signal, timeoutMs: DELIVERY_MS }, (until) => deliver(router, delivery, until));
     },
   };
+}
+
+/** Under a manual clock no other replica can be about to start, and the test may be over before the wait. */
+async function untilHosted(router: Router, signal: AbortSignal): Promise<void> {
+  if (isManual(router.clock)) {
+    await router.lookUp();
+    if (router.isUnknown) throw unknownKind(router, null);
+  }
+  await withinWait(router, { signal }, async () => {});
 }
 
 /**

@@ -90,7 +90,7 @@ export class Chunks extends FailableIterator<StreamChunk> {
 
   /** @throws InvalidOptionError */
   constructor(followed: Followed, options: StreamOptions, read: () => Promise<ActorView | null>) {
-    super();
+    super(followed.router, followed.id);
     const { router, id } = followed;
     let exists = false;
     const listener: ActorListener = {

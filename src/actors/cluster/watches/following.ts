@@ -28,7 +28,7 @@ class Changes extends FailableIterator<ActorChange> {
 
   /** `isFailure` tells whether the reason for which the deadline has ended is to be thrown. */
   constructor({ router, watches, id }: Followed, deadline: Deadline, isFailure: (reason: unknown) => boolean) {
-    super();
+    super(router, id);
     const changed = (change: ActorChange | null, bytes?: number): void => {
       if (change === null) return this.#hasChanged ? this.stream.end() : this.fail(notFound(router.kind, id, false));
       this.#hasChanged = true;

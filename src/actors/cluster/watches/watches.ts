@@ -8,6 +8,7 @@ import { shardOf } from "../../../../machines/actors/placement.js";
 import { ActorError } from "../../../base/errors.js";
 import { decodePayload } from "../../../tree/protocol/payload.js";
 import { randomId } from "../../../base/time/clock.js";
+import { inMicrotask } from "../../../base/microtask.js";
 import type { ActorChange } from "../../kind/views.js";
 import type { StreamItem } from "../../shard/streams/streams.js";
 import { attemptInParts } from "../calls/large-answers.js";
@@ -114,7 +115,7 @@ class ShardPolls {
     this.#shard = shard;
     this.#shards = router.shards;
     this.#newSession();
-    queueMicrotask(() => void this.#run(ended));
+    inMicrotask(() => void this.#run(ended));
   }
 
   get isFull(): boolean {

@@ -7,8 +7,9 @@
  */
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
 import { unlessAborted } from "../../../base/async/abort.js";
-import { sleep } from "../../../base/async/sleep.js";
+import { pollPause } from "../../../base/async/sleep.js";
 import { textOf } from "../../../base/mishaps.js";
+import { pollAt } from "../../../base/time/manual-clock.js";
 import type { StoredMessage } from "../../state/state.js";
 import { readStorage, type ShardContext } from "../context.js";
 import { decodeMessage, type EncodedMessage, isTooLarge } from "./messages.js";
@@ -302,7 +303,10 @@ export class OutboxQueue {
       if (late > 0) await this.#giveUp(lane, late, reason);
       if (late > 0 && lane.messages.length === 0) return;
       const { retryDelayMaxMs = RETRY_DELAY_MAX_MS } = this.#options;
-      await sleep(clock, exponentialDelayMs(50, retryDelayMaxMs, lane.failures) * (1 - random() / 4), signal);
+      // A manual clock tries ever more rarely, so that a day does not take thousands of attempts.
+      const expiresAtMs = (lane.messages[0]?.sentAtMs ?? Infinity) + deliveryTimeoutMs;
+      pollAt(clock, Math.min(expiresAtMs, clock.wallNow() + exponentialDelayMs(50, deliveryTimeoutMs, lane.failures)));
+      await pollPause(clock, exponentialDelayMs(50, retryDelayMaxMs, lane.failures) * (1 - random() / 4), signal);
     }
   }
 

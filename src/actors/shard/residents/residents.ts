@@ -1,5 +1,6 @@
 /** The actors of a shard that are in memory. It loads them in groups, and drops those that are idle. */
 import type { Timer } from "../../../base/time/clock.js";
+import { intervalNow, setDelay } from "../../../base/time/manual-clock.js";
 import type { CatchUp } from "../steps/catch-up.js";
 import { readStorage, type ShardContext } from "../context.js";
 import { Resident, type ResidentPort } from "./resident.js";
@@ -76,7 +77,7 @@ export class Residents {
   settled(resident: Resident): void {
     if (!resident.isIdle || this.#context.hasEnded) return this.#dequeue(resident);
     if (!resident.exists) return this.#drop(resident);
-    resident.usedAtMs = this.#context.clock.now();
+    resident.usedAtMs = intervalNow(this.#context.clock);
     const { budget } = this.#context;
     this.#countIdle(resident, resident.snapshotBytes);
     if (this.#keepsPlace(resident) && !budget.hasTooManyIdle) return;
@@ -153,15 +154,17 @@ export class Residents {
   }
 
   #sweepLater(delayMs: number): void {
+    if (this.#sweep !== undefined) return;
     const { clock, kind } = this.#context;
     const { idleMs } = kind.settings;
-    this.#sweep ??= clock.setTimeout(() => {
+    const sweep = (): void => {
       this.#sweep = undefined;
       for (const resident of this.#idle) {
-        const leftMs = resident.usedAtMs + idleMs - clock.now();
+        const leftMs = resident.usedAtMs + idleMs - intervalNow(clock);
         if (leftMs > 0) return this.#sweepLater(Math.max(leftMs, idleMs / SWEEPS));
         this.#drop(resident);
       }
-    }, delayMs);
+    };
+    this.#sweep = setDelay(clock, sweep, delayMs, true);
   }
 }

@@ -1,6 +1,7 @@
 /** The calls that a node's user makes: commands down, fan-outs, requests up. */
 import { CallIds, idWithin } from "../../calls/call-ids.js";
 import { type CommandError, InvalidOptionError, NodeEndedError, WrongStateError } from "../../../base/errors.js";
+import { inMicrotask } from "../../../base/microtask.js";
 import type { Origin } from "../../protocol/messages.js";
 import { assertPath } from "../../protocol/path.js";
 import type { ChildLink } from "../children/child-link.js";
@@ -235,7 +236,7 @@ export class Caller implements DispatchPort {
     if ((status !== "notStarted" && status !== "unknown") || error.code === "CANCELLED") return;
     const { log, emitter } = this.core;
     // Users' listeners run outside of whatever settled the call.
-    queueMicrotask(() => {
+    inMicrotask(() => {
       const fields = { event: "command.undelivered", path: error.path, name, code: error.code };
       // The services repeat their own calls, and meet refusals at each start and end of their host.
       if (REPEATED_BY_SERVICES.test(name)) log.debug(fields, error.message);

@@ -2,6 +2,7 @@
 import { formatEpoch } from "../../../../machines/node/epoch.js";
 import { CommandError } from "../../../base/errors.js";
 import { rememberLatest } from "../../../base/remember-latest.js";
+import { inMicrotask } from "../../../base/microtask.js";
 import { isProfile, PROFILE, type Profile, profileNumber, type ViewEntry } from "../../protocol/view.js";
 import { Questions, type QuestionsPort } from "./questions.js";
 import type { Rows } from "./rows.js";
@@ -66,7 +67,7 @@ export class Profiles {
     const search = { paths: new Set<string>(), questions, done: this.#port.awaited(), attempts: 0 };
     this.#searches.set(number, search);
     // Once the rows of this page are there.
-    queueMicrotask(() => this.#ask(number, search));
+    inMicrotask(() => this.#ask(number, search));
     return search;
   }
 

@@ -3,6 +3,7 @@ import type { CallSink, Outcome } from "../../calls/call.js";
 import { CommandError } from "../../../base/errors.js";
 import { decodeOrNull } from "../../protocol/payload.js";
 import { randomId } from "../../../base/time/clock.js";
+import { inMicrotask } from "../../../base/microtask.js";
 import { prepareCall } from "../caller/prepared-call.js";
 import type { NodeCore } from "../core/core.js";
 import type { Destination } from "../routing/way.js";
@@ -46,7 +47,7 @@ export class Questions {
       this.#undo = null;
       take(answerIn(outcome, question, id));
     };
-    const sink: CallSink = { progress: () => {}, settle: (outcome) => queueMicrotask(() => deliver(outcome)) };
+    const sink: CallSink = { progress: () => {}, settle: (outcome) => inMicrotask(() => deliver(outcome)) };
     this.#undo = undo;
     const content = prepareCall(core, "", name, input, { timeoutMs, idempotent: true }, null);
     way.submit({ id, target: "", content, sink }, target);

@@ -1,0 +1,33 @@
+import { known, record } from "../../base/option-checks.js";
+import type { RunningTask } from "../../tasks/claimed-task.js";
+
+/**
+ * Builds the argument of a task's handler, for a unit test that calls the handler itself. Fields that you leave out get
+ * defaults, so a new field of `RunningTask` breaks no test: it is the first of three attempts, its signal never aborts,
+ * and `progress` and `blocked` resolve with nothing.
+ *
+ * @throws InvalidOptionError for an unknown field
+ * @example
+ * ```ts
+ * const greet = ({ input }: { input: { name: string } }) => `Hello, ${input.name}`;
+ * console.log(greet(runningTask({ input: { name: "Ada" }, attempt: 2 }))); // Hello, Ada
+ * ```
+ */
+export function runningTask<Input = undefined>(fields: Partial<RunningTask<Input>> = {}): RunningTask<Input> {
+  const { attempt = 1 } = record("fields", fields);
+  const task: RunningTask<Input> = {
+    id: fields.id ?? "task-1",
+    type: fields.type ?? "task",
+    input: fields.input as Input,
+    meta: fields.meta ?? null,
+    attempt,
+    attemptsMax: fields.attemptsMax ?? Math.max(3, attempt),
+    createdAtMs: fields.createdAtMs ?? Date.now(),
+    token: fields.token ?? attempt,
+    signal: fields.signal ?? new AbortController().signal,
+    progress: fields.progress ?? (() => Promise.resolve()),
+    blocked: fields.blocked ?? (() => Promise.resolve()),
+  };
+  known("fields", fields, Object.keys(task));
+  return task;
+}
