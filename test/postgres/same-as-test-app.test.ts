@@ -1,6 +1,10 @@
-/** One scenario under `testApp`, and on PostgreSQL in real time. */
+/**
+ * The same scenarios under `testApp`, and on PostgreSQL in real time. Under `testApp` each also runs with hours as its
+ * unit, which a timer on the wrong clock does not survive.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
 import { Pool } from "pg";
-import { expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { setup } from "xstate";
 import {
   actorKind,
@@ -18,6 +22,62 @@ import type { SqlSession } from "../../src/base/postgres/session.js";
 import { testApp } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
+import { optionsOf, SCENARIOS, underTestApp } from "../testing/scenarios/all.js";
+import { LONG_UNIT_MS, type Observer, type Scenario, SHORT_UNIT_MS } from "../testing/scenarios/scenario.js";
+
+let postgres: Awaited<ReturnType<typeof startPostgres>>;
+
+beforeAll(async () => {
+  postgres = await startPostgres(await findPostgres());
+  return () => postgres[Symbol.asyncDispose]();
+});
+
+describe("with short durations", () => {
+  const compared = SCENARIOS.filter(({ units }) => units !== "long");
+  const apps: App[] = [];
+  const observers = new Map<Scenario, Promise<Observer>>();
+
+  async function startTogether(scenarios: readonly Scenario[], schema: string): Promise<void> {
+    const stage = {
+      get app() {
+        return app;
+      },
+      unit: SHORT_UNIT_MS,
+      nowMs: Date.now,
+      elapse: (units: number) => sleep(units * SHORT_UNIT_MS),
+    };
+    const setups = new Map(scenarios.map((scenario) => [scenario, scenario.setUp(stage)]));
+    const options = optionsOf([...setups.values()], scenarios[0]?.settings?.(SHORT_UNIT_MS));
+    const app: App = await startApp({ ...options, name: schema, schema, storage: postgres.connectionString });
+    apps.push(app);
+    for (const [scenario, { start }] of setups) {
+      const started = start();
+      // The scenario's own test reports a failure.
+      started.catch(() => {});
+      observers.set(scenario, started);
+    }
+  }
+
+  beforeAll(async () => {
+    const alone = compared.filter(({ settings }) => settings !== undefined);
+    const groups = [compared.filter((scenario) => !alone.includes(scenario)), ...alone.map((scenario) => [scenario])];
+    for (const [number, group] of groups.entries()) await startTogether(group, `group${number}`);
+  });
+
+  afterAll(() => Promise.all(apps.map((app) => app.stop())));
+
+  it.each(compared)("$name", async (scenario) => {
+    const observe = await (observers.get(scenario) as Promise<Observer>);
+    await expect.poll(observe, { interval: 100 }).toEqual(scenario.expected);
+    expect(await underTestApp(scenario, SHORT_UNIT_MS)).toEqual(await observe());
+  });
+});
+
+describe("with long durations", () => {
+  it.each(SCENARIOS.filter(({ units }) => units !== "short"))("$name", async (scenario) => {
+    expect(await underTestApp(scenario, LONG_UNIT_MS)).toEqual(scenario.expected);
+  });
+});
 
 const charge = task("charge", operation<void, void>(), { retry: { maxAttempts: 3, initialDelayMs: 50 } });
 const email = task("email", operation<string, void>());
@@ -80,14 +140,13 @@ async function resultsOf(app: App) {
   };
 }
 
-it("gives the same results under testApp and on PostgreSQL", async () => {
+it("gives the same results for an order that starts in a transaction", async () => {
   const [inMemory, real] = [shop(), shop()];
   await using tested = await testApp(inMemory.options);
   await place(tested, { query: () => Promise.reject(new Error("not used")) });
   await tested.pass(60_000);
   expect(inMemory.effects).toEqual(["charge 1", "charge 2", "charge 3", "reserve", "release", "email sorry"]);
 
-  await using postgres = await startPostgres(await findPostgres());
   const pool = new Pool({ connectionString: postgres.connectionString }).on("error", () => {});
   await using _ = { [Symbol.asyncDispose]: () => pool.end() };
   await using app = await startApp({ ...real.options, storage: pool });
