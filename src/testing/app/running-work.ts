@@ -13,7 +13,7 @@ import { unfakedClock } from "./unfaked-clock.js";
 /** Code that ends within this many real milliseconds counts as quick. Aborted code holds the date no longer. */
 const QUICK_MS = 200;
 
-export interface Work {
+interface Work {
   readonly name: string;
   /** How many long waits for the application it has open. */
   waits: number;
