@@ -5,7 +5,7 @@ import { Calls, codeOf, overrun, type Scenario, type Setup, type Stage } from ".
 
 const counter = createMachine({
   context: { count: 0 },
-  on: { add: { actions: assign({ count: ({ context }) => Number(context["count"]) + 1 }) } },
+  on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
 });
 
 /** One actor, whose state is the result. */
