@@ -50,7 +50,8 @@ import type { RequestOf, Short, TaskAnswer, TaskNotice, TaskOutcome, TaskRequest
 import { fullRequest, shortAssignment, shortNotice, shortOutcome } from "./short-forms.js";
 import { counted, statsOf } from "./stats.js";
 import { confirmTrail, keepTrail, readTrail } from "./trail.js";
-import { isTrendRequest, trendOf } from "./trend.js";
+import { trendOf } from "./trend-in-memory.js";
+import { isTrendRequest } from "./trend.js";
 import { ask, endLease, register, unregister, updateWorker } from "./workers.js";
 
 const DEFAULTS: TasksLimits = {
