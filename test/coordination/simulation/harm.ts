@@ -186,7 +186,7 @@ export class Harm {
     this.#later(forMs, () => network.heal());
   }
 
-  /** Nobody can know that somebody held a log that says that nobody does: docs/reference/operations-details.md names this limit. */
+  /** Nobody can know that somebody held a log that says that nobody does: docs/concepts/tree-guarantees.md names this limit. */
   #lose(): void {
     const { server, truth, stage } = this.#port;
     if (!this.#canLose || stage.random() < 0.5) return;

@@ -89,8 +89,8 @@ describe("natsPermissions", () => {
   });
 });
 
-test("docs/reference/operations-details.md shows what formatNatsPermissions writes", () => {
-  const text = readFileSync(new URL("../../../docs/reference/operations-details.md", import.meta.url), "utf8");
+test("docs/operations/credentials.md shows what formatNatsPermissions writes", () => {
+  const text = readFileSync(new URL("../../../docs/operations/credentials.md", import.meta.url), "utf8");
   expect(text).toContain(formatNatsPermissions(natsPermissions("shop.orders", { tree: "prod" })));
 });
 
