@@ -10,7 +10,8 @@ const GROUPS: readonly { readonly folder: string; readonly title: string; readon
   {
     folder: "guides",
     title: "Guides",
-    first: "choosing-a-tool actors tasks workflows tasks-in-actors schedules transactions testing actor-hosts setup",
+    first:
+      "supervision embedding choosing-a-tool actors live-actors tasks workflows tasks-in-actors schedules transactions testing actor-hosts setup",
   },
   { folder: "operations", title: "Operations", first: "production backup troubleshooting dashboard" },
   { folder: "concepts", title: "Concepts", first: "overview guarantees" },

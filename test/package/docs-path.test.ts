@@ -1,33 +1,54 @@
-/** The path through the manual stays short, and each of its pages leads to the next. */
+/** The two paths through the manual stay short and meet, and each of their pages leads to the next. */
 import { readFileSync } from "node:fs";
 import { join, posix } from "node:path";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 
-const WORDS_MAX = 15_000;
 const README_WORDS_MAX = 1_100;
 const PROTOCOL_WORDS_MAX = 999;
+const MEETING_PAGE = "guides/choosing-a-tool.md";
+
+const PATHS = [
+  { heading: "Build a supervised service", wordsMax: 6_000, required: ["nodes-tutorial.md", "guides/supervision.md"] },
+  {
+    heading: "Build an application",
+    wordsMax: 15_000,
+    required: ["getting-started.md", "guides/live-actors.md", "operations/production.md"],
+  },
+];
 
 const read = (page: string): string => readFileSync(join(import.meta.dirname, "../../docs", page), "utf8");
 /** Counts as `wc -w` does. */
 const wordsIn = (text: string): number => text.match(/\S+/g)?.length ?? 0;
 
 const index = read("README.md");
-const pages = Array.from(index.matchAll(/^\d+\. \[.+?\]\((.+?)\)/gm), ([, page = ""]) => page);
 
-test("the README, the index and the pages of the path have at most 15,000 words", () => {
-  expect(pages).toEqual(expect.arrayContaining(["getting-started.md", "operations/production.md"]));
-  expect(README_WORDS_MAX + wordsIn([index, ...pages.map(read)].join("\n"))).toBeLessThanOrEqual(WORDS_MAX);
+/** Returns the pages of the numbered list under a heading of the index. */
+function pagesUnder(heading: string): readonly string[] {
+  const section = index.split(/^## /m).find((each) => each.startsWith(`${heading}\n`)) ?? "";
+  return Array.from(section.matchAll(/^\d+\. \[.+?\]\((.+?)\)/gm), ([, page = ""]) => page);
+}
+
+describe.each(PATHS)("the path $heading", ({ heading, wordsMax, required }) => {
+  const pages = pagesUnder(heading);
+
+  test("has its main pages, and the page where the paths meet", () => {
+    expect(pages).toEqual(expect.arrayContaining([...required, MEETING_PAGE]));
+  });
+
+  test(`has at most ${wordsMax} words, with the README and the index`, () => {
+    expect(README_WORDS_MAX + wordsIn([index, ...pages.map(read)].join("\n"))).toBeLessThanOrEqual(wordsMax);
+  });
+
+  test("ends each page with a link to the next", () => {
+    const nextPages = pages.slice(0, -1).map((page) => {
+      const [, link = ""] = /\nNext: \[.+\]\((.+)\)\.\n$/.exec(read(page)) ?? [];
+      return posix.join(posix.dirname(page), link);
+    });
+    expect(nextPages).toEqual(pages.slice(1));
+  });
 });
 
 test("the README and the page on the protocol stay short", () => {
   expect(wordsIn(read("../README.md"))).toBeLessThanOrEqual(README_WORDS_MAX);
   expect(wordsIn(read("concepts/protocol.md"))).toBeLessThanOrEqual(PROTOCOL_WORDS_MAX);
-});
-
-test("each page of the path ends with a link to the next", () => {
-  const nextPages = pages.slice(0, -1).map((page) => {
-    const [, link = ""] = /\nNext: \[.+\]\((.+)\)\.\n$/.exec(read(page)) ?? [];
-    return posix.join(posix.dirname(page), link);
-  });
-  expect(nextPages).toEqual(pages.slice(1));
 });
