@@ -69,7 +69,7 @@ it("the trend counts the kept records exactly, and samples the waits of a burst 
   const read = () => partsOf(backlog).table.readTrend?.({ deadMs: -1, otherMs: 7 }, 3_600_000);
   const first = await read();
   expect(first?.completed.values.filter(Boolean)).toEqual([5_000]);
-  expect(first?.waits.values.filter(Boolean)).toEqual([expect.closeTo(2_500, -2)]);
+  expect(first?.waits.values.filter(Boolean)).toEqual([expect.closeTo(2_500, -3)]);
   expect([first?.completed.fromMs, first?.dead.fromMs, first?.dead.values[0]]).toEqual([960_000, 0, 3]);
   await insert("completed", 2, "3600000 * n", "40");
   expect((await read())?.completed.values.filter(Boolean)).toEqual([5_000, 2]);

@@ -33,7 +33,7 @@ const REMEMBERED_MS = 120_000;
 /** Records of a period may still be written this long after its end. */
 const SETTLING_MS = 10_000;
 
-/** The sample is chosen in the index too, by an odd divisor, so that two task types that alternate are both in it. */
+/** The sample is chosen in the index too, by a hash, so that a pattern in the order of the tasks does not skew it. */
 export const READ_PERIODS: CachedStatement = {
   name: "backlog_read_periods",
   parameters: ["text", "bigint[]", "bigint[]"],
@@ -45,7 +45,7 @@ export const READ_PERIODS: CachedStatement = {
         lateral (select count(*) from ${inPeriod}) counted,
         lateral (
           select avg(greatest(0, started_ms - due_ms))::float8 as wait_ms
-          from (select ended_ms, number from ${inPeriod} and number % ((count / ${SAMPLE_SIZE}) | 1) = 0 limit ${4 * SAMPLE_SIZE}) sample,
+          from (select ended_ms, number from ${inPeriod} and hashint8(number) % greatest(1, count / ${SAMPLE_SIZE}) = 0 limit ${4 * SAMPLE_SIZE}) sample,
             lateral (select started_ms, due_ms, attempts from ${s}.task_records r
               where r.state = $1 and r.ended_ms = sample.ended_ms and r.number = sample.number limit 1) found
           where started_ms is not null and attempts = 0) waited
