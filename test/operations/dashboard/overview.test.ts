@@ -9,6 +9,11 @@ import { findPostgres, startPostgres } from "../../support/postgres.js";
 import { SCREENSHOTS, Stage } from "./stage.js";
 import { crashChild, growQueue, keepBusy, placeOrder, startWebShop, visitor } from "./web-shop.js";
 
+/** The browser's. */
+declare const IntersectionObserver: new (
+  report: (entries: readonly { readonly intersectionRatio: number }[]) => void,
+) => { observe(element: unknown): void };
+
 const stage = new Stage();
 
 async function show(app: App): Promise<AsyncDisposable> {
@@ -39,7 +44,7 @@ async function click(...links: readonly (string | RegExp)[]): Promise<void> {
 
 /** Waits until the first match is wholly in the window, and no scrolling parent hides a part of it. */
 async function seesWithoutScrolling(selector: string): Promise<void> {
-  const shownShare = (element: Element) =>
+  const shownShare = (element: unknown) =>
     new Promise<number | undefined>((resolve) => {
       new IntersectionObserver(([entry]) => resolve(entry?.intersectionRatio)).observe(element);
     });
@@ -96,11 +101,17 @@ test("on a folder, the causes are within three clicks, and counts equal their li
     await expect.poll(() => stage.page.locator("tbody tr").count()).toBe(1);
     await stage.look(link.replaceAll(" ", "-"));
   }
+
+  const waiting = { id: "wait", signal: "approval-by-the-finance-team", timeoutMs: 864_000_000 };
+  await app.workflows.start([waiting], { id: crypto.randomUUID() });
+  await stage.open("workflows");
+  await stage.sees(/Owner.*approval-by-the-finance-team/s, "Runs");
+  await stage.look("widest-table");
 });
 
 test(
   "on PostgreSQL, it tells the replicas apart and marks the root",
-  { timeout: SCREENSHOTS ? 300_000 : undefined },
+  SCREENSHOTS ? { timeout: 600_000 } : {},
   async () => {
     await using postgres = await startPostgres(await findPostgres());
     await using first = await startWebShop(postgres.connectionString);
