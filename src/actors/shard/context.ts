@@ -47,11 +47,6 @@ export async function readStorage<Value>(context: ShardContext, read: () => Prom
   return null;
 }
 
-/** Resolves when the posts that were committed before the call are stored with their actors, or the shard has ended. */
-export async function flushPosts(context: ShardContext): Promise<void> {
-  await readStorage(context, async () => await context.posts?.flush());
-}
-
 export function wholeNowMs({ clock }: Pick<ShardContext, "clock">): number {
   return Math.floor(clock.wallNow());
 }

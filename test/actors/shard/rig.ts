@@ -4,7 +4,7 @@ import { shardOf } from "../../../machines/actors/placement.js";
 import type { ActorKind } from "../../../src/actors/kind/actor-kind.js";
 import type { ActorDeadLetter } from "../../../src/actors/kind/views.js";
 import { toDeadLetter } from "../../../src/actors/shard/messages/messages.js";
-import type { MessageBatch, ShardLimits, StepReport } from "../../../src/actors/shard/ports.js";
+import type { MessageBatch, PostSource, ShardLimits, StepReport } from "../../../src/actors/shard/ports.js";
 import { Shard } from "../../../src/actors/shard/shard.js";
 import { memoryActors } from "../../../src/actors/state/memory.js";
 import type { Commit, CommitOutcome, KindStore, MessageQuery, ShardStore } from "../../../src/actors/state/state.js";
@@ -21,6 +21,8 @@ export class Rig {
   readonly logs: { readonly event?: string; readonly action?: string }[] = [];
   readonly commits: Commit[] = [];
   reads = 0;
+  /** For the shards that start later. */
+  posts: PostSource | undefined;
   commit: Commits = (commit, store) => store.commit(commit);
   deliver: Deliveries = (batch, receiver) => receiver.receive(batch);
   messages = (query: MessageQuery, store: ShardStore): ReturnType<ShardStore["messages"]> => store.messages(query);
@@ -81,6 +83,7 @@ export class Rig {
       kind,
       store: this.#watched(store),
       valueBytesMax,
+      posts: this.posts,
       clock: this.clock,
       random: () => (this.#seed = (this.#seed * 48_271) % 2_147_483_647) / 2_147_483_647,
       logger: { debug: log, info: log, warn: log, error: log },

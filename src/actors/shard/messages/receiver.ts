@@ -10,8 +10,9 @@ import { isStorableName } from "../../state/names.js";
 import { POSTS_SOURCE } from "../../state/posts.js";
 import { unavailable } from "../calls.js";
 import type { Committer } from "../steps/committer.js";
-import { flushPosts, type ShardContext } from "../context.js";
+import type { ShardContext } from "../context.js";
 import { checkMessage, isCreation, withoutMarks } from "./messages.js";
+import { waitForPosts } from "./post-wait.js";
 import type { MessageBatch } from "../ports.js";
 import type { Residents } from "../residents/residents.js";
 import type { Arrival } from "../steps/steps.js";
@@ -54,7 +55,7 @@ export class Receiver {
       const arrival = arrivals[taken] as Arrival;
       if (!resident.isLoaded) await this.#residents.whenLoaded([resident.id]);
       if (!hasPosts && resident.mayHavePostedCreation) {
-        await flushPosts(this.#context);
+        await waitForPosts(this.#context, resident.id, "message");
         hasPosts = true;
       }
       while (this.#stepsMs >= STEPS_MS_MAX) await this.#pause();

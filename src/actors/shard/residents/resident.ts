@@ -12,7 +12,7 @@ import type { StoredActor } from "../../state/state.js";
 import { tooNewReason } from "./activation.js";
 import { type Callee, takeCall } from "../calls.js";
 import { CatchUp } from "../steps/catch-up.js";
-import { flushPosts, type ShardContext } from "../context.js";
+import type { ShardContext } from "../context.js";
 import { takeFilteredCall } from "../filtered-calls.js";
 import type { HandoffResult } from "../handoffs/handoff-port.js";
 import { resumedHandoffs, takeHandoff } from "../handoffs/handoff-steps.js";
@@ -23,6 +23,7 @@ import { Invocations } from "../invocations/invocations.js";
 import { bytesOfStep } from "./memory-budget.js";
 import { createsReceiver, markUnchecked } from "../messages/messages.js";
 import { Overflow } from "../messages/overflow.js";
+import { waitForPosts } from "../messages/post-wait.js";
 import { type ActorRecord, fromRow, type Handoff, isReadableFormat } from "../steps/record.js";
 import { Revision } from "../steps/revision.js";
 import { Stepper } from "../steps/stepper.js";
@@ -317,7 +318,7 @@ export class Resident implements StepOwner, Callee {
   async #flushPosts(): Promise<void> {
     this.#isFlushingPosts = true;
     this.#flushedInputs = this.#inbox.taken + this.#inbox.size;
-    await flushPosts(this.#context);
+    await waitForPosts(this.#context, this.id, "call");
     this.#isFlushingPosts = false;
     this.drain();
   }

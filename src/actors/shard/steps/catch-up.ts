@@ -120,16 +120,8 @@ export class CatchUp {
   }
 
   #giveUp(): void {
-    const context = this.#context;
-    const { kind, clock, logger, observer } = context;
-    const { id } = this.#head;
-    if (clock.now() - (warnedAtMs.get(context) ?? -Infinity) >= WARNING_INTERVAL_MS) {
-      warnedAtMs.set(context, clock.now());
-      const actor = `actor ${kind.name} ${JSON.stringify(shortened(id, 80))}`;
-      const text = `${actor} goes on after ${WAIT_SECONDS_MAX} s, although ${this.#unread}; a timer may overtake what came in time`;
-      logger.warn({ event: "actor.orderUnknown", kind: kind.name, id }, text);
-      observer.incident?.(text);
-    }
+    const text = `goes on after ${WAIT_SECONDS_MAX} s, although ${this.#unread}; a timer may overtake what came in time`;
+    warnOfUnknownOrder(this.#context, this.#head.id, text);
     this.#finish();
   }
 
@@ -138,4 +130,14 @@ export class CatchUp {
     this.stop();
     this.#port.done(this.#startedMs, results);
   }
+}
+
+/** Warns at most once a minute for each shard. `predicate` completes a sentence that begins with the actor. */
+export function warnOfUnknownOrder(context: ShardContext, id: string, predicate: string): void {
+  const { kind, clock, logger, observer } = context;
+  if (clock.now() - (warnedAtMs.get(context) ?? -Infinity) < WARNING_INTERVAL_MS) return;
+  warnedAtMs.set(context, clock.now());
+  const text = `actor ${kind.name} ${JSON.stringify(shortened(id, 80))} ${predicate}`;
+  logger.warn({ event: "actor.orderUnknown", kind: kind.name, id }, text);
+  observer.incident?.(text);
 }
