@@ -8,6 +8,7 @@
  * With `--create-option`, it writes waiting events with that option to test/compat/frozen-create-option/NAME.
  * With `--retries`, it writes tasks that wait in the backlog for a retry to test/compat/frozen-retries/NAME.
  * With `--records`, it writes ended tasks, a row of `create_task` and their backup to test/compat/frozen-records/NAME.
+ * With `--additions`, it writes fields that have no format version of their own to test/compat/frozen-additions/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -15,6 +16,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { stopPostgres } from "./postgres-dumps.js";
+import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
@@ -31,6 +33,7 @@ if (!/^\w[\w.-]*$/.test(name)) throw new Error("usage: npx tsx test/compat/freez
 
 const FORMATS = {
   actors: ACTOR_FORMATS,
+  additions: ADDITION_FORMATS,
   backlog: BACKLOG_FORMATS,
   "create-option": CREATE_OPTION_FORMATS,
   creations: CREATION_FORMATS,

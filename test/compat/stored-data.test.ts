@@ -9,6 +9,7 @@ import type { Release } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
 import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat } from "./stored-formats.js";
+import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
@@ -20,6 +21,7 @@ import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js"
 
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
 const FROZEN_ACTORS = fileURLToPath(new URL("frozen-actors", import.meta.url));
+const FROZEN_ADDITIONS = fileURLToPath(new URL("frozen-additions", import.meta.url));
 const FROZEN_BACKLOG = fileURLToPath(new URL("frozen-backlog", import.meta.url));
 const FROZEN_CREATE_OPTION = fileURLToPath(new URL("frozen-create-option", import.meta.url));
 const FROZEN_CREATIONS = fileURLToPath(new URL("frozen-creations", import.meta.url));
@@ -122,5 +124,11 @@ describe.for(Object.entries(CREATE_OPTION_FORMATS))("events with the option crea
 describe.for(Object.entries(ENQUEUE_FORMATS))("enqueued tasks in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_ENQUEUES))("are created once from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_ENQUEUES, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(ADDITION_FORMATS))("fields without a version in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_ADDITIONS))("are read from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_ADDITIONS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });
