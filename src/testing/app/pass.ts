@@ -57,7 +57,7 @@ async function untilFree({ clock, targetMs, warnings, signal }: Pass, passStarte
 }
 
 function whyHeld(clock: TestClock): string {
-  return `the date is ${dateOf(clock)}, and cannot jump while that code runs; to make code slow on the date, let it await the result of a delayed task`;
+  return `the date is ${dateOf(clock)}, and cannot jump while that code runs; if it awaits a fake timer, advance that timer; to make code slow on the date, let it await the result of a delayed task`;
 }
 
 function neverIdle(clock: TestClock): Error {

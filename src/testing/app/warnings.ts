@@ -14,6 +14,7 @@ export const SLOW_CODE_MS = 3_000;
 const IDLE_MS = 1_500;
 const CHECK_MS = 250;
 const EXECUTOR = "executor:";
+const ACTOR = "actor ";
 
 interface Wait {
   readonly what: string;
@@ -64,7 +65,7 @@ export class Warnings {
     // The application may be stopping.
     const queues = await this.#app.tasks.queues({ includeLimited: true }).catch(() => []);
     for (const { type, explanation } of queues.filter(({ isUnrunnable }) => isUnrunnable))
-      warn(`task:${type}`, `a task of the type ${type} cannot run: ${explanation}`);
+      warn(`task:${type}`, `a task of the type ${type} cannot run: ${explanation}; check the option tasks`);
   }
 
   close(): void {
@@ -107,6 +108,7 @@ export class Warnings {
 
   async #explain({ what, id }: Wait): Promise<string | null> {
     if (what === "task") return (await this.#app.tasks.explain(id)).explanation;
+    if (what.startsWith(ACTOR)) return (await this.#app.actors.of(what.slice(ACTOR.length)).explain(id)).summary;
     return what === "run" ? (await this.#app.workflows.explain(id)).explanation : null;
   }
 

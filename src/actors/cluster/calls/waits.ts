@@ -51,7 +51,8 @@ class FirstHostDeadline extends Deadline {
 }
 
 export function unknownKind({ kind }: Router, id: string | null): ActorError {
-  const reason = "no node of this tree hosts the kind; check its name, or call actors(node).host([kind])";
+  const reason =
+    "no node of this tree hosts the kind; check its name, and list it in the option actors or call actors(node).host([kind])";
   return new ActorError({ code: "ACTOR_KIND_UNKNOWN", kind, id, reason });
 }
 
