@@ -22,7 +22,7 @@ const RINGS: Readonly<Record<string, Ring>> = {
   dead: forgetDead,
   trail: shortenInTime,
   left: endLease,
-  fill,
+  fill: (board, worker) => fill(board, worker, expire),
   mark: markWorkers,
   permit: placePermitted,
   throttle: placeThrottled,

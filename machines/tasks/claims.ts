@@ -25,13 +25,7 @@ export function place(board: Board, task: Task): void {
   const worker = queueId === undefined && !board.isPaused(task.type) ? findWorker(board, task, queue) : null;
   if (worker !== null && !hasWaitedTooLong(board, task)) return give(board, task, worker);
   enqueue(board, task, queueId ?? openQueue(board, queue));
-  if (worker !== null) expireThenFill(board, task, worker);
-}
-
-/** Both are decisions of their own, because an end frees limits, which the caller may be handing out. */
-function expireThenFill(board: Board, { id }: Task, { worker }: Worker): void {
-  board.wake(board.alarmOf("wait", id), 0);
-  board.wake(`fill ${worker}`, 0);
+  if (worker !== null) board.wake(`fill ${worker.worker}`, 0);
 }
 
 /** A retry prefers another idle worker to the one at which it failed, but does not wait for one. */
@@ -41,8 +35,13 @@ function findWorker(board: Board, { id, prefers }: Task, demand: Demand): Worker
   return other ?? findIdle(board, demand, prefers);
 }
 
-/** Gives a worker the most urgent tasks for which it has room (TK3); by an alarm, what one record does not hold. */
-export function fill(board: Board, id: string): void {
+/**
+ * Gives a worker the most urgent tasks for which it has room (TK3); by an alarm, what one record does not hold.
+ *
+ * Only that alarm passes `expire`, for tasks that have waited too long: an end frees limits, which any other caller may
+ * be handing out.
+ */
+export function fill(board: Board, id: string, expire?: (board: Board, task: Task) => void): void {
   const worker = board.worker(id);
   if (worker === undefined) return;
   for (;;) {
@@ -53,7 +52,11 @@ export function fill(board: Board, id: string): void {
     if (next === null) return;
     if (board.isFull) return board.wake(`fill ${id}`, 0);
     const task = board.task(next);
-    if (hasWaitedTooLong(board, task)) return expireThenFill(board, task, worker);
+    if (hasWaitedTooLong(board, task)) {
+      if (expire === undefined) return board.wake(`fill ${id}`, 0);
+      expire(board, task);
+      continue;
+    }
     give(board, task, worker);
     if (turn) endTurn(board, turn);
   }

@@ -99,3 +99,18 @@ it.each([
   const [assignment] = board.given("a");
   expect([assignment?.input, assignment?.isLarge]).toEqual(isInline ? [input, undefined] : [undefined, true]);
 });
+
+it("two idle workers kept setting the alarm of an overdue task again, so that it never rang", () => {
+  const board = new TaskBoard();
+  board.pause("t");
+  for (const worker of "ab") board.register(worker);
+  for (const id of "123") board.create(id, { waitMs: 1_000 });
+  board.create("patient");
+  board.nowMs += 2_000; // no alarm has rung yet
+  board.resume("t");
+  board.ring("fill a");
+  expect(["1", "2", "3", "patient"].map((id) => board.see(id))).toEqual(["expired", "expired", "expired", "running a"]);
+  board.ring("fill b");
+  expect(board.alarms.filter((key) => /^(?:fill|wait) /.test(key))).toEqual([]);
+  judge(board);
+});
