@@ -159,16 +159,24 @@ it("runs a due task although replaceable tasks for tomorrow have filled tasksMax
   expect(await resultsOf(await createMany(app, { type: "mail" }, 3))).toEqual([0, 1, 2]);
 });
 
+it("runs due tasks although tasks that cannot start have filled the reserve too", async () => {
+  const parts = { services: { tasks: { tasksMax: 16, reserveMax: 0 } } };
+  await using app = await start({ tasks: { mail: echo }, parts });
+  await createMany(app, (index) => ({ type: "mail", delayMs: 86_400_000, replace: { key: `cart-${index}` } }), 16);
+  const ordered = (index: number) => ({ type: "mail", limit: { key: `k${index % 6}`, max: 1 } });
+  expect(await resultsOf(await createMany(app, ordered, 30))).toHaveLength(30);
+});
+
 it("names tasksMax while tasks in memory keep a type's due tasks in the backlog", async () => {
   const { logger, warnings } = recorder();
   await using app = await start({ logger, parts: { services: { tasks: { tasksMax: 16, reserveMax: 0 } } } });
   await createMany(app, (index) => ({ type: "mail", delayMs: 86_400_000, replace: { key: `cart-${index}` } }), 16);
-  const due = await app.tasks.create({ type: "mail" });
-  await app.tasks.work({ mail: echo });
+  await app.tasks.work({}, { types: ["mail"] });
+  const due = (await createMany(app, { type: "mail" }, 3))[2] ?? expect.unreachable();
   await eventually(async () => {
     expect((await app.tasks.explain(due.id)).explanation).toContain("have reached tasksMax (16)");
     expect(await checkTaskLimits(app.node)).toMatchObject([
-      { found: "16 of at most 16 tasks are unfinished" },
+      { found: "17 of at most 16 tasks are unfinished" },
       { found: expect.stringContaining("tasksMax keeps") },
     ]);
     expect(warnings).toContainEqual(expect.objectContaining({ event: "tasks.heldUp", bound: "tasksMax" }));

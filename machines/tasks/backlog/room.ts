@@ -31,13 +31,17 @@ export function windowOf(board: Board): Window {
 export function roomOf(board: Board, task: Task, terms: TaskRow[1]): Room | null {
   const window = windowOf(board);
   const { windowSize } = window.limits;
-  if (isMemoryFullFor(board, task.type)) return null;
+  const isFull = isMemoryFullFor(board, task.type);
+  // Some retries cannot leave the root, so a type whose tasks all fail would fill it further. They end by themselves.
+  if (isFull && window.load("delayed", task.type) > windowSize) return null;
   const limited = countLimited(board, task);
   const mustStart = isCrowded(board) || !hasRoomFor(board, task.type);
   if (mustStart && (limited > 0 || board.isPaused(task.type) || findObstacle(board, task) !== null)) return null;
   const isHalfFull = 2 * unfinishedOf(board) >= board.limits.tasksMax;
+  const size = isHalfFull ? Math.ceil(windowSize / 10) : windowSize;
   return {
-    size: isHalfFull ? Math.ceil(windowSize / 10) : windowSize,
+    // A full root still takes tasks that can start, one at a time: those that fill it may wait for them.
+    size: isFull ? 1 : size,
     own: window.load("lane", laneOf(task.type, terms)),
     group: window.load("group", groupOf(task.type, terms)),
     limited,
@@ -56,7 +60,7 @@ export function hasRoomForDelayed(board: Board, type: string): boolean {
   return window.load("delayed", type) < window.limits.windowSize && hasRoomFor(board, type);
 }
 
-/** Whether `tasksMax` keeps all of a type's tasks in the backlog. */
+/** Whether `tasksMax` keeps a type's tasks in the backlog until they can start. */
 export function isMemoryFullFor(board: Board, type: string): boolean {
   const { tasksMax, reserveMax } = board.limits;
   // Due tasks may use half of the reserve, even if tasks of their own type have filled the root.
@@ -64,7 +68,7 @@ export function isMemoryFullFor(board: Board, type: string): boolean {
 }
 
 export function describeFullMemory({ limits: { tasksMax } }: Board, type: string): string {
-  return `the tasks in memory have reached tasksMax (${tasksMax}) and leave no room for the type ${type}`;
+  return `the tasks in memory have reached tasksMax (${tasksMax}) and leave little room for the type ${type}`;
 }
 
 /** For a task whose lane has no rows. */

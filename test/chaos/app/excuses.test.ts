@@ -54,7 +54,7 @@ function heldUp(atMs: number, message: string): AppRecord {
 }
 
 function noRoomFor(type: string): string {
-  const reason = `the tasks in memory have reached tasksMax (200) and leave no room for the type ${type}`;
+  const reason = `the tasks in memory have reached tasksMax (200) and leave little room for the type ${type}`;
   return `7 due tasks stay in the backlog, because ${reason}: cancel tasks, or raise tasksMax`;
 }
 
