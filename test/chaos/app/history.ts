@@ -61,6 +61,7 @@ export class History {
   readonly tasks: readonly Task[];
   /** When the type that the operator pauses may have been paused. */
   readonly pauses: readonly Span[];
+  readonly #byType = new Map<string, readonly AppRecord[]>();
   readonly #byWork: ReadonlyMap<string, readonly Execution[]>;
 
   constructor(all: readonly AppRecord[]) {
@@ -81,7 +82,8 @@ export class History {
   }
 
   of<Type extends AppEvent["type"]>(type: Type): readonly RecordOf<Type>[] {
-    return recordsOf(this.records, type);
+    if (!this.#byType.has(type)) this.#byType.set(type, recordsOf(this.records, type));
+    return this.#byType.get(type) as readonly RecordOf<Type>[];
   }
 
   /** Returns the executions of a task or a visit, in the order of their starts. */

@@ -14,7 +14,8 @@ type Wanted = Partial<Omit<TaskSpec, "work">> & { readonly options?: Options };
 /** The reasons for which a full queue rejects a task. */
 export const OVERLOAD = ["TOO_MANY_TASKS"];
 const ROLLBACKS = 0.2;
-const EXPLAIN_AFTER_MS = 4_000;
+/** Less than `CALM_MS`, so that each wait that the judge may report has an explanation. */
+const EXPLAIN_AFTER_MS = 2_500;
 const SHORT: Behaviour = { forMs: 20 };
 const REMINDERS_AT_ONCE = 40;
 const CAMPAIGN = { tasks: 50, rare: 3 };

@@ -29,7 +29,7 @@ function* checkIdleSlots(
 ): Iterable<Finding> {
   const situation = "a due task";
   const explanations = groupBy(history.of("explained"), ({ work }) => work);
-  const byLimit = groupBy(history.tasks, ({ limitKey }) => limitKey);
+  const limitedByKey = limitedSpans(history, isolations);
   const busy = merged([...fullSpans(history), ...blocked]);
   for (const task of history.tasks) {
     const { work, limitKey, executions, accepted, creating } = task;
@@ -39,12 +39,7 @@ function* checkIdleSlots(
       if (executions.length > 0) yield held(situation);
       continue;
     }
-    const sharing = limitKey === undefined ? [] : (byLimit.get(limitKey) ?? []);
-    const limited = sharing.flatMap((each) => [
-      ...each.executions,
-      ...isolations.filter((one) => one.work === each.work),
-    ]);
-    const excused = [...busy, ...limited.map(({ span }) => span), ...pausesOf(history, task)];
+    const excused = [...busy, ...(limitedByKey.get(limitKey) ?? []), ...pausesOf(history, task)];
     const idle = history.calm.longStretchIn(waited, excused);
     if (idle === undefined) {
       yield held(situation);
@@ -57,6 +52,15 @@ function* checkIdleSlots(
       yield broken(situation, what, [creating, accepted, explained, executions[0]?.start]);
     }
   }
+}
+
+/** Returns for each key of a limit when one of its tasks held the limit. */
+function limitedSpans({ tasks }: History, isolations: readonly Isolation[]): Map<string | undefined, Span[]> {
+  const keyed = tasks.filter(({ limitKey }) => limitKey !== undefined);
+  const spansOf = ({ work, executions }: Task): Span[] =>
+    [...executions, ...isolations.filter((one) => one.work === work)].map(({ span }) => span);
+  const byKey = groupBy(keyed, ({ limitKey }) => limitKey);
+  return new Map(Array.from(byKey, ([key, sharing]) => [key, merged(sharing.flatMap(spansOf))]));
 }
 
 /** An explanation that names a bound is the last one. Any other is out of date when the next one should have come. */
