@@ -148,6 +148,21 @@ const PAIRS: Record<number, readonly Pair[]> = {
           tasks: { t: storedTask("completed", "t@1000", isBroken ? 1 : 0) },
         }),
     ],
+    [
+      "u counts 1 crashes, but its process r1 has not ended",
+      (isBroken) =>
+        runWith(
+          [
+            worker("r2", 0, RELEASES[0] as Release),
+            create(2_500, "u"),
+            fault(2_000, 8_000, isBroken ? "databaseDown" : "freezeStandby"),
+            execute(7_000, 7_100, "u"),
+            at(59_000, { type: "stopping", replica: "r2" }, "driver"),
+            at(59_900, { type: "gone", replica: "r2" }, "driver"),
+          ],
+          { tasks: { u: storedTask("completed", "u@7000", 1) } },
+        ),
+    ],
   ],
   3: [
     [

@@ -3,6 +3,7 @@ import { overlaps, type Span } from "./calm.js";
 import type { Execution, History, Process } from "./history.js";
 
 const DEPLOYS = new Set(["restartOne", "rollingDeploy", "rolledBackCanary"]);
+const FREEZES = new Set(["freezeRoot", "freezeStandby", "crashDatabaseWhileFrozen", "blockEventLoop"]);
 /** How the signals of a task and of a step show a stop. */
 const STOP_REASON = /^NodeEndedError|its orchestrator stops$/;
 
@@ -17,6 +18,14 @@ export function hasOnlyOrderlyStops(history: History, [fromMs, toMs]: Span): boo
     .some(({ what, atMs }, place) => !isHarmless(what) && overlaps(span, [atMs, ends[place]?.atMs ?? Infinity]));
   const hasKill = processes.some(({ stoppingMs, goneMs }) => stoppingMs > goneMs && overlaps(span, [goneMs, goneMs]));
   return !hasFault && !hasKill;
+}
+
+/** Whether a replica may have stood still in the span, and so lost its lease although it later stopped in order. */
+export function hasFreeze(history: History, span: Span): boolean {
+  const ends = history.of("recovered");
+  return history
+    .of("fault")
+    .some(({ what, atMs }, place) => FREEZES.has(what) && overlaps(span, [atMs, ends[place]?.atMs ?? Infinity]));
 }
 
 export function hasStoppedInOrder(history: History, { stoppingMs, goneMs }: Process): boolean {

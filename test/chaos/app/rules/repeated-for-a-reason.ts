@@ -3,7 +3,7 @@ import type { Span } from "../calm.js";
 import { groupBy, repeated } from "../check.js";
 import { broken, type Finding, held, undecided } from "../finding.js";
 import { type Execution, type History, indexBy, type Task } from "../history.js";
-import { hasStoppedInOrder } from "../stops.js";
+import { hasFreeze, hasStoppedInOrder } from "../stops.js";
 
 export function* repeatedForAReason(history: History): Iterable<Finding> {
   const tasks = indexBy(history.tasks, ({ work }) => work);
@@ -79,14 +79,16 @@ function* checkStored(history: History, task: Task): Iterable<Finding> {
   const isStale = source !== last && last.abort === undefined && history.calm.covers(last.span);
   if (found.state === "completed" && (source === undefined || isStale))
     yield broken("a stored result", `${work} has the result of ${String(found.value)}`, evidence);
-  // Each worker that has ended without an orderly stop, or has not registered again before the task ended, may stand for a crash.
+  // Each worker that was frozen, or has ended without an orderly stop, may stand for a crash.
   const life: Span = [
     creating.atMs - 3 * history.plan.failoverMs,
     found.state === "completed" ? last.span[1] : Infinity,
   ];
   const suspects = history
     .workersIn(life)
-    .filter((each) => each.id !== last.start.process && !hasStoppedInOrder(history, each));
+    .filter(
+      (each) => each.id !== last.start.process && (!hasStoppedInOrder(history, each) || hasFreeze(history, life)),
+    );
   const lastHasEnded = last.end === undefined || last.end.outcome === "aborted" || found.state !== "completed";
   const what = `${work} counts ${found.interruptions} crashes, but its process ${last.start.process} has not ended`;
   if (history.calm.covers([creating.atMs, last.span[1]]) || lastHasEnded) return;
