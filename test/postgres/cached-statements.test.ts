@@ -74,7 +74,7 @@ it("creates and calls the functions behind a transaction pooler, also if process
 it("sends text as a role that may not create the functions, until migrate has created them", async () => {
   await migrate("limited");
   const all = await functionsIn("limited");
-  expect(all).toHaveLength(9);
+  expect(all).toHaveLength(10);
   await admin.query(`drop function ${all.join(", ")}`);
   await createRole("limited", "limited");
   expect(await (await openLog(urlOf("limited"), { schema: "limited" }))()).toEqual(TEXTS);
