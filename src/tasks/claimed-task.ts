@@ -294,11 +294,14 @@ export class Claim implements ClaimedTask {
     this.createdAtMs = task.createdMs;
   }
 
-  /** A helper must not wait for the task that it is to unblock. */
+  /** A helper must not wait for the task that it is to unblock. A task with a kept outcome runs no handler. */
   #enter(isChosen: boolean): true | Promise<boolean> {
-    const { aloneMs } = this.#port.assignment;
+    const { assignment, crew } = this.#port;
+    const { aloneMs } = assignment;
+    const isHelper = this.type === HELP && aloneMs === undefined;
+    const isKnown = crew.attempts.outcomeFor(assignment) !== undefined;
     this.#isolated = { aloneMs, shared: () => this.#tell("task.share") };
-    return this.#port.crew.isolation.enter(this.#isolated, isChosen || (this.type === HELP && aloneMs === undefined));
+    return crew.isolation.enter(this.#isolated, isChosen || isHelper || isKnown);
   }
 
   #leave(): void {

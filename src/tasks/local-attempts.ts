@@ -69,11 +69,16 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
   }
 
   /** A later attempt gets no outcome: the root may have counted the failure, and only its answer was lost. */
-  takeOutcome({ id, attempt, firstToken = Infinity }: Assignment): Outcome | undefined {
+  outcomeFor({ id, attempt, firstToken = Infinity }: Assignment): Outcome | undefined {
     const outcome = this.#outcomes.size === 0 ? undefined : this.#outcomes.get(id);
-    if (outcome === undefined) return undefined;
-    this.#outcomes.delete(id);
-    return outcome.token >= firstToken && outcome.attempt === attempt ? outcome : undefined;
+    return outcome !== undefined && outcome.token >= firstToken && outcome.attempt === attempt ? outcome : undefined;
+  }
+
+  takeOutcome(assignment: Assignment): Outcome | undefined {
+    if (this.#outcomes.size === 0) return undefined;
+    const outcome = this.outcomeFor(assignment);
+    this.#outcomes.delete(assignment.id);
+    return outcome;
   }
 
   /** Returns null if no earlier handler of the task runs. The wait also ends when the attempt's signal aborts. */

@@ -172,3 +172,18 @@ test("a write that has waited for its lease for longer than a lease lasts gets a
   await stall(b);
   await expect(world.settle(writing)).resolves.toBeDefined();
 });
+
+test("a suspected task whose result is already known does not wait to run alone", async () => {
+  const { world, a, b, shop, work, started, stall, create } = await setUp({ interruptionsMax: 1 });
+  await create();
+  const first = await started(1);
+  await stall(a, async () => {
+    await work(b, 1);
+    await started(2);
+  });
+  first.end(() => "done");
+  await create({ id: "long" });
+  await started(3);
+  world.kill(b);
+  expect(await world.settle(tasks(shop).result("x"), 5 * LEASE_MS)).toBe("done");
+});
