@@ -11,21 +11,21 @@ const STOP_REASON = /^NodeEndedError|its orchestrator stops$/;
 export function hasOnlyOrderlyStops(history: History, [fromMs, toMs]: Span): boolean {
   const { plan, processes } = history;
   const span: Span = [fromMs - 2 * plan.failoverMs, toMs];
-  const ends = history.of("recovered");
   const isHarmless = (what: string): boolean => DEPLOYS.has(what) || (what === "stopAll" && plan.roles.length === 1);
-  const hasFault = history
-    .of("fault")
-    .some(({ what, atMs }, place) => !isHarmless(what) && overlaps(span, [atMs, ends[place]?.atMs ?? Infinity]));
   const hasKill = processes.some(({ stoppingMs, goneMs }) => stoppingMs > goneMs && overlaps(span, [goneMs, goneMs]));
-  return !hasFault && !hasKill;
+  return !hasFault(history, span, (what) => !isHarmless(what)) && !hasKill;
 }
 
 /** Whether a replica may have stood still in the span, and so lost its lease although it later stopped in order. */
 export function hasFreeze(history: History, span: Span): boolean {
+  return hasFault(history, span, (what) => FREEZES.has(what));
+}
+
+function hasFault(history: History, span: Span, matches: (what: string) => boolean): boolean {
   const ends = history.of("recovered");
   return history
     .of("fault")
-    .some(({ what, atMs }, place) => FREEZES.has(what) && overlaps(span, [atMs, ends[place]?.atMs ?? Infinity]));
+    .some(({ what, atMs }, place) => matches(what) && overlaps(span, [atMs, ends[place]?.atMs ?? Infinity]));
 }
 
 export function hasStoppedInOrder(history: History, { stoppingMs, goneMs }: Process): boolean {
