@@ -106,6 +106,18 @@ export function isAnyAble(board: Board, demand: Omit<Demand, "worker" | "avoids"
   return false;
 }
 
+/** Returns how many such tasks the workers could start now, up to `max`. */
+export function countFreeSlots(board: Board, demand: Omit<Demand, "worker" | "avoids">, max: number): number {
+  let count = 0;
+  for (const kind of ableKinds(board, demand, true))
+    for (const [, id] of board.tableOf("idle", kind).entries()) {
+      const worker = board.worker(id as string) as Worker;
+      count += Math.floor(roomOf(worker, board.load(worker.worker)) / demand.cost);
+      if (count >= max) return max;
+    }
+  return count;
+}
+
 /** Kinds that are compared for what a task prefers. */
 const COMPARED_MAX = 64;
 

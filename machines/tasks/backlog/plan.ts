@@ -1,5 +1,6 @@
 /** Chooses the lanes whose next rows the feeder reads. The lanes of a group share its window, and take turns. */
 import type { Board } from "../board.js";
+import { countFreeSlots } from "../crew.js";
 import type { LaneRead, Plan } from "./contract.js";
 import { allLanes, type Lane, mayOpenLane, sampleOf } from "./lanes.js";
 import { fitsInTurn, isCrowded, type Room, roomOf, windowOf } from "./room.js";
@@ -12,6 +13,8 @@ interface Candidate extends Room {
 
 const ROWS_MAX = 2_000;
 const OVERFLOW_ROWS = 500;
+/** A read of this many rows keeps workers busy, however many slots they have. */
+const BATCH_ROWS = 100;
 
 export function planReads(board: Board): Plan {
   const lanes = allLanes(board).toSorted((one, other) => one.turn - other.turn);
@@ -27,7 +30,7 @@ export function planReads(board: Board): Plan {
     group.push({ ...room, lane });
     groups.set(name, group);
   }
-  for (const group of groups.values()) share(group, limits);
+  for (const group of groups.values()) share(group, startableAtOnce(board, group), limits);
   const reads: LaneRead[] = [];
   let rest = ROWS_MAX;
   for (const lane of lanes) {
@@ -52,11 +55,18 @@ function mayAdvance(board: Board, overflow: Lane): boolean {
   return room !== null && Math.max(room.own, room.group, room.limited) <= room.size / 2;
 }
 
+/** Tasks that start at once take no room, so a small window must not limit how many of them are read. */
+function startableAtOnce(board: Board, [first]: readonly Candidate[]): number {
+  if (first === undefined || first.size >= BATCH_ROWS || first.group > 0 || first.limited > 0) return 0;
+  return countFreeSlots(board, sampleOf(first.lane), BATCH_ROWS);
+}
+
 /** A lane is refilled when half of its share is gone, so that rows are read in batches. */
-function share(group: readonly Candidate[], limits: Map<Lane, number>): void {
+function share(group: readonly Candidate[], startable: number, limits: Map<Lane, number>): void {
   let planned = 0;
   for (const candidate of group) {
-    const { lane, size, own, group: waiting, limited } = candidate;
+    const { lane, own, group: waiting, limited } = candidate;
+    const size = Math.max(candidate.size, startable);
     const each = Math.ceil(size / group.length);
     const free = 2 * size - Math.max(waiting, limited);
     if (!fitsInTurn(candidate) || own > each / 2 || free < size / 2) continue;

@@ -40,7 +40,7 @@ export function roomOf(board: Board, task: Task, terms: TaskRow[1]): Room | null
   const isHalfFull = 2 * unfinishedOf(board) >= board.limits.tasksMax;
   const size = isHalfFull ? Math.ceil(windowSize / 10) : windowSize;
   return {
-    // A full root still takes tasks that can start, one at a time: those that fill it may wait for them.
+    // A full root still takes tasks that can start: those that fill it may wait for them.
     size: isFull ? 1 : size,
     own: window.load("lane", laneOf(task.type, terms)),
     group: window.load("group", groupOf(task.type, terms)),

@@ -35,6 +35,27 @@ it("admits due tasks while a crowd of requests waits for the table", async () =>
   expect(startsBeforeLastAnswer).toBe(20);
 });
 
+it("fills the free slots with one read, although the window is smaller", async () => {
+  const clock = new SimulatedClock();
+  const random = seededRandom(1);
+  const table = new SimulatedTable(clock, random);
+  table.isCalm = true;
+  let starts = 0;
+  const told = (notice: TaskNotice): void => void (notice.type === "task.assigned" && (starts += 1));
+  const roots = new Roots({ clock, random, table, told, breaks: (what) => expect.fail(what) });
+  const readLanes = vi.spyOn(table, "readLanes");
+  const play = async (): Promise<void> => {
+    await roots.begin();
+    for (let n = 0; n < 60; n++) await roots.send({ type: "task.create", task: { id: `t${n}`, type: "mail" } });
+    readLanes.mockClear();
+    const worker = { worker: "w", types: ["mail"], capabilities: {}, slots: 50, isPulling: false };
+    await roots.send({ type: "worker.register", ...worker });
+  };
+  void play();
+  await clock.runUntil(() => starts === 50, { withinMs: 60_000 });
+  expect(readLanes).toHaveBeenCalledTimes(1);
+});
+
 it("serves a crowd of requests with a few reads of the table", async () => {
   const clock = new SimulatedClock();
   const random = seededRandom(1);
