@@ -149,7 +149,7 @@ function explainGate(board: Board, task: Task, [gate, held]: GateWait): string {
   const waiting = linesAt(board, gate).reduce((sum, line) => sum + board.size(line), 0);
   const rule = isRate(limit)
     ? `the rate limit ${limit.key} allows ${limit.max} starts in ${spokenDuration(limit.perMs)}`
-    : `${permitsOf(board, limit.key)} tasks with the key ${limit.key} run or are next, and ${limit.max} may`;
+    : describeLimit(board, limit.key, limit.max);
   return [
     `${rule}: ${waiting} tasks wait for it`,
     ...(task.fairKey === null ? [] : [describeTurns(board, lineOf(task, gate), task.fairKey)]),
@@ -167,7 +167,12 @@ function explainLimit(board: Board, task: Task): string {
   const first = board.task(board.table(`limited ${limit.key}`).first() ?? id);
   const { max } = first.limit ?? limit;
   const whose = max === limit.max ? "" : `; that is the limit of task ${first.id}, which is ahead of this one`;
-  return `${permitsOf(board, limit.key)} tasks with the key ${limit.key} run or are next, and ${max} may: it waits until one of them ends${whose}`;
+  return `${describeLimit(board, limit.key, max)}: it waits until one ends${whose}`;
+}
+
+function describeLimit(board: Board, key: string, max: number): string {
+  const tasks = max === 1 ? "1 task" : `${max} tasks`;
+  return `the key ${key} is limited to ${tasks} at a time, and has ${permitsOf(board, key)} in progress`;
 }
 
 /** For a task in the backlog, which is in no line yet and so has no turn. */

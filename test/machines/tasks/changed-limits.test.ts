@@ -33,5 +33,5 @@ it("names the concurrency limit of the task that is first in line", () => {
   expect(board.describe("new").explanation).not.toContain("the limit of task");
   board.create("raised", { limit: { key: "k", max: 2 } });
   board.create("behind", { limit: { key: "k", max: 2 } });
-  expect(board.describe("behind").explanation).toMatch(/and 1 may.* the limit of task old/);
+  expect(board.describe("behind").explanation).toMatch(/limited to 1 task at a time.* the limit of task old/);
 });

@@ -17,7 +17,7 @@ describe("limits by key", () => {
     const see = () => ["1", "2", "3", "4", "other"].map((id) => board.see(id));
     expect(see()).toEqual(["running a", "running a", "limited", "limited", "running a"]);
     expect(board.describe("3").explanation).toBe(
-      "2 tasks with the key tenant run or are next, and 2 may: it waits until one of them ends",
+      "the key tenant is limited to 2 tasks at a time, and has 2 in progress: it waits until one ends",
     );
     const [first = 0] = tokens(board);
     board.ask("boss", { type: "task.cancel", id: "1", reason: "" });
