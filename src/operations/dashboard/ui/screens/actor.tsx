@@ -82,7 +82,7 @@ function Details({ of }: { of: Actor }) {
             Source: ({ src }) => <Name of={src} />,
             Id: ({ path }) => <Name of={path.join(" / ")} />,
             ...(invocations.some(({ handoff }) => handoff) && { "Task or run": handoffLink, Status: handoffStatus }),
-            Failures: failures,
+            ...(invocations.some(({ retry }) => retry) && { Failures: failures }),
           }}
         />
       )}

@@ -70,7 +70,7 @@ export function Events({ detail: { events } }: { detail: NodeDetail }) {
     <TableCard
       title="Last events"
       rows={events.toReversed()}
-      empty="Nothing has happened since the node started."
+      empty="Nothing has happened since the node last started."
       columns={{
         Time: ({ atMs }) => <Time atMs={atMs} />,
         Event: ({ level, event }) => <Badge tone={LEVEL_TONES[level]}>{event}</Badge>,

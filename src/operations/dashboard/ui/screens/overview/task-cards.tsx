@@ -13,6 +13,8 @@ type Queue = Read<"queues">["items"][number];
 
 const QUEUES_READ = 200;
 const TYPES_MAX = 5;
+/** The last bar alone may hold only quick tasks, beside a queue whose tasks end rarely. */
+const RECENT_BARS = 5;
 
 export function TaskTrends() {
   const tasks = useOverviewReading("board", {}).value?.tasks;
@@ -61,11 +63,11 @@ function Ended({ label, state, tone, of, total }: EndedProps) {
 }
 
 function Waits({ of }: { of: Series }) {
-  const latest = of.values.findLast((waitMs) => waitMs !== null);
+  const recent = of.values.filter((waitMs) => waitMs !== null).slice(-RECENT_BARS);
   return (
     <div class="trend">
-      <div title="The latest mean time from due to started">
-        Waiting time <b>{latest === undefined ? "–" : duration(latest)}</b>
+      <div title="The mean time from due to started, in the highest of the latest bars">
+        Waiting time <b>{recent.length === 0 ? "–" : duration(Math.max(...recent))}</b>
       </div>
       <BarChart label="Mean waiting time, over time" tone="active" {...of} format={duration} />
     </div>
