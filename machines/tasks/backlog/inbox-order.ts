@@ -25,10 +25,17 @@ export function creationMsOf(board: Board, wish: TaskWish, givenMs: number | und
   const hasOwnTime = (wish.delayMs ?? 0) > 0 || (wish.debounce ?? null) !== null || "position" in wish;
   if (board.window === null || calledMs === undefined || hasOwnTime || serialLimitOf(wish) === undefined)
     return givenMs ?? board.nowMs;
-  const latestMs = (board.get(LATEST_CALL, "") as number | undefined) ?? 0;
-  const placedMs = Math.max(latestMs, positionMsOf(board, calledMs));
-  if (placedMs > latestMs) board.set(LATEST_CALL, "", placedMs);
-  return Math.min(placedMs, board.nowMs);
+  placeNoneBefore(board, positionMsOf(board, calledMs));
+  return Math.min(latestCallMs(board), board.nowMs);
+}
+
+/** Call it when a task takes its place in a sequence. A lane stays sorted only if no later row comes before it. */
+export function placeNoneBefore(board: Board, atMs: number): void {
+  if (atMs > latestCallMs(board)) board.set(LATEST_CALL, "", atMs);
+}
+
+function latestCallMs(board: Board): number {
+  return (board.get(LATEST_CALL, "") as number | undefined) ?? 0;
 }
 
 /** Returns the position of a task that is due from its creation on. */

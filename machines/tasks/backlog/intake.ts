@@ -9,6 +9,7 @@ import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { Position } from "../sequences.js";
 import { INBOX, NO_CREATOR, NOT_CREATED, type Rejection, type StoredRow, type Taken } from "./contract.js";
 import { notAdmittedMessage, UNREADABLE } from "./dead-letters.js";
+import { placeNoneBefore } from "./inbox-order.js";
 import { laneAt, setLane } from "./lanes.js";
 import { dueLaneFor, dueMsOf, outboxRows, rowById, spill, take, untaken, wokenLaneFor } from "./outbox.js";
 import { fitsInTurn, roomOf, windowOf } from "./room.js";
@@ -52,6 +53,8 @@ export function wakeRows(board: Board, rows: readonly StoredRow[]): Taken {
     const isDelayed = laneAt(board, stored.lane)?.sort === "delayed";
     take(board, stored);
     const sort = isDelayed ? wokenLaneFor(board, task, row) : null;
+    const position = row[1]?.position;
+    if (sort !== null && position !== undefined) placeNoneBefore(board, position[0]);
     if (sort === null) restore(board, task, row);
     else spill(board, sort, task, row);
     return true;

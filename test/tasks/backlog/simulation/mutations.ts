@@ -95,8 +95,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "late-commit-overtakes",
     bug: "a task whose transaction commits late goes before one that was accepted meanwhile",
     file: "machines/tasks/backlog/inbox-order.ts",
-    find: 'if (placedMs > latestMs) board.set(LATEST_CALL, "", placedMs);',
-    replace: "",
+    find: 'if (atMs > latestCallMs(board)) board.set(LATEST_CALL, "", atMs);',
+    replace: 'board.set(LATEST_CALL, "", atMs);',
   },
   {
     name: "retry-forgets-attempts",

@@ -10,6 +10,10 @@ it.each([1, 2, 3, 4, 5, 6])("seed %i keeps every promise", async (seed) => {
   expect((await run.run()).broken, run.journal.join("\n")).toEqual([]);
 });
 
+it("a slow creation is not placed before a retry that has joined its lane meanwhile", async () => {
+  expect((await new BacklogRun(302_369).run()).broken).toEqual([]);
+});
+
 it("a seed is the same each time", async () => {
   expect(await new BacklogRun(9).run()).toEqual(await new BacklogRun(9).run());
 });
