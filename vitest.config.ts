@@ -4,7 +4,17 @@ import { globSync } from "tinyglobby";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { builtSources } from "./test/support/built-sources.js";
 import { PATIENCE_MS, PATIENTLY } from "./test/support/patience.js";
-import { COMPATIBILITY, FEW_SEEDS, ON_THE_BUNDLE, RELEASE, SEEDED, SLOW } from "./test/support/suites.js";
+import {
+  COMPATIBILITY,
+  FEW_SEEDS,
+  LONG,
+  ON_THE_BUNDLE,
+  RELEASE,
+  SAMPLED_IN_REAL_TIME,
+  SAMPLES,
+  SEEDED,
+  SLOW,
+} from "./test/support/suites.js";
 
 /** Tests that run processes, servers or connections, or replace the process's timers. They wait for events, so that they bear all others beside them. */
 const REAL = [
@@ -62,23 +72,24 @@ const OLDEST_XSTATE: TestProjectInlineConfiguration = {
   },
 };
 
-function realTime(include: string[], exclude: string[] = [], name = "real time"): TestProjectInlineConfiguration {
+function realTime(include: string[], exclude: string[] = [], options = {}): TestProjectInlineConfiguration {
   return {
     extends: true,
     test: {
-      name,
+      name: "real time",
       maxWorkers: SHARED_WORKERS,
       include,
       exclude,
-      globalSetup: "test/support/programs.ts",
+      globalSetup: ["test/support/programs.ts", "test/support/postgres-template.ts"],
+      ...options,
     },
   };
 }
 
-/** The files that both `SLOW` and `REAL` name. */
-function slowInRealTime(): string[] {
+/** The files that both the patterns and `REAL` name. */
+function inRealTime(patterns: string[]): string[] {
   const real = new Set(globSync(REAL, { cwd: import.meta.dirname }));
-  return globSync(SLOW, { cwd: import.meta.dirname }).filter((file) => real.has(file));
+  return globSync(patterns, { cwd: import.meta.dirname }).filter((file) => real.has(file));
 }
 
 function built(project: TestProjectInlineConfiguration): TestProjectInlineConfiguration {
@@ -88,16 +99,20 @@ function built(project: TestProjectInlineConfiguration): TestProjectInlineConfig
 /** The npm scripts build the package and select one of these with `--mode`. */
 const SUITES: Record<string, TestProjectInlineConfiguration[]> = {
   main: [
-    virtualTime(EVERY_FILE, [...SLOW, ...SEEDED]),
+    virtualTime(EVERY_FILE, [...SLOW, ...LONG, ...SEEDED]),
     virtualTime(SEEDED, [], { name: "few seeds", env: FEW_SEEDS }),
-    realTime(REAL, [...SLOW, ...COMPATIBILITY, ...RELEASE]),
+    realTime(REAL, [...SLOW, ...COMPATIBILITY, ...LONG, ...RELEASE]),
   ].map(built),
-  slow: [virtualTime([...SLOW, ...SEEDED]), realTime([...slowInRealTime(), ...COMPATIBILITY], RELEASE)].map(built),
+  slow: [
+    virtualTime(SLOW, LONG, { env: SAMPLES }),
+    realTime([...inRealTime(SLOW), ...COMPATIBILITY], [...LONG, ...RELEASE], { env: SAMPLES }),
+  ].map(built),
   fast: [built(virtualTime(EVERY_FILE))],
   servers: [built(realTime(REAL, RELEASE))],
+  // `test:release` also runs `fast`, which has every file in virtual time in full.
   release: [
-    built(realTime(RELEASE, ON_THE_BUNDLE)),
-    { ...realTime(ON_THE_BUNDLE, [], "bundle"), plugins: [builtSources("bundle")] },
+    built(realTime([...RELEASE, ...inRealTime(LONG), ...SAMPLED_IN_REAL_TIME], ON_THE_BUNDLE)),
+    { ...realTime(ON_THE_BUNDLE, [], { name: "bundle" }), plugins: [builtSources("bundle")] },
     OLDEST_XSTATE,
   ],
 };
@@ -107,6 +122,8 @@ const ALL = [virtualTime(EVERY_FILE), realTime([...REAL, ...RELEASE])];
 
 export default defineConfig(({ mode }) => {
   if (mode === "fast") process.env["TEST_WITHOUT_SERVERS"] = "1";
+  // Node 20 parses these certificates whenever a process starts, for 0.2 s. Only the release tests use a registry.
+  if (mode in SUITES && mode !== "release") delete process.env["NODE_EXTRA_CA_CERTS"];
   const reports = process.env["TEST_REPORTS"];
   return {
     // Outside node_modules, which the demo digests: a run must not change what another one reads.

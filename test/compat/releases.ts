@@ -16,6 +16,11 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** The latest release. */
 export const PREVIOUS = "ffb50437";
 
+/** Whether this run tests a rollback to the release. `ROLLBACKS=latest` leaves out the earlier ones. */
+export function isRollbackTested(release: string): boolean {
+  return release === PREVIOUS || process.env["ROLLBACKS"] !== "latest";
+}
+
 /**
  * Unpacks a tarball, once for all test files, and returns the package's folder. It lies below this package so that it
  * finds its dependencies, and in a node_modules folder so that Vitest does not transform it.

@@ -12,7 +12,7 @@ import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { importAll, type Release } from "./entry-points.js";
 import { WAIT } from "./expectations.js";
-import { modulesOf, PREVIOUS } from "./releases.js";
+import { isRollbackTested, modulesOf, PREVIOUS } from "./releases.js";
 
 const PROGRAM = new URL("deployed-process.mjs", import.meta.url);
 
@@ -23,6 +23,9 @@ const SLOTS = ["a", "root", "b"] as const;
 const TICK_MS = 500;
 
 const ENGINES = ["log", "postgres"] as const;
+
+const WITHOUT_ACTORS = ["fb408a5"].filter(isRollbackTested);
+const WITH_ACTORS = [PREVIOUS, "13405a03"].filter(isRollbackTested);
 
 interface Deployed {
   /** Throws if the process has exited. */
@@ -51,16 +54,16 @@ function start(settings: object): Deployed {
 }
 
 /* oxlint-disable vitest/expect-expect -- the audits make the assertions */
-test("from fb408a5 and back, the lock stays exclusive, and no write or task is lost", async () => {
+test.for(WITHOUT_ACTORS)("from %s and back, the lock stays exclusive, and no write or task is lost", async (name) => {
   await using server = await startNatsServer({ jetstream: true });
   await using shared = await temporaryFolder();
-  const running = await upgradeAndRollBack("fb408a5", { servers: server.url, folder: shared.folder });
+  const running = await upgradeAndRollBack(name, { servers: server.url, folder: shared.folder });
   await Promise.all([running.a.stop(), running.b.stop()]);
   await using audit = await startAudit(server.url, shared.folder);
   await expectLocksAndTasks(audit);
 });
 
-test.for([PREVIOUS, "13405a03"])("from %s and back, each event, timer, message and tick counts once", async (name) => {
+test.for(WITH_ACTORS)("from %s and back, each event, timer, message and tick counts once", async (name) => {
   await using server = await startNatsServer({ jetstream: true });
   await using postgres = await startPostgres(await findPostgres());
   await using shared = await temporaryFolder();

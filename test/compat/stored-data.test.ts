@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { Release } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
-import { loadRelease } from "./releases.js";
+import { isRollbackTested, loadRelease } from "./releases.js";
 import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat } from "./stored-formats.js";
 import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
@@ -59,12 +59,15 @@ describe.for(Object.entries(STORED_FORMATS))("%s", ([name, format]) => {
     await expect(checkArchive(format, join(FROZEN, release, `${name}.tar.gz`))).resolves.toBeUndefined();
   });
 
-  test.for(releases)("opens whole in release %s, if no newer feature was used", async (release) => {
-    await using data = await dataFolder();
-    await format.write(current, data.path);
-    setWallClock(Date.now() + (format.checkAfterMs ?? 0));
-    await expect(format.check(await loadRelease(release), data.path, data.path)).resolves.toBeUndefined();
-  });
+  test.for(releases.filter(isRollbackTested))(
+    "opens whole in release %s, if no newer feature was used",
+    async (release) => {
+      await using data = await dataFolder();
+      await format.write(current, data.path);
+      setWallClock(Date.now() + (format.checkAfterMs ?? 0));
+      await expect(format.check(await loadRelease(release), data.path, data.path)).resolves.toBeUndefined();
+    },
+  );
 });
 
 describe.for(Object.entries(ACTOR_FORMATS))("actors in %s", ([engine, format]) => {

@@ -1,16 +1,20 @@
 /** Programs and scripts written against a release find everything that they used. */
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { expect, inject, test } from "vitest";
+import { afterAll, expect, inject, test } from "vitest";
 import { breaksOf, parseListing } from "./surface.js";
+import { TypeSurface } from "./type-surface.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const FROZEN = new URL("frozen/", import.meta.url);
 
+const types = new TypeSurface(ROOT);
+afterAll(() => types[Symbol.dispose]());
+
 test.for(readdirSync(FROZEN))("nothing public of release %s has been removed or made required", async (release) => {
   const listing = parseListing(readFileSync(new URL(`${release}/surface.txt`, FROZEN), "utf8"));
   expect(listing.get(". type:Node")).toContain(".start");
-  expect(await breaksOf(listing, ROOT, inject("programs"))).toEqual([]);
+  expect(await breaksOf(listing, types, ROOT, inject("programs"))).toEqual([]);
 });
 
 test("the check notices each kind of break", async () => {
@@ -25,7 +29,7 @@ test("the check notices each kind of break", async () => {
       "log events: node.asleep node.failed",
     ].join("\n"),
   );
-  expect(await breaksOf(listing, ROOT, inject("programs"))).toEqual([
+  expect(await breaksOf(listing, types, ROOT, inject("programs"))).toEqual([
     ". createForest is gone",
     ". createNode (0) has lost .colour",
     ". createNode (0) has lost ?path",

@@ -63,8 +63,12 @@ export function parseListing(text: string): Listing {
 }
 
 /** Describes each way in which the checkout breaks a program written against the listing. `bundle` is its bundled copy. */
-export async function breaksOf(listing: Listing, checkout: string, bundle: string): Promise<readonly string[]> {
-  using types = new TypeSurface(checkout);
+export async function breaksOf(
+  listing: Listing,
+  types: TypeSurface,
+  checkout: string,
+  bundle: string,
+): Promise<readonly string[]> {
   const names = await namesOf(checkout, listing, bundle);
   return [...listing].flatMap(([place, before]) => {
     const now = names.get(place) ?? types.stepsAt(place);

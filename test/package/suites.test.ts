@@ -9,6 +9,7 @@ import { ROOT } from "./user-shell.js";
 const SUITES = {
   main: { ".github/workflows/ci.yml": "run: .ci/run", ".ci/run": "npm test", "package.json": "--mode main" },
   slow: { ".github/workflows/ci.yml": "run: .ci/run", ".ci/run": "npm run test:slow", "package.json": "--mode slow" },
+  fast: { ".github/workflows/ci.yml": "run: npm run test:release", "test/support/release-tests.sh": "--mode fast" },
   release: {
     ".github/workflows/ci.yml": "run: npm run test:release",
     "package.json": "test/support/release-tests.sh",

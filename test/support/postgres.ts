@@ -32,11 +32,21 @@ export interface Postgres extends AsyncDisposable {
   crash(): Promise<void>;
 }
 
+/** Names a folder that `initialize` has filled, for servers to copy. */
+export const TEMPLATE_VARIABLE = "TEST_POSTGRES_TEMPLATE";
+
 export async function startPostgres(programs: string): Promise<Postgres> {
   const folder = serverFolder();
+  const template = process.env[TEMPLATE_VARIABLE];
+  if (template === undefined) initialize(programs, folder);
+  else execFileSync("/bin/cp", ["-pR", join(template, "data"), folder], serverUser());
+  return await runPostgres(programs, folder);
+}
+
+/** Writes the files of an empty server to `folder/data`. */
+export function initialize(programs: string, folder: string): void {
   const args = ["-D", join(folder, "data"), "-A", "trust", "-U", "test", "-N"];
   execFileSync(join(programs, "initdb"), args, { ...serverUser(), stdio: "ignore" });
-  return await runPostgres(programs, folder);
 }
 
 /** Makes an empty folder that belongs to the server's user. */

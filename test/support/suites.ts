@@ -3,16 +3,14 @@
 /** `npm run test:slow`: files that take over about eight seconds, except a few that `npm test` needs for their area. */
 export const SLOW = [
   "test/actors/cluster/{bulk,one-host,sharing}.test.ts",
-  "test/actors/handoffs/{given-up,in-time,nobody-waits}.test.ts",
+  "test/actors/handoffs/{enqueue-task,given-up,in-time,nobody-waits}.test.ts",
   "test/actors/shard/overload.test.ts",
   "test/actors/live/simulation/simulation.test.ts",
   "test/actors/simulation/simulation.test.ts",
   "test/actors/live/several-replicas.test.ts",
-  "test/app/{children-outage,erasure,failover,slow-folder}.test.ts",
-  "test/benchmarks/harness.test.ts",
+  "test/app/{erasure,failover,memory-limit}.test.ts",
   "test/chaos/app/short-run.test.ts",
-  "test/cli/{actor-backup,actor-commands,compose,consensus,doctor*,folder-backup,runbook,serve,terminal}.test.ts",
-  "test/cli/work-commands.test.ts",
+  "test/cli/{actor-backup,consensus,doctor*,folder-backup,serve,terminal,work-commands}.test.ts",
   "test/compat/{create-option,older-root-handoffs,transactions,workflow-features}.test.ts",
   "test/coordination/{faults,store-watch}.test.ts",
   "test/coordination/simulation/simulation.test.ts",
@@ -22,38 +20,37 @@ export const SLOW = [
   "test/machines/conflicts/properties.test.ts",
   "test/machines/{coordination-paths,supervisor-properties}.test.ts",
   "test/machines/tasks/properties.test.ts",
-  "test/nats/{actor-state,actors,backup,chaos,cluster,deploys,direct-permissions,fuzz,generated-paths}.test.ts",
-  "test/nats/{half-open,jet-stream-*,outage,overload,permissions,raft-log,raft-recovery,schedules}.test.ts",
-  "test/nats/{server-errors,services,versions,watch,workflow-features,workstream*}.test.ts",
+  "test/nats/{actor-state,actors,backup*,chaos,cluster,deploys,direct-permissions,generated-paths}.test.ts",
+  "test/nats/{half-open,jet-stream-*,outage,overload,permissions,raft-log,schedules}.test.ts",
+  "test/nats/{server-errors,services,versions,watch,workstream*}.test.ts",
   "test/nats/processes/*.test.ts",
-  "test/operations/dashboard/{application,inspector,live-actors,machines,nodes,operating,overview,services}.test.ts",
+  "test/operations/dashboard/{application,operating}.test.ts",
   "test/operations/observe/services.test.ts",
-  "test/package/{docstrings,required-programs,site}.test.ts",
-  "test/postgres/{actor-state,cached-statements,connect-app,going-back,idle,live,log,long-snapshot}.test.ts",
-  "test/postgres/{mixed-releases,moves,record-writes,same-as-test-app,server-limit,settings,transport,workflows}.test.ts",
+  "test/package/{chunks,docstrings,site}.test.ts",
+  "test/postgres/{actor-state,connect-app,evicted-tasks,going-back,inbox-sizes,live,log}.test.ts",
+  "test/postgres/{mixed-releases,moves,record-writes,server-limit,settings,transport,workflows}.test.ts",
   "test/postgres/tasks-in-sql.test.ts",
   "test/schedules/schedules.test.ts",
   "test/simulation/clients/simulation.test.ts",
-  "test/simulation/{determinism,rollouts}.test.ts",
-  "test/simulation/routes/{capacity,simulation}.test.ts",
-  "test/tasks/{flow-control,late-result,workers}.test.ts",
+  "test/simulation/{determinism,rollouts,seeds-*}.test.ts",
+  "test/simulation/routes/simulation.test.ts",
+  "test/tasks/{flow-control,large-inputs,late-result,workers}.test.ts",
   "test/tasks/simulation/simulation.test.ts",
-  "test/testing/{test-actor,test-app-hang,test-app-waits}.test.ts",
-  "test/tree/fuzz/floods.test.ts",
+  "test/testing/{node-paths,test-actor,test-app-hang,test-app-waits}.test.ts",
   "test/tree/machine-node/rejected-events.test.ts",
-  "test/tree/node/{detection,generated-paths,unacknowledged}.test.ts",
+  "test/tree/node/{deploys,detection,generated-paths,unacknowledged}.test.ts",
   "test/tree/pools/simulation/simulation.test.ts",
   "test/tree/protocol/payload.test.ts",
-  "test/tree/supervision/{random-lives,scale,separate-children,separate-exits,separate-load-errors}.test.ts",
+  "test/tree/supervision/{random-lives,separate-children,separate-exits,separate-load-errors}.test.ts",
   "test/tree/supervision/{executable,orphans,repeated-signals,separate-processes}.test.ts",
-  "test/web/gateway/{current-pages,frameworks}.test.ts",
+  "test/web/gateway/frameworks.test.ts",
   "test/workflows/features/saga-simulation.test.ts",
   "test/workflows/{places,store}.test.ts",
   "test/workflows/simulation/simulation.test.ts",
   "test/workstreams/{fidelity,merge-recovery,stuck}.test.ts",
 ];
 
-/** Long seeded runs. `npm test` runs them with `FEW_SEEDS`, and `npm run test:slow` with all their seeds. */
+/** Long seeded runs. `npm test` runs them with `FEW_SEEDS`, and `npm run test:release` with all their seeds. */
 export const SEEDED = [
   "test/actors/shard/differential.test.ts",
   "test/machines/barriers/properties.test.ts",
@@ -66,13 +63,35 @@ export const SEEDED = [
 
 export const FEW_SEEDS = { FUZZ_RUNS: "5", SCHEDULE_SEEDS: "1", SEEDS: "4" };
 
+/** `npm run test:slow` runs a sample of the longest runs, and `npm run test:release` runs them in full. */
+export const SAMPLES = { GENERATED_PATHS: "covering", ROLLBACKS: "latest", RUNS: "100" };
+
+/** The files in real time that `SAMPLES` shortens. */
+export const SAMPLED_IN_REAL_TIME = ["test/compat/{rolling-deploy,stored-data}.test.ts"];
+
 /** Also in `npm run test:slow`: the public surface, stored data and rolling deploys of earlier releases. */
 export const COMPATIBILITY = [
   "test/compat/{actor-history,backlog,older-actor-hosts,older-pages,rolling-app,rolling-deploy,stored-data}.test.ts",
   "test/compat/{declarations,surface,task-records}.test.ts",
 ];
 
-/** `npm run test:release`: smoke runs of the benchmarks, mutation runs, demos, examples and installations. */
+/** Slow files for which the gate has no time, even if `SLOW` names them. Only `npm run test:release` runs them. */
+export const LONG = [
+  "test/app/{children-outage,slow-folder}.test.ts",
+  "test/benchmarks/harness.test.ts",
+  "test/cli/{actor-commands,compose,runbook}.test.ts",
+  "test/nats/{fuzz,jet-stream-{accounts,damage,faults},raft-recovery,workflow-features}.test.ts",
+  "test/nats/processes/{restarts,rolling,stalls}.test.ts",
+  "test/operations/dashboard/{inspector,live-actors,machines,nodes,overview,services}.test.ts",
+  "test/package/required-programs.test.ts",
+  "test/postgres/{cached-statements,idle,long-snapshot,same-as-test-app}.test.ts",
+  "test/simulation/routes/capacity.test.ts",
+  "test/tree/fuzz/floods.test.ts",
+  "test/tree/supervision/scale.test.ts",
+  "test/web/gateway/current-pages.test.ts",
+];
+
+/** Also in `npm run test:release`: smoke runs of the benchmarks, mutation runs, demos, examples and installations. */
 export const RELEASE = [
   "test/**/mutation-runs.test.ts",
   "test/benchmarks/smoke.test.ts",

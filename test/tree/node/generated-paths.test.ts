@@ -5,7 +5,7 @@
 import { describe, expect, it } from "vitest";
 import { Coverage, drive } from "./paths/drive.js";
 import type { Style, Timing } from "./paths/family.js";
-import { CHILD_IDS, pathsByEvents, simplePaths } from "./paths/model.js";
+import { CHILD_IDS, pathsByEvents, pathsCovering, simplePaths } from "./paths/model.js";
 import { simulatedStage } from "./paths/stage.js";
 
 const TIMING: Timing = {
@@ -28,7 +28,7 @@ const STYLES: readonly Style[] = [
   { loss: "silence", failure: "death" },
 ];
 
-const SHORTEST = pathsByEvents();
+const SHORTEST = process.env["GENERATED_PATHS"] === "covering" ? pathsCovering() : pathsByEvents();
 /** Eleven thousand paths, which take minutes: for whoever changes the machine or the runtime. */
 const SIMPLE = process.env["GENERATED_PATHS"] === "all" ? simplePaths() : [];
 const PLAYS = [

@@ -1,0 +1,13 @@
+/** Vitest global setup: runs `initdb` once. Each server of the run gets a copy of its files, which is ten times as fast. */
+import { rmSync } from "node:fs";
+import { initialize, serverFolder, TEMPLATE_VARIABLE } from "./postgres.js";
+import { findProgram } from "./required-programs.js";
+
+export default function setup(): (() => void) | undefined {
+  const programs = findProgram("PostgreSQL");
+  if (programs === undefined) return undefined;
+  const folder = serverFolder();
+  initialize(programs, folder);
+  process.env[TEMPLATE_VARIABLE] = folder;
+  return () => rmSync(folder, { recursive: true });
+}
