@@ -3,9 +3,11 @@ import { Pool } from "pg";
 import { beforeAll, expect, it } from "vitest";
 import type { TaskRecord } from "../../machines/tasks/backlog/contract.js";
 import { type App, startApp } from "../../src/app.js";
+import { Observer } from "../../src/operations/observe/observer.js";
 import { postgresBacklog } from "../../src/postgres.js";
 import { partsOf, type TableChange } from "../../src/tasks/backlog/table.js";
 import { eventually } from "../support/eventually.js";
+import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
 const NO_CHANGE: TableChange = { flushed: 0, rows: [], receipts: [], records: [], absent: [], deleted: [] };
@@ -72,7 +74,36 @@ it("the trend counts the kept records exactly, and samples the waits of a burst 
   expect(first?.waits.values.filter(Boolean)).toEqual([expect.closeTo(2_500, -3)]);
   expect([first?.completed.fromMs, first?.dead.fromMs, first?.dead.values[0]]).toEqual([960_000, 0, 3]);
   await insert("completed", 2, "3600000 * n", "40");
-  expect((await read())?.completed.values.filter(Boolean)).toEqual([5_000, 2]);
+  await insert("completed", 20_000, "2000000 + n", "n");
+  const second = await read();
+  expect(second?.completed.values.filter(Boolean)).toEqual([5_000, 20_000, 2]);
+  expect(second?.waits.values.filter(Boolean)[1]).toBeCloseTo(10_000, -3);
+});
+
+it("a slow trend holds up neither tasks nor the other readings, however many dashboards ask for it", async () => {
+  await using app = await start("slow");
+  await app.tasks.work({ mail: () => "sent" });
+  const { rows } = await admin.query<{ name: string }>(
+    "select oid::regprocedure::text as name from pg_proc where pronamespace = 'slow'::regnamespace and proname ~ 'read_periods'",
+  );
+  await admin.query(`create or replace function ${rows[0]?.name} returns setof text language plpgsql as $$ begin
+    perform pg_advisory_xact_lock_shared(78); return query select '{"count":0,"waitMs":null}' from unnest($2); end $$`);
+  const countBlocked = async () =>
+    (await admin.query("select from pg_locks where locktype = 'advisory' and objid = 78 and not granted")).rowCount;
+  const dashboard = () => new Observer(app.node, { timeoutMs: PATIENCE_MS });
+  const holder = await admin.connect();
+  await holder.query("select pg_advisory_lock(78)");
+  const trends = Promise.all(Array.from({ length: 12 }, () => dashboard().read("taskTrend", {})));
+  try {
+    await eventually(async () => expect(await countBlocked()).toBeGreaterThan(0));
+    expect(await (await app.tasks.create({ type: "mail" })).result).toBe("sent");
+    expect(await dashboard().read("attention", {})).toEqual([]);
+    expect((await dashboard().read("board", {})).tasks.completed).toBe(1);
+    expect(await countBlocked()).toBe(1);
+  } finally {
+    holder.release(true);
+  }
+  expect(await trends).toHaveLength(12);
 });
 
 it("a record follows its task until it is deleted", async () => {

@@ -26,6 +26,8 @@ interface Period {
 
 /** About how many rows are read for one period. */
 const SAMPLE_SIZE = 200;
+/** The scan that counts a period also collects one of so many keys, so a large period is scanned only once. */
+const THINNING = 32;
 /** So that no statement takes long. */
 const PERIODS_PER_READ = 8;
 const REMEMBERED_COUNT_MIN = 2_000;
@@ -39,13 +41,20 @@ export const READ_PERIODS: CachedStatement = {
   parameters: ["text", "bigint[]", "bigint[]"],
   sql: (s) => {
     const inPeriod = `${s}.task_records where state = $1 and ended_ms >= from_ms and ended_ms < until_ms`;
+    const isLarge = `count >= ${THINNING * SAMPLE_SIZE}`;
     return `
       select json_build_object('count', count, 'waitMs', wait_ms)::text as json
       from unnest($2::bigint[], $3::bigint[]) with ordinality periods (from_ms, until_ms, place),
-        lateral (select count(*) from ${inPeriod}) counted,
+        lateral (
+          select count(*), array_agg(array[ended_ms, number]) filter (where hashint8(number) % ${THINNING} = 0) as keys
+          from ${inPeriod}) counted,
         lateral (
           select avg(greatest(0, started_ms - due_ms))::float8 as wait_ms
-          from (select ended_ms, number from ${inPeriod} and hashint8(number) % greatest(1, count / ${SAMPLE_SIZE}) = 0 limit ${4 * SAMPLE_SIZE}) sample,
+          from (
+              select keys[n][1] as ended_ms, keys[n][2] as number
+              from generate_series(1, array_length(keys, 1), greatest(1, array_length(keys, 1) / ${SAMPLE_SIZE})) n where ${isLarge}
+              union all
+              select ended_ms, number from ${inPeriod} and not ${isLarge} and hashint8(number) % greatest(1, count / ${SAMPLE_SIZE}) = 0) sample,
             lateral (select started_ms, due_ms, attempts from ${s}.task_records r
               where r.state = $1 and r.ended_ms = sample.ended_ms and r.number = sample.number limit 1) found
           where started_ms is not null and attempts = 0) waited
@@ -56,12 +65,18 @@ export const READ_PERIODS: CachedStatement = {
 export class TrendReader {
   readonly #database: Database;
   readonly #remembered = new Map<string, Period & { readonly readMs: number }>();
+  #reading: Promise<TaskTrend> | null = null;
 
   constructor(database: Database) {
     this.#database = database;
   }
 
-  async read(keptAfter: KeptAfter, nowMs: number): Promise<TaskTrend> {
+  /** Calls that overlap share one read, so the charts never take more than one of the queue's connections. */
+  read(keptAfter: KeptAfter, nowMs: number): Promise<TaskTrend> {
+    return (this.#reading ??= this.#read(keptAfter, nowMs).finally(() => (this.#reading = null)));
+  }
+
+  async #read(keptAfter: KeptAfter, nowMs: number): Promise<TaskTrend> {
     for (const [key, { readMs }] of this.#remembered)
       if (Math.abs(nowMs - readMs) > REMEMBERED_MS) this.#remembered.delete(key);
     const completed = await this.#readState("completed", keptAfter.otherMs, nowMs);
