@@ -24,9 +24,8 @@ export function healthOf(tables: ScheduleTables, timetable: Timetable): Schedule
       health.paused += 1;
       continue;
     }
-    const delayMs = tables.nowMs - (state.nextMs ?? tables.nowMs);
-    health.longestDelayMs = Math.max(health.longestDelayMs, delayMs);
-    add(health.blocked, name, whyBlocked(tables, spec, state, delayMs));
+    health.longestDelayMs = Math.max(health.longestDelayMs, delayOf(tables, state));
+    add(health.blocked, name, whyBlocked(tables, spec, state));
     add(health.dropping, name, latestDrop(state, tables.nowMs));
   }
   return health;
@@ -42,11 +41,16 @@ export function describeDrop({ outcome, atMs }: TickRecord): string {
 }
 
 /** A tick that waits under `overlap: "queue"` has no failures, and counts only once it is late. */
-function whyBlocked(tables: ScheduleTables, { target, graceMs }: SpecRow, state: StateRow, delayMs: number): string {
-  const { retry, nextMs } = state;
+export function whyBlocked(tables: ScheduleTables, { target, graceMs }: SpecRow, state: StateRow): string {
+  const { retry, nextMs, isPaused } = state;
+  if (isPaused) return "";
   if (target.kind === "workflow" && nextMs !== null && !hasDispatcher(tables, target.group))
     return noDispatcher(target.group);
-  return retry !== null && (retry.failures > 0 || delayMs > graceMs) ? retry.problem : "";
+  return retry !== null && (retry.failures > 0 || delayOf(tables, state) > graceMs) ? retry.problem : "";
+}
+
+function delayOf({ nowMs }: ScheduleTables, { nextMs }: StateRow): number {
+  return nowMs - (nextMs ?? nowMs);
 }
 
 function latestDrop({ recent }: StateRow, nowMs: number): string {

@@ -153,6 +153,8 @@ export type ScheduleRequest =
       readonly after: string;
       readonly offset?: number;
       readonly limit: number;
+      /** Lists those that `schedule.health` counts as such. An older root ignores it, and answers without `total`. */
+      readonly only?: "paused" | "blocked";
     }
   | { readonly type: "schedule.health" }
   | { readonly type: "dispatcher.join"; readonly group: string }
@@ -170,7 +172,12 @@ export type ScheduleAnswer =
   /** The mode of `schedule.apply` has left the schedule as it is. */
   | { readonly type: "schedule.unchanged" }
   | { readonly type: "schedule.removed"; readonly wasThere: boolean }
-  | { readonly type: "schedule.listed"; readonly schedules: readonly ScheduleSummary[]; readonly hasMore: boolean }
+  | {
+      readonly type: "schedule.listed";
+      readonly schedules: readonly ScheduleSummary[];
+      readonly hasMore: boolean;
+      readonly total?: number;
+    }
   | { readonly type: "schedule.health"; readonly health: SchedulesHealth }
   | { readonly type: "dispatcher.joined" }
   /** Null if the delivery has been taken back. */

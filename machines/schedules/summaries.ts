@@ -1,7 +1,8 @@
 /** What `get` and `list` show of schedules. */
 import { hasDispatcher, noDispatcher } from "./dispatchers.js";
+import { whyBlocked } from "./health.js";
 import type { ScheduleAnswer, ScheduleRequest, ScheduleSummary } from "./requests.js";
-import type { ScheduleTables } from "./tables.js";
+import type { ScheduleTables, SpecRow } from "./tables.js";
 
 const PAGE_MAX = 50;
 
@@ -29,12 +30,19 @@ export function summaryOf(tables: ScheduleTables, name: string): ScheduleSummary
 /** Sorted by name, without the schedules that a later release has written. */
 export function listSchedules(
   tables: ScheduleTables,
-  { prefix, after, offset = 0, limit }: Extract<ScheduleRequest, { readonly type: "schedule.list" }>,
+  { prefix, after, offset = 0, limit, only }: Extract<ScheduleRequest, { readonly type: "schedule.list" }>,
 ): ScheduleAnswer {
   const names = tables
     .keys("specs")
-    .filter((name) => name > after && name.startsWith(prefix) && !tables.isTooNew(name));
+    .filter((name) => name > after && name.startsWith(prefix) && !tables.isTooNew(name))
+    .filter((name) => only === undefined || isCounted(tables, name, only));
   const page = names.toSorted().slice(offset, offset + Math.min(limit, PAGE_MAX));
   const schedules = page.flatMap((name) => summaryOf(tables, name) ?? []);
-  return { type: "schedule.listed", schedules, hasMore: names.length > offset + page.length };
+  const hasMore = names.length > offset + page.length;
+  return { type: "schedule.listed", schedules, hasMore, ...(only && { total: names.length }) };
+}
+
+function isCounted(tables: ScheduleTables, name: string, as: "paused" | "blocked"): boolean {
+  const state = tables.state(name);
+  return as === "paused" ? state.isPaused : whyBlocked(tables, tables.spec(name) as SpecRow, state) !== "";
 }

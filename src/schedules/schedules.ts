@@ -240,7 +240,7 @@ function checkNextTimes(count: number): void {
 }
 
 /** Computed here, so that a long list costs the root little. */
-function withTimes(schedule: ScheduleSummary, count: number): Schedule {
+export function withTimes(schedule: ScheduleSummary, count: number = NEXT_TIMES): Schedule {
   const nextTimesMs: number[] = [];
   let atMs = schedule.nextMs;
   while (atMs !== null && nextTimesMs.push(atMs) < count) atMs = timetable.next(schedule.timing, atMs);

@@ -2,15 +2,14 @@
 import { WrongStateError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { schedulesHealth } from "../../coordination/client/job-health.js";
-import { unhandledTasks } from "../../tasks/tasks.js";
 import type { RunQuery } from "../../workflows/state/state-manager.js";
 import { ACTOR_READINGS } from "./actors.js";
 import { AGREEMENT_READINGS } from "./agreement.js";
 import { inTime } from "./in-time.js";
 import { LIMIT_MAX } from "./params.js";
 import { reading, type Source } from "./source.js";
-import { TASK_READINGS } from "./tasks.js";
-import { unhandledRuns } from "./unhandled-runs.js";
+import { keptUnhandledTasks, TASK_READINGS } from "./tasks.js";
+import { keptUnhandledRuns } from "./unhandled-runs.js";
 import { counted } from "./words.js";
 
 export interface Concern {
@@ -26,8 +25,6 @@ type RunFilter = { readonly status: "paused" } | { readonly waitsFor: string };
 const WINDOW = { offset: 0, limit: LIMIT_MAX };
 /** Dead letters cannot be dismissed, so only recent ones count. */
 const DEAD_LETTER_MS = 86_400_000;
-/** An answer is kept for so many times as long as it took, because the overview stays open for long. */
-const KEPT_FACTOR = 20;
 
 const CHECKS = [
   { part: "storage", screen: "agreement", check: checkStorage },
@@ -43,10 +40,7 @@ export const ATTENTION_READINGS = {
 
 /** A silent part leaves time for the others to be reported. */
 function concernsOf(source: Source, { part, screen, check }: (typeof CHECKS)[number]): Promise<Concern[]> {
-  const { clock } = source.endpoint;
-  const startMs = clock.now();
-  const keptMs = (): number => KEPT_FACTOR * (clock.now() - startMs);
-  const answer = source.memo.get(["attention", part], () => check(source), keptMs);
+  const answer = source.memo.get(["attention", part], () => check(source));
   const within = { ...source.within, timeoutMs: Math.ceil(source.within.timeoutMs / 2) };
   return inTime({ ...source, within }, "an answer", answer).catch((error: unknown) => [
     { state: "unknown", text: `The ${part} could not be checked: ${textOf(error)}`, link: [screen] },
@@ -80,12 +74,12 @@ async function checkDeadLetters(source: Source, kind: string): Promise<Concern[]
 async function checkTasks(source: Source): Promise<Concern[]> {
   const { tasks, unrunnable } = await TASK_READINGS.board.read(source, { type: undefined });
   const { total } = await TASK_READINGS.pausedTypes.read(source, WINDOW);
-  const { length } = tasks.dead === 0 ? [] : await unhandledTasks(source.endpoint, LIMIT_MAX);
+  const { length } = tasks.dead === 0 ? [] : await keptUnhandledTasks(source);
   const dead = ifAny(length, "dead task", "failed", ["tasks", "", { state: "dead", show: "unhandled" }]);
   return [
     ...(length < LIMIT_MAX ? dead : dead.map(atLeast)),
-    ...ifAny(unrunnable, "unrunnable task", "blocked", ["tasks"]),
-    ...ifAny(total ?? 0, "paused task type", "paused", ["tasks"]),
+    ...ifAny(unrunnable, "unrunnable task", "blocked", ["tasks", "", { show: "unrunnable" }]),
+    ...ifAny(total ?? 0, "paused task type", "paused", ["tasks", "", { show: "paused" }]),
   ];
 }
 
@@ -112,7 +106,7 @@ async function checkRuns(source: Source): Promise<Concern[]> {
 }
 
 async function checkFailedRuns(source: Source): Promise<Concern[]> {
-  const { items, isPartial } = await unhandledRuns(source);
+  const { items, isPartial } = await keptUnhandledRuns(source);
   const query = { status: "failed", show: "unhandled" };
   const found = ifAny(items.length, "failed workflow run", "failed", ["workflows", "", query]);
   return isPartial ? found.map(atLeast) : found;
@@ -122,7 +116,7 @@ async function checkSchedules({ endpoint }: Source): Promise<Concern[]> {
   const health = await schedulesHealth(endpoint);
   if (health === null) throw new WrongStateError("the root runs an older release");
   return [
-    ...ifAny(health.blocked.count, "blocked schedule", "blocked", ["schedules"]),
+    ...ifAny(health.blocked.count, "blocked schedule", "blocked", ["schedules", "", { show: "blocked" }]),
     ...ifAny(health.paused, "paused schedule", "paused", ["schedules", "", { show: "paused" }]),
   ];
 }

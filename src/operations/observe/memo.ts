@@ -4,6 +4,8 @@ import type { Endpoint } from "../../tree/node/node.js";
 /** An answer that is cheaper is not kept, and none is kept longer. */
 const [KEPT_MIN_MS, KEPT_MAX_MS] = [500, 10_000];
 const ANSWERS_MAX = 32;
+/** By default an answer is kept for so many times as long as it took. */
+const KEPT_FACTOR = 20;
 
 export class Memo {
   readonly #endpoint: Endpoint;
@@ -18,15 +20,21 @@ export class Memo {
   async get<Value>(
     about: readonly unknown[],
     load: () => Promise<Value>,
-    keptMs: (value: Value) => number,
+    keptMs: (value: Value, tookMs: number) => number = (_, tookMs) => KEPT_FACTOR * tookMs,
   ): Promise<Value> {
     const key = JSON.stringify(about);
     const known = this.#kept.get(key);
     if (known !== undefined) return known.answer as Promise<Value>;
+    const { clock } = this.#endpoint;
+    const startMs = clock.now();
     const answer = load();
     if (this.#kept.size >= ANSWERS_MAX) return answer;
     this.#kept.set(key, { answer });
-    this.#keep(key, answer, await answer.then(keptMs, () => 0));
+    const forMs = await answer.then(
+      (value) => keptMs(value, clock.now() - startMs),
+      () => 0,
+    );
+    this.#keep(key, answer, forMs);
     return answer;
   }
 

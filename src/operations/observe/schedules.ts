@@ -1,24 +1,31 @@
 /** Readings and actions for schedules. */
 import { WrongStateError } from "../../base/errors.js";
-import { type Schedule, schedules } from "../../schedules/schedules.js";
-import { mapped, type Range, readWindow, windowOf } from "./lists.js";
+import { clientOf } from "../../coordination/client/client.js";
+import { ask } from "../../schedules/schedules-host.js";
+import { type Schedule, schedules, withTimes } from "../../schedules/schedules.js";
+import { mapped, type Range, readWindow, type Window, windowOf } from "./lists.js";
 import { param, WINDOW } from "./params.js";
 import { reading, serviceAction, type Source } from "./source.js";
 
-const FILTER = { prefix: param.optional(param.text, ""), show: param.optional(param.oneOf(["paused"] as const)) };
-/** The root has no filter for paused schedules. */
-const SEARCHED = { offset: 0, limit: 10_000 };
-const PAUSED_KEPT_MS = 5_000;
+const TROUBLES = ["paused", "blocked"] as const;
+const FILTER = { prefix: param.optional(param.text, ""), show: param.optional(param.oneOf(TROUBLES)) };
+/** Under a root that cannot filter. */
+const SEARCHED_MAX = 10_000;
+
+interface Wanted extends Range {
+  readonly prefix: string;
+  readonly only: (typeof TROUBLES)[number];
+}
 
 export const SCHEDULE_READINGS = {
-  /** Sorted by name. */
+  /** Sorted by name. `show` narrows it to those that the overview counts. */
   schedules: reading({ ...FILTER, ...WINDOW }, async (source, { prefix, show, ...range }) => {
-    const list = (part: Range) => schedules(source.endpoint).list({ prefix, ...part });
-    const listPaused = async () => (await list(SEARCHED)).filter(({ isPaused }) => isPaused);
     const window =
       show === undefined
-        ? await readWindow(range, list)
-        : windowOf(await source.memo.get(["paused schedules", prefix], listPaused, () => PAUSED_KEPT_MS), range);
+        ? await readWindow(range, (part) => schedules(source.endpoint).list({ prefix, ...part }))
+        : await source.memo.get(["schedules", prefix, show, range], () =>
+            listOnly(source, { prefix, only: show, ...range }),
+          );
     return mapped(window, (schedule) => ({ ...schedule, actions: actionsOf(schedule) }));
   }),
 };
@@ -59,6 +66,28 @@ export const SCHEDULE_ACTIONS = {
     },
   }),
 };
+
+async function listOnly(source: Source, wanted: Wanted): Promise<Window<Schedule>> {
+  const client = clientOf(source.endpoint);
+  const { offset, limit } = wanted;
+  const items: Schedule[] = [];
+  for (;;) {
+    const rest = { offset: offset + items.length, limit: limit - items.length };
+    const request = { type: "schedule.list", after: "", ...wanted, ...rest } as const;
+    const page = await client.within(source.within, (until) => ask<"schedule.listed">(client, request, until));
+    const { hasMore, total } = page;
+    if (total === undefined) return await search(source, wanted);
+    items.push(...page.schedules.map((schedule) => withTimes(schedule)));
+    if (!hasMore || items.length >= limit) return { items, offset, limit, hasMore, total };
+  }
+}
+
+/** A summary does not say whether a tick only waits for its turn, so such a schedule is among the blocked ones here. */
+async function search({ endpoint }: Source, { prefix, only, ...range }: Wanted): Promise<Window<Schedule>> {
+  const all = await schedules(endpoint).list({ prefix, limit: SEARCHED_MAX });
+  const found = all.filter(({ isPaused, problem }) => (only === "paused" ? isPaused : !isPaused && problem !== null));
+  return windowOf(found, range);
+}
 
 async function checkSchedule({ endpoint }: Source, name: string, unlessPaused?: boolean): Promise<void> {
   const schedule = await schedules(endpoint).get(name, { nextTimes: 1 });

@@ -5,16 +5,8 @@ import { clientOf } from "../../coordination/client/client.js";
 import { TASKS } from "../../tasks/board-line.js";
 import { reading, type Source } from "./source.js";
 
-/** An answer is kept for so many times as long as it took. */
-const KEPT_FACTOR = 50;
-
 export const TREND_READINGS = {
-  taskTrend: reading({}, (source) => {
-    const { clock } = source.endpoint;
-    const startMs = clock.now();
-    const keptMs = (): number => KEPT_FACTOR * (clock.now() - startMs);
-    return source.memo.get(["task trend"], () => askTrend(source), keptMs);
-  }),
+  taskTrend: reading({}, (source) => source.memo.get(["task trend"], () => askTrend(source))),
 };
 
 async function askTrend({ endpoint, within }: Source): Promise<TaskTrend> {

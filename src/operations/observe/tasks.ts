@@ -6,7 +6,7 @@ import { WrongStateError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import type { TaskListOptions } from "../../tasks/task-lists.js";
 import { tasks, unhandledTasks } from "../../tasks/tasks.js";
-import { mapped, type Range, readWindow, type Window, windowOf } from "./lists.js";
+import { mapped, type Range, readWindow, windowOf } from "./lists.js";
 import { LIMIT_MAX, param, present, WINDOW } from "./params.js";
 import { payload, shownError, stepOf } from "./payloads.js";
 import { reading, serviceAction, type Source } from "./source.js";
@@ -25,6 +25,7 @@ const TASKS_PER_MS = 20;
 const ROWS_PER_MS = 500;
 const UNHANDLED_KEPT_MS = 10;
 const QUEUES_SEARCHED_MAX = 1_000;
+const QUEUES = { type: FILTER.type, show: param.optional(param.oneOf(["unrunnable"] as const)), ...WINDOW };
 
 export const TASK_READINGS = {
   board: reading(
@@ -34,7 +35,7 @@ export const TASK_READINGS = {
 
   /** `show` replaces the filter. */
   tasks: reading({ ...FILTER, ...SHOW, ...WINDOW }, async (source, { show, ...wanted }) => {
-    if (show !== undefined) return mapped(await unhandledWindow(source, wanted), withActions);
+    if (show !== undefined) return mapped(windowOf(await keptUnhandledTasks(source), wanted), withActions);
     const stats = await statsOf(source);
     const ofType = wanted.type === undefined ? stats : await statsOfType(source, wanted.type);
     const inState = ofType && (wanted.state === undefined ? sizeOf(ofType) : ofType.tasks[wanted.state]);
@@ -47,19 +48,19 @@ export const TASK_READINGS = {
     return { ...mapped(window, withActions), total: wanted.capability === undefined ? inState : null };
   }),
 
-  /** With `type`, it looks among the longest queues. */
-  queues: reading({ type: FILTER.type, ...WINDOW }, async (source, { type, ...wanted }) => {
+  /** With a filter, it looks among the first queues: those that no worker can run, and then the longest. */
+  queues: reading(QUEUES, async (source, { type, show, ...wanted }) => {
     const { limited } = (await statsOf(source)).tasks;
     const list = (range: Range) => tasks(source.endpoint).queues({ ...range, includeLimited: true });
     const window = await source.memo.get(
-      ["queues", type, wanted],
+      ["queues", type, show, wanted],
       async () => {
-        if (type === undefined) return await readWindow(wanted, list);
-        const longest = await list({ offset: 0, limit: QUEUES_SEARCHED_MAX });
-        return windowOf(
-          longest.filter((queue) => queue.type === type),
-          wanted,
-        );
+        if (type === undefined && show === undefined) return await readWindow(wanted, list);
+        const first = await list({ offset: 0, limit: QUEUES_SEARCHED_MAX });
+        const matching = first
+          .filter((queue) => type === undefined || queue.type === type)
+          .filter(({ isUnrunnable, waiting }) => show === undefined || (isUnrunnable && waiting > 0));
+        return windowOf(matching, wanted);
       },
       () => limited / TASKS_PER_MS,
     );
@@ -69,7 +70,7 @@ export const TASK_READINGS = {
   pausedTypes: reading(WINDOW, async ({ endpoint }, range) =>
     windowOf(
       await tasks(endpoint)
-        .paused()
+        .paused({ limit: Number.MAX_SAFE_INTEGER })
         .catch(ifRootTooOld(() => [])),
       range,
     ),
@@ -164,14 +165,13 @@ export const TASK_ACTIONS = {
   }),
 };
 
-/** The oldest first, as far as the overview counts them. */
-async function unhandledWindow({ endpoint, memo }: Source, range: Range): Promise<Window<TaskSummary>> {
-  const all = await memo.get(
+/** The oldest first. The overview's count and its list share one answer. */
+export function keptUnhandledTasks({ endpoint, memo }: Source): Promise<readonly TaskSummary[]> {
+  return memo.get(
     ["unhandled tasks"],
     () => unhandledTasks(endpoint, LIMIT_MAX),
     ({ length }) => length * UNHANDLED_KEPT_MS,
   );
-  return windowOf(all, range);
 }
 
 /** A root of an earlier release lists the oldest first. */

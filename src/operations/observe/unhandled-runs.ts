@@ -9,15 +9,27 @@ export const SHOW = { show: param.optional(param.oneOf(["unhandled"] as const)) 
 /** Failed runs cannot be dismissed, and PostgreSQL keeps them for ever. They count for as long as dead tasks are kept by default. */
 const FAILED_RUN_MS = 7 * 86_400_000;
 const FAILED_RUNS_MAX = 1_000;
+const RUN_KEPT_MS = 3;
+
+interface UnhandledRuns {
+  readonly items: readonly RunSummary[];
+  readonly isPartial: boolean;
+}
+
+/** The overview's count and its list share one answer. */
+export function keptUnhandledRuns(source: Source): Promise<UnhandledRuns> {
+  return source.memo.get(
+    ["unhandled runs"],
+    () => unhandledRuns(source),
+    ({ items }) => RUN_KEPT_MS * items.length,
+  );
+}
 
 /**
  * A run is settled if it was undone, or if its actor no longer waits for it. A failed undo has an entry of its own, and a
  * child is its parent's concern. With `isPartial`, there may be more.
  */
-export async function unhandledRuns({
-  runs,
-  endpoint,
-}: Source): Promise<{ readonly items: readonly RunSummary[]; readonly isPartial: boolean }> {
+export async function unhandledRuns({ runs, endpoint }: Source): Promise<UnhandledRuns> {
   const flows = await runs();
   const latest = await flows.list({ status: "failed", parent: null, orderBy: "endedMs", limit: FAILED_RUNS_MAX });
   const recent = latest.filter(({ endedMs }) => (endedMs ?? Infinity) >= endpoint.clock.wallNow() - FAILED_RUN_MS);

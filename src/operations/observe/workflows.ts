@@ -1,6 +1,5 @@
 /** The runs of workflows. */
 import type { RunStatus } from "../../../machines/workflows/lifecycles.js";
-import type { RunSummary } from "../../../machines/workflows/records.js";
 import { WrongStateError } from "../../base/errors.js";
 import type { RunQuery } from "../../workflows/state/state-manager.js";
 import { RUN_FILTER } from "./bulk-runs.js";
@@ -8,7 +7,7 @@ import { mapped, readWindow, tally, windowOf } from "./lists.js";
 import { type Checked, param, present, WINDOW } from "./params.js";
 import { loadPicture, RUN_STATUSES, type RunPicture, STEP_STATUSES, withActions } from "./run-picture.js";
 import { reading, serviceAction, type Source } from "./source.js";
-import { SHOW, unhandledRuns } from "./unhandled-runs.js";
+import { keptUnhandledRuns, SHOW } from "./unhandled-runs.js";
 import { signedBy } from "./words.js";
 
 /** The latest runs that are counted by status. */
@@ -41,7 +40,7 @@ export const RUN_READINGS = {
     const latest = await list({ ...scope, limit: COUNTED_MAX });
     const isPartial = latest.length === COUNTED_MAX;
     const readPage = async () => {
-      if (show !== undefined) return windowOf(await listUnhandled(source), range);
+      if (show !== undefined) return windowOf((await keptUnhandledRuns(source)).items, range);
       if (isPartial)
         return await readWindow(range, (part) => list({ ...scope, ...part, ...present({ status }) }, COUNTED_MAX));
       return windowOf(
@@ -70,15 +69,6 @@ export const RUN_READINGS = {
     return { ...partOf(picture, wanted), nowMs };
   }),
 };
-
-async function listUnhandled(source: Source): Promise<readonly RunSummary[]> {
-  const { items } = await source.memo.get(
-    ["unhandled runs"],
-    () => unhandledRuns(source),
-    (found) => RUN_KEPT_MS * found.items.length,
-  );
-  return items;
-}
 
 function partOf(picture: RunPicture, { step, status, offset, eventOffset, limit }: Checked<typeof RUN>) {
   return {

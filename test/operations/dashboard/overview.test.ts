@@ -96,7 +96,9 @@ test("on a folder, the causes are within three clicks, and counts equal their li
   await stage.sees(/Run .*article A-7 is out of stock/s);
 
   await app.workflows.run([{ id: "wait", signal: "go", timeoutMs: 1 }]).catch(() => {});
-  for (const link of ["1 failed workflow run", "1 dead task"]) {
+  await app.tasks.create({ type: "fax" });
+  await app.tasks.pause("email");
+  for (const link of ["1 failed workflow run", "1 dead task", "1 unrunnable task", "1 paused task type"]) {
     await click(link);
     await expect.poll(() => stage.page.locator("tbody tr").count()).toBe(1);
     await stage.look(link.replaceAll(" ", "-"));
@@ -107,6 +109,12 @@ test("on a folder, the causes are within three clicks, and counts equal their li
   await stage.open("workflows");
   await stage.sees(/Owner.*approval-by-the-finance-team/s, "Runs");
   await stage.look("widest-table");
+
+  const isTrend = (url: URL): boolean => url.searchParams.get("read") === "taskTrend";
+  await stage.page.route(isTrend, () => {});
+  onTestFinished(() => stage.page.unroute(isTrend));
+  await stage.open("");
+  await stage.sees(/Completed\s+\d+\s.*Failed \(dead\)\s+2\s/s, "Tasks");
 });
 
 test(

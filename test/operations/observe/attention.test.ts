@@ -101,6 +101,56 @@ test("many schedules, and a tick that waits for its turn, need no attention", as
   expect(await concernsOf(app)).toEqual([]);
 });
 
+test("the blocked schedules are listed as they are counted", async () => {
+  const { world, a, b } = await hostedTree();
+  await world.settle(workflows(a).define({ name: "bill", steps: [{ id: "wait", signal: "go" }] }));
+  const ofA = schedules(a, { workflows: workflows(a) });
+  const names = Array.from({ length: 60 }, (_, each) => `bill-${100 + each}`);
+  for (const name of [...names, "held"]) await world.settle(ofA.declare(name, { everyMs: DAY_MS, workflow: "bill" }));
+  await world.settle(ofA.declare("a-report", { everyMs: DAY_MS, task: { type: "report" } }));
+  await world.settle(ofA.pause("held"));
+  await world.settle(a.stop());
+  const observer = new Observer(b);
+  const lists = [];
+  for (const { text, link } of await world.settle(observer.read("attention", {}))) {
+    const { items, total, hasMore } = await world.settle(observer.read("schedules", { ...link[2], limit: 55 }));
+    lists.push([text, total, hasMore, items.map(({ name }) => name)]);
+  }
+  expect(lists).toEqual([
+    ["60 blocked schedules", 60, true, names.slice(0, 55)],
+    ["1 paused schedule", 1, false, ["held"]],
+  ]);
+});
+
+test("the tasks that no worker can run are listed as they are counted", async () => {
+  await using app = await testApp({ name: "shop", logger: recorder().logger, tasks: { mail: () => {} } });
+  await app.tasks.pause("mail");
+  for (const type of ["mail", "fax", "fax", "telex"]) await app.tasks.create({ type });
+  const observer = new Observer(app.node);
+  const [concern] = await observer.read("attention", {});
+  const { items } = await observer.read("queues", { ...concern?.link[2] });
+  expect(concern?.text).toBe("3 unrunnable tasks");
+  expect(items.map(({ type, waiting }) => `${waiting} ${type}`)).toEqual(["2 fax", "1 telex"]);
+});
+
+test("all paused task types count", async () => {
+  await using app = await startShop();
+  await Promise.all(Array.from({ length: LIMIT_MAX + 1 }, (_, each) => app.tasks.pause(`type-${each}`)));
+  expect(await concernsOf(app)).toEqual(["paused: 201 paused task types"]);
+});
+
+test("the count of dead tasks is that of their list, also while the list is kept", async () => {
+  const tasks = { mail: () => Promise.reject(new Error("no")) };
+  await using app = await testApp({ name: "shop", logger: recorder().logger, tasks });
+  const fail = async () => (await app.tasks.create({ type: "mail", ...ONCE })).result.catch(() => {});
+  await Promise.all(Array.from({ length: 100 }, fail));
+  const observer = new Observer(app.node);
+  await observer.read("tasks", { show: "unhandled" });
+  await fail();
+  const { total } = await observer.read("tasks", { show: "unhandled" });
+  expect(await observer.read("attention", {})).toMatchObject([{ text: `${total} dead tasks` }]);
+});
+
 test("a schedule and a kind that have lost their only node are listed", async () => {
   const { world, a, b } = await hostedTree();
   await world.settle(actors(a).host([actorKind("cart", createMachine({}))]));

@@ -26,10 +26,10 @@ import { href, type Route } from "../router.js";
 
 /** With a filter, the list that it filters is all there is, after the reasons why its tasks wait. */
 export function TasksScreen({ query }: Route) {
-  const { type, state } = query;
+  const { type, state, show } = query;
   const live = useSteady("board", { type });
   const paused = useSteady("pausedTypes", { limit: 200 }).value?.items ?? [];
-  const isFiltered = Boolean(query["state"] ?? query["type"] ?? query["capability"]);
+  const isFiltered = Boolean(query["state"] ?? query["type"] ?? query["capability"] ?? show);
   return (
     <>
       <Heading title="Tasks" note={live.value && <Load board={live.value} />}>
@@ -40,7 +40,8 @@ export function TasksScreen({ query }: Route) {
         {({ tasks }) => (
           <>
             <StateFilter counts={tasks} name="state" list="tasks" />
-            {paused.length > 0 && <PausedTypes of={paused} />}
+            {(show === "paused" || (paused.length > 0 && !show)) && <PausedTypes />}
+            {show === "unrunnable" && <Queues show={show} />}
             {!isFiltered && (
               <>
                 <Queues />
@@ -49,7 +50,7 @@ export function TasksScreen({ query }: Route) {
               </>
             )}
             {isFiltered && (state === "waiting" || state === "limited" || (type && !state)) && <Queues type={type} />}
-            <Tasks query={query} />
+            {show !== "paused" && show !== "unrunnable" && <Tasks query={query} />}
           </>
         )}
       </Hosted>
@@ -66,11 +67,13 @@ function Load({ board: { unrunnable, used, slots, longestWaitMs } }: { board: Re
   );
 }
 
-function PausedTypes({ of }: { of: Read<"pausedTypes">["items"] }) {
+function PausedTypes() {
   return (
-    <TableCard
+    <List
       title="Paused task types"
-      rows={of}
+      name="types"
+      live={useSteady("pausedTypes", rangeOf("types"))}
+      empty="No task type is paused."
       keyOf={({ type }) => type}
       columns={{
         Type: ({ type }) => typeLink(type),
@@ -79,18 +82,20 @@ function PausedTypes({ of }: { of: Read<"pausedTypes">["items"] }) {
         Reason: ({ reason }) => <Prose>{reason}</Prose>,
         Actions: ({ type }) => <PauseType type={type} isPaused />,
       }}
-    />
+    >
+      <ActiveFilters names={["show"]} list="types" />
+    </List>
   );
 }
 
-function Queues({ type: wanted }: { type?: string | undefined }) {
-  const live = useSteady("queues", { type: wanted, ...rangeOf("queues") });
+function Queues({ type: wanted, show }: { type?: string | undefined; show?: "unrunnable" }) {
+  const live = useSteady("queues", { type: wanted, show, ...rangeOf("queues") });
   return (
     <List
       title="Waiting, by type and capability"
       name="queues"
       live={live}
-      empty="No task waits for a worker."
+      empty={show ? "Every waiting task has a worker that can run it." : "No task waits for a worker."}
       columns={{
         Type: ({ type, waiting }) => typeLink(type, waiting > 0 ? "waiting" : "limited"),
         Needs: ({ needs }) => <Labels of={needs} />,
@@ -104,7 +109,9 @@ function Queues({ type: wanted }: { type?: string | undefined }) {
         Why: ({ explanation }) => <Prose>{explanation}</Prose>,
         Actions: ({ type, isPaused }) => <PauseType type={type} isPaused={isPaused} />,
       }}
-    />
+    >
+      <ActiveFilters names={["show"]} list="queues" />
+    </List>
   );
 }
 

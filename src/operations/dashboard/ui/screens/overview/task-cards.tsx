@@ -18,6 +18,7 @@ const RECENT_BARS = 5;
 
 export function TaskTrends() {
   const tasks = useOverviewReading("board", {}).value?.tasks;
+  const trend = useOverviewReading("taskTrend", {});
   const states = ["running", "waiting", "limited", "delayed"] as const;
   const tools = states.map(
     (state) =>
@@ -29,15 +30,9 @@ export function TaskTrends() {
   );
   return (
     <Card title="Tasks" tools={tools}>
-      <Loaded live={useOverviewReading("taskTrend", {})}>
-        {({ completed, dead, waits }) => (
-          <>
-            <Ended label="Completed" state="completed" tone="good" of={completed} total={tasks?.completed} />
-            <Ended label="Failed (dead)" state="dead" tone="bad" of={dead} total={tasks?.dead} />
-            <Waits of={waits} />
-          </>
-        )}
-      </Loaded>
+      <Ended label="Completed" state="completed" tone="good" of={trend.value?.completed} total={tasks?.completed} />
+      <Ended label="Failed (dead)" state="dead" tone="bad" of={trend.value?.dead} total={tasks?.dead} />
+      <Loaded live={trend}>{({ waits }) => <Waits of={waits} />}</Loaded>
     </Card>
   );
 }
@@ -46,7 +41,8 @@ interface EndedProps {
   readonly label: string;
   readonly state: string;
   readonly tone: Tone;
-  readonly of: Series;
+  /** Missing until it is read, which may take seconds. */
+  readonly of: Series | undefined;
   /** As the list counts them. The chart may be a few seconds behind. */
   readonly total: number | undefined;
 }
@@ -57,7 +53,7 @@ function Ended({ label, state, tone, of, total }: EndedProps) {
       <a href={href("tasks", "", { state })}>
         {label} <b>{total === undefined ? "–" : count(total)}</b>
       </a>
-      <BarChart label={`${label}, over time`} tone={tone} {...of} format={count} isSum />
+      {of && <BarChart label={`${label}, over time`} tone={tone} {...of} format={count} isSum />}
     </div>
   );
 }
@@ -82,20 +78,26 @@ export function WaitingTasks() {
   return (
     <Card title="Queues" tools={more}>
       <Loaded live={live}>
-        {() => types.slice(0, TYPES_MAX).map(([type, queues]) => <Waiting key={type} type={type} queues={queues} />)}
+        {({ hasMore }) =>
+          types
+            .slice(0, TYPES_MAX)
+            .map(([type, queues]) => <Waiting key={type} type={type} queues={queues} isPartial={hasMore} />)
+        }
       </Loaded>
       {live.value?.items.length === 0 && <p class="queue muted">No task is waiting.</p>}
     </Card>
   );
 }
 
-function Waiting({ type, queues }: { type: string; queues: readonly Queue[] }) {
+/** With `isPartial`, the type may have queues that were not read. */
+function Waiting({ type, queues, isPartial }: { type: string; queues: readonly Queue[]; isPartial: boolean }) {
   const { isUnrunnable, explanation } = queues[0] as Queue;
   const link = (state: "waiting" | "limited") => {
     const tasks = queues.reduce((sum, queue) => sum + (queue[state] ?? 0), 0);
     if (tasks === 0) return null;
     return (
       <a class={`badge ${isUnrunnable ? "bad" : "warning"}`} href={href("tasks", "", { type, state })}>
+        {isPartial && "at least "}
         {count(tasks)} {state}
       </a>
     );
