@@ -24,7 +24,8 @@ class RateLimiter {
   /** A count above the allowance passes too, and delays the user's next request. @throws Rejection */
   take(userId: string, count: number): void {
     const spentMs = (this.#fullAtMs.get(userId) ?? -Infinity) - this.#clock.now();
-    if (count > 0 && Math.round(spentMs) >= BURST_MS) throw new Rejection("RATE_LIMITED", { limit: this.#perSecond });
+    const hasWholeToken = Math.round(spentMs + 1_000 / this.#perSecond) <= BURST_MS;
+    if (count > 0 && !hasWholeToken) throw new Rejection("RATE_LIMITED", { limit: this.#perSecond });
     this.charge(userId, count);
   }
 

@@ -238,8 +238,9 @@ describe("bad input", () => {
     const gateway = chatGateway(app, { [option]: 2 });
     const answers = await Promise.all(Array.from({ length: 10 }, () => post(gateway, route, body())));
     const outcomes = await Promise.all(answers.map(outcomeOf));
-    expect([outcomes[0], outcomes[1], outcomes[9]]).toEqual(["200", "200", "429 RATE_LIMITED"]);
-    expect(answers[9]?.headers.get("retry-after")).toBe("1");
+    // All reach the limit in one turn of the event loop, in which this file's clock advances too little for a refill.
+    expect(outcomes.toSorted()).toEqual(["200", "200", ...Array.from({ length: 8 }, () => "429 RATE_LIMITED")]);
+    expect(answers.find(({ ok }) => !ok)?.headers.get("retry-after")).toBe("1");
     expect(await outcomeOf(post(gateway, route, body(), { authorization: "bob" }))).toBe("200");
   });
 
