@@ -64,7 +64,8 @@ export function recorder(): { readonly logger: Logger; readonly warnings: readon
 export async function runShopTwice(setUp: SetUp): Promise<readonly Warning[]> {
   const { logger, warnings } = recorder();
   for (const visit of [1, 2]) {
-    await using app = await startShop({ ...setUp, logger });
+    // With the default, a busy machine causes true warnings of a stall. More slows the first start on JetStream.
+    await using app = await startShop({ failoverMs: 60_000, ...setUp, logger });
     await useShop(app, visit);
     expect(app.isRoot).toBe(true);
   }

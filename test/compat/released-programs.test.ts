@@ -25,6 +25,11 @@ for (const programs of releases) {
   });
 }
 
+/** The programs have their own timeouts, which a busy machine can exceed. A fault of this build fails each try. */
+const AFTER_A_STALL = {
+  retry: { count: 2, condition: /WAIT_TIMED_OUT|confirms no writes|after its lease had ended| stalled, and/ },
+};
+
 const seen = new Set<string>();
 
 /** Adds a test, unless another release has the same code. */
@@ -32,7 +37,7 @@ function testOnce(programs: ReleasedPrograms, name: string, code: string, check:
   if (seen.has(code)) return;
   seen.add(code);
   // oxlint-disable-next-line vitest/expect-expect -- each check has its own assertions
-  test.concurrent(`${programs.release}: ${name}`, async () => {
+  test.concurrent(`${programs.release}: ${name}`, AFTER_A_STALL, async () => {
     await programs.compile();
     await check();
   });

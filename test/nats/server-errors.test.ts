@@ -81,11 +81,15 @@ it("a JWT that expires is named as such, also to a new connection", async () => 
   const hosted = hostedAccount();
   await using server = await startNatsServer({ config: hosted.config });
   const expiring = () => credsAuthenticator(Buffer.from(hosted.creds(Math.ceil(Date.now() / 1_000) + 3)));
-  const errors: Error[] = [];
-  const transport = await eventually(() =>
-    connect(server.url, { authenticator: expiring(), onError: (error) => errors.push(error) }),
-  );
-  await eventually(() => expect(errors.at(-1)?.message).toMatch(/authorization violation/i));
+  // The server names the expiry once. A connection that is not yet established then misses it, so another one is made.
+  const transport = await eventually(async () => {
+    const errors: string[] = [];
+    const onError = ({ message }: Error): void => void errors.push(message);
+    const connected = await connect(server.url, { authenticator: expiring(), onError });
+    await eventually(() => expect(errors.at(-1)).toMatch(/authorization violation/i));
+    expect(errors).toContainEqual(expect.stringMatching(/authentication expired/i));
+    return connected;
+  });
   expect(transport.rejection?.reason).toBe("credentialsExpired");
   const authenticator = credsAuthenticator(Buffer.from(hosted.creds(1_000)));
   await expect(connect(server.url, { authenticator })).rejects.toThrow("the JWT expired at 1970-01-01T00:16:40");

@@ -97,6 +97,9 @@ function linksIn(text: string): readonly string[] {
   return links.filter((link) => !/^[a-z]+:/.test(link));
 }
 
+/** Packing builds the whole package, beside the other release tests. */
+const SET_UP_LIMIT_MS = 900_000;
+
 let project = "";
 let packed: readonly string[] = [];
 
@@ -123,7 +126,7 @@ beforeAll(async () => {
   const oldest = "typescript-oldest@npm:typescript@5.2";
   const flags = ["--engine-strict", "--no-audit", "--no-fund", "--prefer-offline"];
   await inProject("npm", "install", ...flags, `./${filename}`, oldest);
-});
+}, SET_UP_LIMIT_MS);
 
 afterAll(async () => {
   await rm(project, { recursive: true, force: true });

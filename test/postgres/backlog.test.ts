@@ -69,7 +69,8 @@ it("accepts more than tasksMax, keeps few at the root, and hands the rest to the
   expect(await second.tasks.stats()).toMatchObject({ tasks: { waiting: 40 }, backlog: 38 });
   await first.stop();
   const starts: unknown[] = [];
-  await second.tasks.work({ mail: ({ input }) => starts.push(input) });
+  // Tasks that a worker gets for several slots may reach it in any order.
+  await second.tasks.work({ mail: ({ input }) => starts.push(input) }, { slots: 1 });
   await resultsOf(created);
   expect(starts).toEqual(created.map((_, index) => index));
   await eventually(async () => expect(await count("many.task_backlog")).toBe(0));

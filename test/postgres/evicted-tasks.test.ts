@@ -168,5 +168,5 @@ it("finds the dead task that needs an operator behind one that its actor has han
   await app.actors.of(order).until("o", "declined");
   const { result } = await app.tasks.create({ id: "own", type: "charge", attempts: 1 });
   await expect(result).rejects.toThrow("declined");
-  await expect.poll(() => unhandledTasks(app.node, 1), { timeout: 20_000 }).toMatchObject([{ id: "own" }]);
+  await expect.poll(() => unhandledTasks(app.node, 1)).toMatchObject([{ id: "own" }]);
 });

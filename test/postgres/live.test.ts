@@ -6,10 +6,9 @@ import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
-const LONG = { timeout: 120_000 };
 const OPTIONS = { name: "grid", failoverMs: 5_000, logger: quiet };
 
-it("keeps live actors through an outage and a change of the root", LONG, async () => {
+it("keeps live actors through an outage and a change of the root", async () => {
   await using server = await startPostgres(await findPostgres());
   const options = { ...OPTIONS, storage: server.connectionString };
   await using first = await startApp(options);
@@ -38,7 +37,7 @@ it("keeps live actors through an outage and a change of the root", LONG, async (
   expect(states).not.toContain(null);
 });
 
-it("serves local calls under a root of the previous release, and all calls after the deploy", LONG, async () => {
+it("serves local calls under a root of the previous release, and all calls after the deploy", async () => {
   await using server = await startPostgres(await findPostgres());
   const options = { ...OPTIONS, storage: server.connectionString };
   const previous = (await loadRelease(PREVIOUS)) as unknown as { startApp(options: AppOptions): Promise<App> };

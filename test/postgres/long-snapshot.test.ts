@@ -139,7 +139,7 @@ async function blocksRead(client: Client, text: string, values: unknown[]): Prom
   return blocks;
 }
 
-it("after 1,000 posts, tasks and signals, no statement reads their deleted rows", { timeout: 120_000 }, async () => {
+it("after 1,000 posts, tasks and signals, no statement reads their deleted rows", async () => {
   const { pool, statements, values } = countedPool(server.connectionString);
   await using app = await startShop({ storage: pool, schema: "busy", workflows: { definitions: [approval] } });
   const [dump, client] = [await connect(), await connect()];
@@ -165,7 +165,7 @@ it("after 1,000 posts, tasks and signals, no statement reads their deleted rows"
       const { rows } = await client.query(`${last} and relnamespace = 'busy'::regnamespace`);
       const latestPoll = () =>
         statements.findLast((text) => text.includes(`.${table}', '`) && text.includes("case when mark = '"));
-      await expect.poll(latestPoll, { timeout: 60_000 }).toContain(`and value = ${rows[0].last} then null`);
+      await expect.poll(latestPoll).toContain(`and value = ${rows[0].last} then null`);
     }
   };
   await dump.query("begin isolation level repeatable read read only; select 1");

@@ -7,7 +7,6 @@ import type { Release } from "../compat/entry-points.js";
 import { loadRelease } from "../compat/releases.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
-const PATIENCE = { timeout: 30_000 };
 const review = [{ id: "review", workflow: [{ id: "approve", signal: "approval" }] }];
 
 let previous: Release;
@@ -50,7 +49,7 @@ describe.each(["PostgreSQL", "the store"])("on %s", (kind) => {
     const { start, errors } = await deploy();
     const newer = await start(current, "newer", {});
     const ids = [await newer.start(review), await newer.start([{ id: "rare" }])];
-    for (const id of ids) await expect.poll(() => newer.get(id), PATIENCE).toMatchObject({ isParked: true });
+    for (const id of ids) await expect.poll(() => newer.get(id)).toMatchObject({ isParked: true });
     await newer.close();
     const api = await start(current, "api", { runsMax: 0 });
     ids.push(await api.start([{ id: "rare" }]));

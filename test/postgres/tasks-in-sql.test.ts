@@ -276,12 +276,14 @@ test("an id or key is taken if it was at the call, however late a root reads the
     tasks: { mail: ({ input }: { input: unknown }) => void ran.push(input) },
     parts: { services: { tasks: { endedMs: 3_000 } } },
   };
-  const first = await start("late", options);
+  const first = await start("late", { tasks: options.tasks });
   const created = await Promise.all(
     ["a", "b", "c"].map((id) => first.tasks.create({ type: "mail", id, idempotencyKey: id })),
   );
   await Promise.all(created.map(({ result }) => result));
   await first.stop();
+  // With this retention from its start, a slow root would have purged the records.
+  await rows("update late.task_queue_status set ended_ms = 3000");
   const create = (input: string, names: object) =>
     rows("select late.create_task('mail', $1, $2)", json(input), json(names));
   await create("repeated", { id: "a" });

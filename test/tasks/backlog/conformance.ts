@@ -43,7 +43,7 @@ export function queueConformance(start: StartQueue): void {
     const low = await createMany(app, { type: "mail" });
     const high = await app.tasks.create({ type: "mail", input: "urgent", priority: 9 });
     const starts: unknown[] = [];
-    await app.tasks.work({ mail: ({ input }) => (starts.push(input), input) });
+    await app.tasks.work({ mail: ({ input }) => (starts.push(input), input) }, { slots: 1 });
     expect(await resultsOf([high, ...low])).toEqual(["urgent", ...NUMBERS]);
     expect(starts).toEqual(["urgent", ...NUMBERS]);
   });
@@ -168,7 +168,7 @@ export function queueConformance(start: StartQueue): void {
     const large = await createMany(app, { type: "mail", input: "large", fairKey: "large", ...options }, 30);
     const small = await createMany(app, { type: "mail", input: "small", fairKey: "small", ...options }, 4);
     const starts: unknown[] = [];
-    await app.tasks.work({ mail: ({ input }) => starts.push(input) });
+    await app.tasks.work({ mail: ({ input }) => starts.push(input) }, { slots: 1 });
     await resultsOf([...large, ...small]);
     expect(starts.lastIndexOf("small")).toBeLessThan(15);
   });
