@@ -315,7 +315,7 @@ describe("a reference without subscribers, in a process", () => {
     await outputOf(`
       const weak = new WeakRef(client.ref("chat", "ann/dropped", { create: true }));
       globalThis.other = client.ref("chat", "ann/kept", { create: true });
-      do await sleep(0).then(gc).then(() => sleep(50)).then(gc);
+      do await sleep(0).then(() => gc()).then(() => sleep(50)).then(() => gc());
       while (weak.deref() !== undefined);`);
     expect(await app.actors.of(chat).get("ann/dropped")).not.toBeNull();
   });
