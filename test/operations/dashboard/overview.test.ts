@@ -109,12 +109,17 @@ test("on a folder, the causes are within three clicks, and counts equal their li
   await stage.open("workflows");
   await stage.sees(/Owner.*approval-by-the-finance-team/s, "Runs");
   await stage.look("widest-table");
+});
 
-  const isTrend = (url: URL): boolean => url.searchParams.get("read") === "taskTrend";
-  await stage.page.route(isTrend, () => {});
-  onTestFinished(() => stage.page.unroute(isTrend));
-  await stage.open("");
-  await stage.sees(/Completed\s+\d+\s.*Failed \(dead\)\s+2\s/s, "Tasks");
+test("counts do not wait for the charts, and it is not calm while it cannot look for crashes", async () => {
+  await using app = await startWebShop("memory");
+  await stage.page.route(/read=taskTrend/, () => {});
+  await stage.page.route(/read=incidents/, (route) => route.abort());
+  onTestFinished(() => stage.page.unrouteAll());
+  await using _ = await show(app);
+  await stage.sees(/Completed\s+0\s.*Failed \(dead\)\s+0\s/s, "Tasks");
+  await stage.sees("Not up to date", "Needs attention");
+  expect(await stage.page.locator("main").innerText()).not.toContain("Nothing needs attention");
 });
 
 test(

@@ -20,9 +20,9 @@ export function Attention({ pool }: { pool: Entry }) {
   const { value, failure } = useOverviewReading("attention", {});
   const incidents = useOverviewReading("incidents", {});
   const concerns = [...replicaConcerns(pool), ...childConcerns(pool, incidents.value ?? []), ...(value ?? [])];
-  const whyUnknown = whyStale.value || pool.row.unseen || failure?.message;
+  const whyUnknown = whyStale.value || pool.row.unseen || (failure ?? incidents.failure)?.message;
   if (whyUnknown) concerns.unshift({ state: "unknown", text: `Not up to date: ${whyUnknown}`, link: ["incidents"] });
-  const isLoading = value === undefined || (incidents.value ?? incidents.failure) === undefined;
+  const isLoading = value === undefined || incidents.value === undefined;
   return (
     <Card title="Needs attention">
       {concerns.map(({ state, text, link: [screen, id, query] }) => (
