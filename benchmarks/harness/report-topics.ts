@@ -40,6 +40,7 @@ export const TOPICS: readonly Topic[] = [
             "pg-boss": "pg-boss",
             "Graphile Worker": "Graphile Worker",
           }),
+          ofStartApp("The same with ids", "tasks in bulk with ids"),
           ...[
             ["CPU for a task, one at a time", "one task at a time"],
             ["CPU for a task of 50 ms, 10 slots each", "50 ms tasks in 10 slots"],
@@ -48,6 +49,12 @@ export const TOPICS: readonly Topic[] = [
             ofStartApp(label, `${load}, CPU per task`, { "Graphile Worker": "Graphile Worker without batching" }),
           ),
           ofStartApp("CPU for a task with a 10 kB input", "10 kB inputs, CPU per task", { "pg-boss": "pg-boss" }),
+          [
+            "Bytes from the database for that task, 16 replicas",
+            "16 replicas, 10 kB task, bytes from the database",
+            { "3 replicas": "3 replicas, 10 kB task, bytes from the database" },
+          ],
+          ofStartApp("From `create` to the handler, with a 2 kB input", "input of 2 kB, create to handler"),
           ofStartApp("From a commit to the task's handler, p50", "commit to handler, p50"),
           ...["actor events", "tasks"].map((load): Figure => [
             `250 ${load} in flight, 2 replicas`,
@@ -147,6 +154,12 @@ export const TOPICS: readonly Topic[] = [
             "The root's heap with that backlog": "heap of the root",
             "From `kill -9` of the root until that backlog is run again": "failover",
           }).map(([label, row]): Figure => [label, `large backlog, ${row}`, { small: `small backlog, ${row}` }]),
+          ...Object.entries({
+            "Heap with a million kept tasks, most of them copied in SQL": "heap",
+            "A cold start with these": "cold start",
+            "`stats()` with these": "stats()",
+          }).map(([label, row]): Figure => [label, `many kept tasks, ${row}`, { "10,000": `few kept tasks, ${row}` }]),
+          ["Heap with 500,000 retries, most of them copied", "many retries, heap", { "10,000": "few retries, heap" }],
           ["Longest wait of a second tenant's task behind that backlog", "second tenant, wait, worst"],
         ],
       },
