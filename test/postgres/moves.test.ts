@@ -1,8 +1,8 @@
 /** The database moves to another server under the same address, and the old server stays up. */
 import { join } from "node:path";
-import { Pool } from "pg";
+import { Client, Pool } from "pg";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
-import { startApp } from "../../src/app.js";
+import { connectApp, startApp } from "../../src/app.js";
 import { Connections } from "../../src/base/postgres/connections.js";
 import { PostgresTransport } from "../../src/tree/transport/postgres/postgres-transport.js";
 import { recorder } from "../app/shop.js";
@@ -84,4 +84,24 @@ it("a replica listens where it writes, also if the old server is not read-only",
     (await admin.query("select from pg_stat_activity where query ~ '^select (count.)?pg_notify'")).rowCount;
   await expect.poll(listeners).toBe(1);
   expect(running.health.live).toBe(true);
+});
+
+it("a connected process accepts a transaction on the new server, while its own connections lead to the old one", async () => {
+  const [address, app] = [await movableAddress(), { name: "shop", schema: "joined" }];
+  for (const { connectionString } of [old, next]) await (await startApp({ ...app, storage: connectionString })).stop();
+  await using connected = await connectApp({ ...app, storage: address.url });
+  const createInTransaction = async (id: string): Promise<void> => {
+    const transaction = new Client({ connectionString: address.url });
+    await transaction.connect();
+    onTestFinished(() => transaction.end());
+    await transaction.query("begin");
+    await connected.tasks.create({ type: "mail", id, transaction });
+    await transaction.query("commit");
+  };
+  await createInTransaction("before");
+
+  address.move();
+  await createInTransaction("after");
+  await using moved = await startApp({ ...app, storage: next.connectionString });
+  expect(await moved.tasks.list()).toMatchObject([{ id: "after" }]);
 });

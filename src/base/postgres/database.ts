@@ -95,9 +95,14 @@ export class Database {
 
   /** Reads the identity again. Calls that overlap share a statement. */
   identify(): Promise<DatabaseIdentity | undefined> {
-    return (this.#identifying ??= this.heartbeat<DatabaseIdentity>(`select ${IDENTITY}::text as json`, [])
-      .then(([identity]) => (this.#identity = identity))
-      .finally(() => (this.#identifying = null)));
+    return (this.#identifying ??= this.#readIdentity().finally(() => (this.#identifying = null)));
+  }
+
+  /** As `identify`, on a new connection: an open one stays with its server when the address moves to another. */
+  async identifyAnew(): Promise<DatabaseIdentity | undefined> {
+    const checkout = await this.#connect("heartbeat", undefined);
+    checkout.release(true);
+    return this.#readIdentity();
   }
 
   /** Checks the server and the schema once. After a failure, the next call tries again. */
@@ -178,6 +183,11 @@ export class Database {
   async close(): Promise<void> {
     const end = (creation: Promise<SqlPool>): Promise<void> => creation.then((pool) => pool.end(), ignore);
     await (this.#closing ??= Promise.all(Object.values(this.#pools).map(end)).then(ignore));
+  }
+
+  async #readIdentity(): Promise<DatabaseIdentity | undefined> {
+    [this.#identity] = await this.heartbeat<DatabaseIdentity>(`select ${IDENTITY}::text as json`, []);
+    return this.#identity;
   }
 
   async #update(session: Checkout, ledger: Ledger): Promise<void> {

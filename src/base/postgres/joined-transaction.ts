@@ -206,12 +206,13 @@ async function requireBegun(session: SqlSession, marker: string): Promise<void> 
   if (found !== marker) throw rejection("a connection on which you have run BEGIN", "got one outside a transaction");
 }
 
-/** The server may have restarted since the library has last asked. If it cannot ask now, the database alone decides. */
+/** The server may have restarted or moved since the library has last asked. If it cannot ask now, the database alone decides. */
 async function isSameDatabase(database: Database, other: DatabaseIdentity, hasTables: boolean): Promise<boolean> {
   const isSame = (own: DatabaseIdentity | undefined): boolean => isSameIdentity(own, other);
   if (isSame(database.identity)) return true;
+  const ask = async (): Promise<boolean> => isSame(await database.identify()) || isSame(await database.identifyAnew());
   try {
-    return isSame(await within(database.identify(), IDENTIFY_MS, undefined, notIdentified));
+    return await within(ask(), IDENTIFY_MS, undefined, notIdentified);
   } catch (error) {
     if (!(error instanceof WaitTimeoutError)) throw error;
     if (hasTables) return (database.identity ?? other).database === other.database;
