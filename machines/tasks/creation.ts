@@ -6,6 +6,7 @@ import { creationMsOf, mustAwaitInbox, positionAt } from "./backlog/inbox-order.
 import { evictedIdOfKey } from "./backlog/loaded-records.js";
 import { delayedLaneFor, dueMsOf, laneFor, rowById, rowByKey, spill } from "./backlog/outbox.js";
 import { addRow } from "./backlog/retries.js";
+import { isMemoryFullFor } from "./backlog/room.js";
 import { mayLeaveRoot } from "./backlog/window.js";
 import { type Board, weigh } from "./board.js";
 import { place } from "./claims.js";
@@ -23,7 +24,16 @@ import { withdrawResult } from "./holds.js";
 import { findObstacle } from "./obstacles.js";
 import { refuseGivenUp } from "./owners.js";
 import { dequeue, findQueue, joinQueue, queueFor } from "./queues.js";
-import { notEnded, notWaiting, refuseMore, refuseNamedWorker, refuseTask, refuseValue, replaced } from "./refusals.js";
+import {
+  notEnded,
+  notWaiting,
+  refuseMore,
+  refuseNamedWorker,
+  refuseTask,
+  refuseValue,
+  replaced,
+  type TaskRefusal,
+} from "./refusals.js";
 import type { RequestOf, Signed, TaskOutcome, TaskWish } from "./requests.js";
 import { countUnfinished } from "./reserve.js";
 import { restore } from "./retention.js";
@@ -244,7 +254,7 @@ export function redriveTask(board: Board, id: string, isForced = false): TaskOut
   const refusal =
     board.end(id) === undefined || state === "completed"
       ? notEnded(id, state)
-      : (refuseDeadLetter(board, id) ?? refuseMore(board, task.type));
+      : (refuseDeadLetter(board, id) ?? refuseRedriveIfFull(board, task.type));
   if (refusal !== null) return { refusal };
   const successor = successorOf(board, task);
   if (successor !== undefined) return { refusal: replaced(id, successor) }; // TK11
@@ -271,6 +281,11 @@ export function redriveTask(board: Board, id: string, isForced = false): TaskOut
   else if (dueMs > board.nowMs) wakeWhenDue(board, id, dueMs);
   else admit(board, task);
   return { type: "task.redriven" };
+}
+
+/** A redriven task cannot wait in the backlog, so it gets the room that the backlog's due tasks have. */
+function refuseRedriveIfFull(board: Board, type: string): TaskRefusal | null {
+  return board.window !== null && !isMemoryFullFor(board, type) ? null : refuseMore(board, type);
 }
 
 /** A due time that a clock stamped while it was ahead is no further away than the task's delay. */

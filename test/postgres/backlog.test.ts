@@ -168,6 +168,18 @@ it("runs due tasks although tasks that cannot start have filled the reserve too"
   expect(await resultsOf(await createMany(app, ordered, 30))).toHaveLength(30);
 });
 
+it("redrives a dead task although tasks for tomorrow have filled tasksMax", async () => {
+  const parts = { services: { tasks: { tasksMax: 16, reserveMax: 4 } } };
+  let attempts = 0;
+  const mail = (): string => (++attempts === 1 ? expect.fail("no paper") : "sent");
+  await using app = await start({ tasks: { mail }, parts, logger: recorder().logger });
+  const { id } = await app.tasks.create({ type: "mail", retry: { maxAttempts: 1 } });
+  await eventually(async () => expect(await app.tasks.get(id)).toMatchObject({ state: "dead" }));
+  await createMany(app, (index) => ({ type: "mail", delayMs: 86_400_000, replace: { key: `cart-${index}` } }), 16);
+  expect(await app.tasks.redriveMany()).toMatchObject({ count: 1 });
+  await eventually(async () => expect(await app.tasks.get(id)).toMatchObject({ result: "sent" }));
+});
+
 it("names tasksMax while tasks in memory keep a type's due tasks in the backlog", async () => {
   const { logger, warnings } = recorder();
   await using app = await start({ logger, parts: { services: { tasks: { tasksMax: 16, reserveMax: 0 } } } });

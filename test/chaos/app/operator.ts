@@ -1,4 +1,5 @@
 /** What an operator does through one replica: the remedies that the manual advises, and looks at the settings. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { sharedNowMs } from "../records.js";
 import { TICK } from "./application.js";
 import { type Caller, codeOf } from "./caller.js";
@@ -10,6 +11,8 @@ import { OVERLOAD } from "./task-load.js";
 /** An interval that no release has. */
 const DECLARED_MS = 5_000;
 const RERUNS_MAX = 20;
+const REDRIVE_TRIES = 5;
+const REDRIVE_PAUSE_MS = 500;
 
 interface Procedure {
   /** Chooses the target. Without one, nothing is done. */
@@ -58,9 +61,21 @@ export async function operate(caller: Caller, action: Action): Promise<void> {
 }
 
 async function retryAll(caller: Caller): Promise<void> {
-  await caller.app.tasks.redriveMany();
+  await redriveAll(caller);
   await rerunFailed(caller, shipping.definition.name);
   await rerunFailed(caller, checkout.definition.name);
+}
+
+/** A full root takes only some dead tasks at a time, and its error advises to try again later. */
+async function redriveAll({ app }: Caller): Promise<unknown> {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await app.tasks.redriveMany();
+    } catch (error) {
+      if (codeOf(error) !== "TOO_MANY_TASKS" || tries === REDRIVE_TRIES) throw error;
+    }
+    await sleep(REDRIVE_PAUSE_MS);
+  }
 }
 
 async function rerunFailed(caller: Caller, name: string): Promise<void> {
