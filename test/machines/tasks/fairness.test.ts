@@ -105,7 +105,7 @@ describe("several limits", () => {
     const ids = ["a1", "a2", "a3", "b1", "c1"];
     for (const id of ids) board.create(id, { limits: [{ key: id[0] as string, max: 1 }, TOTAL] });
     expect(ids.filter((id) => board.see(id) === "running w")).toEqual(["a1", "b1"]);
-    expect(board.describe("c1").explanation).toMatch(/key total run .* it has passed c$/);
+    expect(board.describe("c1").explanation).toMatch(/key total is limited .* it has passed c$/);
     board.complete("w", board.given("w")[0]?.token ?? 0);
     expect(ids.filter((id) => board.see(id) === "running w")).toEqual(["b1", "c1"]);
   });
