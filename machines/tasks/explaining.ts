@@ -147,11 +147,9 @@ function explainObstacle(board: Board, task: Task): string {
 function explainGate(board: Board, task: Task, [gate, held]: GateWait): string {
   const limit = limitAt(task, gate);
   const waiting = linesAt(board, gate).reduce((sum, line) => sum + board.size(line), 0);
-  const rule = isRate(limit)
-    ? `the rate limit ${limit.key} allows ${limit.max} starts in ${spokenDuration(limit.perMs)}`
-    : describeLimit(board, limit.key, limit.max);
+  const rule = isRate(limit) ? describeRate(limit) : describeLimit(board, limit.key, limit.max);
   return [
-    `${rule}: ${waiting} tasks wait for it`,
+    `${rule}: ${describeWaiting(waiting)}`,
     ...(task.fairKey === null ? [] : [describeTurns(board, lineOf(task, gate), task.fairKey)]),
     ...(held.length === 0 ? [] : [`it has passed ${held.map(keyOfGate).join(", ")}`]),
   ].join("; ");
@@ -175,6 +173,14 @@ function describeLimit(board: Board, key: string, max: number): string {
   return `the key ${key} is limited to ${tasks} at a time, and has ${permitsOf(board, key)} in progress`;
 }
 
+function describeRate({ key, max, perMs }: RateLimit): string {
+  return `the rate limit ${key} allows ${max === 1 ? "1 start" : `${max} starts`} in ${spokenDuration(perMs)}`;
+}
+
+function describeWaiting(count: number): string {
+  return count === 1 ? "1 task waits for it" : `${count} tasks wait for it`;
+}
+
 /** For a task in the backlog, which is in no line yet and so has no turn. */
 function explainLimitAhead(board: Board, task: Task): string {
   const limit = contendedLimitOf(board, task);
@@ -189,7 +195,7 @@ function explainRateLimit(board: Board, id: string, own: RateLimit): string {
   const { key, max, perMs } = first.rateLimit ?? own;
   const windowMs = oldestWindowMs(board, key) ?? perMs;
   return [
-    `the rate limit ${key} allows ${max} starts in ${spokenDuration(perMs)}: ${waiting.size} tasks wait for it`,
+    `${describeRate({ key, max, perMs })}: ${describeWaiting(waiting.size)}`,
     ...(max === own.max && perMs === own.perMs
       ? []
       : [`that is the limit of task ${first.id}, which is ahead of this one`]),
@@ -200,7 +206,7 @@ function explainRateLimit(board: Board, id: string, own: RateLimit): string {
 function explainWait(board: Board, task: Task, stand: Stand): string {
   const line = `queue ${stand.queue}`;
   const turns = task.fairKey === null ? "" : `; ${describeTurns(board, line, task.fairKey)}`;
-  const others = `${board.size(line) - 1} tasks like it wait, too${turns}`;
+  const others = describeOthers(board.size(line) - 1) + turns;
   const busy = board.size("doubted") > 0 ? "busy or unreachable" : "busy";
   if (task.worker !== null) return `${task.worker} is ${busy}; ${others}`;
   const isLeft = stand.avoids !== null && isAvoided(board, stand.avoids, queueFor(task, stand));
@@ -210,6 +216,11 @@ function explainWait(board: Board, task: Task, stand: Stand): string {
   const isPulled = members.some((table) => board.worker(board.table(table).first() ?? "")?.isPulling === true);
   const who = workers === 1 ? "the only worker that can run it is" : `all ${workers} workers that can run it are`;
   return `${who} ${busy}${isPulled ? ", or yet to call next() or claim()" : ""}; ${others}`;
+}
+
+function describeOthers(count: number): string {
+  if (count === 0) return "no other task like it waits";
+  return count === 1 ? "1 task like it waits, too" : `${count} tasks like it wait, too`;
 }
 
 const FAILING_MIN = 3;

@@ -16,8 +16,8 @@ it("names the rate limit of the task that is first in line", () => {
   const board = afterHourlyStart();
   board.create("old", { rateLimit: HOURLY });
   board.create("new", { rateLimit: { key: "k", max: 100, perMs: 1_000 } });
-  expect(board.describe("old").explanation).toMatch(/allows 1 starts in 1 h: 2 tasks wait for it$/);
-  expect(board.describe("new").explanation).toMatch(/allows 1 starts in 1 h.* the limit of task old/);
+  expect(board.describe("old").explanation).toMatch(/allows 1 start in 1 h: 2 tasks wait for it$/);
+  expect(board.describe("new").explanation).toMatch(/allows 1 start in 1 h.* the limit of task old/);
 });
 
 it("names the longer period for which an earlier start counts", () => {
