@@ -20,7 +20,7 @@ export class Memo {
   async get<Value>(
     about: readonly unknown[],
     load: () => Promise<Value>,
-    keptMs: (value: Value, tookMs: number) => number = (_, tookMs) => KEPT_FACTOR * tookMs,
+    keptMs?: (value: Value) => number,
   ): Promise<Value> {
     const key = JSON.stringify(about);
     const known = this.#kept.get(key);
@@ -31,7 +31,7 @@ export class Memo {
     if (this.#kept.size >= ANSWERS_MAX) return answer;
     this.#kept.set(key, { answer });
     const forMs = await answer.then(
-      (value) => keptMs(value, clock.now() - startMs),
+      (value) => keptMs?.(value) ?? KEPT_FACTOR * (clock.now() - startMs),
       () => 0,
     );
     this.#keep(key, answer, forMs);

@@ -9,7 +9,8 @@ export const SHOW = { show: param.optional(param.oneOf(["unhandled"] as const)) 
 /** Failed runs cannot be dismissed, and PostgreSQL keeps them for ever. They count for as long as dead tasks are kept by default. */
 const FAILED_RUN_MS = 7 * 86_400_000;
 const FAILED_RUNS_MAX = 1_000;
-const RUN_KEPT_MS = 3;
+/** How long a list is kept for each run that was read for it. */
+export const RUN_KEPT_MS = 3;
 
 interface UnhandledRuns {
   readonly items: readonly RunSummary[];

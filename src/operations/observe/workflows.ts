@@ -7,13 +7,13 @@ import { mapped, readWindow, tally, windowOf } from "./lists.js";
 import { type Checked, param, present, WINDOW } from "./params.js";
 import { loadPicture, RUN_STATUSES, type RunPicture, STEP_STATUSES, withActions } from "./run-picture.js";
 import { reading, serviceAction, type Source } from "./source.js";
-import { keptUnhandledRuns, SHOW } from "./unhandled-runs.js";
+import { keptUnhandledRuns, RUN_KEPT_MS, SHOW } from "./unhandled-runs.js";
 import { signedBy } from "./words.js";
 
 /** The latest runs that are counted by status. */
 const COUNTED_MAX = 1_000;
-/** How long a list is kept for each run that was counted, and a run for each of its steps and versions. */
-const [RUN_KEPT_MS, STEP_KEPT_MS] = [3, 1];
+/** How long a run is kept for each of its steps and versions. */
+const STEP_KEPT_MS = 1;
 
 const RUNS = { ...RUN_FILTER, ...SHOW, ...WINDOW };
 
