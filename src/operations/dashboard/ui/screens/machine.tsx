@@ -40,7 +40,7 @@ export function MachineScreen({ id: path }: Route) {
 export function MachineDetails({ of, isLive = false }: DetailsProps) {
   return (
     <>
-      {of.problem && <Why state="failed">The machine crashed: {of.problem}</Why>}
+      {of.problem && <Why state="failed">The state machine crashed: {of.problem}</Why>}
       <MachineChartCard chart={of.chart} active={of.active} tone={toneOfStatus(of.status)} />
       <div class="columns">
         <Card title="Context">
