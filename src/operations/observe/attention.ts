@@ -1,4 +1,5 @@
 /** What needs an operator, across all services. A part that cannot be read is a concern too, never an empty list. */
+import { spokenDuration } from "../../../machines/state/spoken-duration.js";
 import { WrongStateError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { schedulesHealth } from "../../coordination/client/job-health.js";
@@ -14,7 +15,7 @@ import { counted } from "./words.js";
 
 export interface Concern {
   /** `unknown`: the part could not be checked. */
-  readonly state: "failed" | "blocked" | "paused" | "unknown";
+  readonly state: "failed" | "blocked" | "paused" | "slow" | "unknown";
   readonly text: string;
   /** The dashboard's screen on which the operator acts. */
   readonly link: readonly [screen: string, id?: string, query?: Readonly<Record<string, string>>];
@@ -25,6 +26,9 @@ type RunFilter = { readonly status: "paused" } | { readonly waitsFor: string };
 const WINDOW = { offset: 0, limit: LIMIT_MAX };
 /** Dead letters cannot be dismissed, so only recent ones count. */
 const DEAD_LETTER_MS = 86_400_000;
+/** A queue is slow once its first task has waited for longer. */
+const WAIT_MAX_MS = 60_000;
+const SLOW_TYPES_MAX = 5;
 
 const CHECKS = [
   { part: "storage", screen: "agreement", check: checkStorage },
@@ -80,7 +84,24 @@ async function checkTasks(source: Source): Promise<Concern[]> {
     ...(length < LIMIT_MAX ? dead : dead.map(atLeast)),
     ...ifAny(unrunnable, "unrunnable task", "blocked", ["tasks", "", { show: "unrunnable" }]),
     ...ifAny(total ?? 0, "paused task type", "paused", ["tasks", "", { show: "paused" }]),
+    ...(tasks.waiting + tasks.limited === 0 ? [] : await checkQueues(source)),
   ];
+}
+
+/** Names each type's longest wait and its cause. Paused and unrunnable tasks have entries of their own. */
+async function checkQueues(source: Source): Promise<Concern[]> {
+  const { items } = await TASK_READINGS.queues.read(source, { type: undefined, show: undefined, ...WINDOW });
+  const nowMs = source.endpoint.clock.wallNow();
+  const slow = items
+    .filter(({ isPaused, isUnrunnable, waiting }) => !isPaused && !(isUnrunnable && waiting > 0))
+    .filter(({ sinceMs }) => nowMs - sinceMs > WAIT_MAX_MS)
+    .toSorted((one, other) => one.sinceMs - other.sinceMs);
+  const slowest = slow.filter((queue) => queue === slow.find(({ type }) => type === queue.type));
+  const named = slowest.slice(0, SLOW_TYPES_MAX).map(({ type, sinceMs, explanation }): Concern => {
+    const text = `Tasks of type ${type} have waited for ${spokenDuration(nowMs - sinceMs)}: ${explanation}`;
+    return { state: "slow", text, link: ["tasks", "", { type }] };
+  });
+  return [...named, ...ifAny(slowest.length - named.length, "more slow task type", "slow", ["tasks"])];
 }
 
 /** Asks by status, because an old run needs an operator as much as a new one. */

@@ -133,6 +133,46 @@ test("the tasks that no worker can run are listed as they are counted", async ()
   expect(items.map(({ type, waiting }) => `${waiting} ${type}`)).toEqual(["2 fax", "1 telex"]);
 });
 
+test("a queue whose first task has waited for over a minute is named with its cause", async () => {
+  const tasks = { mail: () => {}, fax: () => {} };
+  await using app = await testApp({ name: "shop", logger: recorder().logger, tasks });
+  const rateLimit = { key: "smtp", max: 1, perMs: 600_000 };
+  for (const priority of [0, 0, 1]) await app.tasks.create({ type: "mail", rateLimit, priority });
+  await app.tasks.create({ type: "fax", delayMs: DAY_MS });
+  await app.pass(59_000);
+  expect(await concernsOf(app)).toEqual([]);
+  await app.pass(121_000);
+  expect(await new Observer(app.node).read("attention", {})).toEqual([
+    {
+      state: "slow",
+      text: "Tasks of type mail have waited for 3 min: the rate limit smtp allows 1 start in 10 min: 2 tasks wait for it",
+      link: ["tasks", "", { type: "mail" }],
+    },
+  ]);
+  await app.pass(1_200_000);
+  expect(await concernsOf(app)).toEqual([]);
+});
+
+test("five slow task types are named, and paused or unrunnable ones are not named again", async () => {
+  const types = Array.from({ length: 7 }, (_, each) => `type-${each}`);
+  const tasks = Object.fromEntries([...types, "held"].map((type) => [type, () => {}]));
+  await using app = await testApp({ name: "shop", logger: recorder().logger, tasks });
+  await app.tasks.pause("held");
+  for (const type of ["held", "unknown"]) await app.tasks.create({ type });
+  for (const type of types) {
+    await app.pass(1_000);
+    const spec = { type, rateLimit: { key: type, max: 1, perMs: DAY_MS } };
+    await Promise.all([app.tasks.create(spec), app.tasks.create(spec)]);
+  }
+  await app.pass(120_000);
+  expect(await concernsOf(app)).toEqual([
+    "blocked: 1 unrunnable task",
+    "paused: 1 paused task type",
+    ...types.slice(0, 5).map((type) => expect.stringContaining(`slow: Tasks of type ${type} have waited`)),
+    "slow: 2 more slow task types",
+  ]);
+});
+
 test("all paused task types count", async () => {
   await using app = await startShop();
   await Promise.all(Array.from({ length: LIMIT_MAX + 1 }, (_, each) => app.tasks.pause(`type-${each}`)));
