@@ -14,7 +14,7 @@ import { TableWriter } from "../../src/tasks/backlog/table-writer.js";
 import { partsOf } from "../../src/tasks/backlog/table.js";
 import { SimulatedClock } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
-import { createMany, queueConformance, resultsOf } from "../tasks/backlog/conformance.js";
+import { assignmentOrder, createMany, queueConformance, resultsOf } from "../tasks/backlog/conformance.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
@@ -68,11 +68,7 @@ it("accepts more than tasksMax, keeps few at the root, and hands the rest to the
   const created = await createMany(second, { type: "mail" }, 40);
   expect(await second.tasks.stats()).toMatchObject({ tasks: { waiting: 40 }, backlog: 38 });
   await first.stop();
-  const starts: unknown[] = [];
-  // Tasks that a worker gets for several slots may reach it in any order.
-  await second.tasks.work({ mail: ({ input }) => starts.push(input) }, { slots: 1 });
-  await resultsOf(created);
-  expect(starts).toEqual(created.map((_, index) => index));
+  expect(await assignmentOrder(second, created)).toEqual(created.map((_, index) => index));
   await eventually(async () => expect(await count("many.task_backlog")).toBe(0));
 });
 

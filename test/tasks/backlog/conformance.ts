@@ -31,6 +31,17 @@ export function resultsOf(created: readonly Task[]): Promise<unknown[]> {
   return Promise.all(created.map(({ result }) => result));
 }
 
+/**
+ * Runs the `mail` tasks in ten slots, and returns their inputs in the order in which the root assigned them.
+ * Handlers may start in another order, because pushed assignments race with those in the answers to the worker.
+ */
+export async function assignmentOrder({ tasks }: App, created: readonly Task[]): Promise<unknown[]> {
+  const attempts: RunningTask[] = [];
+  await tasks.work({ mail: (attempt) => (attempts.push(attempt), attempt.input) }, { slots: 10 });
+  await resultsOf(created);
+  return attempts.toSorted((one, other) => one.token - other.token).map(echo);
+}
+
 export function queueConformance(start: StartQueue): void {
   const open: StartQueue = async (options) => {
     const app = await start(options);
@@ -42,10 +53,8 @@ export function queueConformance(start: StartQueue): void {
     const app = await open({});
     const low = await createMany(app, { type: "mail" });
     const high = await app.tasks.create({ type: "mail", input: "urgent", priority: 9 });
-    const starts: unknown[] = [];
-    await app.tasks.work({ mail: ({ input }) => (starts.push(input), input) }, { slots: 1 });
+    expect(await assignmentOrder(app, [high, ...low])).toEqual(["urgent", ...NUMBERS]);
     expect(await resultsOf([high, ...low])).toEqual(["urgent", ...NUMBERS]);
-    expect(starts).toEqual(["urgent", ...NUMBERS]);
   });
 
   it("finds a task by its id and by its idempotency key", async () => {
@@ -167,10 +176,8 @@ export function queueConformance(start: StartQueue): void {
     const app = await open({});
     const large = await createMany(app, { type: "mail", input: "large", fairKey: "large", ...options }, 30);
     const small = await createMany(app, { type: "mail", input: "small", fairKey: "small", ...options }, 4);
-    const starts: unknown[] = [];
-    await app.tasks.work({ mail: ({ input }) => starts.push(input) }, { slots: 1 });
-    await resultsOf([...large, ...small]);
-    expect(starts.lastIndexOf("small")).toBeLessThan(15);
+    const order = await assignmentOrder(app, [...large, ...small]);
+    expect(order.lastIndexOf("small")).toBeLessThan(15);
   });
 
   it("starts delayed tasks when they are due, and expires those that wait too long", async () => {
