@@ -1,8 +1,9 @@
 /** The database moves to another server under the same address, and the old server stays up. */
+import { once } from "node:events";
 import { join } from "node:path";
-import { Client, Pool } from "pg";
+import { Client, Pool, type PoolClient } from "pg";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
-import { connectApp, startApp } from "../../src/app.js";
+import { connectApp, type ConnectedApp, startApp } from "../../src/app.js";
 import { Connections } from "../../src/base/postgres/connections.js";
 import { PostgresTransport } from "../../src/tree/transport/postgres/postgres-transport.js";
 import { recorder } from "../app/shop.js";
@@ -86,22 +87,49 @@ it("a replica listens where it writes, also if the old server is not read-only",
   expect(running.health.live).toBe(true);
 });
 
-it("a connected process accepts a transaction on the new server, while its own connections lead to the old one", async () => {
-  const [address, app] = [await movableAddress(), { name: "shop", schema: "joined" }];
+/** Prepares the schema on both servers. */
+async function appOnBoth(schema: string): Promise<{ name: string; schema: string }> {
+  const app = { name: "shop", schema };
   for (const { connectionString } of [old, next]) await (await startApp({ ...app, storage: connectionString })).stop();
+  return app;
+}
+
+async function createInTransaction({ tasks }: ConnectedApp, connectionString: string, id: string): Promise<void> {
+  const transaction = new Client({ connectionString });
+  await transaction.connect();
+  onTestFinished(() => transaction.end());
+  await transaction.query("begin");
+  await tasks.create({ type: "mail", id, transaction });
+  await transaction.query("commit");
+}
+
+it("a connected process accepts a transaction on the new server, while its own connections lead to the old one", async () => {
+  const [address, app] = [await movableAddress(), await appOnBoth("joined")];
+  const { pool } = countedPool(address.url);
   await using connected = await connectApp({ ...app, storage: address.url });
-  const createInTransaction = async (id: string): Promise<void> => {
-    const transaction = new Client({ connectionString: address.url });
-    await transaction.connect();
-    onTestFinished(() => transaction.end());
-    await transaction.query("begin");
-    await connected.tasks.create({ type: "mail", id, transaction });
-    await transaction.query("commit");
-  };
-  await createInTransaction("before");
+  await using pooled = await connectApp({ ...app, storage: pool });
+  await createInTransaction(connected, address.url, "before");
+  await createInTransaction(pooled, address.url, "pooled before");
+  await Promise.all([1, 2, 3, 4].map(() => pool.query("select")));
 
   address.move();
-  await createInTransaction("after");
+  await createInTransaction(connected, address.url, "after");
+  await createInTransaction(pooled, address.url, "pooled after");
   await using moved = await startApp({ ...app, storage: next.connectionString });
-  expect(await moved.tasks.list()).toMatchObject([{ id: "after" }]);
+  expect((await moved.tasks.list()).map(({ id }) => id).toSorted()).toEqual(["after", "pooled after"]);
+});
+
+it("a connected process rejects transactions on another server, also while it gets no new connection", async () => {
+  const app = await appOnBoth("mistaken");
+  const { pool } = countedPool(old.connectionString);
+  await using connected = await connectApp({ ...app, storage: pool });
+  await createInTransaction(connected, old.connectionString, "right");
+  const connect = pool.connect.bind(pool);
+  const ended = new AbortController();
+  const reachable = once(ended.signal, "abort");
+  const slowly = (): Promise<PoolClient> => (pool.idleCount > 0 ? connect() : reachable.then(() => connect()));
+  Object.assign(pool, { connect: slowly });
+
+  const wrong = createInTransaction(connected, next.connectionString, "wrong").finally(() => ended.abort());
+  await expect(wrong).rejects.toThrow("on another server");
 });

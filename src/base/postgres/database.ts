@@ -18,7 +18,7 @@ import { serverUrlsOf } from "./connection-url.js";
 import { secretsIn, toStateError } from "./errors.js";
 import { FailoverPool } from "./failover-pool.js";
 import { heartbeatPoolOf } from "./kept-connection.js";
-import { type DatabaseIdentity, IDENTITY } from "./identity.js";
+import { type DatabaseIdentity, IDENTITY, identityOf, isSameIdentity } from "./identity.js";
 import { LongRead, type LongReadLimits } from "./long-read.js";
 import { type Ledger, migrate, missingMigrations } from "./migrations.js";
 import { quotedSchema, warnOfSchemaInUrl } from "./schema-name.js";
@@ -63,6 +63,7 @@ export class Database {
   #closing: Promise<void> | null = null;
   #identity: DatabaseIdentity | undefined;
   #identifying: Promise<DatabaseIdentity | undefined> | null = null;
+  #identifyingAnew: Promise<DatabaseIdentity | undefined> | null = null;
   #isOpen = false;
   #connections = 0;
   /** The default isolation level is above read committed, so each statement needs an explicit transaction. */
@@ -98,11 +99,9 @@ export class Database {
     return (this.#identifying ??= this.#readIdentity().finally(() => (this.#identifying = null)));
   }
 
-  /** As `identify`, on a new connection: an open one stays with its server when the address moves to another. */
-  async identifyAnew(): Promise<DatabaseIdentity | undefined> {
-    const checkout = await this.#connect("heartbeat", undefined);
-    checkout.release(true);
-    return this.#readIdentity();
+  /** As `identify`, but finds a new server: an open connection stays with the old one when the address moves. */
+  identifyAnew(): Promise<DatabaseIdentity | undefined> {
+    return (this.#identifyingAnew ??= this.#findServer().finally(() => (this.#identifyingAnew = null)));
   }
 
   /** Checks the server and the schema once. After a failure, the next call tries again. */
@@ -188,6 +187,19 @@ export class Database {
   async #readIdentity(): Promise<DatabaseIdentity | undefined> {
     [this.#identity] = await this.heartbeat<DatabaseIdentity>(`select ${IDENTITY}::text as json`, []);
     return this.#identity;
+  }
+
+  /** A pool lends its open connections first. Closes those to the known server, until one leads elsewhere or is new. */
+  async #findServer(): Promise<DatabaseIdentity | undefined> {
+    const known = this.identity;
+    for (let open = Number(propertyOf(this.#options.pool, "totalCount")) || 1; open > 0; open--) {
+      const checkout = await this.#connect("heartbeat", undefined);
+      const found = await identityOf(checkout).catch(() => undefined);
+      const hasMoved = found !== undefined && !isSameIdentity(known, found);
+      checkout.release(!hasMoved);
+      if (hasMoved) return (this.#identity = found);
+    }
+    return this.#readIdentity();
   }
 
   async #update(session: Checkout, ledger: Ledger): Promise<void> {

@@ -24,3 +24,9 @@ export async function identityOf(session: SqlSession): Promise<DatabaseIdentity>
 export function isSameIdentity(one: DatabaseIdentity | undefined, other: DatabaseIdentity): boolean {
   return one?.server === other.server && one.database === other.database;
 }
+
+/** A database that has moved to another server keeps its name, but not always its number. */
+export function hasSameName(one: DatabaseIdentity | undefined, other: DatabaseIdentity): boolean {
+  const nameOf = ({ database }: DatabaseIdentity): string => database.slice(0, database.lastIndexOf(" "));
+  return one !== undefined && nameOf(one) === nameOf(other);
+}

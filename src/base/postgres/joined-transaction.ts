@@ -12,7 +12,7 @@ import { randomUUID } from "node:crypto";
 import { InvalidOptionError, StateManagerError, WaitTimeoutError, WrongStateError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
 import type { Database } from "./database.js";
-import { type DatabaseIdentity, IDENTITY, isSameIdentity } from "./identity.js";
+import { type DatabaseIdentity, hasSameName, IDENTITY, isSameIdentity } from "./identity.js";
 import type { Ledger } from "./migrations.js";
 import { queryJson, type SqlSession } from "./session.js";
 import { within } from "./within.js";
@@ -210,11 +210,17 @@ async function requireBegun(session: SqlSession, marker: string): Promise<void> 
 async function isSameDatabase(database: Database, other: DatabaseIdentity, hasTables: boolean): Promise<boolean> {
   const isSame = (own: DatabaseIdentity | undefined): boolean => isSameIdentity(own, other);
   if (isSame(database.identity)) return true;
-  const ask = async (): Promise<boolean> => isSame(await database.identify()) || isSame(await database.identifyAnew());
+  let hasAnswered = false;
+  const ask = async (): Promise<boolean> => {
+    if (isSame(await database.identify())) return true;
+    hasAnswered = true;
+    return hasSameName(database.identity, other) && isSame(await database.identifyAnew());
+  };
   try {
     return await within(ask(), IDENTIFY_MS, undefined, notIdentified);
   } catch (error) {
     if (!(error instanceof WaitTimeoutError)) throw error;
+    if (hasAnswered) return false; // JT2
     if (hasTables) return (database.identity ?? other).database === other.database;
     return isSame(await withinMigration(database.identify()));
   }
