@@ -329,7 +329,7 @@ export class Feeder {
     if (reads.length === 0) return;
     const rows = await this.#port.table.readLanes(reads);
     if (rows.length > 0) {
-      await this.#take("backlog.admit", rows);
+      await this.#take("backlog.admit", byPriority(rows));
       return this.#writer.tracker.defer(rows);
     }
     // The lanes' rows are still in the outbox, or were deleted by hand.
@@ -421,6 +421,13 @@ export class Feeder {
   #report(error: unknown): void {
     if (!isPassing(error) && !this.#closed.signal.aborted) this.#port.failed(error);
   }
+}
+
+/** An admitted task takes a free slot at once, so urgent lanes go first. Each lane's rows keep their order (BKL3). */
+function byPriority(rows: readonly StoredRow[]): readonly StoredRow[] {
+  const priorities = new Map(rows.map(({ lane, task }) => [lane, task?.[1]?.priority ?? 0]));
+  const priorityOf = ({ lane }: StoredRow): number => priorities.get(lane) ?? 0;
+  return rows.toSorted((one, other) => priorityOf(other) - priorityOf(one));
 }
 
 /** A short batch is not the inbox's end, because a read of large rows returns few. */
