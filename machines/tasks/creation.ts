@@ -254,7 +254,7 @@ export function redriveTask(board: Board, id: string, isForced = false): TaskOut
   const refusal =
     board.end(id) === undefined || state === "completed"
       ? notEnded(id, state)
-      : (refuseDeadLetter(board, id) ?? refuseRedriveIfFull(board, task.type));
+      : (refuseDeadLetter(board, id) ?? refuseRedriveIfFull(board, task));
   if (refusal !== null) return { refusal };
   const successor = successorOf(board, task);
   if (successor !== undefined) return { refusal: replaced(id, successor) }; // TK11
@@ -283,9 +283,10 @@ export function redriveTask(board: Board, id: string, isForced = false): TaskOut
   return { type: "task.redriven" };
 }
 
-/** A redriven task cannot wait in the backlog, so it gets the room that the backlog's due tasks have. */
-function refuseRedriveIfFull(board: Board, type: string): TaskRefusal | null {
-  return board.window !== null && !isMemoryFullFor(board, type) ? null : refuseMore(board, type);
+/** A redriven task cannot wait in the backlog, so if it is due, it gets the room that the backlog's due tasks have. */
+function refuseRedriveIfFull(board: Board, task: Task): TaskRefusal | null {
+  const mayUseReserve = board.window !== null && retryDueMs(board, task) <= board.nowMs;
+  return mayUseReserve && !isMemoryFullFor(board, task.type) ? null : refuseMore(board, task.type);
 }
 
 /** A due time that a clock stamped while it was ahead is no further away than the task's delay. */
