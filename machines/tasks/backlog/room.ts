@@ -31,9 +31,6 @@ export function windowOf(board: Board): Window {
 export function roomOf(board: Board, task: Task, terms: TaskRow[1]): Room | null {
   const window = windowOf(board);
   const { windowSize } = window.limits;
-  const isFull = isMemoryFullFor(board, task.type);
-  // Some retries cannot leave the root, so a type whose tasks all fail would fill it further. They end by themselves.
-  if (isFull && window.load("delayed", task.type) > windowSize) return null;
   const limited = countLimited(board, task);
   const mustStart = isCrowded(board) || !hasRoomFor(board, task.type);
   if (mustStart && (limited > 0 || board.isPaused(task.type) || findObstacle(board, task) !== null)) return null;
@@ -41,7 +38,7 @@ export function roomOf(board: Board, task: Task, terms: TaskRow[1]): Room | null
   const size = isHalfFull ? Math.ceil(windowSize / 10) : windowSize;
   return {
     // A full root still takes tasks that can start: those that fill it may wait for them.
-    size: isFull ? 1 : size,
+    size: isMemoryFullFor(board, task.type) ? 1 : size,
     own: window.load("lane", laneOf(task.type, terms)),
     group: window.load("group", groupOf(task.type, terms)),
     limited,
