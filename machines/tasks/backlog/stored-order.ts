@@ -88,7 +88,7 @@ export function positionOfRow({ number, task }: StoredRow): Position | undefined
 export function addToLane(board: Board, lane: LaneOrder, [, terms]: TaskRow): Partial<LaneOrder> {
   if (terms?.position === undefined) return {};
   const sequence = sequenceOf(terms) as string;
-  const position = lane.position ?? (lane.count === 0 ? terms.position : [lane.sinceMs, 0]);
+  const position = lane.position ?? firstBoundOf(lane, terms.position);
   if (lane.sort === "overflow") {
     countOverflow(board, sequence, lane.number, 1);
     return { position };
@@ -96,6 +96,14 @@ export function addToLane(board: Board, lane: LaneOrder, [, terms]: TaskRow): Pa
   if (lane.sequence !== undefined) return {};
   board.set(lanesTable(sequence), String(lane.number), true);
   return { position, sequence };
+}
+
+/**
+ * An older root's rows have no positions, and count from `sinceMs`. The new row may still be before that time, because
+ * it counts from its creator's call.
+ */
+function firstBoundOf({ count, sinceMs }: LaneOrder, own: Position): Position {
+  return count === 0 || own[0] < sinceMs ? own : [sinceMs, 0];
 }
 
 /** Call it when a row leaves its lane, in turn or not. */

@@ -14,6 +14,10 @@ it("a slow creation is not placed before a retry that has joined its lane meanwh
   expect((await new BacklogRun(302_369).run()).broken).toEqual([]);
 });
 
+it("a slow creation keeps its place in an overflow that a task without a sequence has opened", async () => {
+  expect((await new BacklogRun(402_053).run()).broken).toEqual([]);
+});
+
 it("a seed is the same each time", async () => {
   expect(await new BacklogRun(9).run()).toEqual(await new BacklogRun(9).run());
 });
