@@ -33,7 +33,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "app",
         method:
-          'Two replicas create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes. CPU time for tasks and for idle replicas includes PostgreSQL\'s. "One at a time" means a task every 50 ms. For bulk tasks and 10 kB inputs, the replicas have 100 slots and a prefetch of 400, pg-boss uses batches of 1,000, and Graphile Worker a local queue of 500. In the other rows, Graphile Worker does not batch, and its concurrency equals the slots. During the deploy, three replicas make 116 calls a second. All replicas share the same cores, so more replicas add no capacity. The benchmark takes about twelve minutes, and `--part NAME` runs one part.',
+          'Two replicas create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes. CPU time for tasks and for idle replicas includes PostgreSQL\'s. "One at a time" means a task every 50 ms. For bulk tasks and 10 kB inputs, the replicas have 100 slots and a prefetch of 400, pg-boss uses batches of 1,000, and Graphile Worker a local queue of 500. Its table then has no autovacuum, because statistics of the empty table slow its batches. In the other rows, Graphile Worker does not batch, and its concurrency equals the slots. During the deploy, three replicas make 116 calls a second. All replicas share the same cores, so more replicas add no capacity. The benchmark takes about twelve minutes, and `--part NAME` runs one part.',
         figures: [
           ofStartApp("Workflow steps, 2 replicas", "workflow steps", { DBOS: "DBOS" }),
           ofStartApp("Tasks enqueued in bulk and completed, 2 replicas", "tasks in bulk", {

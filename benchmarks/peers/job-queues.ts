@@ -71,10 +71,18 @@ export async function openGraphileQueue(
   const preset = { worker: { concurrentJobs: concurrency, maxPoolSize: 25, ...(batches && batching) } };
   await graphile.run({ ...shared, preset, noHandleSignals: true, taskList: { job } });
   const utils = await graphile.makeWorkerUtils(shared);
+  if (batches) await stopAutovacuum(connectionString);
   return {
     enqueue: (inputs) => utils.addJobs(inputs.map((payload) => ({ identifier: "job", payload }))),
     isEmpty: lacksRows(connectionString, "graphile_worker._private_jobs"),
   };
+}
+
+/** The table is empty between its turns. With statistics from such a time, batches are twenty times slower. */
+async function stopAutovacuum(connectionString: string): Promise<void> {
+  const pool = new Pool({ connectionString, max: 1 });
+  await pool.query("alter table graphile_worker._private_jobs set (autovacuum_enabled = false)");
+  await pool.end();
 }
 
 function lacksRows(connectionString: string, from: string): () => Promise<boolean> {
