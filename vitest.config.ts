@@ -63,6 +63,7 @@ const OLDEST_XSTATE: TestProjectInlineConfiguration = {
     include: [
       "test/{actors/shard,tree/machine-node}/differential.test.ts",
       "test/tree/machine-node/rejected-events.test.ts",
+      "test/tree/node/node-actor.test.ts",
     ],
     setupFiles: [...SETUP_FILES, "test/support/seed-math-random.ts"],
     testTimeout: TEST_LIMIT_MS,

@@ -159,6 +159,7 @@ export type { Commands, Handler, HandlerContext, ValidatedHandler } from "./tree
 export type { Contract, ServedOperation, ServiceHandlers } from "./tree/node/options/contract.js";
 export type { FailedCall, Failure, UndeclaredCode } from "./tree/node/options/failures.js";
 export type { Callable, Operation, Signature } from "./tree/node/options/operation.js";
+export type { NodeActor } from "./tree/node/coordination/node-actor.js";
 export type { Endpoint, FailOptions, Node, NodeExtension, StopOptions } from "./tree/node/node.js";
 export type {
   ChildFailure,

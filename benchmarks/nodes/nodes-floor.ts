@@ -6,7 +6,7 @@ import { memoryTransport } from "fractal-tree";
 import { setTimeout as sleep } from "node:timers/promises";
 import { realClock } from "../../src/base/time/real-clock.js";
 import { NO_CHILDREN } from "../../machines/node/thresholds.js";
-import { type CoordinationRun, coordinationRun } from "../../src/tree/node/coordination/coordination-run.js";
+import { CoordinationRun } from "../../src/tree/node/coordination/coordination-run.js";
 import { decodeFrame, encodeFrame } from "../../src/tree/protocol/codec.js";
 import type { Message } from "../../src/tree/protocol/messages.js";
 import type { Reading } from "../harness/bench.js";
@@ -39,7 +39,7 @@ function createRuns(): readonly CoordinationRun[] {
   const times = { initTimeoutMs: 120_000, recoveryTimeoutMs: null, cleanupTimeoutMs: 5_000 };
   const options = { thresholds, ...times, clock: realClock, inspect: null };
   return Array.from({ length: leaves }, (_, i) => {
-    return coordinationRun(`root.n${i}`, options, true, { emitted: () => {} });
+    return new CoordinationRun(`root.n${i}`, options, true, { emitted: () => {} });
   });
 }
 
@@ -71,7 +71,7 @@ async function measure(): Promise<readonly Reading[]> {
   const synchronizedMs = performance.now() - startedAtMs;
   await sleep(100);
   const heap = heapBytes() - before;
-  const ready = runs.filter(({ state }) => state === "SYNCHRONIZED").length;
+  const ready = runs.filter(({ actor }) => actor.getSnapshot().value === "SYNCHRONIZED").length;
   const exchangeAtMs = performance.now();
   await exchange();
   const ms = synchronizedMs + performance.now() - exchangeAtMs;

@@ -23,6 +23,12 @@ function filesOf(page: string): string {
   return folder;
 }
 
+test("a service's machine follows its node", async () => {
+  const args = ["--import", "tsx", "checkout.mts"];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("embedding.md") });
+  expect(stdout).toBe("open\nclosed\n");
+});
+
 test(
   "the embedded services call each other, report their health and stop gracefully",
   { timeout: 180_000 },

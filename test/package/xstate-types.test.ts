@@ -8,7 +8,8 @@ import { ROOT, runAsUser, temporaryFolder } from "./user-shell.js";
 const ENTRY_POINTS = Object.values(manifest.exports).flatMap((entry) => (typeof entry === "string" ? [] : entry.types));
 
 const PROGRAM = `
-import { createActor, createMachine, setup } from "xstate";
+import { createActor, createMachine, fromObservable, sendTo, setup, waitFor } from "xstate";
+import { useSelector } from ${JSON.stringify(join(ROOT, "node_modules/@xstate/react/dist/declarations/src/useSelector.js"))};
 import { actorKind, type ActorEvent } from ${JSON.stringify(join(ROOT, "dist/src/actors.js"))};
 import { type App, callLive, liveKind } from ${JSON.stringify(join(ROOT, "dist/src/app.js"))};
 import { coordinationMachine } from ${JSON.stringify(join(ROOT, "dist/machines/index.js"))};
@@ -19,6 +20,15 @@ export const pay: ActorEvent<typeof order.machine> = { type: "pay" };
 export const unknown: ActorEvent<typeof order.machine> = { type: "unknown" };
 // @ts-expect-error
 createActor(coordinationMachine, { input: {} as never }).send({ type: "unknown" });
+
+const { actor } = ({} as App).node;
+export const ready: number = (await waitFor(actor, (snapshot) => snapshot.matches("DEGRADED"))).context.counts.ready;
+export const failure: string | null = useSelector(actor, ({ context }) => context.failure);
+createMachine({ invoke: { src: fromObservable(() => actor) }, entry: sendTo(actor, { type: "fault.raised", reason: "" }) });
+// @ts-expect-error
+createMachine({ entry: sendTo(actor, { type: "uplink.lost" }) });
+// @ts-expect-error
+actor.subscribe((snapshot) => snapshot.matches("UNKNOWN"));
 
 const types = {} as { input: { port: number }; context: { port: number }; events: { type: "plug" } };
 const machine = setup({ types }).createMachine({ context: ({ input }) => input, initial: "idle", states: { idle: {} } });

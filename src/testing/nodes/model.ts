@@ -1,17 +1,21 @@
 /** The model of a node: the coordination machine, and what each of the node's children is doing. */
+import { initialTransition, type SnapshotFrom, transition } from "xstate";
 import {
+  type CoordinationEffect,
   type CoordinationEvent,
   coordinationMachine,
   type CoordinationState,
 } from "../../../machines/node/coordination.js";
 import { type ChildCounts, NO_CHILDREN } from "../../../machines/node/thresholds.js";
-import { Beginning, type Snapshot } from "../../tree/node/coordination/beginning.js";
+import { coordinationInput } from "../../tree/node/coordination/coordination-run.js";
 import type { ResolvedNodeOptions } from "../../tree/node/options/options.js";
 import type { ModelChild } from "./options.js";
 
 export type Step =
   | { readonly type: "create" | "start" | "timeout" | "fail" | "cleanUp" | "retry" | "loseParent" | "stop" }
   | { readonly type: "join" | "leave" | "crash"; readonly child: ModelChild };
+
+type Snapshot = SnapshotFrom<typeof coordinationMachine>;
 
 type ChildStatus = "absent" | "ready" | "failed";
 
@@ -43,19 +47,17 @@ export class NodeModel {
   readonly #options: ResolvedNodeOptions;
   readonly #children: readonly ModelChild[];
   readonly #hasParent: boolean;
-  readonly #machine: Beginning;
 
   constructor(options: ResolvedNodeOptions, children: readonly ModelChild[], hasParent: boolean) {
     this.#options = options;
     this.#children = children;
     this.#hasParent = hasParent;
-    this.#machine = Beginning.of(options, hasParent);
   }
 
   /** Searches breadth first. Returns the first visit for each combination of a state, a step and its result. */
   explore(): readonly Visit[] {
     const statuses = this.#children.map((): ChildStatus => "absent");
-    const { snapshot } = this.#machine;
+    const [snapshot] = initialTransition(coordinationMachine, coordinationInput(this.#options, this.#hasParent));
     const queue: Visit[] = [
       { previous: null, step: { type: "create" }, snapshot, entered: [], statuses, hasRestarted: false },
     ];
@@ -65,8 +67,8 @@ export class NodeModel {
       const from = visit.snapshot.value;
       for (const step of this.#stepsAfter(visit)) {
         const next = this.#take(visit, step);
-        const transition = [from, visit.previous === null, describeStep(step, from), ...next.entered].join();
-        if (!targets.has(transition)) targets.set(transition, next);
+        const key = [from, visit.previous === null, describeStep(step, from), ...next.entered].join();
+        if (!targets.has(key)) targets.set(key, next);
         if (step.type === "stop" || step.type === "loseParent") continue;
         const situation = this.#situationOf(next);
         if (!situations.has(situation)) queue.push(next);
@@ -138,10 +140,9 @@ export class NodeModel {
       this.#statusAfter(previous, step, child, previous.statuses[place] as ChildStatus),
     );
     const from = previous.snapshot.value;
-    const { snapshot, actions } = this.#machine.step(previous.snapshot, eventOf(step, from, this.#countsOf(statuses)));
-    const entered = actions
-      .flatMap(({ type, params }) => (type === "xstate.emit" ? [params.event] : []))
-      .flatMap((effect) => (effect.type === "state.entered" ? [effect.state] : []));
+    const event = eventOf(step, from, this.#countsOf(statuses));
+    const [snapshot, actions] = transition(coordinationMachine, previous.snapshot, event);
+    const entered = actions.flatMap(stateEnteredBy);
     const hasRestarted = previous.hasRestarted || (step.type === "crash" && step.child.isSupervised);
     return {
       previous,
@@ -178,6 +179,13 @@ export class NodeModel {
       criticalUnavailable: critical.length - count(critical, "ready"),
     };
   }
+}
+
+/** XState's type of an action lacks `emit`. */
+function stateEnteredBy({ type, params }: { readonly type: string; readonly params: unknown }): CoordinationState[] {
+  if (type !== "xstate.emit") return [];
+  const { event } = params as { readonly event: CoordinationEffect };
+  return event.type === "state.entered" ? [event.state] : [];
 }
 
 function count(statuses: readonly ChildStatus[], wanted: ChildStatus): number {

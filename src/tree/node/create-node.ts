@@ -26,6 +26,7 @@ import type { Clock } from "../../base/time/clock.js";
 import { type NodeWatch, watchNode, type WatchOptions } from "../watch/watch.js";
 import type { Caller } from "./caller/caller.js";
 import type { ClientView } from "./clients/client-desk.js";
+import { type NodeActor, NodeActorRef } from "./coordination/node-actor.js";
 import { registerEndpoint } from "./core/endpoint-core.js";
 import type { EndReason, NodeEvents } from "./core/events.js";
 import type { Hook } from "./core/hooks.js";
@@ -88,6 +89,7 @@ type Called = string | { readonly command: string };
 export class RunningNode implements Node {
   readonly #runtime: NodeRuntime;
   #starting: Promise<void> | null = null;
+  #actor: NodeActor | null = null;
 
   constructor(runtime: NodeRuntime) {
     this.#runtime = runtime;
@@ -117,6 +119,10 @@ export class RunningNode implements Node {
   get state(): CoordinationState {
     this.#runtime.settleCounts();
     return this.#runtime.coordinator.state;
+  }
+
+  get actor(): NodeActor {
+    return (this.#actor ??= new NodeActorRef(this, this.#runtime));
   }
 
   get epoch(): string {

@@ -3,6 +3,7 @@ import type { CoordinationState } from "../../../machines/node/coordination.js";
 import type { Clock } from "../../base/time/clock.js";
 import type { NodeWatch, WatchOptions } from "../watch/watch.js";
 import type { ClientView } from "./clients/client-desk.js";
+import type { NodeActor } from "./coordination/node-actor.js";
 import type { EndReason, NodeEvents } from "./core/events.js";
 import type { Hook } from "./core/hooks.js";
 import type { MachineChildSpec } from "./machine/options.js";
@@ -88,6 +89,17 @@ export interface Node extends Calls, AsyncDisposable {
   /** Names this very node among all that ever stood at its path: a random id, known from `createNode` on. See `child.exited`. */
   readonly boot: string;
   readonly state: CoordinationState;
+  /**
+   * The node's XState actor, for `waitFor`, `subscribe`, `sendTo` and `useSelector`. It is usable before `start`, and completes
+   * when the node ends. The events `recovery.requested`, `fault.raised` and `shutdown.requested` call `recover`, `fail` and
+   * `stop`. Any other event throws `InvalidOptionError`.
+   *
+   * @example
+   * ```ts
+   * node.actor.subscribe((snapshot) => console.log(snapshot.value, snapshot.context.counts.ready));
+   * ```
+   */
+  readonly actor: NodeActor;
   /** The incarnation; empty before it was granted. Grows with each restart, also as text: a fencing token. */
   readonly epoch: string;
   /** The time by which the node lives: the process's own, or a simulated one. */

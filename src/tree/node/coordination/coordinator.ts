@@ -12,7 +12,7 @@ import type { ChildCounts } from "../../../../machines/node/thresholds.js";
 import type { NodeCore } from "../core/core.js";
 import type { StateChange } from "../core/events.js";
 import type { Inspect } from "../options/options.js";
-import { type CoordinationRun, coordinationRun } from "./coordination-run.js";
+import { type CoordinationActor, CoordinationRun } from "./coordination-run.js";
 import { EarlyRecovery } from "./early-recovery.js";
 
 export interface CoordinatorPort {
@@ -50,11 +50,15 @@ export class Coordinator {
     this.#core = core;
     this.#port = port;
     const options = inspect === null ? core.options : { ...core.options, inspect };
-    this.#run = coordinationRun(core.path, options, hasUplink, this);
+    this.#run = new CoordinationRun(core.path, options, hasUplink, this);
+  }
+
+  get actor(): CoordinationActor {
+    return this.#run.actor;
   }
 
   get context(): CoordinationContext {
-    return this.#run.context;
+    return this.actor.getSnapshot().context;
   }
 
   /** Why it FAILED last; null once it coordinates anew. */
@@ -80,7 +84,7 @@ export class Coordinator {
   /** Why it is DEGRADED; empty in other states. */
   get reasons(): readonly DegradedReason[] {
     // Within a step the machine may be ahead of what it has told.
-    const isSettled = this.#run.state === "DEGRADED" && this.state === "DEGRADED";
+    const isSettled = this.actor.getSnapshot().value === "DEGRADED" && this.state === "DEGRADED";
     return isSettled ? degradedReasons(this.context) : this.#enteredReasons;
   }
 
