@@ -35,6 +35,8 @@ export interface CoordinationContext extends CoordinationInput {
   readonly uplinkOpen: boolean;
   /** The init timeout of the attempt under way: the own one or the parent's remaining budget, whichever is shorter. */
   readonly initBudgetMs: number;
+  /** The init timeout has passed, and the node waits only for the children that are starting. */
+  readonly isInitOverdue?: boolean;
   /** Delay before the next attempt, milliseconds; null when none is to be made. */
   readonly retryInMs: number | null;
   /** What made the node fail last. */
@@ -83,6 +85,10 @@ function isSubtreeStarted({ counts, thresholds, uplinkOpen, hasUplink }: Coordin
   return isStarted(counts, thresholds) && (uplinkOpen || !hasUplink);
 }
 
+function isChildStarting({ counts }: CoordinationContext): boolean {
+  return (counts.starting ?? 0) > 0;
+}
+
 /** What is emitted may be told to many. */
 const NO_REASONS: readonly DegradedReason[] = Object.freeze([]);
 
@@ -99,6 +105,10 @@ const machineSetup = setup({
     subtreeStarted: ({ context }) => isSubtreeStarted(context),
     subtreeIncomplete: ({ context }) => !isComplete(context.counts, context.thresholds),
     enoughReady: ({ context }) => isEnough(context.counts, context.thresholds),
+    childStarting: ({ context }) => isChildStarting(context),
+    overdueWithEnoughReady: ({ context }) =>
+      context.isInitOverdue === true && isEnough(context.counts, context.thresholds),
+    overdueWithNoneStarting: ({ context }) => context.isInitOverdue === true && !isChildStarting(context),
     tooManyFailures: ({ context }) => isFailure(context.counts, context.thresholds),
     criticalFailed: ({ context }) => context.counts.criticalFailed > 0,
     recoveryLimited: ({ context }) => context.recoveryTimeoutMs !== null,
@@ -124,9 +134,12 @@ const machineSetup = setup({
         event.type === "coordination.requested"
           ? Math.min(context.initTimeoutMs, event.budgetMs ?? context.initTimeoutMs)
           : context.initTimeoutMs,
+      isInitOverdue: false,
       failure: null,
       retryInMs: null,
     }),
+    noteOverdue: assign({ isInitOverdue: true }),
+    clearOverdue: assign({ isInitOverdue: false }),
     noteFault: assign({ failure: ({ event }) => (event.type === "fault.raised" ? event.reason : "fault") }),
     noteTooManyFailures: assign({
       failure: ({ context }) => (context.counts.criticalFailed > 0 ? "critical child failed" : "too many failures"),
@@ -168,7 +181,14 @@ const watch = {
 } as const;
 
 /** Before a node was first requested to coordinate. */
-const BEFORE = { counts: NO_CHILDREN, uplinkOpen: false, initBudgetMs: 0, retryInMs: null, failure: null };
+const BEFORE = {
+  counts: NO_CHILDREN,
+  uplinkOpen: false,
+  initBudgetMs: 0,
+  isInitOverdue: false,
+  retryInMs: null,
+  failure: null,
+};
 
 /** Shared by all nodes of a process: providing implementations per node would cost 20 kB each. */
 export const coordinationMachine = machineSetup.createMachine({
@@ -196,16 +216,19 @@ export const coordinationMachine = machineSetup.createMachine({
         { guard: "criticalFailed", target: "FAILED", actions: "noteTooManyFailures" },
         { guard: "subtreeComplete", target: "SYNCHRONIZED" },
         { guard: "subtreeStarted", target: "DEGRADED" },
+        { guard: "overdueWithEnoughReady", target: "DEGRADED" },
+        { guard: "overdueWithNoneStarting", target: "FAILED", actions: "noteInitTimeout" },
       ],
       on: {
         ...watch,
-        "time.excused": { target: "CONNECTING", reenter: true },
+        "time.excused": { target: "CONNECTING", reenter: true, actions: "clearOverdue" },
         "fault.raised": { target: "FAILED", actions: "noteFault" },
         "shutdown.requested": { target: "DISCONNECTED", actions: "forget" },
       },
       after: {
         initTimeout: [
           { guard: "enoughReady", target: "DEGRADED" },
+          { guard: "childStarting", actions: "noteOverdue" },
           { target: "FAILED", actions: "noteInitTimeout" },
         ],
       },

@@ -23,6 +23,8 @@ export interface ChildCounts {
   readonly criticalUnavailable: number;
   /** Joined children that were ready and are not. Nobody declared that they are to be there: they degrade a node at most. */
   readonly joinedMissing: number;
+  /** Supervised children whose own start timeout applies: the init timeout does not fail the node while they start. @default 0 */
+  readonly starting?: number;
 }
 
 export const NO_CHILDREN: ChildCounts = {

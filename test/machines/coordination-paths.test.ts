@@ -90,11 +90,17 @@ function step(from: CoordinationSnapshot, event: CoordinationEvent, taken: Set<s
   return before;
 }
 
-/** Candidates of one event have different targets in this machine, so that the target tells which was taken. */
+function passesGuard({ guard }: Edge, { context }: CoordinationSnapshot): boolean {
+  const guards = coordinationMachine.implementations.guards as Record<string, (args: object) => boolean>;
+  return !guard || guards[guard]?.({ context }) === true;
+}
+
+/** The first candidate whose guard passes is taken, and must lead to the next state. */
 function edgeTaken(before: CoordinationSnapshot, event: string, after: CoordinationSnapshot): Edge {
   const candidates = EDGES.filter((edge) => edge.from === before.value && edge.event === event);
-  const edge = candidates.find((candidate) => (candidate.to ?? candidate.from) === after.value);
-  if (edge === undefined) throw new Error(`no transition ${before.value} to ${after.value} by "${event}"`);
+  const edge = candidates.find((candidate) => passesGuard(candidate, before));
+  if (edge === undefined || (edge.to ?? edge.from) !== after.value)
+    throw new Error(`no transition ${before.value} to ${after.value} by "${event}"`);
   return edge;
 }
 
@@ -124,7 +130,7 @@ describe("paths derived from the coordination machine", () => {
   it("take every transition: the shortest to every situation by every event that leads there", () => {
     const paths = getShortestPaths(coordinationMachine, {
       input: INPUT,
-      events: [...EVENTS, changed(JOINED_MISSING)],
+      events: [...EVENTS, changed(JOINED_MISSING), changed({ ...ONE_READY, ready: 0, starting: 2 })],
       serializeState: (state, event, previous) => `${situation(state)} by ${event?.type} from ${previous?.value}`,
     });
     const { taken } = cover("shortest by events", paths);

@@ -79,6 +79,7 @@ describe("the rules", () => {
     const events = added.map((edge) => [`${edge.from} → ${edge.to}`, edge.event]);
     expect(events).toEqual([
       ["CONNECTING → DEGRADED", ""],
+      ["CONNECTING → DEGRADED", ""], // after the init timeout, once a slow child is ready
       ["CONNECTING → DISCONNECTED", "shutdown.requested"],
       ["CONNECTING → DEGRADED", INIT_TIMEOUT.type],
       ["SYNCHRONIZED → DISCONNECTED", "shutdown.requested"],

@@ -244,7 +244,9 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
 
   /** The census by which the node's state is decided. */
   get counts(): ChildCounts {
-    return this.children.counts;
+    const { counts } = this.children;
+    const starting = this.owned.awaitedStarts;
+    return starting === 0 ? counts : { ...counts, starting };
   }
 
   requestCoordination(budgetMs?: number): void {

@@ -15,6 +15,7 @@ import type {
   SupervisorOptions,
 } from "../../../machines/supervision/supervision.js";
 import { Supervisor } from "../../../machines/supervision/supervisor.js";
+import { atMost } from "../../base/async/sleep.js";
 import type { Clock, Random, Timer } from "../../base/time/clock.js";
 import { isManual, setLimit, type UserWork } from "../../base/time/manual-clock.js";
 import type { Transport } from "../transport/transport.js";
@@ -150,7 +151,7 @@ export class Supervision {
 
   /**
    * Ends all that still live, dynamic ones first and together, the others in reverse order; who is left after `timeoutMs`
-   * is killed. Resolves when they are certainly gone.
+   * is killed. As in a node's shutdown, a child holds up the next for at most half of the remaining time. Resolves when they are certainly gone.
    */
   async endAll(timeoutMs: number): Promise<void> {
     this.halt();
@@ -160,11 +161,17 @@ export class Supervision {
       if (this.#machine.isHalted) this.killAll("the time of all to end is over");
     }, timeoutMs);
     const plans = Array.from(this.#machine.all(), ({ plan }) => plan).toReversed();
-    await Promise.all(plans.filter(({ isDynamic }) => isDynamic).map(({ id }) => this.end(id)));
-    for (const { id, isDynamic } of plans) {
+    const ordered = plans.filter(({ isDynamic }) => !isDynamic).map((plan) => [plan]);
+    const deadlineAtMs = clock.now() + timeoutMs;
+    const ends: Promise<unknown>[] = [];
+    for (const step of [plans.filter(({ isDynamic }) => isDynamic), ...ordered]) {
       // The node has begun anew: children that were not ended yet go on.
-      if (!isDynamic && this.#machine.isHalted) await this.end(id);
+      if (!this.#machine.isHalted) break;
+      const ended = Promise.all(step.map(({ id }) => this.end(id)));
+      ends.push(ended);
+      await atMost(clock, Math.max(0, deadlineAtMs - clock.now()) / 2, ended);
     }
+    await Promise.all(ends);
     clock.clearTimeout(timer);
   }
 

@@ -76,6 +76,11 @@ export class Coordinator {
     return this.isAvailable || this.state === "CONNECTING";
   }
 
+  /** Whether it is still CONNECTING after its init timeout, because supervised children are starting. */
+  get isInitOverdue(): boolean {
+    return this.state === "CONNECTING" && this.context.isInitOverdue === true;
+  }
+
   /** SYNCHRONIZED or DEGRADED: able to work. */
   get isAvailable(): boolean {
     return this.state === "SYNCHRONIZED" || this.state === "DEGRADED";
@@ -91,7 +96,7 @@ export class Coordinator {
   /** Time that a child has for its own initialization, whole milliseconds: ours, or what is left of it. */
   get childBudgetMs(): number {
     const { initTimeoutMs } = this.#core.options;
-    if (this.state !== "CONNECTING") return Math.floor(initTimeoutMs);
+    if (this.state !== "CONNECTING" || this.isInitOverdue) return Math.floor(initTimeoutMs);
     return Math.max(1, Math.floor(this.context.initBudgetMs - (this.#core.now() - this.#enteredAtMs)));
   }
 

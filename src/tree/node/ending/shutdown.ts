@@ -2,9 +2,9 @@
  * Ordered shutdown: children first in reverse order of their declaration, then this node, within one deadline.
  *
  * SD1. The deadline is absolute for the node that began the shutdown; each level below gets what is left, less a reserve for its answer.
- * SD2. Joined children, which have no order, go first and together; listed ones follow one by one in reverse order. Who
- *     takes more than its share of the time is no longer waited for before the next is asked: a hung child must not
- *     keep its siblings from being shut down.
+ * SD2. Joined children, which have no order, go first and together; listed ones follow one by one in reverse order. The
+ *     next is asked when the last has ended, or has used half of the remaining time: a hung child must not keep its
+ *     siblings from being shut down.
  * SD3. It ends by its deadline whatever the children do.
  */
 import type { ChildLink } from "../children/child-link.js";
@@ -49,12 +49,11 @@ export async function shutdownChildren(
   const ordered = links.filter((link) => options.isOrdered(link)).toReversed();
   const steps = [links.filter((link) => !options.isOrdered(link)), ...ordered.map((link) => [link])]; // SD2
   const ends: Promise<unknown>[] = [];
-  for (const [index, step] of steps.entries()) {
+  for (const step of steps) {
     const ended = Promise.all(step.map((link) => options.endOwned(link.id) ?? shutdownChild(core, link, options)));
     ends.push(ended);
     const nowMs = core.now();
-    const shareMs = (): number => (patience.deadlineAtMs() - nowMs) / (steps.length - index);
-    await withDeadline(core, ended, { ...patience, deadlineAtMs: () => nowMs + shareMs() });
+    await withDeadline(core, ended, { ...patience, deadlineAtMs: () => (nowMs + patience.deadlineAtMs()) / 2 });
   }
   await withDeadline(core, Promise.all(ends), patience); // SD3
 }

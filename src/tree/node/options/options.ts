@@ -102,7 +102,10 @@ export interface NodeOptions {
   readonly treeId?: string;
   /** When missing children degrade or fail the node; joined ones degrade it at most. @default { degraded: { count: 1 }, failed: { fraction: 1 } } */
   readonly thresholds?: { readonly degraded?: Threshold; readonly failed?: Threshold };
-  /** Longest stay in CONNECTING, milliseconds. @default 10_000 */
+  /**
+   * Longest stay in CONNECTING, milliseconds. Unless it is set, the node does not fail while a supervised child is within its
+   * `startTimeoutMs`. @default 10_000
+   */
   readonly initTimeoutMs?: number;
   /** Longest stay in DEGRADED before FAILED, unless only joined children are missing, milliseconds; null for no limit. @default null */
   readonly recoveryTimeoutMs?: number | null;
@@ -198,6 +201,8 @@ export interface ResolvedNodeOptions extends Completed {
   readonly failureDetector: DetectorOptions;
   /** The interval of beats between nodes of one thread, milliseconds. */
   readonly localIntervalMs: number;
+  /** Whether the user has set `initTimeoutMs`, which then also limits the starts of supervised children. */
+  readonly isInitTimeoutSet: boolean;
   readonly epochStore: EpochStore | null;
   readonly logger: Logger | null;
   readonly telemetry: Instruments | null;

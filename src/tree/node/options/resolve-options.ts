@@ -112,6 +112,7 @@ function resolveAnew(options: NodeOptions & { readonly telemetry?: unknown }): R
     version: resolveVersion(options),
     treeId: options.treeId ?? transport.tree,
     ...resolveTimes(options),
+    isInitTimeoutSet: options.initTimeoutMs !== undefined,
     ...resolveBounds(options),
     thresholds: resolveThresholds(options),
     onFailed: oneOf("onFailed", options.onFailed ?? NODE_DEFAULTS.onFailed, ["recover", "end"]),

@@ -25,6 +25,8 @@ import type { Starter } from "../../supervision/starter.js";
 export interface OwnedChildrenPort {
   readonly core: NodeCore;
   readonly children: Children;
+  readonly coordinator: { readonly state: string; readonly isInitOverdue: boolean };
+  scheduleCounts(): void;
   /** The node can go on no longer: its restarts are used up, or a failure was escalated. */
   fail(reason: string, fault: Fault): void;
   /** The node's work is done: significant children have ended. */
@@ -59,6 +61,7 @@ export class OwnedChildren {
   #ownerships: Map<string, ResolvedOwnership> | null = null;
   /** Why the link of a child failed, until its end is dealt with. */
   #failures: Map<string, SupervisedExit> | null = null;
+  #awaitedStarts: Set<string> | null = null;
 
   constructor(port: OwnedChildrenPort) {
     this.#port = port;
@@ -101,6 +104,11 @@ export class OwnedChildren {
 
   get hasActive(): boolean {
     return this.#supervision?.hasActive === true;
+  }
+
+  /** The number of starts in flight that the node's init timeout must not cut short. */
+  get awaitedStarts(): number {
+    return this.#awaitedStarts?.size ?? 0;
   }
 
   /** Lets those go on that outlive their parent. */
@@ -287,7 +295,18 @@ export class OwnedChildren {
     return spec === undefined ? "restart" : directiveFor(spec, failure, complain);
   }
 
+  /** A restart that begins after the init timeout is not awaited, or a child that keeps failing would postpone it for ever. */
+  #trackStart({ id, decision, attempt }: SupervisionDecision): void {
+    const { core, coordinator } = this.#port;
+    if (core.options.isInitTimeoutSet) return;
+    const isAwaited = decision === "started" && (attempt === 0 || !coordinator.isInitOverdue);
+    if (isAwaited) (this.#awaitedStarts ??= new Set()).add(id);
+    else this.#awaitedStarts?.delete(id);
+    if (coordinator.state === "CONNECTING") this.#port.scheduleCounts();
+  }
+
   #decided(decision: SupervisionDecision): void {
+    this.#trackStart(decision);
     const { core, children } = this.#port;
     const link = children.get(decision.id);
     if (link !== undefined && decision.decision === "ready" && this.#isOfReplica && this.owns(link.id))
