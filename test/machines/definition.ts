@@ -9,10 +9,12 @@ export interface Edge {
   readonly event: string;
   /** Null for a transition that stays. */
   readonly to: string | null;
+  readonly guard?: string;
 }
 
 interface Candidate {
   readonly eventType: string;
+  readonly guard?: string;
   readonly target: readonly { readonly key: string }[] | undefined;
 }
 
@@ -29,6 +31,7 @@ function toEdges(from: string, event: string, candidates: readonly unknown[]): r
     from,
     event,
     to: candidate.target?.[0]?.key ?? null,
+    ...(candidate.guard !== undefined && { guard: candidate.guard }),
   }));
 }
 
