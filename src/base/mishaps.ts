@@ -6,6 +6,7 @@
  */
 
 import { types } from "node:util";
+import { userCodeObserver } from "./user-code-observer.js";
 
 /** Gets what a user's function threw. */
 export type Complain = (thrown: unknown) => void;
@@ -18,7 +19,9 @@ export function callUser<Argument>(
 ): void {
   try {
     const result = call(argument);
-    if (typeof result === "object" && result !== null) void Promise.resolve(result).catch(complain);
+    if (typeof result !== "object" || result === null) return;
+    const work = Promise.resolve(result).catch(complain);
+    userCodeObserver.getStore()?.started(work);
   } catch (thrown) {
     complain(thrown); // MH1
   }
@@ -47,6 +50,7 @@ export function withCode(error: Error, code: string): Error {
 export function surfaceOnce(where: string): Complain {
   let isToldOf = false;
   return (thrown) => {
+    userCodeObserver.getStore()?.failed(where, thrown);
     if (!isToldOf) surface(thrown, where);
     isToldOf = true;
   };

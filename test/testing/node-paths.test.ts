@@ -1,4 +1,5 @@
 /** `nodePaths` drives real nodes of many shapes along the model's paths, and reports those that differ. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { createMachine } from "xstate";
 import { childProcess, createNode, memoryTransport, type Node, pool } from "../../src/index.js";
@@ -100,6 +101,56 @@ test("a node that differs from the model fails, and its hooks still run", async 
   expect(open).toBe(0);
   const lenient = shop({ children: [{ id: "stock" }, { id: "mail" }] });
   await expect(runAll(nodePaths(lenient, { children }))).rejects.toThrow("the model enters FAILED");
+});
+
+const BUG = new TypeError("alert is not a function");
+const SILENT = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
+const throwBug = (): never => {
+  throw BUG;
+};
+/** Stands for real I/O, which virtual time does not wait for. */
+const rejectLater = (): Promise<never> => sleep(30).then(throwBug);
+const rejectInVirtualTime = (node: Node): Promise<never> =>
+  new Promise<void>((resolve) => void node.clock.setTimeout(resolve, 5_000)).then(throwBug);
+
+test.for<[string, Options]>([
+  ["a listener", { extend: (node) => void node.on("state.changed", throwBug) }],
+  ["a listener beside a logger", { logger: SILENT, extend: (node) => void node.on("state.changed", throwBug) }],
+  ["a listener after I/O", { extend: (node) => void node.on("node.ended", rejectLater) }],
+  ["a listener after a timer", { extend: (node) => void node.on("node.ended", () => rejectInVirtualTime(node)) }],
+  ["a subscriber", { extend: (node) => void node.actor.subscribe(throwBug) }],
+  ["a subscriber's completion", { extend: (node) => void node.actor.subscribe({ complete: throwBug }) }],
+  ["a stop hook", { extend: (node) => void node.onStop("close", throwBug) }],
+  ["a stop hook after I/O", { extend: (node) => void node.onStop("close", rejectLater) }],
+  ["a machine's action", { machine: createMachine({ entry: rejectLater }) }],
+  ["the logger", { logger: { ...SILENT, info: throwBug } }],
+  ["the inspector", { inspect: throwBug }],
+  ["telemetry", { telemetry: { attach: throwBug } }],
+])("an error of %s fails every path", async ([, options]) => {
+  expect.hasAssertions();
+  for (const path of nodePaths(shop(options))) {
+    await expect(path.run()).rejects.toMatchObject({ code: "NODE_TEST_FAILED", cause: BUG });
+  }
+});
+
+test("a listener's error fails only its own path, at its step, among concurrent paths", async () => {
+  const extend = (node: Node): void => void node.on("state.changed", ({ state }) => state === "DEGRADED" && throwBug());
+  const paths = nodePaths(shop({ children, extend }));
+  const lastSteps = await Promise.all(paths.map(({ run }) => run().catch((error: NodeTestError) => error.path.at(-1))));
+  expect(lastSteps).toEqual(
+    paths.map(({ description }) => description.split(", ").find((step) => step.endsWith("DEGRADED"))),
+  );
+});
+
+test.for<[string, Options]>([
+  ["a slow stop hook", { extend: (node) => void node.onStop("close", () => sleep(400)) }],
+  [
+    "a slow stop hook after a failure",
+    { onFailed: "end", extend: (node) => void node.onStop("close", () => sleep(400)) },
+  ],
+  ["a listener that never ends", { extend: (node) => void node.on("state.changed", () => new Promise(() => {})) }],
+])("%s fails no path", async ([, options]) => {
+  await expect(runAll(nodePaths(shop(options)))).resolves.toBeUndefined();
 });
 
 test("mistakes in the arguments are named", () => {

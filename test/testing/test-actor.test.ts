@@ -1,3 +1,5 @@
+import { EventEmitter, once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import {
   type AnyActorRef,
@@ -253,6 +255,18 @@ describe("testActor", () => {
     });
     const bounded = actorKind("loop", looping.machine, { maxMicrosteps: 20 });
     expect((await failureOf(bounded)).reason).toMatch(/fails on plain XState: it takes over 20 transitions/);
+  });
+
+  it("fails a path on which an action rejects after the last step", async () => {
+    const checked = new EventEmitter();
+    const actions = async (): Promise<void> => {
+      await once(checked, "sent");
+      await sleep(5);
+      throw new Error("no mail server");
+    };
+    const late = kindOf({ initial: "new", states: { new: { on: { go: { target: "sent", actions } } }, sent: {} } });
+    const check: ActorTestOptions["check"] = ({ value }) => void checked.emit(value as string);
+    expect((await failureOf(late, { check, faults: [] })).reason).toMatch(/an action failed.*no mail server/);
   });
 
   it("fails a path on which an action or the user's check throws", async () => {

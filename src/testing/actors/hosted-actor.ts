@@ -8,11 +8,12 @@ import type { StreamChunk } from "../../actors/kind/chunks.js";
 import type { ActorExplanation } from "../../actors/kind/views.js";
 import { memoryActors } from "../../actors/state/memory.js";
 import { memoryLog } from "../../log/memory-log.js";
-import { propertyOf, textOf } from "../../base/mishaps.js";
+import { propertyOf } from "../../base/mishaps.js";
 import { createNode } from "../../tree/node/create-node.js";
 import type { Logger } from "../../tree/node/options/options.js";
 import { hosting } from "../../root/hosting.js";
 import { StandIns } from "../../tree/statechart/model/stand-ins.js";
+import type { UserErrors } from "../user-errors.js";
 import { type Here, SimulatedWorld } from "../world/simulated-world.js";
 import { copyOf } from "./canonical.js";
 import { ACTOR_ID, exactRetryPolicy, type Retry, START_MS } from "./model-run.js";
@@ -31,18 +32,18 @@ export class HostedActor {
   /** What a reader on the root has received. */
   readonly chunks: StreamChunk[] = [];
   readonly #settings: TestSettings;
+  readonly #errors: UserErrors;
   readonly #state = memoryActors();
   readonly #actors: ActorsOf;
   #host = "a";
   /** The stand-ins of the current host. */
   #standIns = new StandIns();
   #dateMs = START_MS;
-  /** The first unexpected error of an action, timer or invocation. */
-  #failure: Error | null = null;
   /** The last step was an unhandled error, so the host is right to retry or to pause. */
   #isRetryExpected = false;
 
-  constructor(settings: TestSettings) {
+  constructor(settings: TestSettings, errors: UserErrors) {
+    this.#errors = errors;
     this.#settings = settings;
     this.world = new SimulatedWorld({ seed: settings.seed });
     const root = this.world.process(ROOT, (here) =>
@@ -80,7 +81,7 @@ export class HostedActor {
   async read(): Promise<ActorExplanation> {
     for (let reads = 0; reads < READS_MAX; reads++) {
       const view = await this.#settle(this.#actors.explain(ACTOR_ID, { timeoutMs: WAIT_MS }));
-      if (this.#failure !== null) throw this.#failure;
+      this.#errors.assertNone();
       if (view.pause !== null && !this.#isRetryExpected) throw new Error(`the actor is paused: ${view.pause.reason}`);
       if (view.timers.every(({ dueAtMs }) => dueAtMs > this.#dateMs)) return view;
     }
@@ -99,10 +100,10 @@ export class HostedActor {
     standIn.act(copyOf(step.outcome));
   }
 
-  /** A chunk that cannot be sent never arrives, and `read` then throws the reason. */
+  /** A chunk that cannot be sent never arrives, so the reason is thrown first. */
   async #emit(step: InvocationStep): Promise<void> {
     this.#act(step);
-    if (this.#failure !== null) return;
+    this.#errors.assertNone();
     const reader = this.#actors.stream(ACTOR_ID, { after: this.chunks });
     const { value } = await this.#settle(reader.next());
     await reader.return?.();
@@ -128,11 +129,10 @@ export class HostedActor {
   }
 
   #optionsOf(here: Here): Here & { readonly logger: Logger } {
-    const note = (fields: object, text?: string): void => {
+    const note = (fields: object, text: string): void => {
       const event = propertyOf(fields, "event");
       if (event !== "actor.actionFailed" && (event !== "actor.retrying" || this.#isRetryExpected)) return;
-      const cause = propertyOf(fields, "err");
-      this.#failure ??= new Error(`${text}: ${textOf(cause)}`, { cause });
+      this.#errors.failed(text, propertyOf(fields, "err"));
     };
     const logger = { debug: ignore, info: ignore, warn: note, error: note };
     return { ...here, clock: { ...here.clock, wallNow: () => this.#dateMs }, logger };

@@ -1,5 +1,6 @@
 /** Takes the steps of one path on a hosted actor, with faults between them, and compares the actor with its model. */
 import { textOf } from "../../base/mishaps.js";
+import { UserErrors } from "../user-errors.js";
 import { HostedActor } from "./hosted-actor.js";
 import { describeView, OUTSIDE_CONTEXT, type Visit } from "./model.js";
 import type { TestSettings } from "./options.js";
@@ -26,8 +27,17 @@ function modelFailure(path: readonly Visit[]): PathFailure | null {
   return { path: path.map(({ step }) => describeStep(step)), reason, cause: failure.thrown };
 }
 
-async function hostedFailure(path: readonly Visit[], settings: TestSettings): Promise<PathFailure | null> {
-  const actor = new HostedActor(settings);
+function hostedFailure(path: readonly Visit[], settings: TestSettings): Promise<PathFailure | null> {
+  const errors = new UserErrors();
+  return errors.observe(() => takeSteps(path, settings, errors));
+}
+
+async function takeSteps(
+  path: readonly Visit[],
+  settings: TestSettings,
+  errors: UserErrors,
+): Promise<PathFailure | null> {
+  const actor = new HostedActor(settings, errors);
   const taken: string[] = [];
   const compare = async ({ expected }: Visit): ReturnType<HostedActor["read"]> => {
     const view = await actor.read();
@@ -46,6 +56,8 @@ async function hostedFailure(path: readonly Visit[], settings: TestSettings): Pr
         await compare(visit);
       }
     }
+    await errors.waitForPending();
+    errors.assertNone();
     return null;
   } catch (cause) {
     return { path: taken, reason: textOf(cause), cause };

@@ -2,6 +2,7 @@
 import { InvalidOptionError, NodeTestError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import type { Node } from "../../tree/node/node.js";
+import { UserCodeFailure, UserErrors } from "../user-errors.js";
 import { describeStep, NodeModel, pathTo, type Visit } from "./model.js";
 import { checkOptions, type ModelChild, modelChildren, type NodeTestOptions, type NodeUnderTest } from "./options.js";
 import { TestTree } from "./test-tree.js";
@@ -10,7 +11,7 @@ import { TestTree } from "./test-tree.js";
 export interface NodeTestPath {
   /** The steps and states in one line, as a name for the test. */
   readonly description: string;
-  /** Drives a new node along the path, in virtual time. @throws NodeTestError */
+  /** Drives a new node along the path, in virtual time. @throws NodeTestError, also if a listener or hook throws */
   run(this: void): Promise<void>;
 }
 
@@ -32,7 +33,7 @@ export function nodePaths<Tested extends Node>(
 ): readonly NodeTestPath[] {
   const untyped = options as NodeTestOptions;
   checkOptions(untyped);
-  const sample = new TestTree(create, untyped);
+  const sample = new TestTree(create, untyped, new UserErrors());
   const { core } = sample;
   void sample.close().catch(() => {});
   const children = modelChildren(core, untyped);
@@ -43,7 +44,10 @@ export function nodePaths<Tested extends Node>(
   assertReached(untyped, paths.flat());
   return paths.map((path) => ({
     description: path.slice(1).map(describeVisit).join(", "),
-    run: () => runPath({ create, options: untyped, children }, path),
+    run: () => {
+      const errors = new UserErrors();
+      return errors.observe(() => runPath({ create, options: untyped, children }, path, errors));
+    },
   }));
 }
 
@@ -60,27 +64,29 @@ function describeVisit({ step, previous, snapshot }: Visit): string {
   return `${describeStep(step, previous?.snapshot.value)} → ${snapshot.value}`;
 }
 
-async function runPath(plan: Plan, path: readonly Visit[]): Promise<void> {
-  let tree = new TestTree(plan.create, plan.options);
+async function runPath(plan: Plan, path: readonly Visit[], errors: UserErrors): Promise<void> {
+  let tree = new TestTree(plan.create, plan.options, errors);
   let place = 0;
   try {
     for (const visit of path) {
-      await take(tree, visit, plan);
+      // An error in user code comes first, because it may be why the node differs from the model.
+      await take(tree, visit, plan).finally(() => errors.assertNone());
       const beforeMs = tree.clock.now();
-      await runCheck(tree, visit, plan);
+      await runCheck(tree, visit, plan).finally(() => errors.assertNone());
       place++;
       if (tree.clock.now() === beforeMs || place === path.length) continue;
       // The check has let timers fire that the model knows nothing of, so a new node takes the same steps.
       await tree.close();
-      tree = new TestTree(plan.create, plan.options);
+      tree = new TestTree(plan.create, plan.options, errors);
       for (const taken of path.slice(0, place)) await take(tree, taken, plan);
     }
-  } catch (error) {
-    const steps = path.slice(0, place + 1).map(describeVisit);
-    const cause = error instanceof CheckFailure ? error.cause : error;
-    throw new NodeTestError({ node: tree.node.path, path: steps, reason: textOf(error) }, { cause });
-  } finally {
     await tree.close();
+    errors.assertNone();
+  } catch (error) {
+    await tree.close().catch(() => {});
+    const steps = path.slice(0, place + 1).map(describeVisit);
+    const cause = error instanceof UserCodeFailure ? error.cause : error;
+    throw new NodeTestError({ node: tree.node.path, path: steps, reason: textOf(error) }, { cause });
   }
 }
 
@@ -109,13 +115,11 @@ async function take(tree: TestTree, visit: Visit, { children }: Plan): Promise<v
     throw new Error(`unlike in the model, child ${stray.id} is ${node.child(stray.id)?.link ?? "gone"}`);
 }
 
-class CheckFailure extends Error {}
-
 async function runCheck(tree: TestTree, { snapshot, statuses }: Visit, { options, children }: Plan): Promise<void> {
   const ready = children.filter((_, place) => statuses[place] === "ready").map(({ id }) => id);
   try {
     await tree.finish(options.states?.[snapshot.value]?.(tree.node, { ready }));
   } catch (cause) {
-    throw new CheckFailure(`the check of ${snapshot.value} has failed: ${textOf(cause)}`, { cause });
+    throw new UserCodeFailure(`the check of ${snapshot.value} has failed: ${textOf(cause)}`, { cause });
   }
 }

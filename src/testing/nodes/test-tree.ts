@@ -7,6 +7,7 @@ import type { Node } from "../../tree/node/node.js";
 import { replacedStarters } from "../../tree/node/owned-children/replaced-starters.js";
 import { parentPath } from "../../tree/protocol/path.js";
 import { inProcess } from "../../tree/supervision/in-process.js";
+import type { UserErrors } from "../user-errors.js";
 import { seededRandom } from "../world/prng.js";
 import { SimulatedClock } from "../world/simulated-clock.js";
 import type { SimulatedHost } from "../world/simulated-host.js";
@@ -21,6 +22,8 @@ interface StandIn {
 
 /** User code may wait for real I/O. Virtual time pauses for so many real milliseconds, and then runs. */
 const STILL_MS = 100;
+/** The pause for a stop hook, which fails the path if virtual time uses up its share of the stop. */
+const HOOK_STILL_MS = 1_000;
 /** The virtual milliseconds that then pass in each real one. */
 const STRIDE_MS = 200;
 /** The real milliseconds after which user code is taken to hang. */
@@ -38,6 +41,7 @@ export class TestTree {
     faults: { minDelayMs: 0, maxDelayMs: 0 },
   });
   readonly #options: NodeTestOptions;
+  readonly #errors: UserErrors;
   readonly #hosts: SimulatedHost[] = [];
   readonly #remote = new Map<string, StandIn>();
   readonly #supervised = new Map<string, Node>();
@@ -46,7 +50,8 @@ export class TestTree {
   #parent: Node | null = null;
 
   /** @throws InvalidOptionError, and what `create` throws */
-  constructor(create: NodeUnderTest, options: NodeTestOptions) {
+  constructor(create: NodeUnderTest, options: NodeTestOptions, errors: UserErrors) {
+    this.#errors = errors;
     this.#options = options;
     const host = this.#newHost();
     const starter = inProcess(async ({ path, signal }) => {
@@ -100,7 +105,8 @@ export class TestTree {
     const ended = Promise.allSettled([work]).then(() => (hasEnded = true));
     const isOver = (): boolean => hasEnded;
     for (let waitedMs = 0; waitedMs < HANG_MS; waitedMs++) {
-      const withinMs = waitedMs < STILL_MS ? 0 : STRIDE_MS;
+      const stillMs = this.core.isLeaving && this.#errors.hasPending ? HOOK_STILL_MS : STILL_MS;
+      const withinMs = waitedMs < stillMs ? 0 : STRIDE_MS;
       // The clock moves only from one timer to the next.
       this.clock.setTimeout(() => {}, withinMs);
       if (await this.clock.runUntil(isOver, { withinMs })) return void (await work);
@@ -113,6 +119,7 @@ export class TestTree {
   async close(): Promise<void> {
     try {
       await this.finish(this.node.stop());
+      await this.#errors.waitForPending(() => this.clock.advance(STRIDE_MS));
     } finally {
       for (const host of this.#hosts) host.kill();
     }

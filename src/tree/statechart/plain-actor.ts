@@ -26,6 +26,7 @@ import {
   type Snapshot,
 } from "xstate";
 import { propertyOf, textOf } from "../../base/mishaps.js";
+import { userCodeObserver } from "../../base/user-code-observer.js";
 import type { Clock, Timer } from "../../base/time/clock.js";
 import { isManual, setDelay } from "../../base/time/manual-clock.js";
 import { abortPromise, isPromiseLogic, withAbortReason } from "./abort.js";
@@ -302,7 +303,8 @@ export class PlainActor {
 
   #catchRejection(result: unknown): void {
     if (typeof propertyOf(result, "then") !== "function") return;
-    Promise.resolve(result).catch((error: unknown) => this.#crash(error)); // PLA4
+    const work = Promise.resolve(result).catch((error: unknown) => this.#crash(error)); // PLA4
+    userCodeObserver.getStore()?.started(work);
   }
 
   #process(logic: AnyActorLogic, snapshot: AnySnapshot, event: AnyEventObject, scope: AnyActorScope): AnySnapshot {

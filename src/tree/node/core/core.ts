@@ -6,6 +6,7 @@ import { improve, worsen } from "../../../../machines/node/local-health.js";
 import { LostAnswers } from "../../calls/lost-answers.js";
 import { codeOf, surface, textOf, toError } from "../../../base/mishaps.js";
 import { OwnCalls } from "./own-calls.js";
+import { userCodeObserver } from "../../../base/user-code-observer.js";
 import { encodeFrame, FRAME_OVERHEAD_BYTES } from "../../protocol/codec.js";
 import { isAmongClients } from "../../protocol/client-path.js";
 import type { RouteRefusal } from "../../protocol/direct.js";
@@ -130,6 +131,7 @@ export class NodeCore {
   /** Something of the user's has failed: a listener, for example. The node goes on; whoever runs it learns why. */
   complain(what: string, thrown: unknown): void {
     const { path } = this;
+    userCodeObserver.getStore()?.failed(`${what} at ${path} failed`, thrown);
     if (this.options.logger === null) surface(thrown, `${what} at ${path} failed`);
     this.log.error({ event: "user.failed", path, what, err: toError(thrown) }, `${what} failed: ${textOf(thrown)}`);
   }

@@ -9,6 +9,7 @@ import { unlessAborted } from "../../../base/async/abort.js";
 import { NodeNotStartedError, WaitTimeoutError, WrongStateError } from "../../../base/errors.js";
 import { callable } from "../../../base/option-checks.js";
 import type { Timer } from "../../../base/time/clock.js";
+import { userCodeObserver } from "../../../base/user-code-observer.js";
 import { assertCommandName } from "../options/commands.js";
 import type { NodeCore } from "./core.js";
 
@@ -134,8 +135,10 @@ export class Hooks {
     const forget = this.#giveUpAfterShare(lastCall, (shareMs) =>
       abort.abort(new WaitTimeoutError("its end", shareMs, remedy)),
     );
+    const done = call(hook, abort.signal);
+    userCodeObserver.getStore()?.started(done);
     try {
-      await unlessAborted(call(hook, abort.signal), abort.signal);
+      await unlessAborted(done, abort.signal);
     } catch (thrown) {
       this.#core.complain(`the hook ${name}`, thrown);
     }

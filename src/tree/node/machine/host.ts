@@ -10,6 +10,7 @@
 import type { AnyEventObject } from "xstate";
 import { inspectMachine } from "../view/inspected-tree.js";
 import { codeOf, textOf, toError } from "../../../base/mishaps.js";
+import { userCodeObserver } from "../../../base/user-code-observer.js";
 import { sendableText } from "../../protocol/fields.js";
 import type { Meta } from "../../protocol/messages.js";
 import { EndlessLoopError } from "../../statechart/loop-bounds.js";
@@ -99,6 +100,7 @@ export class MachineHost {
   #logCrash({ event, thrown }: PlainStep): void {
     const { log, path } = this.#runtime.core;
     const fields = { event: "machine.crashed", path, type: event.type, err: toError(thrown) };
+    userCodeObserver.getStore()?.failed(`the machine at ${path} crashed`, thrown);
     log.error(fields, `the machine crashed: ${textOf(thrown)}`);
   }
 

@@ -1,0 +1,47 @@
+/** Collects the errors of user code that the runtime only logs, so that they fail a generated test. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { textOf } from "../base/mishaps.js";
+import { type UserCodeObserver, userCodeObserver } from "../base/user-code-observer.js";
+
+/** How long a path waits at its end for user code that still runs, in real milliseconds. Such code need never end. */
+const PENDING_WAIT_MS = 250;
+
+/** Says which user code has failed. Its `cause` is what that code threw. */
+export class UserCodeFailure extends Error {}
+
+export class UserErrors implements UserCodeObserver {
+  #first: UserCodeFailure | null = null;
+  #pending = 0;
+
+  /** Whether a promise of user code has not settled yet. */
+  get hasPending(): boolean {
+    return this.#pending > 0;
+  }
+
+  /** Observes all that `run` starts. Paths that run concurrently do not see each other's errors. */
+  observe<Result>(run: () => Result): Result {
+    return userCodeObserver.run(this, run);
+  }
+
+  started(work: Promise<unknown>): void {
+    this.#pending++;
+    void Promise.allSettled([work]).then(() => this.#pending--);
+  }
+
+  failed(description: string, thrown: unknown): void {
+    this.#first ??= new UserCodeFailure(`${description}: ${textOf(thrown)}`, { cause: thrown });
+  }
+
+  /** @throws UserCodeFailure for the first error */
+  assertNone(): void {
+    if (this.#first !== null) throw this.#first;
+  }
+
+  /** Gives pending user code the time to fail. `tick` is called once in each real millisecond. */
+  async waitForPending(tick?: () => Promise<unknown>): Promise<void> {
+    for (let waitedMs = 0; waitedMs < PENDING_WAIT_MS && this.hasPending; waitedMs++) {
+      await sleep(1);
+      await tick?.();
+    }
+  }
+}
