@@ -72,3 +72,12 @@ test.for(["shop.test.mts", "pump.test.mts"])("the generated tests of %s pass", {
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("model-based-tests.md") });
   expect(stdout).toMatch(/^# pass [1-9]\d*\n# fail 0$/m);
 });
+
+test("the paths of the coordination machine pass under Vitest", { timeout: 120_000 }, async () => {
+  const cwd = filesOf("model-based-tests.md");
+  // Vitest would otherwise find this project's configuration.
+  writeFileSync(join(cwd, "vitest.config.mjs"), "export default {};");
+  const args = [join(ROOT, "node_modules/vitest/vitest.mjs"), "run", "coordination.test.mts", "--reporter=json"];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd });
+  expect(JSON.parse(stdout)).toMatchObject({ numPassedTests: 6, numFailedTests: 0 });
+});
