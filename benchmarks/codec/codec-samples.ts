@@ -27,7 +27,7 @@ type Kind = Message["kind"];
 type Fields<K extends Kind> = { [F in Exclude<keyof Extract<Message, { kind: K }>, "kind" | "seq">]: unknown };
 
 const FIELDS: { readonly [K in Kind]: () => Fields<K> } = {
-  "init.probe": () => ({ ...opening(), ...versions }),
+  "init.probe": () => ({ ...opening(), ...versions, inspected: false }),
   "init.open": () => ({
     ...opening(),
     childBoot: boot(),
@@ -43,9 +43,10 @@ const FIELDS: { readonly [K in Kind]: () => Fields<K> } = {
     owned: true,
     ticketKey: new Uint8Array(0),
     ticketClockMs: 0,
+    inspected: false,
   }),
   "init.refuse": () => ({ boot: boot(), reason: "its tree id is another" }),
-  "init.connect": () => ({ callerBoot: boot(), attempt: 1, ...ticket }),
+  "init.connect": () => ({ callerBoot: boot(), attempt: 1, ...ticket, inspected: false }),
   "command.run": () => ({
     commandId: call(),
     target: "",
@@ -125,9 +126,10 @@ const FIELDS: { readonly [K in Kind]: () => Fields<K> } = {
     epoch,
     parentEpoch: [1_700_000_000_123, 4],
     ...versions,
+    inspected: false,
   }),
   "ready.subtree": () => ({ state: 2 }),
-  "ready.session": () => ({ callerBoot: boot(), attempt: 1, session: boot(), window: 1_280 }),
+  "ready.session": () => ({ callerBoot: boot(), attempt: 1, session: boot(), window: 1_280, inspected: false }),
   "complete.command": () => ({ commandId: call(), output: PAYLOAD, direct: false }),
   "complete.shutdown": () => ({}),
 };

@@ -66,6 +66,8 @@ const failureDetails = [
 
 const direct = ["direct", "bool", "optional"] as const;
 
+const inspected = ["inspected", "bool", "optional"] as const;
+
 const ticket = [
   ["name", "id"],
   ["expiresAtMs", "uint"],
@@ -101,7 +103,7 @@ function up(type: number, number: number, fields: Layout["fields"] = []): Layout
 }
 
 export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
-  "init.probe": down(Type.INIT, 0, [...opening, ...versions]),
+  "init.probe": down(Type.INIT, 0, [...opening, ...versions, inspected]),
   "init.open": down(Type.INIT, 1, [
     ...opening,
     ["childBoot", "id"],
@@ -117,12 +119,13 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
     ["owned", "bool"],
     ["ticketKey", "bin", "optional"],
     ["ticketClockMs", "uint", "optional"],
+    inspected,
   ]),
   "init.refuse": down(Type.INIT, 2, [
     ["boot", "id"],
     ["reason", "text"],
   ]),
-  "init.connect": down(Type.INIT, 3, [...connecting, ...ticket]),
+  "init.connect": down(Type.INIT, 3, [...connecting, ...ticket, inspected]),
   "command.run": down(Type.COMMAND, 0, [
     ["commandId", "id"],
     ["target", "target"],
@@ -221,9 +224,10 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
     ["epoch", "epoch"],
     ["parentEpoch", "epoch"],
     ...versions,
+    inspected,
   ]),
   "ready.subtree": up(Type.READY, 1, [["state", "uint"]]),
-  "ready.session": up(Type.READY, 2, [...connecting, ["session", "id"], ["window", "uint"]]),
+  "ready.session": up(Type.READY, 2, [...connecting, ["session", "id"], ["window", "uint"], inspected]),
   "complete.command": up(Type.COMPLETE, 0, [["commandId", "id"], ["output", "bin"], direct]),
   "complete.shutdown": up(Type.COMPLETE, 1),
 };

@@ -79,10 +79,16 @@ interface AnswerFields {
   readonly direct?: boolean;
 }
 
+/** What every message has by which a node first meets another. */
+interface HandshakeFields {
+  /** The sender reports itself, and the messages that it receives, to an inspector. */
+  readonly inspected?: boolean;
+}
+
 /** The fields of each kind that travels down. */
 interface DownFields {
   /** A starting parent calls the children that are there; also sent to one child whose session it does not know. */
-  "init.probe": {
+  "init.probe": HandshakeFields & {
     readonly treeId: string;
     readonly parentBoot: string;
     readonly parentEpoch: Epoch;
@@ -91,7 +97,7 @@ interface DownFields {
   };
 
   /** Opens a session; the answer to one attempt of READY.announce. */
-  "init.open": {
+  "init.open": HandshakeFields & {
     readonly treeId: string;
     readonly parentBoot: string;
     readonly parentEpoch: Epoch;
@@ -117,11 +123,12 @@ interface DownFields {
   };
 
   /** A caller asks a member for a direct session. */
-  "init.connect": Ticket & {
-    readonly callerBoot: string;
-    /** Grows with each session that this process asks for; READY.session repeats it. */
-    readonly attempt: number;
-  };
+  "init.connect": HandshakeFields &
+    Ticket & {
+      readonly callerBoot: string;
+      /** Grows with each session that this process asks for; READY.session repeats it. */
+      readonly attempt: number;
+    };
 
   /** Presents the ticket for the calls that follow in this direct session. */
   "command.ticket": Ticket;
@@ -308,7 +315,7 @@ interface UpFields {
   };
 
   /** Opens a direct session; the answer to INIT.connect. */
-  "ready.session": {
+  "ready.session": HandshakeFields & {
     readonly callerBoot: string;
     readonly attempt: number;
     readonly session: string;
@@ -316,7 +323,7 @@ interface UpFields {
     readonly window: number;
   };
 
-  "ready.announce": {
+  "ready.announce": HandshakeFields & {
     readonly treeId: string;
     readonly childBoot: string;
     /** Grows with each announcement of a boot; INIT.open repeats it. */

@@ -13,7 +13,9 @@ function stately() {
     send: (event) => {
       if (event.type === "@xstate.actor") {
         names.set(event.sessionId, event.name);
-        actors.push(event.parentId === undefined ? event.name : `${event.name} in ${names.get(event.parentId)}`);
+        actors.push(
+          event.parentId === undefined ? event.name : `${event.name} in ${event.parentId.replace("node:", "")}`,
+        );
       } else if (event.type === "@xstate.event" && event.event.type.startsWith("COORD_")) {
         arrows.push(`${names.get(event.sourceId)} > ${names.get(event.sessionId)}: ${event.event.type}`);
       }
@@ -37,8 +39,25 @@ test.for(["both", "parent", "child"])("shows a tree and each message once, with 
   await world.run(40_000);
   await world.settle(shop.command("a", "echo", 2));
   await vi.waitFor(() => expect(arrows.slice(-4)).toEqual([...CALL, ...CALL]));
-  expect(actors).toEqual(["shop", "shop.a in shop"]);
+  // A child learns only from the handshake that it must register its parent.
+  expect(actors).toEqual(where === "child" ? ["shop.a in shop", "shop"] : ["shop", "shop.a in shop"]);
   expect(arrows).toEqual(expect.arrayContaining(["shop > shop.a: COORD_INIT", "shop.a > shop: COORD_READY"]));
+});
+
+test("registers each node once when a child is created before its parent", async () => {
+  const world = new World();
+  const { inspect, actors } = stately();
+  await world.up(world.node({ path: "shop.a", inspect }), world.node({ path: "shop", inspect }));
+  await vi.waitFor(() => expect(actors).toEqual(["shop.a in shop", "shop"]));
+});
+
+test("shows the ancestors of the only inspected node, and its announcement", async () => {
+  const world = new World();
+  const { inspect, actors, arrows } = stately();
+  await world.up(world.node({ path: "shop" }), world.node({ path: "shop.a" }));
+  await world.up(world.node({ path: "shop.a.b", inspect }));
+  await vi.waitFor(() => expect(arrows[0]).toBe("shop.a.b > shop.a: COORD_READY"));
+  expect(actors).toEqual(["shop.a.b in shop.a", "shop", "shop.a in shop"]);
 });
 
 test("shows a machine below its node", async () => {

@@ -216,6 +216,7 @@ export class Admission {
       broadcastSession: this.#host.broadcaster.session,
       broadcastSeq: offer.broadcastStart,
       initBudgetMs: this.#port.initBudgetMs(),
+      inspected: this.#core.options.inspect !== null,
       nextInMs: this.#port.nextInMs(this.#core.isLocal(offer.boot)),
       syncVersion: this.#port.syncVersion(),
       owned: this.#port.owns(link.id),

@@ -66,6 +66,7 @@ export class Voice {
       parentEpoch: this.#core.epoch,
       versionMin: PROTOCOL_VERSION_MIN,
       versionMax: PROTOCOL_VERSION_MAX,
+      inspected: this.#core.options.inspect !== null,
     };
   }
 }

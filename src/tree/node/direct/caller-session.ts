@@ -104,7 +104,9 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
     this.calls.submit(call);
   }
 
-  open({ session, window }: ReadySession): void {
+  open(message: ReadySession): void {
+    const { session, window } = message;
+    this.#core.tap?.carried(this.#port.path, this.#core.path, [message]);
     this.channel = new Channel(this, { version: VERSION_WITH_ROUTES, session, broadcastStart: 0 }); // DC1
     this.#noteHeard();
     for (const ticket of this.#tickets.values()) this.#present(ticket);
@@ -236,9 +238,9 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
   }
 
   #connect(): void {
-    const { boot: callerBoot } = this.#core;
+    const { boot: callerBoot, options } = this.#core;
     const connect = { kind: "init.connect", seq: 0, callerBoot, attempt: this.attempt, ...this.#firstTicket } as const;
-    this.publish(frameApart([connect]), 0);
+    this.publish(frameApart([{ ...connect, inspected: options.inspect !== null }]), 0);
   }
 
   #present(ticket: Ticket): void {

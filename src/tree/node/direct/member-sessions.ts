@@ -136,6 +136,7 @@ export class MemberSessions implements MemberSessionPort, AlarmPort {
   }
 
   #connect(message: InitConnect, caller: string, subject: string): void {
+    this.core.tap?.carried(caller, this.core.path, [message]);
     const { callerBoot, attempt } = message;
     const known = this.#byProcess.get(processKey(caller, callerBoot));
     if (known !== undefined && attempt < known.connection.attempt) return;
@@ -165,7 +166,11 @@ export class MemberSessions implements MemberSessionPort, AlarmPort {
   }
 
   #confirm({ connection: { caller, callerBoot, attempt }, channel: { session } }: MemberSession): void {
-    this.#tell(caller, { kind: "ready.session", seq: 0, callerBoot, attempt, session, window: this.window });
+    const { core, window } = this;
+    const inspected = core.options.inspect !== null;
+    const message: UpMessage = { kind: "ready.session", seq: 0, callerBoot, attempt, session, window, inspected };
+    core.tap?.carried(core.path, caller, [message]);
+    this.#tell(caller, message);
   }
 
   #tell(caller: string, message: UpMessage): void {

@@ -325,6 +325,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
       parentEpoch,
       versionMin: PROTOCOL_VERSION_MIN,
       versionMax: PROTOCOL_VERSION_MAX,
+      inspected: this.core.options.inspect !== null,
     });
   }
 

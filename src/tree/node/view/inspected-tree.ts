@@ -3,6 +3,9 @@
  *
  * Each node's machine is the root of an actor system of its own, and its parent may run in another process. So the
  * events carry views of the actors, which have the session id and the parent that follow from the node's path.
+ *
+ * Several processes may feed one inspector, so an inspected node registers itself and reports the messages that it
+ * receives. A neighbour does both for a node whose handshake says that it is not inspected.
  */
 import { type AnyActorRef, createActor, createMachine, type InspectionEvent } from "xstate";
 import { isAmongClients } from "../../protocol/client-path.js";
@@ -12,11 +15,12 @@ import { allBelow } from "../../protocol/sequence.js";
 import type { NodeCore } from "../core/core.js";
 import type { Inspect } from "../options/options.js";
 import { isBuiltIn } from "../routing/built-in-lane.js";
+import { createMachineView, createView, withViews } from "./actor-views.js";
 import { actorOf, callIdOf, detailOf, isHeartbeat, labelOf } from "./message-summary.js";
 
 type Listener = (event: InspectionEvent) => void;
 
-/** How many actors and calls are remembered. A forgotten actor is introduced again. */
+/** How many actors and calls are remembered. A forgotten actor is introduced again at its next handshake. */
 const REMEMBERED_MAX = 10_000;
 const RECOVERY_TIMEOUT = "xstate.after.recoveryTimeout";
 
@@ -39,17 +43,16 @@ export function inspectNode(core: NodeCore, inspect: Inspect): Listener {
     if (hidesRecoveryTimeout && isOfRecoveryTimeout(event)) return;
     view ??= tree.add(path, event.actorRef as AnyActorRef);
     if (event.type === "@xstate.snapshot" && event.event.type === "xstate.init") tree.running.add(path, core);
-    tree.report(path, withView(event, event.actorRef, view));
+    tree.report(path, withViews(event));
   };
 }
 
 /** Returns the inspector for a user's machine, which appears below the node at `path`. */
 export function inspectMachine(path: string, inspect: Inspect): Listener {
   const tree = treeOf(inspect);
-  let root: { readonly actor: unknown; readonly view: AnyActorRef } | undefined;
   return (event) => {
-    root ??= { actor: event.actorRef, view: viewOf(event.actorRef as AnyActorRef, { _parent: tree.actorAt(path) }) };
-    tree.report(path, withView(event, root.actor, root.view));
+    if (event.type === "@xstate.actor") createMachineView(event.actorRef as AnyActorRef, tree.actorAt(path));
+    tree.report(path, withViews(event));
   };
 }
 
@@ -83,8 +86,10 @@ class InspectedTree {
   readonly running = new RunningNodes();
   readonly #inspect: Inspect;
   readonly #actors = new Map<string, AnyActorRef>();
-  /** The paths of the actors that stand for nodes without this inspector. */
-  readonly #peers = new Set<string>();
+  /** Whether the node at a path is inspected, here or elsewhere. It is unknown until its handshake. */
+  readonly #isInspected = new Map<string, boolean>();
+  /** The last handshake sent to each unknown node, which is reported if that node turns out not to be inspected. */
+  readonly #unanswered = new Map<string, InspectionEvent>();
   readonly #callNames = new Map<string, string>();
 
   constructor(inspect: Inspect) {
@@ -97,45 +102,83 @@ class InspectedTree {
     else this.#inspect.next?.(placed);
   }
 
-  /** Places an actor at a path, and returns its view. */
+  /** Places the actor of an inspected node at its path, and returns its view. */
   add(path: string, actor: AnyActorRef): AnyActorRef {
-    const parent = isAmongClients(path) ? null : parentPath(path);
-    const view = viewOf(actor, { sessionId: sessionIdOf(path), _parent: parent ? this.actorAt(parent) : undefined });
-    this.#peers.delete(path);
-    this.#actors.set(path, view);
-    if (this.#actors.size > REMEMBERED_MAX) this.#forgetOneActor();
-    return view;
+    this.#isInspected.set(path, true);
+    return this.#place(path, actor);
   }
 
-  /** Introduces an actor without states if the path has none yet. */
+  /** Returns an actor without states for a node that runs elsewhere. That does not register it. */
   actorAt(path: string): AnyActorRef {
-    const known = this.#actors.get(path);
-    if (known !== undefined) return known;
-    const actorRef = this.add(path, createActor(createMachine({ id: path }), { id: path }));
-    this.#peers.add(path);
-    this.report(path, { type: "@xstate.actor", actorRef, rootId: "" });
-    return actorRef;
+    return this.#actors.get(path) ?? this.#place(path, createActor(createMachine({ id: path }), { id: path }));
   }
 
-  /** Both ends of a link see a message. The receiver reports it, or the sender if the receiver lacks this inspector. */
+  /** Both ends of a link see a message. The receiver reports it, or the sender if the receiver is not inspected. */
   carried(witness: string, from: string, to: string, message: Message): void {
     const { kind } = message;
-    if (isHeartbeat(kind) || ("name" in message && isBuiltIn(message.name))) return;
+    if (isHeartbeat(kind) || ("name" in message && !("inspected" in message) && isBuiltIn(message.name))) return;
     const callId = callIdOf(message);
     const name = callId === undefined ? undefined : this.#nameOf(callId, message);
     if (callId !== undefined && name === undefined) return;
     const detail = detailOf(message);
     const event = { type: labelOf(kind, name), kind, ...(callId && { callId }), ...(detail && { detail }) };
-    for (const target of witness === from ? this.#uninspectedReceivers(from, to) : [witness]) {
-      const sourceRef = this.actorAt(actorOf(from));
-      const actorRef = this.actorAt(actorOf(target));
-      this.report(witness, { type: "@xstate.event", actorRef, sourceRef, event, rootId: "" });
+    const arrowTo = (target: string): InspectionEvent => {
+      const sourceRef = this.actorAt(this.#shownAs(from));
+      return { type: "@xstate.event", actorRef: this.actorAt(this.#shownAs(target)), sourceRef, event, rootId: "" };
+    };
+    if (witness !== from) {
+      if ("inspected" in message) this.#meet(witness, from, message.inspected);
+      this.report(witness, arrowTo(witness));
+    } else if (to === allBelow(from)) {
+      for (const [path, isInspected] of this.#isInspected) {
+        if (!isInspected && parentPath(path) === from) this.report(witness, arrowTo(path));
+      }
+    } else {
+      const isInspected = this.#isInspected.get(this.#shownAs(to));
+      if (isInspected === false) this.report(witness, arrowTo(to));
+      if (isInspected === undefined && "inspected" in message) this.#unanswered.set(this.#shownAs(to), arrowTo(to));
     }
   }
 
-  #uninspectedReceivers(from: string, to: string): readonly string[] {
-    if (to === allBelow(from)) return [...this.#peers].filter((path) => parentPath(path) === from);
-    return this.running.has(to) ? [] : [to];
+  /** Clients of one name share an actor, unless they register their own. */
+  #shownAs(path: string): string {
+    return this.#isInspected.get(path) === true ? path : actorOf(path);
+  }
+
+  #place(path: string, actor: AnyActorRef): AnyActorRef {
+    const parent = shownParentOf(path);
+    const view = createView(actor, {
+      sessionId: sessionIdOf(path),
+      _parent: parent ? this.actorAt(parent) : undefined,
+    });
+    this.#actors.set(path, view);
+    if (this.#actors.size > REMEMBERED_MAX) this.#forgetOneActor();
+    return view;
+  }
+
+  /** Handles a handshake that `witness` has received from `peer`. */
+  #meet(witness: string, peer: string, isInspected: boolean): void {
+    const unanswered = this.#unanswered.get(peer);
+    this.#unanswered.delete(peer);
+    if (isInspected) return void this.#isInspected.set(peer, true);
+    // Ancestors send no handshake here. They count as not inspected only if the tree above the witness is not.
+    if (peer === parentPath(witness) || this.#isInspected.get(rootOf(peer)) === false) this.#introduceAncestors(peer);
+    this.#introduce(actorOf(peer));
+    if (unanswered !== undefined) this.report(witness, unanswered);
+  }
+
+  #introduceAncestors(path: string): void {
+    const parent = shownParentOf(path);
+    if (parent === null || this.#isInspected.has(parent)) return;
+    this.#introduceAncestors(parent);
+    this.#introduce(parent);
+  }
+
+  /** Registers a node that is not inspected, once. */
+  #introduce(path: string): void {
+    const isRegistered = this.#isInspected.has(path);
+    this.#isInspected.set(path, false);
+    if (!isRegistered) this.report(path, { type: "@xstate.actor", actorRef: this.actorAt(path), rootId: "" });
   }
 
   /** Undefined for the answer to a call that was not shown. */
@@ -149,7 +192,8 @@ class InspectedTree {
     for (const path of this.#actors.keys()) {
       if (this.running.has(path)) continue;
       this.#actors.delete(path);
-      this.#peers.delete(path);
+      this.#isInspected.delete(path);
+      this.#unanswered.delete(path);
       return;
     }
   }
@@ -160,20 +204,8 @@ function sessionIdOf(path: string): string {
   return `node:${path}`;
 }
 
-/** The actor with some fields replaced. A real `_parent` would receive the actor's errors and share its system. */
-function viewOf(actor: AnyActorRef, fields: Readonly<Record<PropertyKey, unknown>>): AnyActorRef {
-  return new Proxy(actor, {
-    get: (target, key): unknown => {
-      if (Object.hasOwn(fields, key)) return fields[key];
-      const value: unknown = Reflect.get(target, key);
-      return typeof value === "function" && key !== "constructor" ? value.bind(target) : value;
-    },
-  });
-}
-
-function withView(event: InspectionEvent, actor: unknown, view: AnyActorRef): InspectionEvent {
-  const isSource = event.type === "@xstate.event" && event.sourceRef === actor;
-  return { ...event, ...(event.actorRef === actor && { actorRef: view }), ...(isSource && { sourceRef: view }) };
+function shownParentOf(path: string): string | null {
+  return isAmongClients(path) ? null : parentPath(path);
 }
 
 /** The machine arms this timer even when the timeout is off. It then fires at once, without effect. */
