@@ -27,10 +27,10 @@ async function supervisorOf(stopsMs: readonly number[]) {
   return { world, shop, ends };
 }
 
-describe.for([
+describe.for<[string, (node: Node) => void]>([
   ["a stop", (node: Node) => void node.stop()],
   ["a failure", (node: Node) => node.fail("disk")],
-] as const)("at %s", ([, end]) => {
+])("at %s", ([, end]) => {
   async function endsOf(stopsMs: readonly number[]) {
     const { world, shop, ends } = await supervisorOf(stopsMs);
     end(shop);
