@@ -22,7 +22,7 @@ const REAL = [
   "test/app/children-outage.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/package/{pino,required-programs,site}.test.ts",
-  "test/tree/supervision/{executable,orphans,repeated-signals}.test.ts",
+  "test/tree/supervision/{executable,orphans,program-*,repeated-signals}.test.ts",
   "test/tree/supervision/separate-*.test.ts",
   "test/operations/telemetry/traces.test.ts",
   "test/tasks/late-result.test.ts",

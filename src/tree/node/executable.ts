@@ -2,19 +2,25 @@
  * Supervises a program that knows nothing of this library. Once the program is ready, a node without handlers holds its
  * path in the supervisor's process, so the tree treats it like any other child. Each of the two ends with the other.
  */
+import { constants } from "node:os";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { InvalidOptionError } from "../../base/errors.js";
-import { withCode } from "../../base/mishaps.js";
+import { WARNING_NAME, withCode } from "../../base/mishaps.js";
+import { flag } from "../../base/option-checks.js";
 import { codeOfStart, exitOfEnd, gaveWay } from "../supervision/exit.js";
 import { environment, known, optionsOf, strings } from "../supervision/program-options.js";
 import type { ExecutableReady } from "../supervision/executable-ready.js";
 import { type Readiness, resolveReadiness } from "../supervision/program-readiness.js";
 import { Program } from "../supervision/program.js";
+import type { InnerStartContext } from "../supervision/spawned.js";
+import { hasStarterMark } from "../supervision/starter-mark.js";
 import type { ChildExit, StartContext, StartedChild, Starter } from "../supervision/starter.js";
 import { createNode } from "./create-node.js";
 import { inherited } from "./machine/children.js";
 import type { Node } from "./node.js";
 import type { InnerStarter } from "./runtime.js";
+import type { SignalName } from "./signals.js";
 
 export interface ExecutableOptions {
   /** Added to this process's environment. @default {} */
@@ -23,6 +29,13 @@ export interface ExecutableOptions {
   readonly cwd?: string | URL;
   /** When the program is ready. It must be so within the child's `startTimeoutMs`. @default once it is spawned */
   readonly ready?: ExecutableReady;
+  /** The signal that asks the program to stop. @default "SIGTERM" */
+  readonly stopSignal?: SignalName;
+  /**
+   * Whether the program's descendants get the stop signal too. Set it to false for a program that drains its own
+   * workers; descendants that are left get SIGTERM once it has exited. @default true
+   */
+  readonly stopGroup?: boolean;
 }
 
 /** The options that the node takes from its parent. */
@@ -33,7 +46,8 @@ const REPORT_MS = 250;
 
 /**
  * Starts any program as a supervised child, without a shell. Its output is copied to this process's. A stop sends
- * SIGTERM, and SIGKILL after the child's `shutdown`. The processes that the program spawns end with it.
+ * `stopSignal`, and SIGKILL after the child's `shutdown`. The processes that the program spawns end with it.
+ * The child's own `args`, as in `startChild({ args })`, are appended to the arguments.
  *
  * @throws InvalidOptionError
  *
@@ -46,35 +60,58 @@ export function executable(command: string, args: readonly string[] = [], option
   if (typeof command !== "string" || command === "") {
     throw new InvalidOptionError("command", command, "the name or path of a program");
   }
-  known(optionsOf("executable", options), ["env", "cwd", "ready"]);
-  const { env = {} } = options;
+  known(optionsOf("executable", options), ["env", "cwd", "ready", "stopSignal", "stopGroup"]);
+  const { env = {}, stopSignal = "SIGTERM", stopGroup = true } = options;
   environment("env", env);
   const given = { file: command, args: strings("args", args), cwd: resolveCwd(options.cwd) };
   const readiness = resolveReadiness(options.ready);
-  const starterWith = (shared: SharedOptions): Starter => ({
-    start: async (context) => {
-      await readiness.prepare?.(context.signal);
-      context.signal.throwIfAborted();
-      const program = await Program.spawn({ ...given, env: environment("env", env) });
-      try {
-        await untilReady(command, program, readiness, context.signal);
-        return bind(program, await startNode(context, shared));
-      } catch (error) {
-        program.kill();
-        await program.exited;
-        throw error;
-      }
-    },
-  });
+  const stop = { signal: resolveStopSignal(stopSignal), isForGroup: flag("stopGroup", stopGroup) };
+  const start = async (
+    context: InnerStartContext,
+    shared: SharedOptions,
+    moreArgs: readonly string[],
+  ): Promise<StartedChild> => {
+    await readiness.prepare?.(context.signal);
+    // A supervised process is replaced at once, and its programs must not run beside those of its successor.
+    const isKilledWhenOrphaned = hasStarterMark();
+    const program = await Program.spawn(
+      { ...given, args: [...given.args, ...moreArgs], env: environment("env", env), stop, isKilledWhenOrphaned },
+      context.signal,
+    );
+    context.spawned?.(program);
+    try {
+      await untilReady(command, program, readiness, context.signal);
+      return bind(program, await startNode(context, shared));
+    } catch (error) {
+      if (!program.isStopping) program.kill();
+      await program.exited;
+      throw error;
+    }
+  };
   const starter: InnerStarter = {
-    ...starterWith({}),
+    // A user's starter that calls this one has interpreted the child's `args` itself.
+    start: (context) => start(context, {}, []),
     within: (parent) => {
       // The supervisor logs all that there is to say about the program.
       const { logger: _logger, ...shared } = inherited(parent);
-      return starterWith(shared);
+      return { start: (context) => start(context, shared, argumentsOf(context)) };
     },
   };
   return starter;
+}
+
+/** Other `args` get a warning and no error, because 0.3.0 accepts them. */
+function argumentsOf({ path, generation, args = [] }: StartContext): readonly string[] {
+  if (Array.isArray(args) && args.every((each) => typeof each === "string")) return args;
+  const message = `the args of ${path} are ignored: those of an executable must be an array of strings`;
+  if (generation === 1) process.emitWarning(message, WARNING_NAME);
+  return [];
+}
+
+function resolveStopSignal(name: SignalName): NodeJS.Signals {
+  if (typeof name === "string" && Object.hasOwn(constants.signals, name) && name !== "SIGSTOP")
+    return name as NodeJS.Signals;
+  throw new InvalidOptionError("stopSignal", name, "the name of a signal that can end a program, such as SIGINT");
 }
 
 function resolveCwd(cwd: string | URL | undefined): string | undefined {
@@ -134,6 +171,7 @@ async function endNode(node: Node, { kind, reason, code = "0", details }: ChildE
   if (kind === "shutdown") return node.shutdownTree({ reason });
   // A short program may exit before the parent has heard that it was ready.
   await node.until("SYNCHRONIZED", { timeoutMs: REPORT_MS }).catch(() => {});
+  await nextIteration();
   if (kind !== "normal") node.fail(reason, { dependencyDown: kind === "dependencyDown", code, details });
   // A node that has not reached its parent yet cannot fail.
   if (node.state !== "FAILED") await node.stop({ reason });

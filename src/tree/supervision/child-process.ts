@@ -1,5 +1,6 @@
 /** Children in processes of their own, forked from this one. */
 import { type ChildProcess, fork, type StdioOptions } from "node:child_process";
+import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { withCrashReporter } from "./crash-reporter.js";
 import { cloneable, environment, known, optionsOf, strings } from "./program-options.js";
@@ -8,6 +9,8 @@ import { codeOf } from "../../base/mishaps.js";
 import { HAS_GROUPS, ProcessGroup } from "./process-group.js";
 import { programUrl } from "./program-url.js";
 import { type RawExit, type SeparateChild, startSeparate } from "./separate-child.js";
+import type { ProcessInfo } from "./spawned.js";
+import { keepOutputNonBlocking } from "./standard-streams.js";
 import { processMark } from "./starter-mark.js";
 import type { Starter } from "./starter.js";
 
@@ -59,7 +62,10 @@ export function childProcess(url: URL | string, options: ChildProcessOptions = {
       const variables = { ...environment("env", env), ...processMark() };
       const flags = withCrashReporter(program, nodeOptions ?? inheritedOptions(), variables);
       const child = fork(program, argv, { ...given, execArgv: flags, env: variables });
-      return startSeparate(asSeparate(child, outlivesParent), context, { program, data, outlivesParent });
+      keepOutputNonBlocking();
+      child.once("exit", keepOutputNonBlocking);
+      const info = child.pid === undefined ? undefined : { name: basename(program), pid: child.pid, args: argv };
+      return startSeparate(asSeparate(child, info, outlivesParent), context, { program, data, outlivesParent });
     },
   };
 }
@@ -108,9 +114,10 @@ function goneOf(child: ChildProcess): Promise<RawExit> {
   });
 }
 
-function asSeparate(child: ChildProcess, outlivesParent: boolean): SeparateChild {
+function asSeparate(child: ChildProcess, info: ProcessInfo | undefined, outlivesParent: boolean): SeparateChild {
   const group = new ProcessGroup(child, outlivesParent ? null : "wait");
   return {
+    info,
     gone: Promise.all([goneOf(child), group.gone]).then(([exit]) => exit),
     post: (message) => {
       // Without a callback a failed send would be an uncaught error.
@@ -120,6 +127,7 @@ function asSeparate(child: ChildProcess, outlivesParent: boolean): SeparateChild
       child.on("message", listener);
       return () => void child.off("message", listener);
     },
+    terminate: () => group.terminate({ signal: "SIGTERM", isForGroup: true }),
     kill: () => group.kill(),
     release: () => {
       child.unref();

@@ -2,11 +2,13 @@
  * One incarnation of a child: from the call of its starter to its confirmed end.
  *
  * I1. `exited` is called exactly once, and nothing of the incarnation lives after it.
- * I2. What is asked for while the start is under way is done once it is over; the start is aborted meanwhile.
+ * I2. A stop or kill aborts a start that is in flight. It reaches what the starter has reported as spawned at once, and
+ *     any other child once its start is over.
  */
 import { InvalidOptionError } from "../../base/errors.js";
 import { callUser, type Complain, withCode } from "../../base/mishaps.js";
 import { exitOfStartError, exitOfTold } from "./exit.js";
+import type { InnerStartContext, ProcessInfo, Spawned } from "./spawned.js";
 import type { ChildExit, StartContext, StartedChild, Starter } from "./starter.js";
 
 export interface IncarnationPort {
@@ -24,6 +26,7 @@ export class Incarnation {
   readonly generation: number;
   readonly #abort = new AbortController();
   #started: StartedChild | null = null;
+  #spawned: Spawned | null = null;
   /** What it was asked for last; null for nothing. */
   #wish: { readonly timeoutMs: number } | "kill" | null = null;
 
@@ -35,7 +38,12 @@ export class Incarnation {
     this.#complain = complain;
     const start = async (): Promise<ChildExit> => {
       const booted = (boots: readonly string[]): void => this.#booted(boots);
-      const started = await starter.start({ ...context, signal: this.#abort.signal, booted });
+      const spawned = (child: Spawned): void => {
+        this.#spawned = child;
+        this.#fulfil();
+      };
+      const inner: InnerStartContext = { ...context, signal: this.#abort.signal, booted, spawned };
+      const started = await starter.start(inner);
       assertStarted(started);
       this.#started = started;
       this.#fulfil();
@@ -47,6 +55,11 @@ export class Incarnation {
   /** The boot ids of the nodes that came to life with it, the latest ones if there were very many. */
   get boots(): readonly string[] {
     return this.#boots;
+  }
+
+  /** Undefined unless the child has a process of its own. */
+  get processInfo(): ProcessInfo | undefined {
+    return this.#spawned?.info;
   }
 
   #booted(boots: readonly string[]): void {
@@ -79,10 +92,11 @@ export class Incarnation {
   #fulfil(): void {
     const wish = this.#wish;
     if (wish === null) return;
+    const child = this.#started ?? this.#spawned;
+    if (child !== null)
+      callUser((each) => (wish === "kill" ? each.kill() : each.stop(wish.timeoutMs)), child, this.#complain);
     if (this.#started === null)
       this.#abort.abort(withCode(new Error("the start is no longer wanted"), "START_ABORTED")); // I2
-    else if (wish === "kill") callUser((started) => started.kill(), this.#started, this.#complain);
-    else callUser((started) => started.stop(wish.timeoutMs), this.#started, this.#complain);
   }
 }
 

@@ -5,6 +5,7 @@
 import { type ChildProcess, execFile } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { WARNING_NAME } from "../../base/mishaps.js";
 import { type FirstStep, Watchdog } from "./watchdog.js";
 
 /** The value for the option `detached`, which makes a child the leader of a new group. */
@@ -15,18 +16,37 @@ const POLL_MS = 20;
 /** How long killed processes may take to disappear, in milliseconds. One that is stuck in the kernel takes longer. */
 const KILLED_MS = 500;
 
+/** How a group is asked to stop. */
+export interface StopMethod {
+  readonly signal: NodeJS.Signals;
+  /** If false, only the leader gets the signal, and the others get SIGTERM once the leader has exited. */
+  readonly isForGroup: boolean;
+}
+
 const watchdog = new Watchdog();
+let hasWarnedOfZombies = false;
+
+/** The step with which the watchdog stops a group as `terminate` does. */
+export function firstStepOf({ signal, isForGroup }: StopMethod): FirstStep {
+  const name = signal.slice("SIG".length) as Uppercase<string>;
+  return isForGroup ? name : `leader-${name}`;
+}
+
+/** Kills the group when this process or thread is gone, unless the returned function is called first. */
+export function killGroupAtExit(id: number): () => void {
+  return watchdog.watch(id, "KILL");
+}
 
 /** Makes this process's descendants end with it. For a group's leader whose supervisor may be gone by then. */
 export function watchOwnGroup(): void {
-  if (HAS_GROUPS) watchdog.watch(process.pid, "KILL");
+  if (HAS_GROUPS) killGroupAtExit(process.pid);
 }
 
 export class ProcessGroup {
   /** Resolves when the leader has exited and its descendants are gone. */
   readonly gone: Promise<void>;
   readonly #leader: ChildProcess;
-  #isTerminating = false;
+  #stoppedBy: StopMethod | null = null;
   #killedAtMs = Infinity;
   /** The group's id may belong to another process by now. */
   #isGone = false;
@@ -42,15 +62,17 @@ export class ProcessGroup {
       this.gone = Promise.resolve();
       return;
     }
+    warnOfZombies();
     const unwatch = HAS_GROUPS && whenOrphaned !== null ? watchdog.watch(pid, whenOrphaned) : undefined;
     this.gone = new Promise((resolve) => leader.once("exit", resolve)).then(() => this.#endRest(pid)).finally(unwatch);
   }
 
-  /** Sends SIGTERM once. The descendants may then outlast the leader until `kill`, because it may be a mere wrapper. */
-  terminate(): void {
-    if (this.#isTerminating) return;
-    this.#isTerminating = true;
-    this.#signal("SIGTERM");
+  /** Signals once. The descendants may then outlast the leader until `kill`, because it may be a mere wrapper. */
+  terminate(method: StopMethod): void {
+    if (this.#stoppedBy !== null) return;
+    this.#stoppedBy = method;
+    if (method.isForGroup || !HAS_GROUPS) this.#signal(method.signal);
+    else this.#leader.kill(method.signal);
   }
 
   kill(): void {
@@ -60,7 +82,8 @@ export class ProcessGroup {
 
   async #endRest(id: number): Promise<void> {
     if (HAS_GROUPS) {
-      if (!this.#isTerminating) this.kill();
+      if (this.#stoppedBy === null) this.kill();
+      else if (!this.#stoppedBy.isForGroup) this.#signal("SIGTERM");
       while (this.#hasMembers(id) && performance.now() < this.#killedAtMs + KILLED_MS) await sleep(POLL_MS);
     }
     this.#isGone = true;
@@ -82,6 +105,14 @@ export class ProcessGroup {
     this.#member = pids.find((pid) => runsInGroup(pid, id));
     return this.#member !== undefined;
   }
+}
+
+/** PID 1 inherits every orphan, and Node reaps only the processes that it has spawned. */
+function warnOfZombies(): void {
+  if (process.pid !== 1 || hasWarnedOfZombies) return;
+  hasWarnedOfZombies = true;
+  const problem = "this process is PID 1, so the descendants of its children stay as zombies when they end";
+  process.emitWarning(`${problem}: start it with docker run --init, or under an init such as tini`, WARNING_NAME);
 }
 
 /** Returns false if the group has no process that this one may signal. */

@@ -1,35 +1,34 @@
 /** Copies one output stream of a program to this process's, and keeps its end for readiness and failure reports. */
 import type { Socket } from "node:net";
-import type { Writable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { stripVTControlCharacters } from "node:util";
+import { LineCopier } from "./line-copier.js";
+import type { StandardStream } from "./standard-streams.js";
 
 /** How much earlier output is kept, in characters. */
 const KEPT_LENGTH = 8_192;
 const LAST_LINES = 10;
 
 export class ProgramOutput {
-  /** Resolves when all output has been read. */
-  readonly closed: Promise<void>;
+  readonly #closed: Promise<void>;
+  readonly #copier: LineCopier;
   readonly #source: Socket;
   #text = "";
   #awaited: { readonly pattern: RegExp; readonly resolve: () => void } | null = null;
 
-  constructor(source: Socket, target: Writable) {
+  constructor(source: Socket, target: StandardStream) {
     this.#source = source;
-    this.closed = new Promise((resolve) => source.once("close", () => resolve()));
+    this.#closed = new Promise((resolve) => source.once("close", () => resolve()));
     const decoder = new StringDecoder();
     source.on("error", () => {});
-    // `pipe` would add listeners to the target for each program, and stall the program once the target has failed.
-    source.on("data", (chunk: Buffer) => {
-      this.#note(decoder.write(chunk));
-      const hasCapacity = target.write(chunk, (error) => {
-        // As with console.log, a closed output does not crash this process.
-        if (error && target.listenerCount("error") === 0) target.once("error", () => {});
-        source.resume();
-      });
-      if (!hasCapacity) source.pause();
-    });
+    source.on("data", (chunk: Buffer) => this.#note(decoder.write(chunk)));
+    this.#copier = new LineCopier(source, target);
+  }
+
+  /** Resolves when all output of the ended program has been read. */
+  readToEnd(): Promise<void> {
+    this.#copier.readRemainder();
+    return this.#closed;
   }
 
   /** Resolves when the output, or one of its lines, matches. */
@@ -47,7 +46,7 @@ export class ProgramOutput {
 
   /** A daemon that has left the program's group may hold the stream open, and must not keep this process alive. */
   release(): void {
-    if (!this.#source.destroyed) this.#source.unref();
+    if (!this.#source.destroyed) this.#source.unref?.();
   }
 
   #note(text: string): void {

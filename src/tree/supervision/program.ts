@@ -1,14 +1,17 @@
 /** One run of a program that knows nothing of this library: its processes, its output, and how it ended. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { statSync } from "node:fs";
+import { closeSync, statSync } from "node:fs";
 import type { Socket } from "node:net";
+import { constants } from "node:os";
+import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { codeOf, withCode } from "../../base/mishaps.js";
 import { EXIT_DEPENDENCY_DOWN } from "./child-channel.js";
-import { HAS_GROUPS, ProcessGroup } from "./process-group.js";
+import { openOutputPipes, type OutputPipe } from "./output-pipes.js";
+import { firstStepOf, HAS_GROUPS, ProcessGroup, type StopMethod } from "./process-group.js";
 import { ProgramOutput } from "./program-output.js";
-import { hasStarterMark } from "./starter-mark.js";
+import type { ProcessInfo, Spawned } from "./spawned.js";
 import type { ChildExit } from "./starter.js";
 
 export interface Command {
@@ -16,6 +19,9 @@ export interface Command {
   readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;
   readonly cwd: string | undefined;
+  readonly stop: StopMethod;
+  /** Whether the watchdog kills the program at once, without its stop signal, when this process is gone. */
+  readonly isKilledWhenOrphaned: boolean;
 }
 
 /** How long output may take to arrive after the exit, in milliseconds. */
@@ -24,41 +30,55 @@ const LAST_OUTPUT_MS = 250;
 /** How much of the standard error fits into a reason, in characters. */
 const REASON_LENGTH = 800;
 
-/** What a shell, or a program that follows its custom, exits with after SIGTERM. */
-const EXIT_TERMINATED = 143;
+/** After a signal, a shell or a program that follows its custom exits with this plus the signal's number. */
+const EXIT_SIGNALLED = 128;
 
-export class Program {
+export class Program implements Spawned {
+  readonly info: ProcessInfo;
   /** Resolves when the program and its descendants are gone; never rejects. */
   readonly exited: Promise<ChildExit>;
+  readonly #stop: StopMethod;
   readonly #group: ProcessGroup;
   readonly #stdout: ProgramOutput;
   readonly #stderr: ProgramOutput;
   #isStopping = false;
 
   /** Rejects with an error that names the program, or its directory if that is at fault. */
-  static async spawn(command: Command): Promise<Program> {
+  static async spawn(command: Command, signal: AbortSignal): Promise<Program> {
     const { file, args, env, cwd } = command;
+    const pipes = await openOutputPipes();
     try {
+      signal.throwIfAborted();
       const child = spawn(file, args, {
         env,
         cwd,
         detached: HAS_GROUPS,
         windowsHide: true,
-        stdio: ["ignore", "pipe", "pipe"],
+        stdio: ["ignore", pipes[0]?.fd ?? "pipe", pipes[1]?.fd ?? "pipe"],
       });
       if (child.pid === undefined) await once(child, "spawn");
-      return new Program(child);
+      return new Program(command, child, pipes);
     } catch (error) {
+      for (const { reader } of pipes) reader.destroy();
+      signal.throwIfAborted();
       const code = codeOf(error);
       throw withCode(new Error(`cannot run ${file}: ${whyNotSpawned(command, code)}`), code);
+    } finally {
+      for (const { fd } of pipes) closeSync(fd);
     }
   }
 
-  private constructor(child: ChildProcess) {
-    // A supervised process is replaced at once, and its programs must not run beside those of its successor.
-    this.#group = new ProcessGroup(child, hasStarterMark() ? "KILL" : "TERM");
-    this.#stdout = new ProgramOutput(child.stdout as Socket, process.stdout);
-    this.#stderr = new ProgramOutput(child.stderr as Socket, process.stderr);
+  private constructor(command: Command, child: ChildProcess, [stdout, stderr]: readonly OutputPipe[]) {
+    this.#stop = command.stop;
+    this.#group = new ProcessGroup(child, command.isKilledWhenOrphaned ? "KILL" : firstStepOf(command.stop));
+    this.#stdout = new ProgramOutput(stdout?.reader ?? (child.stdout as Socket), process.stdout);
+    this.#stderr = new ProgramOutput(stderr?.reader ?? (child.stderr as Socket), process.stderr);
+    this.info = {
+      name: basename(command.file),
+      pid: child.pid as number,
+      args: command.args,
+      lastLines: () => ({ stdout: this.#stdout.lastLines, stderr: this.#stderr.lastLines }),
+    };
     // A signal that could not be sent is no exit.
     child.on("error", () => {});
     this.exited = this.#untilGone(child);
@@ -69,9 +89,13 @@ export class Program {
     return Promise.race([this.#stdout.matches(pattern), this.#stderr.matches(pattern)]);
   }
 
+  get isStopping(): boolean {
+    return this.#isStopping;
+  }
+
   stop(): void {
     this.#isStopping = true;
-    this.#group.terminate();
+    this.#group.terminate(this.#stop);
   }
 
   kill(): void {
@@ -87,7 +111,7 @@ export class Program {
   async #untilGone(child: ChildProcess): Promise<ChildExit> {
     await this.#group.gone;
     const outputs = [this.#stdout, this.#stderr];
-    const closed = Promise.all(outputs.map((output) => output.closed));
+    const closed = Promise.all(outputs.map((output) => output.readToEnd()));
     await Promise.race([closed, sleep(LAST_OUTPUT_MS, undefined, { ref: false })]);
     for (const output of outputs) output.release();
     return this.#exitOf(child);
@@ -95,7 +119,9 @@ export class Program {
 
   #exitOf({ exitCode, signalCode }: ChildProcess): ChildExit {
     const reason = signalCode ?? `exit code ${exitCode}`;
-    const isOrderly = exitCode === 0 || exitCode === EXIT_TERMINATED || signalCode === "SIGTERM";
+    const { signal } = this.#stop;
+    const isOrderly =
+      exitCode === 0 || exitCode === EXIT_SIGNALLED + constants.signals[signal] || signalCode === signal;
     if (this.#isStopping && isOrderly) return { kind: "shutdown", reason };
     if (exitCode === 0) return { kind: "normal", reason };
     return {

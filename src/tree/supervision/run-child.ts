@@ -19,6 +19,7 @@ import { known, optionsOf } from "./program-options.js";
 import { watchOwnGroup } from "./process-group.js";
 import { tellBootsTo } from "./boots.js";
 import { hasStarterMark } from "./starter-mark.js";
+import { watchThreadProcesses } from "./thread-processes.js";
 import { asToChild, EXIT_DEPENDENCY_DOWN, fromChild, type StartOrder } from "./child-channel.js";
 import { codeOfStart, exitOfEnd, isDependencyDown } from "./exit.js";
 import { assertNode, type StartableNode, watchFailure } from "./in-process.js";
@@ -38,7 +39,7 @@ export interface ChildContext {
   readonly args: unknown;
   /** What the starter gave. */
   readonly data: unknown;
-  /** Aborts when the node is no longer wanted before it is made: the parent's process is gone, or a SIGTERM came. */
+  /** Aborts when the node is no longer wanted before it is made: at a stop, at SIGTERM, or when the parent's process is gone. */
   readonly signal: AbortSignal;
 }
 
@@ -84,15 +85,22 @@ export async function runChild(
   if (isCalled) throw new WrongStateError("runChild was called before: a program runs one child");
   isCalled = true;
   tellBootsTo((boots) => channel.post(fromChild("booted", boots)));
+  if (!isMainThread) watchThreadProcesses();
+  const life = new Life();
+  const unlisten = channel.listen((received) => {
+    const message = asToChild(received);
+    if (message?.[1] === "stop") life.shutDown(message[2], "supervisor");
+  });
   const order = await hello(channel);
   const transport = new PortTransport(channel, order);
-  const life = new Life();
   const forget = isMainThread ? watchProcess({ channel, transport, life, order }) : () => {};
   const node = await startNode(channel, life, order.path, () => build(contextOf(order, transport, life.signal)));
   if (node !== null) {
     channel.post(fromChild("started"));
-    await untilEnded(channel, life, node);
+    await untilEnded(channel, node);
   }
+  await life.shutdown;
+  unlisten();
   forget();
   await transport.close();
   await channel.close();
@@ -113,6 +121,8 @@ function contextOf(order: StartOrder, transport: Transport, signal: AbortSignal)
 
 /** What can be ended at any time: first the making of the node, then the node. */
 class Life {
+  /** Resolves when the node has shut down, if it was told to. That may be after its start has rejected. */
+  shutdown: Promise<unknown> | undefined;
   readonly #abort = new AbortController();
   #node: StartableNode | null = null;
 
@@ -132,7 +142,7 @@ class Life {
 
   shutDown(timeoutMs: number, reason: string): void {
     if (this.#node === null) this.#abort.abort(withCode(new Error(reason), "START_ABORTED"));
-    else void this.#node.shutdownTree({ timeoutMs: Math.max(1, timeoutMs), reason });
+    else this.shutdown = this.#node.shutdownTree({ timeoutMs: Math.max(1, timeoutMs), reason });
   }
 
   stop(timeoutMs: number, reason: string): void {
@@ -177,6 +187,7 @@ async function startNode(
   build: () => StartableNode | Promise<StartableNode>,
 ): Promise<StartableNode | null> {
   try {
+    life.signal.throwIfAborted();
     const node = await build();
     assertNode(node, path);
     life.begin(node);
@@ -208,14 +219,9 @@ function stackOf(thrown: unknown): string {
   return cause === undefined ? stack : `${stack}\n  [cause]: ${toError(cause).stack ?? ""}`;
 }
 
-async function untilEnded(channel: ParentChannel, life: Life, node: StartableNode): Promise<void> {
+async function untilEnded(channel: ParentChannel, node: StartableNode): Promise<void> {
   const lastFailure = watchFailure(node);
-  const unlisten = channel.listen((received) => {
-    const message = asToChild(received);
-    if (message?.[1] === "stop") life.shutDown(message[2], "supervisor");
-  });
   const reason = await node.ended;
-  unlisten();
   const { kind } = exitOfEnd(reason, { failure: null });
   if (kind === "failed") process.exitCode ??= 1;
   if (kind === "dependencyDown") process.exitCode ??= EXIT_DEPENDENCY_DOWN;

@@ -7,9 +7,10 @@
 import { FractalTreeError } from "../../base/errors.js";
 import { toError } from "../../base/mishaps.js";
 import { lendTransport, type MessagePort } from "../transport/port-transport.js";
-import { asFromChild, EXIT_DEPENDENCY_DOWN, toChild } from "./child-channel.js";
+import { asFromChild, EXIT_DEPENDENCY_DOWN, type StartOrder, toChild } from "./child-channel.js";
 import { codeOfStart, exitOfEnd } from "./exit.js";
-import type { ChildExit, StartContext, StartedChild } from "./starter.js";
+import type { InnerStartContext, ProcessInfo } from "./spawned.js";
+import type { ChildExit, StartedChild } from "./starter.js";
 
 /** How a thread or process ended. */
 export interface RawExit {
@@ -26,6 +27,9 @@ export interface RawExit {
 export interface SeparateChild extends MessagePort {
   /** Resolves when it is gone, or could not be created; never rejects. */
   readonly gone: Promise<RawExit>;
+  readonly info: ProcessInfo | undefined;
+  /** Stops a child that has not called `runChild` yet, as gently as its kind allows. */
+  terminate(): void;
   kill(): void;
   /** Lets it go on without us. */
   release(): void;
@@ -41,13 +45,11 @@ export interface SeparateStart {
 /** Resolves once the child's node has started. Rejects with what kept it from that. */
 export function startSeparate(
   child: SeparateChild,
-  context: StartContext,
-  { program, data, outlivesParent }: SeparateStart,
+  context: InnerStartContext,
+  given: SeparateStart,
 ): Promise<StartedChild> {
-  const { path, id, generation, args, transport, signal } = context;
-  const { namespace, tree, maxPayloadBytes, connected } = transport;
-  const names = { namespace, tree, maxPayloadBytes, connected };
-  const order = { ...names, path, id, generation, args, data, outlivesParent };
+  const { transport, signal } = context;
+  const order = orderOf(context, given);
   const endLoan = lendTransport(child, transport);
   return new Promise((resolve, reject) => {
     let ended: ChildExit | null = null;
@@ -55,30 +57,38 @@ export function startSeparate(
     let crashStack = "";
     let refusal: Error | null = null;
     let isKilled = false;
+    let isListening = false;
+    let isStopping = false;
     const kill = (): void => {
       isKilled = true;
       child.kill();
+    };
+    const abort = (): void => {
+      if (!isStopping) kill();
     };
     const exited = child.gone.then((raw) => {
       const { error } = raw;
       // SC1
       endLoan();
       unlisten();
-      signal.removeEventListener("abort", kill);
+      signal.removeEventListener("abort", abort);
       const verdict = exitOf(raw.detail === "" ? { ...raw, ...crash } : raw, ended, isKilled);
-      const failureCode = codeOfStart(verdict.kind === "dependencyDown", verdict.code ?? "");
-      const stack = error === undefined ? crashStack : toError(error).stack;
-      const hint = raw.code === 0 ? "; the script must call runChild()" : "";
-      const message = `${program} ended before its node started: ${verdict.reason}${hint}`;
-      reject(signal.aborted ? signal.reason : (refusal ?? toFailure(failureCode, message, stack)));
+      reject(signal.aborted ? signal.reason : (refusal ?? toEarlyExit(given.program, raw, verdict, crashStack)));
       return error === undefined ? verdict : { ...verdict, error };
     });
     const release = (): void => {
       endLoan();
       child.release();
     };
-    const stop = (timeoutMs: number): void => child.post(toChild("stop", timeoutMs));
+    const stop = (timeoutMs: number): void => {
+      isStopping = true;
+      if (isListening) child.post(toChild("stop", timeoutMs));
+      else child.terminate();
+    };
     const start = (): void => {
+      isListening = true;
+      // A script that has survived its SIGTERM must not build its node.
+      if (isStopping) stop(0);
       try {
         child.post(toChild("start", order));
       } catch (error) {
@@ -100,9 +110,23 @@ export function startSeparate(
         crashStack = message[4] ?? crashStack;
       }
     });
-    signal.addEventListener("abort", kill);
-    if (signal.aborted) kill(); // SC2
+    context.spawned?.({ info: child.info, stop, kill });
+    signal.addEventListener("abort", abort);
+    if (signal.aborted) abort(); // SC2
   });
+}
+
+function orderOf(context: InnerStartContext, { data, outlivesParent }: SeparateStart): StartOrder {
+  const { path, id, generation, args } = context;
+  const { namespace, tree, maxPayloadBytes, connected } = context.transport;
+  return { namespace, tree, maxPayloadBytes, connected, path, id, generation, args, data, outlivesParent };
+}
+
+function toEarlyExit(program: string, raw: RawExit, verdict: ChildExit, crashStack: string): Error {
+  const code = codeOfStart(verdict.kind === "dependencyDown", verdict.code ?? "");
+  const stack = raw.error === undefined ? crashStack : toError(raw.error).stack;
+  const hint = raw.code === 0 ? "; the script must call runChild()" : "";
+  return toFailure(code, `${program} ended before its node started: ${verdict.reason}${hint}`, stack);
 }
 
 /** Why there is no child, with the stack of where it was thrown if that is known. */

@@ -23,6 +23,7 @@ import { Adoption } from "./adoption.js";
 import { DecisionWaits } from "./decision-waits.js";
 import { gaveWay } from "./exit.js";
 import { Incarnation } from "./incarnation.js";
+import type { ProcessInfo } from "./spawned.js";
 import type { ChildExit, Starter } from "./starter.js";
 
 /** A declared child whose starts are ours. */
@@ -94,6 +95,12 @@ export class Supervision {
 
   spec(id: string): OwnedSpec | undefined {
     return this.#specs.get(id);
+  }
+
+  /** The process that was spawned here for the child, while it exists. */
+  processOf(id: string): ProcessInfo | undefined {
+    const incarnation = this.#incarnations.get(id);
+    return incarnation instanceof Incarnation ? incarnation.processInfo : undefined;
   }
 
   /** Whether it is to run: its ends are ours to deal with. */

@@ -10,10 +10,16 @@ import { existsSync } from "node:fs";
 import type { Socket } from "node:net";
 
 /**
- * What the watchdog does first to a group: send SIGKILL, send SIGTERM, or wait for a child that notices the loss itself.
- * It kills the group once that has had its time, and a group that it waits for as soon as the leader has exited.
+ * What the watchdog does first to a group. It kills the group once that has had its time.
+ *
+ * - A signal, such as `TERM` or `KILL`, goes to the whole group.
+ * - With `leader-`, only the leader gets the signal, and the group gets SIGTERM once the leader has exited.
+ * - `wait` is for a child that notices the loss itself. Its group is killed as soon as the leader has exited.
  */
-export type FirstStep = "KILL" | "TERM" | "wait";
+export type FirstStep = Uppercase<string> | `leader-${Uppercase<string>}` | "wait";
+
+/** Marks the FIFOs that this process reads. The watchdog drains them, so that a program can log while it stops. */
+export const FIFO_PREFIX = "fractal-tree-output-";
 
 /** Five seconds in all, which is longer than `runChild` takes to exit without its parent. */
 const POLLS = 50;
@@ -26,12 +32,24 @@ groups=' '
 while read -r change group; do
   if [ "$change" = + ]; then groups="$groups$group "; else groups="\${groups%% $group *} \${groups#* $group }"; fi
 done
-for group in $groups; do [ "\${group%:*}" = wait ] || kill -s "\${group%:*}" -- "-\${group#*:}"; done
+drain() {
+  case $(readlink "$1") in */${FIFO_PREFIX}*) (cat <&4 3>&- &) 3<>"$1" 4<"$1" ;; esac
+}
+for group in $groups; do case $group in KILL:*) kill -s KILL -- "-\${group#*:}" ;; esac; done
+for group in $groups; do
+  id=\${group#*:}
+  step=\${group%:*}
+  case $step in wait | KILL) continue ;; leader-*) target=$id ;; *) target=-$id ;; esac
+  drain "/proc/$id/fd/1"
+  drain "/proc/$id/fd/2"
+  kill -s "\${step#leader-}" -- "$target"
+done
 polls=0
 while [ "$groups" != ' ' ]; do
   left=' '
   for group in $groups; do
     id=\${group#*:}
+    case $group in leader-*) kill -s 0 "$id" || { kill -s TERM -- "-$id"; group=TERM:$id; } ;; esac
     case $group in wait:*) awaited=$id ;; *) awaited=-$id ;; esac
     if [ $polls -lt ${POLLS} ] && kill -s 0 -- "$awaited"; then left="$left$group "; else kill -s KILL -- "-$id"; fi
   done
@@ -40,14 +58,19 @@ while [ "$groups" != ' ' ]; do
   [ "$groups" = ' ' ] || sleep ${POLL_MS / 1_000} || { sleep 1; polls=$((polls + 9)); }
 done`;
 
-/** The same for an image without a shell. */
+/** The same for an image without a shell, which has no `mkfifo` and so nothing to drain. */
 const NODE_PROGRAM = `// fractal-tree watchdog
 for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"]) process.on(signal, () => {});
 const groups = new Map();
 const kill = (id, signal) => { try { return process.kill(id, signal); } catch { return false; } };
 const poll = (polls) => {
   for (const [id, step] of groups) {
-    if (polls === 0 && step !== "wait") kill(-id, "SIG" + step);
+    const isForLeader = step.startsWith("leader-");
+    if (polls === 0 && step !== "wait") kill(isForLeader ? id : -id, "SIG" + step.replace("leader-", ""));
+    if (isForLeader && !kill(id, 0)) {
+      kill(-id, "SIGTERM");
+      groups.set(id, "TERM");
+    }
     if (polls < ${POLLS} && kill(step === "wait" ? id : -id, 0)) continue;
     kill(-id, "SIGKILL");
     groups.delete(id);
@@ -98,18 +121,17 @@ export class Watchdog {
   #spawn(): void {
     const hasShell = existsSync(this.#shell);
     const args = hasShell ? ["-c", SHELL_PROGRAM] : ["-e", NODE_PROGRAM];
-    // NODE_OPTIONS would load the application's hooks into it.
-    const env = { ...process.env, NODE_OPTIONS: "", PATH: `/usr/bin:/bin:${process.env["PATH"] ?? ""}` };
     const child = spawn(hasShell ? this.#shell : process.execPath, args, {
       cwd: "/",
-      env,
+      env: helperEnvironment(),
       detached: true,
       stdio: ["pipe", "ignore", "ignore"],
     });
     child.on("error", warnOfFailure).unref();
     if (child.pid === undefined) return;
     const pipe = child.stdin as Socket;
-    pipe.on("error", () => {}).unref();
+    // Under Bun, the pipe has no `unref` and needs none.
+    pipe.on("error", () => {}).unref?.();
     pipe.write(Array.from(this.#groups, (group) => `+ ${group}\n`).join(""));
     this.#pipe = pipe;
     child.once("exit", (code, signal) => {
@@ -119,6 +141,11 @@ export class Watchdog {
       else warnOfFailure(signal ?? `exit code ${code}`);
     });
   }
+}
+
+/** The environment of this package's own small processes. NODE_OPTIONS would load the application's hooks into them. */
+export function helperEnvironment(): NodeJS.ProcessEnv {
+  return { ...process.env, NODE_OPTIONS: "", PATH: `/usr/bin:/bin:${process.env["PATH"] ?? ""}` };
 }
 
 function warnOfFailure(cause: unknown): void {

@@ -74,7 +74,12 @@ function asSeparate(worker: Worker): SeparateChild {
     detail = textOf(thrown);
     error = thrown;
   });
+  const kill = (): void => {
+    detail ||= "terminated";
+    void worker.terminate();
+  };
   return {
+    info: undefined,
     gone: new Promise<RawExit>((resolve) =>
       worker.once("exit", (code) => resolve({ code, detail, reasonCode: codeOf(error), error })),
     ),
@@ -84,10 +89,8 @@ function asSeparate(worker: Worker): SeparateChild {
       worker.on("message", listener);
       return () => void worker.off("message", listener);
     },
-    kill: () => {
-      detail ||= "terminated";
-      void worker.terminate();
-    },
+    terminate: kill,
+    kill,
     release: () => worker.unref(),
   };
 }

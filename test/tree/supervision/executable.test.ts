@@ -51,6 +51,37 @@ test.each([
   expect(warnings).toContainEqual(expect.stringMatching(/^child a failed and is not restarted: .*78.*bad config$/s));
 });
 
+test("appends a child's args, and warns of args that are no strings", async () => {
+  const stdout = capture(process.stdout);
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const start = executable("sh", ["-c", 'echo "$0" "$@"; sleep 100', "a"], { ready: { output: /\n/ } });
+  const { shop } = await supervise([], { supervision: { template: { start } } });
+  await shop.startChild({ args: ["b", "c"] });
+  await shop.startChild({ args: { file: "d" } });
+  await expect.poll(stdout).toBe("a b c\na\n");
+  expect(warn).toHaveBeenCalledExactlyOnceWith(
+    expect.stringContaining("args of shop.2 are ignored"),
+    expect.anything(),
+  );
+});
+
+test("counts an end by stopSignal as a shutdown", async () => {
+  const { shop, decided } = await supervise();
+  await shop.startChild({ id: "a", start: executable("sleep", ["100"], { stopSignal: "SIGINT" }) });
+  await shop.terminateChild("a");
+  expect(decided.at(-1)).toBe("a terminated shutdown");
+});
+
+test("warns once of zombies as PID 1", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  const pid = vi.spyOn(process, "pid", "get").mockReturnValue(1);
+  onTestFinished(() => [warn, pid].forEach((spy) => spy.mockRestore()));
+  const { shop } = await supervise();
+  for (const id of ["a", "b"]) await shop.startChild({ id, start: sh("sleep 100") });
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("--init"), expect.anything());
+});
+
 test("escalates beyond the restart limit, but not for exit code 75", async () => {
   const down = await supervise([{ id: "a", start: sh("exit 75") }]);
   const broken = await supervise([{ id: "a", start: sh("exit 1") }], { onFailed: "end" });
@@ -139,6 +170,8 @@ test.each([
   ["command", () => executable("")],
   ["args", () => executable("sh", { cwd: "/" } as never)],
   ["shell", () => sh("", { shell: true } as never)],
+  ["stopSignal", () => sh("", { stopSignal: "SIGNONE" })],
+  ["stopGroup", () => sh("", { stopGroup: "no" as never })],
   ["cwd", () => sh("", { cwd: 1 as never })],
   ["ready", () => sh("", { ready: { port: 1, output: /a/ } })],
   ["ready.port", () => sh("", { ready: { port: 0 } })],

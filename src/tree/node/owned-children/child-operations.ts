@@ -37,6 +37,8 @@ export interface ChildInfo {
   readonly generation: number;
   /** Restarts of it still borne within the period; null for a remote child. */
   readonly restartsLeft: number | null;
+  /** The process id of an `executable` or `childProcess`, from its spawn to its exit. An adopted child has none. */
+  readonly pid?: number;
 }
 
 /** As OTP's `count_children`. */
@@ -199,6 +201,7 @@ export class ChildOperations {
     const { children, owned } = this.#port;
     const child = owned.supervision.machine.get(id);
     const remoteState = children.get(id)?.isOpen === true ? "running" : "stopped";
+    const pid = owned.supervision.processOf(id)?.pid;
     return {
       id,
       path: this.#path(id),
@@ -207,6 +210,7 @@ export class ChildOperations {
       restart: child?.plan.restart ?? null,
       generation: child?.generation ?? 0,
       restartsLeft: child === undefined ? null : owned.supervision.machine.restartsLeft(child, owned.supervision.nowMs),
+      ...(pid !== undefined && { pid }),
     };
   }
 }

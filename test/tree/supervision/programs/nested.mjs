@@ -1,5 +1,7 @@
 /** A supervisor whose child, of the kind in the first argument, spawns a helper and supervises a program. */
 import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { writeSync } from "node:fs";
 import {
   childProcess,
   createNode,
@@ -15,10 +17,12 @@ const self = new URL(import.meta.url);
 const shell = (id, script) => ({ id, start: executable("sh", ["-c", script], { ready: { output: /\d/ } }) });
 const stubborn = shell("stubborn", "trap '' TERM; sleep 100 & echo pid $!; wait");
 const polite = (id) => shell(id, `trap 'echo stopped ${id}; exit' TERM; sleep 100 & echo pid $!; wait`);
+const grandchild = () => once(spawn("sh", ["-c", "sleep 100 & echo $!; wait"]).stdout, "data").then(String);
 
 if (role === "middle") {
-  await runChild(({ path, transport, data }) => {
+  await runChild(async ({ path, transport, data }) => {
     if (data !== "thread") console.log(`middle ${process.pid}\npid ${spawn("sleep", ["100"]).pid}`);
+    else writeSync(1, `pid ${await grandchild()}`);
     const commands = { crash: () => process.exit(1) };
     return createNode({ path, transport, commands, children: [stubborn] });
   });

@@ -1,0 +1,22 @@
+/** What this package's starters tell a supervisor about a process or thread as soon as it exists, before it is ready. */
+import type { StartContext, StartedChild } from "./starter.js";
+
+export interface ProcessInfo {
+  /** The file name of the program or script. */
+  readonly name: string;
+  readonly pid: number;
+  readonly args: readonly string[];
+  /** The last lines of output, if the output passes through the supervisor. */
+  readonly lastLines?: () => { readonly stdout: string; readonly stderr: string };
+}
+
+/** A start that is aborted after `stop` waits for the exit, because the supervisor calls `kill` when the time is over. */
+export interface Spawned extends Pick<StartedChild, "stop" | "kill"> {
+  /** Undefined for a thread. */
+  readonly info: ProcessInfo | undefined;
+}
+
+export interface InnerStartContext extends StartContext {
+  /** Absent from a context that a user has built. */
+  readonly spawned?: (child: Spawned) => void;
+}

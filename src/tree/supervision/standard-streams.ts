@@ -1,0 +1,76 @@
+/**
+ * Writes to this process's standard output or error without blocking, however slow the reader is.
+ *
+ * Node makes a pipe non-blocking once, but all processes that inherit the pipe share that flag, and each spawn with
+ * `stdio: "inherit"` clears it. The next write to a full pipe would then stop the event loop. So the flag is set again.
+ */
+import { writeSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { codeOf } from "../../base/mishaps.js";
+
+export type StandardStream = typeof process.stdout | typeof process.stderr;
+
+interface Handle {
+  setBlocking?(isBlocking: boolean): void;
+}
+
+const RETRY_MAX_MS = 20;
+
+/** How long a reader that takes nothing keeps this process from exiting, in milliseconds. */
+const STALLED_MS = 5_000;
+
+/** Call it after the start and after the exit of a process that inherits this one's output. */
+export function keepOutputNonBlocking(): void {
+  for (const stream of [process.stdout, process.stderr]) if (!stream.isTTY) setBlocking(stream, false);
+}
+
+/** Resolves when the bytes are written, or lost because the output is closed. */
+export async function writeWithoutBlocking(stream: StandardStream, bytes: Buffer): Promise<void> {
+  const beganAtMs = performance.now();
+  let written = tryWrite(stream, bytes);
+  // A write that waits inside the stream could not be given up, and would keep this process alive.
+  while (written === "full") {
+    const waitedMs = performance.now() - beganAtMs;
+    await sleep(Math.min(waitedMs, RETRY_MAX_MS), undefined, { ref: waitedMs < STALLED_MS });
+    written = tryWrite(stream, bytes);
+  }
+  // The stream keeps this process's own lines behind the rest.
+  if (written < bytes.length) await writeToStream(stream, bytes.subarray(written));
+  if (stream.isTTY) setBlocking(stream, true);
+}
+
+/** Returns the number of bytes written, which is 0 if they have to go through the stream. */
+function tryWrite(stream: StandardStream, bytes: Buffer): number | "full" {
+  const isNonBlocking = setBlocking(stream, false);
+  const isIntercepted = Object.hasOwn(stream, "write");
+  if (!isNonBlocking || isIntercepted || stream.writableLength > 0) return 0;
+  try {
+    return writeSync(stream.fd, bytes);
+  } catch (error) {
+    return codeOf(error) === "EAGAIN" ? "full" : 0;
+  }
+}
+
+function writeToStream(stream: StandardStream, bytes: Buffer): Promise<void> {
+  return new Promise((resolve) => {
+    stream.write(bytes, (error) => {
+      // As with console.log, a closed output does not crash this process.
+      if (error && stream.listenerCount("error") === 0) stream.once("error", () => {});
+      resolve();
+    });
+    // A replaced `write` may never call back.
+    if (Object.hasOwn(stream, "write")) resolve(untilDrained(stream));
+  });
+}
+
+async function untilDrained(stream: StandardStream): Promise<void> {
+  while (stream.writableLength > 0) await sleep(1, undefined, { ref: false });
+}
+
+/** Returns false for a stream without this mode: a file, the output of a thread, or any on Windows. */
+function setBlocking(stream: StandardStream, isBlocking: boolean): boolean {
+  const handle = Reflect.get(stream, "_handle") as Handle | null | undefined;
+  if (process.platform === "win32" || handle?.setBlocking === undefined) return false;
+  handle.setBlocking(isBlocking);
+  return true;
+}
