@@ -4,7 +4,7 @@ import { isReservedName } from "../../tree/protocol/direct.js";
 import { type NodeAction, type NodeDetail, nodeOperations } from "../../tree/node/operating/node-operations.js";
 import type { Operation } from "../../tree/node/options/operation.js";
 import { param } from "./params.js";
-import { payload } from "./payloads.js";
+import { type Payload, payload } from "./payloads.js";
 import { action, reading, type Source } from "./source.js";
 
 export interface NodeReading {
@@ -12,12 +12,27 @@ export interface NodeReading {
   readonly detail: NodeDetail | null;
   /** Why it does not; empty when it does. */
   readonly unseen: string;
+  /** The process of an `executable` or `childProcess`. Its supervisor reports it, also before it is ready. */
+  readonly program?: ShownProgram;
+}
+
+/** The payloads are null unless the supervisor has `revealPayloads`. */
+export interface ShownProgram {
+  readonly name: string;
+  readonly pid: number;
+  readonly args: Payload | null;
+  readonly stdout: Payload | null;
+  readonly stderr: Payload | null;
 }
 
 export const NODE_READINGS = {
   node: reading({ path: param.path }, async (source, { path }): Promise<NodeReading> => {
-    const { detail, unseen } = await readNode(source, path);
-    return { detail: detail && { ...detail, operations: await callableAt(source, detail) }, unseen };
+    const [{ detail, unseen }, program] = await Promise.all([readNode(source, path), readProgram(source, path)]);
+    return {
+      detail: detail && { ...detail, operations: await callableAt(source, detail) },
+      unseen,
+      ...(program && { program }),
+    };
   }),
 
   incidents: reading({ path: param.optional(param.path) }, (source, { path = source.root }) =>
@@ -44,8 +59,30 @@ export const NODE_ACTIONS = {
   ),
 };
 
-/** A silent node leaves time to say so. */
+/** Leaves out the arguments and output of the node's programs, which only `readProgram` marks as payloads. */
 export async function readNode(source: Source, path: string): Promise<NodeReading> {
+  const { detail, unseen } = await askDetail(source, path);
+  const programs = detail?.programs?.map((each) => ({ path: each.path, name: each.name, pid: each.pid }));
+  return { detail: detail && { ...detail, ...(programs && { programs }) }, unseen };
+}
+
+async function readProgram(source: Source, path: string): Promise<ShownProgram | undefined> {
+  if (!path.includes(".")) return undefined;
+  const { detail } = await askDetail(source, path.slice(0, path.lastIndexOf(".")));
+  const program = detail?.programs?.find((each) => each.path === path);
+  if (program === undefined) return undefined;
+  const { name, pid, args, output } = program;
+  return {
+    name,
+    pid,
+    args: payload(args, "args"),
+    stdout: payload(output?.stdout, "stdout"),
+    stderr: payload(output?.stderr, "stderr"),
+  };
+}
+
+/** A silent node leaves time to say so. */
+async function askDetail(source: Source, path: string): Promise<NodeReading> {
   const within = { ...source.within, timeoutMs: Math.ceil(source.within.timeoutMs / 2) };
   try {
     return { detail: await ask({ ...source, within }, path, nodeOperations.detail, undefined), unseen: "" };

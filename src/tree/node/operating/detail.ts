@@ -3,6 +3,7 @@ import { formatEpoch } from "../../../../machines/node/epoch.js";
 import type { CallEntry } from "../../calls/call-entry.js";
 import { sendableText } from "../../protocol/fields.js";
 import { encodePayload } from "../../protocol/payload.js";
+import type { ProcessInfo } from "../../supervision/spawned.js";
 import type { ChildLink } from "../children/child-link.js";
 import { abandonedHandlersOf } from "../core/abandoned-handlers.js";
 import { describeHandlers } from "../handlers/prepared-handlers.js";
@@ -15,6 +16,8 @@ import type { OperatedNode } from "./operated-node.js";
 const CHILDREN_MAX = 200;
 const CALLS_MAX = 50;
 const ABANDONED_MAX = 20;
+const ARGS_MAX = 50;
+const OUTPUT_LENGTH = 2_000;
 
 type Lists = "children" | "calls" | "operations" | "events";
 
@@ -26,10 +29,12 @@ export function detailOf(node: OperatedNode): NodeDetail {
   const refusals = core.routeRefusals && {
     routeRefusals: fittingLast([...core.routeRefusals.values()], core.maxBodyBytes() / 5),
   };
+  const links = listedLinks(node);
   const bare = {
     ...conditionOf(node),
     ...refusals,
     ...abandonedOf(node),
+    ...programsOf(node, links),
     totals,
     children: [],
     calls: [],
@@ -39,7 +44,10 @@ export function detailOf(node: OperatedNode): NodeDetail {
   const shareBytes = (core.maxBodyBytes() - encodePayload(bare, "result").length) / 4;
   return {
     ...bare,
-    children: fitting(childrenOf(node), shareBytes),
+    children: fitting(
+      links.map((link) => childOf(node, link)),
+      shareBytes,
+    ),
     calls: fitting(calls, shareBytes),
     operations: fitting(operations, shareBytes),
     events: fittingLast(core.lastEvents ?? [], shareBytes),
@@ -77,9 +85,34 @@ function abandonedOf({ core }: OperatedNode): Pick<NodeDetail, "abandoned"> {
   return { abandoned: { count: handlers.length, oldest: fitting(listed, core.maxBodyBytes() / 5) } };
 }
 
-function childrenOf(node: OperatedNode): ChildDetail[] {
+function programsOf({ core, owned }: OperatedNode, links: readonly ChildLink[]): Pick<NodeDetail, "programs"> {
+  const programs = links.flatMap(({ id, path }) => {
+    const info = owned.has(id) ? owned.supervision.processOf(id) : undefined;
+    if (info === undefined) return [];
+    return { path, name: sendableText(info.name), pid: info.pid, ...(core.options.revealPayloads && payloadsOf(info)) };
+  });
+  return programs.length === 0 ? {} : { programs: fitting(programs, core.maxBodyBytes() / 5) };
+}
+
+function payloadsOf({
+  args,
+  lastLines,
+}: ProcessInfo): Pick<NonNullable<NodeDetail["programs"]>[number], "args" | "output"> {
+  const lines = lastLines?.();
+  return {
+    args: args.slice(0, ARGS_MAX).map((each) => sendableText(each)),
+    ...(lines && { output: { stdout: endOf(lines.stdout), stderr: endOf(lines.stderr) } }),
+  };
+}
+
+/** The round trip replaces a character that was cut in half, which could not be sent. */
+function endOf(text: string): string {
+  return Buffer.from(text.slice(-OUTPUT_LENGTH)).toString();
+}
+
+function listedLinks(node: OperatedNode): ChildLink[] {
   const links = [...node.children.all()].toSorted((a, b) => Number(a.state === "alive") - Number(b.state === "alive"));
-  return links.slice(0, CHILDREN_MAX).map((link) => childOf(node, link));
+  return links.slice(0, CHILDREN_MAX);
 }
 
 function childOf({ owned, operations }: OperatedNode, link: ChildLink): ChildDetail {

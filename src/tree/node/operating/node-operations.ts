@@ -38,6 +38,16 @@ export interface NodeDetail extends Pick<TreeRow, "path" | "state" | "reasons" |
   readonly routeRefusals?: readonly RouteRefusal[];
   /** The handlers that still run after their timeout and grace period, with at most 20 listed; absent if there are none. */
   readonly abandoned?: { readonly count: number; readonly oldest: readonly AbandonedHandler[] };
+  /** The processes of the listed children; absent if there are none. `args` and `output` need `revealPayloads`. */
+  readonly programs?: readonly {
+    readonly path: string;
+    /** The file name of the program or script. */
+    readonly name: string;
+    readonly pid: number;
+    readonly args?: readonly string[];
+    /** The last lines of an `executable`. */
+    readonly output?: { readonly stdout: string; readonly stderr: string };
+  }[];
   /** How many there are, listed or not: lists are also cut to what one message carries. */
   readonly totals: Readonly<Record<"children" | "operations" | CallUnderWay["state"], number>>;
   /** For each action, why it would do nothing now; empty if it would. Who may act is decided when somebody does. */

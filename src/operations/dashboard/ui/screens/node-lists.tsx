@@ -9,7 +9,11 @@ import { tree } from "../tree.js";
 const CALL_TONES = { running: "active", sent: "plain", queued: "warning", unsent: "warning" } as const;
 const LEVEL_TONES = { info: "plain", warn: "warning", error: "bad" } as const;
 
-export function Children({ detail: { path, children, totals } }: { detail: NodeDetail }) {
+export function Children({ detail: { path, children, programs, totals } }: { detail: NodeDetail }) {
+  const programOf = (child: ChildDetail): string => {
+    const program = programs?.find((each) => each.path === child.path);
+    return program ? `${program.name} · pid ${program.pid}` : "";
+  };
   const tools = (
     <>
       <Part listed={children.length} total={totals.children} />
@@ -26,6 +30,7 @@ export function Children({ detail: { path, children, totals } }: { detail: NodeD
       columns={{
         Node: (child) => <NodeLink path={child.path} />,
         State: (child) => <ChildState {...child} />,
+        ...(programs && { Program: programOf }),
         Supervision: (child) => <span class="muted">{supervisionOf(child)}</span>,
       }}
     />

@@ -14,6 +14,7 @@ import { tree } from "../tree.js";
 import { Locks } from "./agreement.js";
 import { CommandButton } from "./command-form.js";
 import { Calls, Children, Events } from "./node-lists.js";
+import { Program } from "./node-program.js";
 import { NodeSequence } from "./node-sequence.js";
 import { Statechart } from "./statechart.js";
 
@@ -46,6 +47,7 @@ export function NodeScreen({ id: path }: Route) {
         {row && <Actions path={path} detail={detail} />}
       </Heading>
       {row && <Load row={row} />}
+      {live.value?.program && <Program program={live.value.program} />}
       <div class="columns">
         {row && <Statechart row={row} />}
         <Card title="Explanation" tools={<a href={href("incidents", "", { path })}>Its incidents</a>}>
