@@ -42,7 +42,7 @@ export const SLOW = [
   "test/tree/pools/simulation/simulation.test.ts",
   "test/tree/protocol/payload.test.ts",
   "test/tree/supervision/{random-lives,separate-children,separate-exits,separate-load-errors}.test.ts",
-  "test/tree/supervision/{executable,orphans,repeated-signals,separate-processes}.test.ts",
+  "test/tree/supervision/{executable,orphans,program-output,program-stop,repeated-signals,separate-processes}.test.ts",
   "test/web/gateway/frameworks.test.ts",
   "test/workflows/features/saga-simulation.test.ts",
   "test/workflows/{places,store}.test.ts",
@@ -82,7 +82,7 @@ export const LONG = [
   "test/cli/{actor-commands,compose,runbook}.test.ts",
   "test/nats/{fuzz,jet-stream-{accounts,damage,faults},raft-recovery,workflow-features}.test.ts",
   "test/nats/processes/{restarts,rolling,stalls}.test.ts",
-  "test/operations/dashboard/{inspector,live-actors,machines,nodes,overview,services}.test.ts",
+  "test/operations/dashboard/{inspector,live-actors,machines,nodes,overview,programs,services}.test.ts",
   "test/package/required-programs.test.ts",
   "test/postgres/{cached-statements,idle,long-snapshot,same-as-test-app}.test.ts",
   "test/simulation/routes/capacity.test.ts",
@@ -101,6 +101,7 @@ export const RELEASE = [
   "test/nats/app.test.ts",
   "test/package/{docs-tutorial,git-url,nest,next,tarball,xstate-types}.test.ts",
   "test/postgres/{app,backlog,dead-replicas,orms}.test.ts",
+  "test/tree/supervision/recipes.test.ts",
   "test/web/gateway/page.test.ts",
 ];
 
