@@ -64,7 +64,7 @@ export const supervisedChildMachine = setup({ types: { events: {} as SupervisedE
 
 export const supervisedChildTable = lifecycleTable<SupervisedState, SupervisedEvent["type"]>(supervisedChildMachine);
 
-/** One child. Mutable on purpose, as there may be ten thousand; only the supervisor writes. */
+/** What a supervisor shows of one child. Only the supervisor changes it. */
 export interface SupervisedChild {
   readonly plan: ChildPlan;
   state: SupervisedState;
@@ -94,30 +94,6 @@ export interface SupervisedChild {
   attempt: number;
   delayMs: number;
   readyAtMs: number;
-}
-
-/** A child that was just declared: it is to run. */
-export function newChild(plan: ChildPlan, { isTrial }: { readonly isTrial: boolean }): SupervisedChild {
-  return {
-    plan,
-    state: "stopped",
-    generation: 0,
-    wanted: true,
-    isMissed: true,
-    cycling: false,
-    renewedFor: null,
-    terminated: false,
-    trial: isTrial ? "new" : null,
-    ending: null,
-    killed: false,
-    lacksDependency: false,
-    notBeforeMs: 0,
-    deadlineAtMs: Infinity,
-    history: [],
-    attempt: 0,
-    delayMs: 0,
-    readyAtMs: Infinity,
-  };
 }
 
 /** An incarnation of it may live. */

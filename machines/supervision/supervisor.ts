@@ -11,10 +11,11 @@
  *     one before it is ready; one_for_one starts at once every child that may run.
  */
 import { nextBackoffMs } from "./backoff.js";
+import { ChildLife, type LifeEvent, SIBLING_FAILED } from "./child-life.js";
 import { type ChildPlan, isRestarted } from "./child-spec.js";
 import { RestartBudget } from "./restart-budget.js";
 import { TurnOrder } from "./turn-order.js";
-import { causeOf, isActive, isEndingAsTold, isFailure, newChild, type SupervisedChild } from "./supervised-child.js";
+import { causeOf, isActive, isEndingAsTold, isFailure, type SupervisedChild } from "./supervised-child.js";
 import type {
   FailureDirective,
   SupervisedExit,
@@ -25,9 +26,6 @@ import type {
 } from "./supervision.js";
 
 const NEVER_STARTED: SupervisedExit = { kind: "shutdown", reason: "the supervisor ended first" };
-
-/** How long a child without limit may take to end by itself, milliseconds. */
-const ENDING_MAX_MS = 30_000;
 
 export interface ExitCircumstances {
   readonly nowMs: number;
@@ -82,8 +80,9 @@ export class Supervisor {
 
   /** Adds a child; a running supervisor starts it. */
   declare(plan: ChildPlan, nowMs: number, { isTrial = false } = {}): readonly SupervisorAction[] {
-    const child = newChild(plan, { isTrial });
+    const child = new ChildLife(plan);
     this.#order.add(child);
+    if (isTrial) this.#send(child, { type: "start.requested" }, nowMs);
     return this.#settle(nowMs, child);
   }
 
@@ -93,7 +92,6 @@ export class Supervisor {
     this.#order.isHalted = false;
     this.#budget.reset();
     for (const child of this.#order.all()) {
-      if (!child.terminated) this.#want(child, true);
       child.history = [];
       child.notBeforeMs = adoptUntilMs(child.plan.id);
       this.#order.sort(child);
@@ -119,17 +117,12 @@ export class Supervisor {
   terminate(id: string, nowMs: number): readonly SupervisorAction[] {
     const child = this.#order.get(id);
     if (child === undefined) return [];
-    if (child.terminated && child.state === "stopped") {
-      this.#want(child, false);
-      return this.#take();
-    }
-    child.terminated = true;
-    child.cycling = false;
-    this.#want(child, false);
+    const wasOver = child.terminated && child.state === "stopped";
+    this.#send(child, { type: "child.terminated" }, nowMs);
+    if (wasOver) return this.#take();
     if (child.state === "stopping") this.#hurry(child, nowMs);
-    this.#order.apply(child, "restart.withdrawn");
+    this.#send(child, { type: "restart.withdrawn" }, nowMs);
     if (child.state === "stopped") this.#gone(child, { kind: "shutdown", reason: "terminated" }, "terminated", nowMs);
-    this.#order.sort(child);
     return this.#settle(nowMs, child);
   }
 
@@ -137,9 +130,9 @@ export class Supervisor {
   restart(id: string, nowMs: number): readonly SupervisorAction[] {
     const child = this.#order.get(id);
     if (child === undefined || child.state !== "stopped") return [];
-    Object.assign(child, { terminated: false, trial: "again", notBeforeMs: 0, attempt: 0, delayMs: 0, history: [] });
-    this.#want(child, true);
-    this.#order.sort(child);
+    child.forgetFailures();
+    child.notBeforeMs = 0;
+    this.#send(child, { type: "restart.requested" }, nowMs);
     return this.#settle(nowMs, child);
   }
 
@@ -149,7 +142,7 @@ export class Supervisor {
     if (child === undefined || !child.wanted) return this.restart(id, nowMs);
     child.notBeforeMs = 0;
     if (child.state === "running") {
-      child.renewedFor = reason;
+      this.#send(child, { type: "child.replaced", reason }, nowMs);
       this.#stop(child, nowMs);
     }
     return this.#settle(nowMs);
@@ -166,8 +159,7 @@ export class Supervisor {
   ready(id: string, nowMs: number): readonly SupervisorAction[] {
     const child = this.#order.get(id);
     if (child?.state !== "starting") return [];
-    this.#order.apply(child, "child.ready");
-    Object.assign(child, { deadlineAtMs: Infinity, readyAtMs: nowMs, trial: null, lacksDependency: false });
+    this.#send(child, { type: "child.ready" }, nowMs);
     this.#decide(child, { decision: "ready" }, nowMs);
     return this.#settle(nowMs, child);
   }
@@ -176,9 +168,7 @@ export class Supervisor {
   adopt(id: string, nowMs: number): readonly SupervisorAction[] | null {
     const child = this.#order.get(id);
     if (child === undefined || isActive(child) || !child.wanted || this.#order.isHalted) return null;
-    child.generation++;
-    this.#order.apply(child, "child.adopted");
-    Object.assign(child, { readyAtMs: nowMs, deadlineAtMs: Infinity, killed: false, ending: null, trial: null });
+    this.#send(child, { type: "child.adopted" }, nowMs);
     this.#decide(child, { decision: "adopted" }, nowMs);
     return this.#settle(nowMs, child);
   }
@@ -188,7 +178,7 @@ export class Supervisor {
     const child = this.#order.get(id);
     if (child === undefined || !isActive(child)) return [];
     if (child.state !== "stopping") {
-      child.ending = exit;
+      this.#send(child, { type: "child.ending", exit }, nowMs);
       this.#stop(child, nowMs);
     }
     if (kill) this.#kill(child, exit.reason, nowMs);
@@ -199,7 +189,7 @@ export class Supervisor {
   release(id: string, nowMs: number): readonly SupervisorAction[] {
     const child = this.#order.get(id);
     if (child === undefined || !isActive(child)) return [];
-    this.#exit(child);
+    this.#send(child, { type: "child.exited" }, nowMs);
     this.#decide(child, { decision: "released" }, nowMs);
     return this.#take();
   }
@@ -208,7 +198,7 @@ export class Supervisor {
   failureBy(id: string, generation: number, exit: SupervisedExit, nowMs: number): SupervisedFailure | null {
     const child = this.#order.get(id);
     if (child === undefined || child.generation !== generation || !isActive(child)) return null; // S2
-    if (isEndingAsTold(child) || !child.wanted || this.#order.isHalted || child.trial !== null) return null;
+    if (this.#isEndExpected(child) || child.trial !== null) return null;
     const { kind, ...cause } = causeOf(child, exit);
     const attempt = this.#isStable(child, nowMs) ? 1 : child.attempt + 1;
     return kind === "failed" || kind === "dependencyDown" ? { kind, ...cause, attempt } : null;
@@ -223,13 +213,13 @@ export class Supervisor {
   ): readonly SupervisorAction[] {
     const child = this.#order.get(id);
     if (child === undefined || child.generation !== generation || !isActive(child)) return []; // S2
-    const wasTold = isEndingAsTold(child);
+    const wasExpected = this.#isEndExpected(child);
     const cause = causeOf(child, exit);
     const decided = isFailure(cause) ? directive : "restart";
-    const wasStarting = child.trial !== null;
-    this.#exit(child); // S1
-    if (wasTold || !child.wanted || this.#order.isHalted) this.#endedAsTold(child, cause, nowMs);
-    else if (wasStarting) this.#trialFailed(child, cause, nowMs);
+    const whyReplaced = child.replacedFor ?? "the supervisor restarted";
+    this.#send(child, { type: "child.exited" }, nowMs); // S1
+    if (wasExpected) this.#endedAsTold(child, cause, whyReplaced, nowMs);
+    else if (child.trial !== null) this.#gone(child, cause, "finished", nowMs);
     else if (decided === "escalate") this.#escalate(child, cause, `child ${id} failed: ${cause.reason}`, nowMs);
     else if (decided === "restart" && isRestarted(child.plan.restart, cause.kind))
       this.#restart(child, cause, nowMs, random);
@@ -277,9 +267,7 @@ export class Supervisor {
     // S3
     this.#order.isHalted = true;
     for (const child of this.#order.all()) {
-      child.cycling = false;
-      this.#order.apply(child, "restart.withdrawn");
-      this.#order.sort(child);
+      this.#send(child, { type: "restart.withdrawn" }, nowMs);
       if (child.trial !== null && !isActive(child)) this.#gone(child, NEVER_STARTED, "terminated", nowMs);
     }
   }
@@ -294,82 +282,70 @@ export class Supervisor {
     this.#wakeAtMs = Math.min(this.#wakeAtMs, atMs);
   }
 
-  #want(child: SupervisedChild, wanted: boolean, isMissed = wanted): void {
+  /** Takes a transition of the child's life, and reports if that changes whether the child is wanted. */
+  #send(child: ChildLife, event: LifeEvent, nowMs: number): void {
+    const { wanted, isMissed } = child;
+    this.#order.apply(child, event, nowMs);
     if (child.wanted === wanted && child.isMissed === isMissed) return;
-    Object.assign(child, { wanted, isMissed });
-    this.#actions.push({ type: "child.wanted", id: child.plan.id, wanted, isMissed });
+    this.#actions.push({ type: "child.wanted", id: child.plan.id, wanted: child.wanted, isMissed: child.isMissed });
+  }
+
+  #isEndExpected(child: ChildLife): boolean {
+    return isEndingAsTold(child) || !child.wanted || this.#order.isHalted;
   }
 
   /** Stops and starts the children whose turn it is; `changed` is the only child about which anything changed, if there is one. */
-  #settle(nowMs: number, changed?: SupervisedChild): readonly SupervisorAction[] {
+  #settle(nowMs: number, changed?: ChildLife): readonly SupervisorAction[] {
     for (const child of this.#order.turnsToStop(changed)) this.#stop(child, nowMs);
     for (const child of this.#order.turnsToStart(changed)) this.#startIfDue(child, nowMs); // S5
     return this.#take();
   }
 
-  #startIfDue(child: SupervisedChild, nowMs: number): void {
+  #startIfDue(child: ChildLife, nowMs: number): void {
     if (child.notBeforeMs > nowMs) return this.#wakeAt(child.notBeforeMs);
-    child.generation++; // S2
-    this.#order.apply(child, "child.start");
-    Object.assign(child, { ending: null, killed: false, cycling: false, readyAtMs: Infinity });
-    child.deadlineAtMs = nowMs + child.plan.startTimeoutMs;
+    this.#send(child, { type: "child.start" }, nowMs);
     this.#wakeAt(child.deadlineAtMs);
-    this.#order.sort(child);
     this.#actions.push({ type: "child.start", id: child.plan.id, generation: child.generation });
     this.#decide(child, { decision: "started" }, nowMs);
   }
 
-  #stop(child: SupervisedChild, nowMs: number): void {
-    this.#order.apply(child, "child.stop");
+  #stop(child: ChildLife, nowMs: number): void {
+    this.#send(child, { type: "child.stop" }, nowMs);
     const { id, shutdown } = child.plan;
     if (shutdown === "brutal_kill" && child.ending === null) return this.#kill(child, "brutal_kill", nowMs);
     const timeoutMs = typeof shutdown === "number" ? shutdown : null;
-    // A child that ends by itself is not waited for without limit.
-    const limitMs = timeoutMs ?? (child.ending === null ? Infinity : ENDING_MAX_MS);
-    child.deadlineAtMs = nowMs + limitMs;
     this.#wakeAt(child.deadlineAtMs);
     this.#actions.push({ type: "child.stop", id, generation: child.generation, timeoutMs });
   }
 
   /** Ends a child, or makes one that is ending by itself keep to its declaration. */
-  #hurry(child: SupervisedChild, nowMs: number): void {
+  #hurry(child: ChildLife, nowMs: number): void {
     if (child.state !== "stopping") this.#stop(child, nowMs);
     else if (child.plan.shutdown === "brutal_kill") this.#kill(child, "brutal_kill", nowMs);
   }
 
-  #kill(child: SupervisedChild, reason: string, nowMs: number): void {
-    child.deadlineAtMs = Infinity;
+  #kill(child: ChildLife, reason: string, nowMs: number): void {
     if (child.killed) return;
-    child.killed = true;
+    this.#send(child, { type: "child.killed" }, nowMs);
     this.#actions.push({ type: "child.kill", id: child.plan.id, generation: child.generation });
     this.#decide(child, { decision: "killed", reason }, nowMs);
   }
 
-  #overdue(child: SupervisedChild, nowMs: number): void {
-    child.deadlineAtMs = Infinity;
+  #overdue(child: ChildLife, nowMs: number): void {
     if (child.state === "starting") {
       const reason = `not ready within ${child.plan.startTimeoutMs} ms`;
-      child.ending = { kind: "failed", reason };
-      this.#order.apply(child, "child.stop");
+      this.#send(child, { type: "child.ending", exit: { kind: "failed", reason } }, nowMs);
+      this.#send(child, { type: "child.stop" }, nowMs);
       this.#kill(child, reason, nowMs);
     } else if (child.state === "stopping") {
       this.#kill(child, "it did not end in time", nowMs);
     }
   }
 
-  #exit(child: SupervisedChild): void {
-    this.#order.apply(child, "child.exited");
-    Object.assign(child, { ending: null, deadlineAtMs: Infinity });
-  }
-
   /** Ended because it was told to: by a user, with the supervisor, or with a sibling. */
-  #endedAsTold(child: SupervisedChild, exit: SupervisedExit, nowMs: number): void {
+  #endedAsTold(child: ChildLife, exit: SupervisedExit, reason: string, nowMs: number): void {
     // With a sibling, or with a supervisor that has begun anew meanwhile.
     const isToStart = child.wanted && !this.#order.isHalted;
-    const reason = child.cycling ? "a sibling failed" : (child.renewedFor ?? "the supervisor restarted");
-    child.renewedFor = null;
-    child.cycling = false;
-    this.#order.sort(child);
     if (isToStart) {
       this.#decide(child, { decision: "restarting", reason, exit: exit.kind, delayMs: 0 }, nowMs);
     } else {
@@ -378,7 +354,7 @@ export class Supervisor {
   }
 
   /** Nobody asked for the end and nobody starts it again. */
-  #finished(child: SupervisedChild, exit: SupervisedExit, nowMs: number): void {
+  #finished(child: ChildLife, exit: SupervisedExit, nowMs: number): void {
     this.#gone(child, exit, "finished", nowMs);
     if (child.plan.significant && this.#isShutdownDue()) {
       const reason = `significant child ${child.plan.id} ended: ${exit.reason}`;
@@ -394,30 +370,24 @@ export class Supervisor {
     return true;
   }
 
-  /** Its user is told, and it is not tried again; a new one is not declared any more. */
-  #trialFailed(child: SupervisedChild, exit: SupervisedExit, nowMs: number): void {
-    this.#gone(child, exit, "finished", nowMs);
-    child.trial = null;
-  }
-
-  #gone(child: SupervisedChild, exit: SupervisedExit, decision: "terminated" | "finished", nowMs: number): void {
+  #gone(child: ChildLife, exit: SupervisedExit, decision: "terminated" | "finished", nowMs: number): void {
     // A halted supervisor keeps what it will start again, but not what its user is told did not start.
     const isForGood = !this.#order.isHalted || child.terminated || child.trial !== null;
-    if (isForGood) this.#want(child, false, decision === "finished" && isFailure(exit));
-    if (decision === "finished" || child.trial !== null) child.terminated = true;
-    this.#order.sort(child);
+    const hasFailed = decision === "finished" && isFailure(exit);
+    if (isForGood) this.#send(child, { type: hasFailed ? "child.abandoned" : "child.terminated" }, nowMs);
     this.#decide(child, { decision, reason: exit.reason, exit: exit.kind }, nowMs);
-    const isKept = !isForGood || (!child.plan.isDynamic && child.plan.restart !== "temporary" && child.trial !== "new");
+    const isKept =
+      !isForGood || (!child.plan.isDynamic && child.plan.restart !== "temporary" && child.goal !== "discarded");
     if (!isKept) this.#forget(child);
   }
 
-  #forget(child: SupervisedChild): void {
+  #forget(child: ChildLife): void {
     this.#order.forget(child);
     this.#actions.push({ type: "child.forgotten", id: child.plan.id });
   }
 
   /** OTP's `restart/2`: counts, then starts again by the strategy, or gives up. */
-  #restart(child: SupervisedChild, exit: SupervisedExit, nowMs: number, random: number): void {
+  #restart(child: ChildLife, exit: SupervisedExit, nowMs: number, random: number): void {
     if (this.#isStable(child, nowMs)) Object.assign(child, { attempt: 0, delayMs: 0 });
     child.attempt++;
     child.lacksDependency = exit.kind === "dependencyDown";
@@ -429,26 +399,26 @@ export class Supervisor {
   }
 
   /** It has run for so long that its failure is the first one again. */
-  #isStable(child: SupervisedChild, nowMs: number): boolean {
+  #isStable(child: ChildLife, nowMs: number): boolean {
     return nowMs - child.readyAtMs >= Math.max(this.#options.stableMs, child.delayMs);
   }
 
-  #again(child: SupervisedChild, exit: SupervisedExit, delayMs: number, nowMs: number): void {
+  #again(child: ChildLife, exit: SupervisedExit, delayMs: number, nowMs: number): void {
     child.delayMs = delayMs;
-    this.#order.apply(child, "restart.scheduled");
+    this.#send(child, { type: "restart.scheduled" }, nowMs);
     this.#decide(child, { decision: "restarting", reason: exit.reason, exit: exit.kind, delayMs }, nowMs);
     this.#schedule(child, delayMs, nowMs);
   }
 
-  #cool(child: SupervisedChild, exit: SupervisedExit, delayMs: number, nowMs: number): void {
-    Object.assign(child, { history: [], attempt: 0, delayMs: 0 });
+  #cool(child: ChildLife, exit: SupervisedExit, delayMs: number, nowMs: number): void {
+    child.forgetFailures();
     this.#budget.reset();
-    this.#order.apply(child, "restart.cooling");
+    this.#send(child, { type: "restart.cooling" }, nowMs);
     this.#decide(child, { decision: "cooling", reason: exit.reason, exit: exit.kind, delayMs }, nowMs);
     this.#schedule(child, delayMs, nowMs);
   }
 
-  #schedule(child: SupervisedChild, delayMs: number, nowMs: number): void {
+  #schedule(child: ChildLife, delayMs: number, nowMs: number): void {
     child.notBeforeMs = nowMs + delayMs;
     this.#wakeAt(child.notBeforeMs);
     if (this.#options.strategy === "one_for_one") return;
@@ -460,34 +430,31 @@ export class Supervisor {
   }
 
   /** A sibling failed: it ends, and starts again with it, but a temporary one never does. */
-  #cycle(sibling: SupervisedChild, nowMs: number, child: SupervisedChild): void {
+  #cycle(sibling: ChildLife, nowMs: number, child: ChildLife): void {
     if (!sibling.wanted) return;
     sibling.notBeforeMs = Math.max(sibling.notBeforeMs, child.notBeforeMs);
     sibling.lacksDependency ||= child.lacksDependency;
-    if (isActive(sibling) && sibling.plan.restart === "temporary") {
-      sibling.terminated = true;
-      this.#want(sibling, false);
-    }
-    if (isActive(sibling)) sibling.cycling = true;
+    if (!isActive(sibling)) return;
+    if (sibling.plan.restart === "temporary") this.#send(sibling, { type: "child.terminated" }, nowMs);
+    this.#send(sibling, { type: "child.replaced", reason: SIBLING_FAILED }, nowMs);
     if (sibling.state === "stopping") this.#hurry(sibling, nowMs);
-    this.#order.sort(sibling);
   }
 
-  #exceeded(child: SupervisedChild, exit: SupervisedExit, excess: "child" | "supervisor", nowMs: number): void {
+  #exceeded(child: ChildLife, exit: SupervisedExit, excess: "child" | "supervisor", nowMs: number): void {
     const { intensity, periodMs } = this.#budget[excess];
     const limit = `${intensity} restarts in ${periodMs} ms`;
     const reason = `restart intensity exceeded: more than ${limit} (${excess}), lastly of ${child.plan.id}: ${exit.reason}`;
     this.#escalate(child, exit, reason, nowMs);
   }
 
-  #escalate(child: SupervisedChild, exit: SupervisedExit, reason: string, nowMs: number): void {
+  #escalate(child: ChildLife, exit: SupervisedExit, reason: string, nowMs: number): void {
     this.#decide(child, { decision: "escalated", reason, exit: exit.kind }, nowMs);
     this.#actions.push({ type: "supervisor.failed", reason, exit });
     this.#halt(nowMs);
   }
 
   #decide(
-    child: SupervisedChild,
+    child: ChildLife,
     part: Pick<SupervisionDecision, "decision"> & Partial<SupervisionDecision>,
     nowMs: number,
   ): void {

@@ -1,15 +1,16 @@
 /** The children of a supervisor in order: who is to start, who is to stop, and whose turn it is. */
 import type { Strategy } from "./child-spec.js";
-import { isActive, type SupervisedChild, type SupervisedEvent, supervisedChildTable } from "./supervised-child.js";
+import type { ChildLife, LifeEvent } from "./child-life.js";
+import { isActive } from "./supervised-child.js";
 
 export class TurnOrder {
   /** In the order of declaration. */
-  readonly #children = new Map<string, SupervisedChild>();
+  readonly #children = new Map<string, ChildLife>();
   readonly #isSequential: boolean;
   /** Wanted, but no incarnation lives. */
-  readonly #toStart = new Set<SupervisedChild>();
+  readonly #toStart = new Set<ChildLife>();
   /** Alive, but to end. */
-  readonly #toStop = new Set<SupervisedChild>();
+  readonly #toStop = new Set<ChildLife>();
   #starting = 0;
   #stopping = 0;
   #active = 0;
@@ -32,44 +33,46 @@ export class TurnOrder {
     return this.#starting + this.#stopping > 0;
   }
 
-  get(id: string): SupervisedChild | undefined {
+  get(id: string): ChildLife | undefined {
     return this.#children.get(id);
   }
 
-  all(): Iterable<SupervisedChild> {
+  all(): Iterable<ChildLife> {
     return this.#children.values();
   }
 
   /** Wanted, but not alive. */
-  waiting(): Iterable<SupervisedChild> {
+  waiting(): Iterable<ChildLife> {
     return this.#toStart;
   }
 
-  add(child: SupervisedChild): void {
+  add(child: ChildLife): void {
     this.#children.set(child.plan.id, child);
     this.sort(child);
   }
 
-  forget(child: SupervisedChild): void {
+  forget(child: ChildLife): void {
     this.#children.delete(child.plan.id);
     this.#toStart.delete(child);
     this.#toStop.delete(child);
   }
 
   /** Takes the lifecycle's transition, if there is one. */
-  apply(child: SupervisedChild, event: SupervisedEvent["type"]): void {
-    const next = supervisedChildTable[child.state][event];
-    if (next === undefined) return;
-    this.#starting += Number(next === "starting") - Number(child.state === "starting");
-    this.#stopping += Number(next === "stopping") - Number(child.state === "stopping");
-    this.#active -= Number(isActive(child));
-    child.state = next;
-    this.#active += Number(isActive(child));
+  apply(child: ChildLife, event: LifeEvent, nowMs: number): void {
+    this.#count(child, -1);
+    child.apply(event, nowMs);
+    this.#count(child, 1);
     this.sort(child);
   }
 
+  #count(child: ChildLife, change: number): void {
+    if (child.state === "starting") this.#starting += change;
+    if (child.state === "stopping") this.#stopping += change;
+    if (isActive(child)) this.#active += change;
+  }
+
   /** Looks again whether the child is to start or to stop. */
-  sort(child: SupervisedChild): void {
+  sort(child: ChildLife): void {
     const isStop = isActive(child) && child.state !== "stopping" && (!child.wanted || child.cycling);
     if (isStop) this.#toStop.add(child);
     else this.#toStop.delete(child);
@@ -81,10 +84,10 @@ export class TurnOrder {
    * Whose turn it is to stop: all at once, or the last one, each when the one after it is gone. Without an order only the
    * changed child counts, if there is one: ten thousand are not looked at for each.
    */
-  turnsToStop(changed?: SupervisedChild): readonly SupervisedChild[] {
+  turnsToStop(changed?: ChildLife): readonly ChildLife[] {
     if (this.#toStop.size === 0) return [];
     if (changed !== undefined && !this.#isSequential) return this.#toStop.has(changed) ? [changed] : [];
-    const turns: SupervisedChild[] = [];
+    const turns: ChildLife[] = [];
     for (const child of Array.from(this.#children.values()).toReversed()) {
       const isTurn = this.#toStop.has(child);
       if (isTurn) turns.push(child);
@@ -94,7 +97,7 @@ export class TurnOrder {
   }
 
   /** Whose turn it is to start: all at once, or the first one, each when the one before it is ready. */
-  turnsToStart(changed?: SupervisedChild): readonly SupervisedChild[] {
+  turnsToStart(changed?: ChildLife): readonly ChildLife[] {
     if (this.isHalted || this.#toStart.size === 0) return [];
     if (changed !== undefined && !this.#isSequential) return this.#toStart.has(changed) ? [changed] : [];
     if (!this.#isSequential) return Array.from(this.#toStart);

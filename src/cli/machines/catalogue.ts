@@ -9,6 +9,7 @@ import { candidacyMachine } from "../../../machines/log/candidacy.js";
 import { lockMachine } from "../../../machines/locks/lock.js";
 import { raftRoleMachine } from "../../../machines/raft/roles.js";
 import { keyMachine } from "../../../machines/store/key.js";
+import { childGoalMachine } from "../../../machines/supervision/child-goal.js";
 import { supervisedChildMachine } from "../../../machines/supervision/supervised-child.js";
 import { taskMachine } from "../../../machines/tasks/task.js";
 import { runMachine, stepMachine } from "../../../machines/workflows/lifecycles.js";
@@ -19,6 +20,7 @@ export const MACHINES: readonly (readonly [file: string, machine: AnyStateMachin
   ["machines/node/link.ts", linkMachine],
   ["machines/node/command.ts", commandMachine],
   ["machines/supervision/supervised-child.ts", supervisedChildMachine],
+  ["machines/supervision/child-goal.ts", childGoalMachine],
   ["machines/log/candidacy.ts", candidacyMachine],
   ["machines/raft/roles.ts", raftRoleMachine],
   ["machines/locks/lock.ts", lockMachine],

@@ -26,7 +26,7 @@ export function keepLastView(parent: OperatedNode, link: ChildLink, child: Start
 
 export function answerForAbsent({ owned, coordinator }: OperatedNode, link: ChildLink): FollowAnswer {
   const child = owned.has(link.id) ? owned.supervision.machine.get(link.id) : undefined;
-  const isLeftDown = child?.state === "stopped" && !child.wanted && !child.cycling && child.renewedFor === null;
+  const isLeftDown = child?.state === "stopped" && child.terminated;
   // While the parent itself starts or recovers, a stopped child may only be waiting for its turn.
   const isGone = isLeftDown && child.generation > 0 && coordinator.isAvailable;
   const kept = isGone ? lastViews.get(link) : undefined;
