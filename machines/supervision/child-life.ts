@@ -22,6 +22,9 @@ export type LifeEvent =
   | { readonly type: "child.replaced"; readonly reason: string }
   | { readonly type: "child.killed" };
 
+/** A start that `startChild` or `restartChild` waits for. */
+export type Trial = "new" | "again";
+
 export const SIBLING_FAILED = "a sibling failed";
 
 /** How long a child without limit may take to end by itself, milliseconds. */
@@ -63,7 +66,7 @@ export class ChildLife implements SupervisedChild {
     return this.goal === "terminated" || this.goal === "leftDown" || this.goal === "discarded";
   }
 
-  get trial(): "new" | "again" | null {
+  get trial(): Trial | null {
     if (this.goal === "retrial") return "again";
     return this.goal === "firstTrial" || this.goal === "discarded" ? "new" : null;
   }

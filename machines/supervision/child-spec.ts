@@ -50,6 +50,8 @@ export interface ChildPlan {
   readonly isDynamic: boolean;
   /** Its supervisor cannot do without it. @default false */
   readonly isCritical?: boolean;
+  /** It runs only while its supervisor leads the election for it. @default false */
+  readonly isSingleton?: boolean;
 }
 
 /** Whether a child that ended so is started again. */

@@ -101,6 +101,11 @@ export function isActive({ state }: SupervisedChild): boolean {
   return state === "starting" || state === "running" || state === "stopping";
 }
 
+/** It is a singleton whose supervisor does not lead. */
+export function isStandby({ wanted, terminated }: SupervisedChild): boolean {
+  return !wanted && !terminated;
+}
+
 /** Nobody wonders at its end. A child that was ending by itself when a sibling failed ends with it: one failure is one restart. */
 export function isEndingAsTold({ state, ending, cycling }: SupervisedChild): boolean {
   return state === "stopping" && (ending === null || cycling);

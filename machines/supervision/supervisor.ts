@@ -11,7 +11,7 @@
  *     one before it is ready; one_for_one starts at once every child that may run.
  */
 import { nextBackoffMs } from "./backoff.js";
-import { ChildLife, type LifeEvent, SIBLING_FAILED } from "./child-life.js";
+import { ChildLife, type LifeEvent, SIBLING_FAILED, type Trial } from "./child-life.js";
 import { type ChildPlan, isRestarted } from "./child-spec.js";
 import { RestartBudget } from "./restart-budget.js";
 import { TurnOrder } from "./turn-order.js";
@@ -26,6 +26,8 @@ import type {
 } from "./supervision.js";
 
 const NEVER_STARTED: SupervisedExit = { kind: "shutdown", reason: "the supervisor ended first" };
+
+const TRIAL_EVENTS = { new: "start.requested", again: "restart.requested" } as const;
 
 export interface ExitCircumstances {
   readonly nowMs: number;
@@ -82,7 +84,8 @@ export class Supervisor {
   declare(plan: ChildPlan, nowMs: number, { isTrial = false } = {}): readonly SupervisorAction[] {
     const child = new ChildLife(plan);
     this.#order.add(child);
-    if (isTrial) this.#send(child, { type: "start.requested" }, nowMs);
+    if (plan.isSingleton === true) this.#standBy(child, nowMs);
+    else if (isTrial) this.#send(child, { type: "start.requested" }, nowMs);
     return this.#settle(nowMs, child);
   }
 
@@ -132,13 +135,14 @@ export class Supervisor {
     if (child === undefined || child.state !== "stopped") return [];
     child.forgetFailures();
     child.notBeforeMs = 0;
-    this.#send(child, { type: "restart.requested" }, nowMs);
+    this.#send(child, { type: child.plan.isSingleton === true ? "election.needed" : "restart.requested" }, nowMs);
     return this.#settle(nowMs, child);
   }
 
   /** An operator wants a new incarnation now, without a backoff. That is no failure: it is not counted, and no sibling follows. */
   renew(id: string, reason: string, nowMs: number): readonly SupervisorAction[] {
     const child = this.#order.get(id);
+    if (child?.goal === "standby") this.#send(child, { type: "restart.withdrawn" }, nowMs);
     if (child === undefined || !child.wanted) return this.restart(id, nowMs);
     child.notBeforeMs = 0;
     if (child.state === "running") {
@@ -146,6 +150,35 @@ export class Supervisor {
       this.#stop(child, nowMs);
     }
     return this.#settle(nowMs);
+  }
+
+  /** Whether the supervisor is to stand in a singleton's election. It stays a candidate until the child has exited. */
+  isCandidate(id: string): boolean {
+    const child = this.#order.get(id);
+    if (child === undefined) return false;
+    return isActive(child) || (!this.#order.isHalted && !child.terminated && child.state !== "cooling");
+  }
+
+  /** The supervisor leads a singleton's election: a child that stands by starts. */
+  lead(id: string, trial: Trial | null, nowMs: number): readonly SupervisorAction[] {
+    const child = this.#order.get(id);
+    if (child?.goal !== "standby" || child.state !== "stopped" || this.#order.isHalted) return [];
+    child.notBeforeMs = 0;
+    this.#send(child, { type: trial === null ? "election.won" : TRIAL_EVENTS[trial] }, nowMs);
+    return this.#settle(nowMs, child);
+  }
+
+  /** Another supervisor may run the singleton: it is killed at once, which counts as no restart. */
+  depose(id: string, reason: string, nowMs: number): readonly SupervisorAction[] {
+    const child = this.#order.get(id);
+    if (child === undefined) return [];
+    this.#standBy(child, nowMs);
+    this.#send(child, { type: "restart.withdrawn" }, nowMs);
+    if (isActive(child)) {
+      this.#send(child, { type: "child.stop" }, nowMs);
+      this.#kill(child, reason, nowMs);
+    }
+    return this.#take();
   }
 
   /** Forgets a child that does not run. */
@@ -232,6 +265,7 @@ export class Supervisor {
     for (const child of this.#order.all()) if (child.deadlineAtMs <= nowMs) this.#overdue(child, nowMs);
     this.#wakeAtMs = Infinity;
     for (const child of this.#order.all()) this.#wakeAt(child.deadlineAtMs);
+    for (const child of this.#order.all()) if (child.goal === "standby") this.#endCooldownIfDue(child, nowMs);
     for (const child of this.#order.waiting()) if (child.notBeforeMs > nowMs) this.#wakeAt(child.notBeforeMs);
     return this.#settle(nowMs);
   }
@@ -269,6 +303,7 @@ export class Supervisor {
     for (const child of this.#order.all()) {
       this.#send(child, { type: "restart.withdrawn" }, nowMs);
       if (child.trial !== null && !isActive(child)) this.#gone(child, NEVER_STARTED, "terminated", nowMs);
+      if (!isActive(child)) this.#standBy(child, nowMs);
     }
   }
 
@@ -290,6 +325,11 @@ export class Supervisor {
     this.#actions.push({ type: "child.wanted", id: child.plan.id, wanted: child.wanted, isMissed: child.isMissed });
   }
 
+  /** A singleton that is to run needs a new term first. */
+  #standBy(child: ChildLife, nowMs: number): void {
+    if (child.plan.isSingleton === true && child.wanted) this.#send(child, { type: "election.needed" }, nowMs);
+  }
+
   #isEndExpected(child: ChildLife): boolean {
     return isEndingAsTold(child) || !child.wanted || this.#order.isHalted;
   }
@@ -307,6 +347,11 @@ export class Supervisor {
     this.#wakeAt(child.deadlineAtMs);
     this.#actions.push({ type: "child.start", id: child.plan.id, generation: child.generation });
     this.#decide(child, { decision: "started" }, nowMs);
+  }
+
+  #endCooldownIfDue(child: ChildLife, nowMs: number): void {
+    if (child.notBeforeMs > nowMs) this.#wakeAt(child.notBeforeMs);
+    else this.#send(child, { type: "restart.withdrawn" }, nowMs);
   }
 
   #stop(child: ChildLife, nowMs: number): void {
@@ -372,9 +417,10 @@ export class Supervisor {
 
   #gone(child: ChildLife, exit: SupervisedExit, decision: "terminated" | "finished", nowMs: number): void {
     // A halted supervisor keeps what it will start again, but not what its user is told did not start.
-    const isForGood = !this.#order.isHalted || child.terminated || child.trial !== null;
+    const isForGood = child.goal === "wanted" ? !this.#order.isHalted : child.goal !== "standby";
     const hasFailed = decision === "finished" && isFailure(exit);
     if (isForGood) this.#send(child, { type: hasFailed ? "child.abandoned" : "child.terminated" }, nowMs);
+    else this.#standBy(child, nowMs);
     this.#decide(child, { decision, reason: exit.reason, exit: exit.kind }, nowMs);
     const isKept =
       !isForGood || (!child.plan.isDynamic && child.plan.restart !== "temporary" && child.goal !== "discarded");
@@ -414,6 +460,7 @@ export class Supervisor {
     child.forgetFailures();
     this.#budget.reset();
     this.#send(child, { type: "restart.cooling" }, nowMs);
+    this.#standBy(child, nowMs);
     this.#decide(child, { decision: "cooling", reason: exit.reason, exit: exit.kind, delayMs }, nowMs);
     this.#schedule(child, delayMs, nowMs);
   }

@@ -1,4 +1,6 @@
 /** The children of a replica: how they are supervised, and how the start waits for them. */
+import { runtimeOf } from "../actors/cluster/directory-client.js";
+import { unlessAborted } from "../base/async/abort.js";
 import { InvalidOptionError } from "../base/errors.js";
 import { list, record } from "../base/option-checks.js";
 import type { MachineNodeOptions } from "../tree/node/machine/options.js";
@@ -25,8 +27,11 @@ export function childOptionsOf({ children, parts }: ResolvedAppOptions): ChildOp
   };
 }
 
-/** Resolves when the first start of each declared child has succeeded or failed. */
+/** Resolves when the first start of each declared child has succeeded or failed, or the replica stands by for it. */
 export async function untilChildrenStarted(node: Node, signal: AbortSignal): Promise<void> {
+  const { singletons } = runtimeOf(node).owned;
+  if (singletons !== null)
+    await unlessAborted(Promise.all(node.whichChildren().map(({ id }) => singletons.untilAnswered(id))), signal);
   const isStarting = (): boolean =>
     node.whichChildren().some(({ state, generation }) => state === "starting" && generation === 1);
   if (!isStarting()) return;

@@ -17,6 +17,7 @@ import { codeOf, textOf, toError } from "../base/mishaps.js";
 import { DeathHints } from "../tree/node/directory/death-hints.js";
 import type { Node, StopOptions } from "../tree/node/node.js";
 import type { Health } from "../tree/node/obstacles.js";
+import { singletonElections } from "../coordination/elections/singleton-elections.js";
 import { type Locks, locks } from "../coordination/locks/locks.js";
 import { type Schedules, schedules } from "../schedules/schedules.js";
 import type { Store } from "../coordination/store/store-api.js";
@@ -61,6 +62,7 @@ export class Replica implements App {
     const keepsActorsInLog = options.address.kind === "folder" || options.address.kind === "jetstream";
     if (keepsActorsInLog) runtimeOf(this.node).core.whyFull = storage.whyFull ?? null;
     outboxOf(this.node);
+    runtimeOf(this.node).useSingletons(singletonElections(this.node));
     const backlog = options.parts.services?.backlog ?? storage.backlog;
     if (backlog !== undefined) tasks(this.node, { backlog });
     this.#options = options;

@@ -68,7 +68,7 @@ export class Candidacy {
   }
 
   /** Waits until it leads; null if it is over before that. */
-  async won(): Promise<ElectionLeader | null> {
+  async won(queued?: () => void): Promise<ElectionLeader | null> {
     const { lease, name, candidate, priority } = this.#options;
     try {
       const stand = { type: "election.stand", name, candidate, priority } as const;
@@ -76,6 +76,7 @@ export class Candidacy {
       this.#tokenMin = leader.token;
       this.#see(leader);
       if (this.#noticed !== null) this.#see(this.#noticed);
+      if (!this.#isOurs(leader) && !this.signal.aborted) queued?.();
       return await this.#outcome;
     } catch (error) {
       // The one that stands by this name is another one.
@@ -108,9 +109,13 @@ export class Candidacy {
     this.#unuse();
   }
 
-  #see(leader: ElectionLeader): void {
+  #isOurs(leader: ElectionLeader): boolean {
     const { lease, candidate } = this.#options;
-    if (leader.lease !== lease.name || leader.candidate !== candidate) return;
+    return leader.lease === lease.name && leader.candidate === candidate;
+  }
+
+  #see(leader: ElectionLeader): void {
+    if (!this.#isOurs(leader)) return;
     if (leader.token >= this.#tokenMin) this.#settle(leader);
     else this.#noticed = leader;
   }

@@ -66,7 +66,7 @@ export interface Elections {
   }>;
 }
 
-const serviceOf = perHost((client) => new ElectionsOfNode(client));
+export const electionsOf = perHost((client) => new ElectionsOfNode(client));
 
 /**
  * The elections of the tree that a node is in; its root hosts them, see `hosting`.
@@ -79,7 +79,7 @@ const serviceOf = perHost((client) => new ElectionsOfNode(client));
  * ```
  */
 export function elections(node: Endpoint, options?: ServiceOptions): Elections {
-  return serviceOf(node, options);
+  return electionsOf(node, options);
 }
 
 const NEVER = new AbortController().signal;
@@ -115,7 +115,12 @@ class ElectionsOfNode implements Elections {
     });
   }
 
-  async *elect(name: string, options: NodeElectOptions = {}): AsyncGenerator<Leadership, undefined> {
+  /** `queued` is called whenever the node has become a candidate while another one leads. */
+  async *elect(
+    name: string,
+    options: NodeElectOptions = {},
+    queued?: () => void,
+  ): AsyncGenerator<Leadership, undefined> {
     known("options", options, ["priority", "id", "signal", "drainTimeoutMs"]);
     const { priority = 0, id: candidate = this.#client.node.path, signal = NEVER } = options;
     text("name", name);
@@ -130,7 +135,7 @@ class ElectionsOfNode implements Elections {
       const candidacy = new Candidacy({ lease, name, candidate, priority, signal, clock, drainTimeoutMs });
       const forget = this.#listen((notice) => candidacy.notified(notice));
       try {
-        const leader = await candidacy.won();
+        const leader = await candidacy.won(queued);
         if (leader !== null) yield leadershipOf(candidacy, leader, clock);
       } finally {
         forget();

@@ -156,6 +156,11 @@ export function refused(code: CommandErrorCode, message: string): Outcome {
   return uncompleted("notStarted", code, message);
 }
 
+/** Aliases of singletons recognize the missing node by this message, which every release sends. */
+export function noChild(id: string): Outcome {
+  return refused("UNKNOWN_CHILD", `there is no child ${id}`);
+}
+
 /** That a call was not started this time says nothing of another executor that was lost with it. */
 export function withoutCertainty(outcome: Outcome): Outcome {
   return outcome.status === "notStarted" ? { ...outcome, status: "unknown" } : outcome;

@@ -45,10 +45,12 @@ import type { ResolvedNodeOptions } from "./options/options.js";
 import { ChildOperations } from "./owned-children/child-operations.js";
 import { OwnedChildren } from "./owned-children/owned-children.js";
 import { replacedStarters } from "./owned-children/replaced-starters.js";
+import type { SingletonElections } from "./owned-children/singletons.js";
 import { ParentInbox } from "./parent-inbox.js";
 import { Uplink } from "./parent/uplink.js";
 import { Rest } from "./rest.js";
 import type { BuiltInContext } from "./routing/built-in-lane.js";
+import { SingletonAliases } from "./routing/singleton-aliases.js";
 import { inspectNode } from "./view/inspected-tree.js";
 import { Work } from "./work.js";
 import type { Starter } from "../supervision/starter.js";
@@ -299,6 +301,12 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   }
 
   // The children that the node starts
+
+  /** Lets a replica run and call singletons. Call it before the start. */
+  useSingletons(elections: SingletonElections): void {
+    this.owned.elections = elections;
+    this.work.aliases = new SingletonAliases(this, (id, signal) => elections.leaderOf(id, signal));
+  }
 
   starterFor(id: string, declared: Starter | InnerStarter): Starter {
     const replaced = replacedStarters.get(this.core.options.transport);

@@ -16,6 +16,7 @@ import { type Contract, contractsOf, type ServiceHandlers } from "./options/cont
 import { BuiltInLane, type BuiltInLanePort, isBuiltIn } from "./routing/built-in-lane.js";
 import { CallsHere } from "./routing/calls-here.js";
 import { CommandRouter, type CommandRouterPort } from "./routing/command-router.js";
+import type { SingletonAliases } from "./routing/singleton-aliases.js";
 import { Requests } from "./routing/requests.js";
 import { type SyncedDocument, Synchronizer } from "./routing/synchronizer.js";
 import type { Destination, Way } from "./routing/way.js";
@@ -38,6 +39,8 @@ export class Work implements Workload {
   #synchronizer: Synchronizer | null = null;
   /** Null until a built-in operation comes by. */
   lane: BuiltInLane | null = null;
+  /** Null unless the node is a replica of an application. */
+  aliases: SingletonAliases | null = null;
   #profileNumber: number | null = null;
 
   constructor(port: WorkPort) {
@@ -88,6 +91,16 @@ export class Work implements Workload {
 
   /** The way of a call of this name from here to a path from the root. */
   wayTo(path: string, name: string): Destination {
+    if (this.aliases?.takes(path, name) === true) return { way: this.aliases, target: path, isElsewhere: true };
+    return this.wayToNode(path, name);
+  }
+
+  isAlias(path: string, name: string): boolean {
+    return this.aliases?.takes(path, name) === true;
+  }
+
+  /** As `wayTo`, for a node's real path. */
+  wayToNode(path: string, name: string): Destination {
     const target = pathBelow(this.#port.core.path, path);
     if (target === null) return { way: this.requests, target: path, isElsewhere: true };
     if (isBuiltIn(name)) return { way: this.needLane(), target, isElsewhere: false };

@@ -37,6 +37,8 @@ export interface StartContext {
   readonly signal: AbortSignal;
   /** What `startChild` was given for this child; undefined otherwise. */
   readonly args: unknown;
+  /** The fencing token of a singleton. It rises with each move, and stays the same through restarts in place. */
+  readonly token?: number;
   /**
    * To be told the boot ids (`node.boot`) of all nodes that come to life with the child, before they take part: they are gone
    * when it is. Whoever cannot know them tells none.

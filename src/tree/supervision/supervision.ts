@@ -4,6 +4,7 @@
  * The machine in `machines/supervision/supervisor.ts` decides who runs. Only the order in which a node ends all its children is set here, in
  * `endAll`.
  */
+import type { Trial } from "../../../machines/supervision/child-life.js";
 import type { ChildPlan } from "../../../machines/supervision/child-spec.js";
 import { isActive, isEndingAsTold } from "../../../machines/supervision/supervised-child.js";
 import type {
@@ -64,6 +65,10 @@ export interface SupervisionPort {
   shutdown(reason: string): void;
   /** The longest time that a child may take to end, milliseconds. */
   childMs(): number;
+  /** The fencing token of a singleton that this node leads; otherwise null. */
+  tokenOf(id: string): number | null;
+  /** The actions of one event have been carried out. */
+  stepped(): void;
 }
 
 export class Supervision {
@@ -211,6 +216,15 @@ export class Supervision {
     this.#do(this.#machine.renew(id, reason, this.nowMs));
   }
 
+  lead(id: string, trial: Trial | null): void {
+    const actions = this.#machine.lead(id, trial, this.nowMs);
+    if (actions.length > 0) this.#do(actions);
+  }
+
+  depose(id: string, reason: string): void {
+    this.#do(this.#machine.depose(id, reason, this.nowMs));
+  }
+
   remove(id: string): void {
     this.#do(this.#machine.remove(id));
   }
@@ -297,6 +311,7 @@ export class Supervision {
     for (const action of actions) this.#act(action);
     this.#setTimer(this.#isClosed ? Infinity : this.#machine.wakeAtMs);
     this.#holdDate();
+    this.#port.stepped();
   }
 
   #act(action: SupervisorAction): void {
@@ -330,9 +345,19 @@ export class Supervision {
     const spec = this.#specs.get(id);
     if (spec === undefined) return;
     const { clock, random, transport, path } = this.#port;
+    const token = this.#port.tokenOf(id);
     const incarnation: Incarnation = new Incarnation({
       starter: spec.starter,
-      context: { path: `${path}.${id}`, id, generation, transport, clock, random, args: spec.args },
+      context: {
+        path: `${path}.${id}`,
+        id,
+        generation,
+        transport,
+        clock,
+        random,
+        args: spec.args,
+        ...(token !== null && { token }),
+      },
       exited: (exit) => this.#exited(id, incarnation, exit),
       complain: (thrown) => this.#port.complain(id, thrown),
     });

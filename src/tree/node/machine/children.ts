@@ -7,7 +7,13 @@ import type { NodeOptions } from "../options/options.js";
 import type { NodeExtension } from "../node.js";
 import type { InnerStarter, NodeRuntime } from "../runtime.js";
 import { keepLastView } from "./last-views.js";
-import { type MachineChildSpec, type MachineNodeOptions, type MachineTemplate, resolveMachine } from "./options.js";
+import {
+  type MachineChildSpec,
+  type MachineNodeOptions,
+  type MachineTemplate,
+  resolveMachine,
+  type SingletonInput,
+} from "./options.js";
 
 export type AllNodeOptions = Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions;
 
@@ -40,7 +46,7 @@ export function withoutMachines(options: AllNodeOptions, create: CreateNode): No
 /** The result keeps the spec's `id`, if it has one. @throws InvalidOptionError */
 export function withStarter(
   option: string,
-  spec: MachineTemplate & Pick<MachineChildSpec, "input">,
+  spec: MachineTemplate & Pick<MachineChildSpec, "input" | "singleton">,
   create: CreateNode,
 ): ChildTemplate {
   const { machine, input, machineOptions = {}, ...rest } = spec;
@@ -49,17 +55,18 @@ export function withStarter(
     if (name in rest)
       throw new InvalidOptionError(`${option}.${name}`, name, "absent where machine is given", "but it is set");
   }
-  known(option, spec, "id" in spec ? ["id", ...MACHINE_OPTIONS] : MACHINE_OPTIONS);
+  known(option, spec, "id" in spec ? ["id", "singleton", ...MACHINE_OPTIONS] : MACHINE_OPTIONS);
   const start: InnerStarter = {
     start: () => Promise.reject(new InvalidOptionError("start", option, "called only by the child's parent")),
     within: (parent, link) =>
-      inProcess(({ path, args = input }) => {
-        const node = create({ ...inherited(parent), path, machine, machineOptions, input: args });
+      inProcess(({ path, token, args = input }) => {
+        const given = token !== undefined && typeof args === "function" ? (args as SingletonInput)({ token }) : args;
+        const node = create({ ...inherited(parent), path, machine, machineOptions, input: given });
         keepLastView(parent, link, node);
         return node;
       }),
   };
-  return { ...rest, restart: rest.restart ?? "transient", start };
+  return { ...rest, restart: rest.restart ?? (rest.singleton === true ? "permanent" : "transient"), start };
 }
 
 /** Such a child has no options of its own, so it is observed and timed like its parent. */

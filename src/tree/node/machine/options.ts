@@ -29,12 +29,16 @@ export interface MachineOptions<Machine extends AnyStateMachine = AnyStateMachin
   readonly historyMax?: number;
 }
 
-/** A child that runs a machine in its parent's process. Its `restart` defaults to `"transient"`. */
+export type SingletonInput = (term: { readonly token: number }) => unknown;
+
+/** A child that runs a machine in its parent's process. Its `restart` defaults to `"transient"`, unless it is a singleton. */
 export interface MachineChildSpec extends MachineTemplate {
   /** The last token of its path. */
   readonly id: string;
-  /** The machine's input at each start. */
-  readonly input?: unknown;
+  /** The machine's input at each start. For a singleton it may be a function of `{ token }` that returns the input. */
+  readonly input?: SingletonInput | NonNullable<unknown> | null | undefined;
+  /** Runs the child on only one of the replicas that declare it, and moves it when that replica ends. @default false */
+  readonly singleton?: boolean;
 }
 
 /** A template for children that run a machine. The `args` of `startChild` are the machine's input. */

@@ -37,6 +37,10 @@ export async function restart(node: OperatedNode, input: unknown, context: Built
   const result = { done: why === "", text: why || "its supervisor restarts it" };
   recordAction(node, { action: "restart", target: path, path, ...who, ...result }, caller);
   if (!result.done) return result;
+  if (node.owned.isSingleton(id) && !node.owned.leads(id)) {
+    node.owned.supervision.renew(id, `asked for by ${who.by}`);
+    return { done: true, text: "its replica stands by for it again" };
+  }
   const started = nextStart(node, id, signal);
   node.owned.supervision.renew(id, `asked for by ${who.by}`);
   return started;
@@ -46,6 +50,8 @@ function whyNoRestart({ core, owned, isRunning }: OperatedNode, id: string): str
   if (!owned.has(id)) return NOT_SUPERVISED;
   const { machine } = owned.supervision;
   if (!isRunning || machine.isHalted) return `its supervisor ${core.path} is stopping or has failed`;
+  if (owned.isSingleton(id) && machine.isCandidate(id) && !owned.leads(id))
+    return "it stands by; restart it where it runs";
   const state = machine.get(id)?.state;
   return state === "starting" || state === "stopping" ? `it is ${state} already` : "";
 }

@@ -80,6 +80,8 @@ export interface OwnedChildSpec extends ChildTemplate {
   readonly id: string;
   /** Handed to its starter. @default undefined */
   readonly args?: unknown;
+  /** Runs the child on only one of the replicas that declare it, and moves it when that replica ends. @default false */
+  readonly singleton?: boolean;
   /** Must be false or left out, because a child with `start` is started by this node. */
   readonly remote?: false;
 }
@@ -180,7 +182,7 @@ const SUPERVISION_OPTIONS = [
 ];
 
 /** @throws InvalidOptionError, InvalidPathError; `option` is its name in messages */
-export function resolveChildSpec(option: string, spec: ChildSpec, autoShutdown: AutoShutdown): ResolvedChildSpec {
+export function resolveChildSpec(option: string, spec: ChildSpec, supervision: ResolvedSupervision): ResolvedChildSpec {
   const { id, critical = CHILD_DEFAULTS.critical } = record(option, spec);
   assertToken(`${option}.id`, id);
   assertNotReserved(`${option}.id`, id);
@@ -189,17 +191,48 @@ export function resolveChildSpec(option: string, spec: ChildSpec, autoShutdown: 
     assertRemote(option, spec);
     return { id, critical, owned: null };
   }
-  known(option, spec, [...new Set([...CHILD_OPTIONS, ...TEMPLATE_OPTIONS, "args"])]);
+  known(option, spec, [...new Set([...CHILD_OPTIONS, ...TEMPLATE_OPTIONS, "args", "singleton"])]);
   if ((spec.remote as boolean | undefined) === true) {
     throw new InvalidOptionError(`${option}.remote`, true, "absent where start is given");
   }
-  const { args } = spec;
-  return { id, critical, owned: resolveOwnership(option, spec, { id, args, isDynamic: false, autoShutdown }) };
+  const { args, singleton = false } = spec;
+  if (flag(`${option}.singleton`, singleton)) assertSingleton(option, spec, supervision);
+  const owned = resolveOwnership(option, spec, { id, args, isDynamic: false, autoShutdown: supervision.autoShutdown });
+  return { id, critical, owned: singleton ? { ...owned, plan: { ...owned.plan, isSingleton: true } } : owned };
+}
+
+/** Rejects what ties a child to one replica or to its siblings. */
+function assertSingleton(option: string, spec: OwnedChildSpec, { isOfReplica, strategy }: ResolvedSupervision): void {
+  if (!isOfReplica) {
+    throw new InvalidOptionError(
+      `${option}.singleton`,
+      true,
+      "set only for a child of a replica; other trees use singleton()",
+    );
+  }
+  if (spec.id === "replicas") {
+    throw new InvalidOptionError(
+      `${option}.id`,
+      spec.id,
+      "another id for a singleton, because the replicas have this address",
+    );
+  }
+  const required: readonly (readonly [name: string, given: unknown, allowed: string | boolean])[] = [
+    [`${option}.critical`, spec.critical, false],
+    [`${option}.significant`, spec.significant, false],
+    [`${option}.restart`, spec.restart, "permanent"],
+    [`${option}.start.outlivesParent`, toStarter(`${option}.start`, spec.start).outlivesParent, false],
+    ["supervision.strategy", strategy, "one_for_one"],
+  ];
+  for (const [name, given, allowed] of required) {
+    if (given === undefined || given === allowed) continue;
+    throw new InvalidOptionError(name, given, `${JSON.stringify(allowed)}, because ${spec.id} is a singleton`);
+  }
 }
 
 function assertRemote(option: string, spec: RemoteChildSpec): void {
   const isOurs = TEMPLATE_OPTIONS.filter((name) => name !== "critical" && name !== "start");
-  for (const name of isOurs) {
+  for (const name of [...isOurs, "singleton"]) {
     if (name in spec) throw new InvalidOptionError(`${option}.start`, undefined, `given where ${name} is`);
   }
   known(option, spec, [...CHILD_OPTIONS, "start", "machine"]);

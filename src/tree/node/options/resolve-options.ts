@@ -137,7 +137,7 @@ function resolveChildren(
   const seen = new Set<string>();
   const children = list("children", options.children ?? []).map((child, index) => {
     const option = `children[${index}]`;
-    const spec = resolveChildSpec(option, child, supervision.autoShutdown);
+    const spec = resolveChildSpec(option, child, supervision);
     if (seen.has(spec.id)) throw new InvalidOptionError(`${option}.id`, spec.id, "unique among the children");
     seen.add(spec.id);
     return spec;

@@ -1,6 +1,10 @@
 /** What users do with a node's children at run time, in OTP's words. */
 import type { RestartType } from "../../../../machines/supervision/child-spec.js";
-import type { SupervisedChild, SupervisedState } from "../../../../machines/supervision/supervised-child.js";
+import {
+  isStandby,
+  type SupervisedChild,
+  type SupervisedState,
+} from "../../../../machines/supervision/supervised-child.js";
 import {
   ChildExistsError,
   ChildNotFoundError,
@@ -10,6 +14,7 @@ import {
   NodeEndedError,
   WrongStateError,
 } from "../../../base/errors.js";
+import { textOf } from "../../../base/mishaps.js";
 import { known } from "../../../base/option-checks.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
@@ -83,7 +88,7 @@ export class ChildOperations {
       );
     }
     owned.add(spec);
-    return spec.owned === null ? this.info(spec.id) : this.#started(spec.id);
+    return spec.owned === null ? this.info(spec.id) : this.#started(spec.id, { isNew: true });
   }
 
   async terminate(id: string): Promise<void> {
@@ -96,6 +101,7 @@ export class ChildOperations {
   async restart(id: string): Promise<ChildInfo> {
     const child = this.#stopped(id);
     this.#assertRunning(`restart ${id}`);
+    if (child.plan.isSingleton === true) this.#port.owned.singletons?.expect(id, "again");
     this.#port.owned.supervision.restart(child.plan.id);
     return this.#started(id);
   }
@@ -132,14 +138,34 @@ export class ChildOperations {
     return { specs: infos.length, active, supervisors, workers: infos.length - supervisors };
   }
 
-  async #started(id: string): Promise<ChildInfo> {
+  async #started(id: string, { isNew = false } = {}): Promise<ChildInfo> {
     const { supervision } = this.#port.owned;
     const child = supervision.machine.get(id);
     // It may have become ready, or failed, at once.
-    const decision = child?.state === "running" ? null : await supervision.started(id);
-    if (supervision.machine.get(id)?.state === "running") return this.info(id);
+    const outcome = child?.state === "running" ? null : supervision.started(id);
+    if (child?.plan.isSingleton === true) await this.#untilCandidate(id, { isNew });
+    const decision = this.#standsBy(id) ? null : await outcome;
+    if (supervision.machine.get(id)?.state === "running" || this.#standsBy(id)) return this.info(id);
     if (decision === null) throw new NodeEndedError(this.#port.core.path, `child ${id} cannot start without it`);
     throw new ChildNotStartedError(this.#path(id), decision.reason);
+  }
+
+  /** A singleton whose election the root refuses ends as a child whose start has failed. */
+  async #untilCandidate(id: string, { isNew }: { readonly isNew: boolean }): Promise<void> {
+    const { singletons, supervision } = this.#port.owned;
+    try {
+      await singletons?.untilAnswered(id);
+    } catch (error) {
+      await supervision.terminate(id);
+      if (isNew) supervision.remove(id);
+      throw new ChildNotStartedError(this.#path(id), textOf(error));
+    }
+  }
+
+  #standsBy(id: string): boolean {
+    const { core, owned } = this.#port;
+    const child = owned.supervision.machine.get(id);
+    return child !== undefined && isStandby(child) && !core.isLeaving && !core.isOver;
   }
 
   #resolve(child: ChildSpec | DynamicChild): ResolvedChildSpec {
@@ -147,7 +173,7 @@ export class ChildOperations {
     const { autoShutdown, template } = supervision;
     if (typeof child !== "object" || child === null) throw new InvalidOptionError("child", child, "an object");
     if (template === null || "start" in child || "remote" in child) {
-      const resolved = resolveChildSpec("child", child as ChildSpec, autoShutdown);
+      const resolved = resolveChildSpec("child", child as ChildSpec, supervision);
       if (resolved.owned !== null) assertProgress("child", resolved.owned.spec, heartbeat.maxMs);
       return resolved;
     }
@@ -190,6 +216,7 @@ export class ChildOperations {
     const child = this.#port.owned.supervision.machine.get(id);
     if (child === undefined)
       throw new WrongStateError(`${this.#path(id)} is remote: only the process that started it can restart it`);
+    if (child.state === "stopped" && this.#standsBy(id)) throw new ChildRunningError(this.#path(id), "standing by");
     const isWaiting = child.wanted && !this.#port.owned.supervision.machine.isHalted;
     if (child.state !== "stopped" || isWaiting) {
       throw new ChildRunningError(this.#path(id), child.state === "stopped" ? "waiting for its turn" : child.state);

@@ -20,6 +20,7 @@ import type { Fault, SupervisionEvent } from "../core/events.js";
 import type { OwnedChildSpec, ResolvedChildSpec, ResolvedOwnership } from "../options/child-options.js";
 import { directiveFor } from "./directive.js";
 import { ProgressWatch } from "./progress-watch.js";
+import { type SingletonElections, Singletons } from "./singletons.js";
 import type { Starter } from "../../supervision/starter.js";
 
 export interface OwnedChildrenPort {
@@ -62,6 +63,10 @@ export class OwnedChildren {
   /** Why the link of a child failed, until its end is dealt with. */
   #failures: Map<string, SupervisedExit> | null = null;
   #awaitedStarts: Set<string> | null = null;
+  /** Set for a replica, before its start. */
+  elections: SingletonElections | null = null;
+  /** Null until a singleton is declared. */
+  singletons: Singletons | null = null;
 
   constructor(port: OwnedChildrenPort) {
     this.#port = port;
@@ -97,6 +102,15 @@ export class OwnedChildren {
     return this.#supervision?.owns(id) === true;
   }
 
+  isSingleton(id: string): boolean {
+    return this.#ownerships?.get(id)?.plan.isSingleton === true;
+  }
+
+  /** Whether this node leads the election of a singleton. */
+  leads(id: string): boolean {
+    return this.singletons !== null && this.singletons.tokenOf(id) !== null;
+  }
+
   /** Whether an incarnation of it may live. */
   isActive(id: string): boolean {
     return this.#supervision?.isActive(id) === true;
@@ -125,6 +139,10 @@ export class OwnedChildren {
   declare(id: string, owned: ResolvedOwnership, options?: { readonly isTrial: boolean }): void {
     (this.#ownerships ??= new Map()).set(id, owned);
     this.requiresProgress ||= owned.progress !== null;
+    if (owned.plan.isSingleton === true) {
+      this.singletons ??= new Singletons(this.#port.core, this.supervision, () => this.elections as SingletonElections);
+      this.singletons.expect(id, options?.isTrial === true ? "new" : null);
+    }
     this.supervision.declare({ ...owned, starter: this.#port.starterFor(id, owned.starter) }, options);
   }
 
@@ -238,6 +256,8 @@ export class OwnedChildren {
         }),
       shutdown: (reason) => this.#port.shutDown(core.options.shutdownTimeoutMs, reason),
       childMs: () => this.#port.ending.childMs,
+      tokenOf: (id) => this.singletons?.tokenOf(id) ?? null,
+      stepped: () => this.singletons?.reconcile(),
     };
     return new Supervision(port, supervision);
   }
@@ -273,6 +293,7 @@ export class OwnedChildren {
 
   #forgotten(id: string): void {
     this.#ownerships?.delete(id);
+    this.singletons?.forget(id);
     this.#withLink(id, (link) => {
       this.#progress?.forget(link);
       this.#port.children.undeclare(link);

@@ -6,7 +6,15 @@
  * BL2. The calls under way are bounded.
  */
 import { CANCELLED, EXPIRED, type OutgoingCall } from "../../calls/call-entry.js";
-import { type CallSink, completed, detailsMaxBytes, type Outcome, refused, uncompleted } from "../../calls/call.js";
+import {
+  type CallSink,
+  completed,
+  detailsMaxBytes,
+  noChild,
+  type Outcome,
+  refused,
+  uncompleted,
+} from "../../calls/call.js";
 import { textOf } from "../../../base/mishaps.js";
 import { splitTarget } from "../../protocol/path.js";
 import { decodePayload, encodePayload } from "../../protocol/payload.js";
@@ -45,6 +53,7 @@ export class Forbidden extends Error {}
 export interface BuiltInLanePort {
   readonly core: NodeCore;
   readonly children: Children;
+  readonly owned: { isSingleton(id: string): boolean };
   builtIn(name: string): ((input: unknown, context: BuiltInContext) => unknown) | undefined;
 }
 
@@ -56,7 +65,7 @@ interface UnderWay {
 }
 
 const RESTART = "ft.node.restart";
-const FOLLOW_MACHINE = "ft.node.machine.follow";
+export const FOLLOW_MACHINE = "ft.node.machine.follow";
 
 const UNDER_WAY_MAX = 65_536;
 
@@ -88,8 +97,9 @@ export class BuiltInLane implements Way {
     else void this.#run(entry, child).then((outcome) => this.#settle(entry, outcome));
   }
 
-  /** A parent answers for its child's restart, and for the machine of a child that has no session. */
+  /** A parent answers for its child's restart, and for the machine of a child that has no session, unless that may run elsewhere. */
   #childAnsweredFor(name: string, target: string): ChildLink | undefined {
+    if (name === FOLLOW_MACHINE && this.#port.owned.isSingleton(target)) return undefined;
     const child = name === RESTART || name === FOLLOW_MACHINE ? this.#port.children.get(target) : undefined;
     return name === RESTART || child?.channel === null ? child : undefined;
   }
@@ -165,7 +175,7 @@ export class BuiltInLane implements Way {
     const { core, children } = this.#port;
     const { childId, rest } = splitTarget(target);
     const link = children.get(childId);
-    if (link === undefined) return this.#settle(entry, refused("UNKNOWN_CHILD", `there is no child ${childId}`));
+    if (link === undefined) return this.#settle(entry, noChild(childId));
     const { channel, state } = link;
     if (channel === null) return this.#settle(entry, refused("UNAVAILABLE", link.absence));
     if (state === "suspect") return this.#settle(entry, refused("UNAVAILABLE", `${link.path} has fallen silent`));

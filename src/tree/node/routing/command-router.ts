@@ -1,7 +1,7 @@
 /** Commands that come from the parent: run here, or passed on to the child that leads to their target. */
 import { CANCELLED, type OutgoingCall } from "../../calls/call-entry.js";
 import { callCountIn } from "../../calls/call-ids.js";
-import { type CallSink, isOfItsSession, type Outcome, refused, withFittingDetails } from "../../calls/call.js";
+import { type CallSink, isOfItsSession, noChild, type Outcome, refused, withFittingDetails } from "../../calls/call.js";
 import { noteTarget } from "../../calls/lost-answers.js";
 import { Registry } from "../../calls/registry.js";
 import { RelayMemory } from "../../calls/relay-memory.js";
@@ -241,8 +241,8 @@ export class CommandRouter implements CallSink, Way {
     const client = this.#clientAt(target);
     if (client !== undefined) return this.submitTo(client, call);
     const { childId, rest } = splitTarget(target);
-    const missing = childId === CLIENTS_ID ? `client ${rest}` : `child ${childId}`;
-    call.sink.settle(refused("UNKNOWN_CHILD", `there is no ${missing}`), call.id);
+    const refusal = childId === CLIENTS_ID ? refused("UNKNOWN_CHILD", `there is no client ${rest}`) : noChild(childId);
+    call.sink.settle(refusal, call.id);
   }
 
   /** Hands a call to a child, for itself or for what is below it. */

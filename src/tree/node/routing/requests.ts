@@ -46,7 +46,11 @@ export interface RequestsPort {
   readonly core: NodeCore;
   readonly uplink: Uplink | null;
   readonly phase: Phase;
-  readonly work: { readonly requesting: Executor; wayTo(path: string, name: string): Destination };
+  readonly work: {
+    readonly requesting: Executor;
+    isAlias(path: string, name: string): boolean;
+    wayTo(path: string, name: string): Destination;
+  };
 }
 
 interface Relayed {
@@ -140,8 +144,12 @@ export class Requests implements Way {
     const sink = this.#replyDown(link, requestId);
     if (this.#isKnown(link, requestId, sink)) return;
     if (name === TICKET_REQUEST) return this.#receiveTicketRequest(link, message, sink);
-    const { core } = this.#port;
-    const refusal = name === "" ? TOO_LARGE : refusalBy(core, { caller: originOf(link, message).caller, path, name });
+    if (name === "") return sink.settle(TOO_LARGE, requestId);
+    const { core, work } = this.#port;
+    // An alias is authorized by the path to which it resolves.
+    const refusal = work.isAlias(path, name)
+      ? null
+      : refusalBy(core, { caller: originOf(link, message).caller, path, name });
     if (refusal !== null) return sink.settle(refusal, requestId);
     this.#passOnCall(link, message, sink);
   }
