@@ -115,6 +115,7 @@ export function isEndingAsTold({ state, ending, cycling }: SupervisedChild): boo
 export function causeOf(child: SupervisedChild, exit: SupervisedExit): SupervisedExit {
   const { ending, killed } = child;
   if (ending === null || exit.kind === "dependencyDown") return exit;
+  if (exit.code === "START_ABORTED") return ending;
   // A farewell does not say who wanted the end, and a child that took leave in order may still crash.
   if (!isFailure(ending) && !killed) return exit;
   // The kill came too late for a child that exits with the failure that it has announced.

@@ -260,9 +260,13 @@ export class Supervisor {
     return this.#settle(nowMs, child);
   }
 
-  /** Time has passed: kills what takes too long and starts what has waited long enough. */
-  tick(nowMs: number): readonly SupervisorAction[] {
-    for (const child of this.#order.all()) if (child.deadlineAtMs <= nowMs) this.#overdue(child, nowMs);
+  /**
+   * Time has passed: ends what takes too long and starts what has waited long enough. A start that is overdue is killed,
+   * unless `hasProcess` says that the child can be signalled first.
+   */
+  tick(nowMs: number, hasProcess: (id: string) => boolean = () => false): readonly SupervisorAction[] {
+    for (const child of this.#order.all())
+      if (child.deadlineAtMs <= nowMs) this.#overdue(child, hasProcess(child.plan.id), nowMs);
     this.#wakeAtMs = Infinity;
     for (const child of this.#order.all()) this.#wakeAt(child.deadlineAtMs);
     for (const child of this.#order.all()) if (child.goal === "standby") this.#endCooldownIfDue(child, nowMs);
@@ -376,10 +380,11 @@ export class Supervisor {
     this.#decide(child, { decision: "killed", reason }, nowMs);
   }
 
-  #overdue(child: ChildLife, nowMs: number): void {
+  #overdue(child: ChildLife, hasProcess: boolean, nowMs: number): void {
     if (child.state === "starting") {
       const reason = `not ready within ${child.plan.startTimeoutMs} ms`;
       this.#send(child, { type: "child.ending", exit: { kind: "failed", reason } }, nowMs);
+      if (hasProcess && child.plan.shutdown !== "brutal_kill") return this.#stop(child, nowMs);
       this.#send(child, { type: "child.stop" }, nowMs);
       this.#kill(child, reason, nowMs);
     } else if (child.state === "stopping") {

@@ -417,7 +417,7 @@ export class Supervision {
     this.#timerAtMs = Infinity;
     // A process that stood still meanwhile has not heard what the children said.
     if (!this.#port.transport.connected || latenessMs >= STALL_MS) this.forgive();
-    this.#do(this.#machine.tick(this.nowMs));
+    this.#do(this.#machine.tick(this.nowMs, (id) => this.processOf(id) !== undefined));
   }
 }
 

@@ -64,3 +64,12 @@ test("a program that is not ready and ignores its signal is killed, and has a pi
   expect(isRunning(pid)).toBe(false);
   expect(shop.whichChildren()[0]).not.toHaveProperty("pid");
 });
+
+test("a program that misses its startTimeoutMs gets its signal, and has failed", async () => {
+  const lock = `${scratchFolder()}/lock`;
+  await using shop = createNode({ path: "shop", transport: memoryTransport() });
+  await shop.start();
+  const start = locking(lock, "echo released > $0; exit");
+  await expect(shop.startChild({ id: "a", start, startTimeoutMs: 3_000 })).rejects.toThrow("not ready within 3000 ms");
+  expect(contentOf(lock)).toBe("released\n");
+});
