@@ -1,5 +1,4 @@
 /** Replicas in simulated processes, which declare the singleton `feed` and record its runs. */
-import { expect } from "vitest";
 import { untilChildrenStarted } from "../../src/app/children.js";
 import { Closers } from "../../src/app/closers.js";
 import { resolveAppOptions } from "../../src/app/options.js";
@@ -76,7 +75,7 @@ export class Fleet {
   }
 
   async until(condition: () => boolean, withinMs = 60_000): Promise<void> {
-    expect(await this.world.until(condition, { withinMs })).toBe(true);
+    if (!(await this.world.until(condition, { withinMs }))) throw new Error(`not within ${withinMs} ms`);
   }
 
   async settle<Value>(promise: Promise<Value>, withinMs = 60_000): Promise<Value> {

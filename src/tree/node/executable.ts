@@ -15,6 +15,7 @@ import { type Readiness, resolveReadiness } from "../supervision/program-readine
 import { Program } from "../supervision/program.js";
 import type { InnerStartContext } from "../supervision/spawned.js";
 import { hasStarterMark } from "../supervision/starter-mark.js";
+import { isWithinSingleton } from "../supervision/running-singletons.js";
 import type { ChildExit, StartContext, StartedChild, Starter } from "../supervision/starter.js";
 import { createNode } from "./create-node.js";
 import { inherited } from "./machine/children.js";
@@ -73,9 +74,11 @@ export function executable(command: string, args: readonly string[] = [], option
   ): Promise<StartedChild> => {
     await readiness.prepare?.(context.signal);
     // A supervised process is replaced at once, and its programs must not run beside those of its successor.
-    const isKilledWhenOrphaned = hasStarterMark();
+    const isKilledWhenOrphaned = hasStarterMark() || isWithinSingleton(context.path);
+    const variables = environment("env", env);
+    if (context.token !== undefined) variables["FRACTAL_TREE_FENCING_TOKEN"] = String(context.token);
     const program = await Program.spawn(
-      { ...given, args: [...given.args, ...moreArgs], env: environment("env", env), stop, isKilledWhenOrphaned },
+      { ...given, args: [...given.args, ...moreArgs], env: variables, stop, isKilledWhenOrphaned },
       context.signal,
     );
     context.spawned?.(program);

@@ -17,6 +17,7 @@ export interface StartOrder extends PortTransportNames {
   readonly id: string;
   readonly generation: number;
   readonly args: unknown;
+  readonly token?: number | undefined;
   readonly data: unknown;
   /** It goes on when its parent's process is gone. */
   readonly outlivesParent: boolean;

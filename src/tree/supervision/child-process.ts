@@ -8,6 +8,7 @@ import { InvalidOptionError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
 import { HAS_GROUPS, ProcessGroup } from "./process-group.js";
 import { programUrl } from "./program-url.js";
+import { isWithinSingleton } from "./running-singletons.js";
 import { type RawExit, type SeparateChild, startSeparate } from "./separate-child.js";
 import type { ProcessInfo } from "./spawned.js";
 import { keepOutputNonBlocking } from "./standard-streams.js";
@@ -65,7 +66,9 @@ export function childProcess(url: URL | string, options: ChildProcessOptions = {
       keepOutputNonBlocking();
       child.once("exit", keepOutputNonBlocking);
       const info = child.pid === undefined ? undefined : { name: basename(program), pid: child.pid, args: argv };
-      return startSeparate(asSeparate(child, info, outlivesParent), context, { program, data, outlivesParent });
+      const whenOrphaned = isWithinSingleton(context.path) ? "KILL" : "wait";
+      const group = new ProcessGroup(child, outlivesParent ? null : whenOrphaned);
+      return startSeparate(asSeparate(child, info, group), context, { program, data, outlivesParent });
     },
   };
 }
@@ -114,8 +117,7 @@ function goneOf(child: ChildProcess): Promise<RawExit> {
   });
 }
 
-function asSeparate(child: ChildProcess, info: ProcessInfo | undefined, outlivesParent: boolean): SeparateChild {
-  const group = new ProcessGroup(child, outlivesParent ? null : "wait");
+function asSeparate(child: ChildProcess, info: ProcessInfo | undefined, group: ProcessGroup): SeparateChild {
   return {
     info,
     gone: Promise.all([goneOf(child), group.gone]).then(([exit]) => exit),

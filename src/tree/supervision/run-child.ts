@@ -31,6 +31,8 @@ export interface ChildContext {
   readonly id: string;
   /** Counts the incarnations that its supervisor started: 1, 2, … */
   readonly generation: number;
+  /** The fencing token of a singleton. It rises with each move, and stays the same through restarts in place. */
+  readonly token?: number;
   /** Its parent's transport, through the channel between the two. Production opens a connection to NATS instead. */
   readonly transport: Transport;
   readonly clock: Clock;
@@ -115,8 +117,9 @@ function exitTimeoutOf(options: RunChildOptions): number {
 }
 
 function contextOf(order: StartOrder, transport: Transport, signal: AbortSignal): ChildContext {
-  const { path, id, generation, args, data } = order;
-  return { path, id, generation, args, data, transport, clock: realClock, random: Math.random, signal };
+  const { path, id, generation, args, data, token } = order;
+  const given = { path, id, generation, args, data, ...(token !== undefined && { token }) };
+  return { ...given, transport, clock: realClock, random: Math.random, signal };
 }
 
 /** What can be ended at any time: first the making of the node, then the node. */

@@ -117,9 +117,9 @@ export function startSeparate(
 }
 
 function orderOf(context: InnerStartContext, { data, outlivesParent }: SeparateStart): StartOrder {
-  const { path, id, generation, args } = context;
+  const { path, id, generation, args, token } = context;
   const { namespace, tree, maxPayloadBytes, connected } = context.transport;
-  return { namespace, tree, maxPayloadBytes, connected, path, id, generation, args, data, outlivesParent };
+  return { namespace, tree, maxPayloadBytes, connected, path, id, generation, args, token, data, outlivesParent };
 }
 
 function toEarlyExit(program: string, raw: RawExit, verdict: ChildExit, crashStack: string): Error {

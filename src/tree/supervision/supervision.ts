@@ -25,6 +25,7 @@ import { DecisionWaits } from "./decision-waits.js";
 import { gaveWay } from "./exit.js";
 import { Incarnation } from "./incarnation.js";
 import type { ProcessInfo } from "./spawned.js";
+import { runningSingletons } from "./running-singletons.js";
 import type { ChildExit, Starter } from "./starter.js";
 
 /** A declared child whose starts are ours. */
@@ -346,6 +347,7 @@ export class Supervision {
     if (spec === undefined) return;
     const { clock, random, transport, path } = this.#port;
     const token = this.#port.tokenOf(id);
+    if (token !== null) runningSingletons.add(`${path}.${id}`);
     const incarnation: Incarnation = new Incarnation({
       starter: spec.starter,
       context: {
@@ -372,6 +374,7 @@ export class Supervision {
   #exited(id: string, incarnation: Incarnation | Adoption, exit: ChildExit): void {
     if (this.#incarnations.get(id) !== incarnation) return;
     this.#incarnations.delete(id);
+    runningSingletons.delete(`${this.#port.path}.${id}`);
     if (exit.error !== undefined) this.#port.crashed(id, exit.error);
     const { generation } = incarnation;
     const attributed = this.#attributed(id, exit);

@@ -1,6 +1,6 @@
 /** The options with which a node or a child is given a user's machine, and their checks. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import type { AnyStateMachine, ContextFrom, InputFrom } from "xstate";
+import type { AnyStateMachine, ContextFrom, InputFrom, NonReducibleUnknown } from "xstate";
 import { callable, flag, known, positiveInteger, record } from "../../../base/option-checks.js";
 import { assertSupportedMachine } from "../../statechart/xstate-version.js";
 import { checkSystemId } from "../../statechart/system-ids.js";
@@ -36,7 +36,7 @@ export interface MachineChildSpec extends MachineTemplate {
   /** The last token of its path. */
   readonly id: string;
   /** The machine's input at each start. For a singleton it may be a function of `{ token }` that returns the input. */
-  readonly input?: SingletonInput | NonNullable<unknown> | null | undefined;
+  readonly input?: SingletonInput | NonReducibleUnknown;
   /** Runs the child on only one of the replicas that declare it, and moves it when that replica ends. @default false */
   readonly singleton?: boolean;
 }
