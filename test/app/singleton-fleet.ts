@@ -61,7 +61,8 @@ export class Fleet {
     const { clock, transport, random } = host;
     const parts = { node: { random, ...node }, root: { random, ...root }, services };
     const given = { name: "shop", storage: "postgres://simulated/shop", logger: recorder().logger, children, parts };
-    const storage = { transport, log: simulatedLog(this.#server, host, { cutUntilMs: 0 }) };
+    const log = simulatedLog(this.#server, host, { cutUntilMs: 0 });
+    const storage = { transport, log, actors: undefined, workflows: undefined };
     const app = new Replica({ ...resolveAppOptions(given as never), clock }, storage, new Closers(clock, () => {}));
     const { signal } = new AbortController();
     await this.settle(app.start(signal).then(() => untilChildrenStarted(app.node, signal)));
