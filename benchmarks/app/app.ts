@@ -9,7 +9,7 @@ import { measureFirstEnqueue } from "./first-enqueue.js";
 import { releasesOf, type Stage } from "./fleet.js";
 import { measureIdle } from "./idle.js";
 import { measureImport } from "./import-cost.js";
-import { PREVIOUS } from "./previous.js";
+import { PREVIOUS, PREVIOUS_VERSION } from "./previous.js";
 import { measureRivals } from "./rivals.js";
 import { startServer } from "./server.js";
 import { measureBareStart, measureStart } from "./start.js";
@@ -153,7 +153,7 @@ export const app: Bench = {
     "For tasks in bulk, a replica has 100 slots and a prefetch of 400. pg-boss has two workers in each process, with batches of 1,000, notifications and burst mode. Graphile Worker has a concurrency of 24, a local queue of 500 and batched completions.",
     "CPU per task is that of two processes, which both enqueue and work, and of a PostgreSQL server that nothing else uses. Each variant runs alone, for a warm-up and three measurements. One task at a time means an empty task every 50 ms, so its figure includes the idle work in between; its warm-up is 4,000 single tasks in quick succession. The other loads are enqueued at once: 500 tasks for 10 slots in each process, 2,000 for 100 slots, and 1,000 with 10 kB of random text.",
     "For CPU per task, Graphile Worker has no batching, which is its default, a concurrency equal to our slots, and a pool of 25. For 10 kB inputs, our replicas and pg-boss have the settings of tasks in bulk. All other rows use the defaults of startApp.",
-    `The variant ${PREVIOUS} is release 0.2.0, built from the repository's history and run by the same programs. The CPU time of the import counts from the start of the process. Commits come at random times, up to 500 ms after the last task, and the wait counts from sending COMMIT.`,
+    `The variant ${PREVIOUS} is release ${PREVIOUS_VERSION}, built from the repository's history and run by the same programs. The CPU time of the import counts from the start of the process. Commits come at random times, up to 500 ms after the last task, and the wait counts from sending COMMIT.`,
     "For the bytes from the database, the replicas take turns to create a task with 10 kB of random text every 50 ms, and all of them have its handler. A relay counts all that the server sends during 300 tasks, after a warm-up of 150.",
     "For the round trips, the root, the creator and the worker are three replicas, and a relay delays each round trip to the database by 100 ms. The figure is the shortest of seven times from the call of create to the handler, in whole round trips.",
     "The transports are compared with 250 calls in flight in all, and a task's caller waits for its result. All replicas share the machine's cores, so more replicas add cost and no capacity.",

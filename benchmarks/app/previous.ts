@@ -8,8 +8,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { compiledFolder } from "../harness/child-process.js";
 
-/** Release 0.2.0. */
-export const PREVIOUS = "ffb50437";
+export const PREVIOUS_VERSION = "0.3.0";
+/** Its commit, which also names its variant in the results. */
+export const PREVIOUS = "14d962d3";
 
 export type Release = "startApp" | typeof PREVIOUS;
 

@@ -1,5 +1,5 @@
 /** The content of the performance page: each benchmark's method in brief, and the rows that the page quotes. */
-import { PREVIOUS } from "../app/previous.js";
+import { PREVIOUS, PREVIOUS_VERSION } from "../app/previous.js";
 
 /** A label for readers, the `case` of a saved row, and the cases that it is compared with, by their labels. */
 export type Figure = readonly [label: string, row: string, others?: Readonly<Record<string, string>>];
@@ -16,9 +16,12 @@ export interface Topic {
   readonly benchmarks: readonly Summary[];
 }
 
+/** The variants of earlier releases. A saved result has the one that was the previous release when it was measured. */
+const RELEASES = { "0.2.0": "ffb50437", [PREVIOUS_VERSION]: PREVIOUS };
+
 /** A reading of `startApp`, compared with the same reading of other variants, by their labels, and of an earlier release. */
 function ofStartApp(label: string, reading: string, variants: Readonly<Record<string, string>> = {}): Figure {
-  const others = Object.entries({ ...variants, "0.2.0": PREVIOUS });
+  const others = Object.entries({ ...variants, ...RELEASES });
   return [
     label,
     `startApp, ${reading}`,

@@ -40,6 +40,7 @@ function kindOf({ actorKind, sendToActor }: Release, isLast: boolean, started: (
 it.for([
   ["current", PREVIOUS],
   [PREVIOUS, "current"],
+  ["ffb50437", "current"],
   ["current", "9c5d8c58"],
   ["9c5d8c58", "current"],
   ["current", "13405a03"],

@@ -1,13 +1,13 @@
-/** The previous release prints every setting, so it must not get the declarations of tasks as settings. */
+/** Release 0.2.0 prints every setting, so it must not get the declarations of tasks as settings. */
 import { expect, test } from "vitest";
 import { PATIENCE_MS } from "../support/patience.js";
 import { queryOnce } from "../support/postgres-replica.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
-import { loadRelease, PREVIOUS } from "./releases.js";
+import { loadRelease } from "./releases.js";
 
-test(`${PREVIOUS} logs no meta of a declaration, and the next root learns the declarations that it has ignored`, async () => {
+test(`0.2.0 logs no meta of a declaration, and the next root learns the declarations that it has ignored`, async () => {
   await using postgres = await startPostgres(await findPostgres());
-  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease("ffb50437")]);
   const lines: string[] = [];
   const note = (fields: object, message: string): void => void lines.push(JSON.stringify([fields, message]));
   const logger = { debug: note, info: note, warn: note, error: note };

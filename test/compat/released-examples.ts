@@ -14,6 +14,7 @@ type Check = (start: Start) => Promise<void>;
 
 /** The examples that end by themselves and need no server, with a part of what each prints. */
 const OUTPUTS: Readonly<Record<string, string | RegExp>> = {
+  "devices/grid.test": /pass [1-9]/,
   locks: "100 left after 50 changes at once\nshop.orders has it, shop.returns waits\n",
   "model-based-test": "5 of 5 states reached, no difference",
   pipeline: "attic: cancelled CANCELLED\ndecided by 2 of 3",

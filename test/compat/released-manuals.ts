@@ -109,10 +109,14 @@ async function answerProbes({ blocks, node }: Page): Promise<void> {
   await server.ended("SIGTERM");
 }
 
-async function runReadme({ node }: Page): Promise<void> {
+async function runReadme({ blocks, node }: Page): Promise<void> {
   expect(await node(["main.mjs"]).ended()).toBe("trial\n");
   expect(await node(["main.mjs"]).ended()).toBe("active\n");
-  await node(["year.mjs"]).ended();
+  if (blocks.some(({ file }) => file === "year.mts")) await node(["year.mjs"]).ended();
+  if (blocks.some(({ file }) => file === "tree.mts")) {
+    const tree = node([QUIET, "tree.mjs"]);
+    expect(await tree.ended()).toBe("DEGRADED\nSYNCHRONIZED\nDISCONNECTED\n");
+  }
 }
 
 /** The blocks run in one process, and their `// →` comments say what they print. */

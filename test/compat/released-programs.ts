@@ -95,7 +95,7 @@ export class ReleasedPrograms {
     for (const block of this.blocksOf(page).filter(({ language }) => language === "ts")) {
       const isTaken = existsSync(join(folder, fileOf(block)));
       // The manual runs its programs with tsx. Here they are compiled, and so is a module that they start by its URL.
-      const code = block.code.replaceAll('.ts", import.meta.url', '.js", import.meta.url');
+      const code = block.code.replaceAll(/(?<=\.m?)ts(?=", import\.meta\.url)/g, "js");
       writeFileSync(join(folder, fileOf(isTaken ? { ...block, file: null } : block)), code);
     }
   }

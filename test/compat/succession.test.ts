@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { operation, task } from "../../src/app.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
-import { loadRelease, PREVIOUS } from "./releases.js";
+import { loadRelease } from "./releases.js";
 
 test("a root resigns to the newest candidate, from release 9c5d8c58 and back", async () => {
   await using postgres = await startPostgres(await findPostgres());
@@ -27,9 +27,9 @@ test("a root resigns to the newest candidate, from release 9c5d8c58 and back", a
   expect(errors).toEqual([]);
 });
 
-test(`a declaration that work has published under a root of ${PREVIOUS} applies under its successor`, async () => {
+test(`a declaration that work has published under a root of 0.2.0 applies under its successor`, async () => {
   await using postgres = await startPostgres(await findPostgres());
-  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease("ffb50437")]);
   const options = { name: "shop", storage: postgres.connectionString, failoverMs: PATIENCE_MS };
   const declare = (max: number) => task("sync", operation<null, void>(), { limit: { key: "partner", max } });
   let running = 0;

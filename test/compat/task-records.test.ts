@@ -1,8 +1,8 @@
-/** The previous release knows no records. A deploy and a rollback must run every task once, and forget none. */
+/** A deploy and a rollback must run every task once, and forget none. Release 0.2.0 (ffb50437) knows no records. */
 import { afterAll, expect, test } from "vitest";
 import type { Tasks } from "../../src/services.js";
 import { stopPostgres, writeDump } from "./postgres-dumps.js";
-import { loadRelease, PREVIOUS } from "./releases.js";
+import { isRollbackTested, loadRelease, PREVIOUS } from "./releases.js";
 import { withQueue } from "./stored-backlog.js";
 import { dataFolder } from "./stored-formats.js";
 
@@ -16,8 +16,10 @@ function idsOf(type: string): readonly string[] {
   return ["a", "b", "c"].map((letter) => `${type}-${letter}`);
 }
 
-test(`from ${PREVIOUS}, back and forth again, waiting and retrying tasks run once, and ended ones stay`, async () => {
-  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+const RELEASES = [PREVIOUS, "ffb50437"].filter(isRollbackTested);
+
+test.for(RELEASES)("from %s, back and forth again, unfinished tasks run once, and ended ones stay", async (name) => {
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(name)]);
   const created: string[] = [];
   const runs: string[] = [];
 

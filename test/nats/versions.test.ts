@@ -33,7 +33,9 @@ async function start(version: Version, options: Omit<NodeOptions, "transport">):
   return node;
 }
 
-describe.each([PREVIOUS, "9c5d8c58", "13405a03", "fb408a5", "protocol-2", "protocol-1"])("beside %s.tgz", (name) => {
+const RELEASES = [PREVIOUS, "ffb50437", "9c5d8c58", "13405a03", "fb408a5", "protocol-2", "protocol-1"];
+
+describe.each(RELEASES)("beside %s.tgz", (name) => {
   let earlier: Version;
   beforeAll(async () => void (earlier = await loadRelease(name)));
 

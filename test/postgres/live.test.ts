@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { type App, type AppOptions, startApp } from "../../src/app.js";
 import { charger, quiet, statesOf } from "../actors/live/kit.js";
-import { loadRelease, PREVIOUS } from "../compat/releases.js";
+import { loadRelease } from "../compat/releases.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
@@ -37,10 +37,10 @@ it("keeps live actors through an outage and a change of the root", async () => {
   expect(states).not.toContain(null);
 });
 
-it("serves local calls under a root of the previous release, and all calls after the deploy", async () => {
+it("serves local calls under a root of 0.2.0, and all calls after the deploy", async () => {
   await using server = await startPostgres(await findPostgres());
   const options = { ...OPTIONS, storage: server.connectionString };
-  const previous = (await loadRelease(PREVIOUS)) as unknown as { startApp(options: AppOptions): Promise<App> };
+  const previous = (await loadRelease("ffb50437")) as unknown as { startApp(options: AppOptions): Promise<App> };
   await using oldRoot = await previous.startApp(options);
   await using oldMember = await previous.startApp({ ...options, canBeRoot: false });
   await using one = await startApp(options);

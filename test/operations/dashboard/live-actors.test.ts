@@ -6,7 +6,7 @@ import { dashboard, type DashboardOptions } from "../../../src/dashboard.js";
 import { Inspection, type InspectionPlan } from "../../../src/operations/dashboard/inspector/inspection.js";
 import { recorder } from "../../app/shop.js";
 import { runCli } from "../../cli/run-cli.js";
-import { loadRelease, PREVIOUS } from "../../compat/releases.js";
+import { loadRelease } from "../../compat/releases.js";
 import { eventually } from "../../support/eventually.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
@@ -179,8 +179,8 @@ describe("live actors", () => {
     expect(status).toContain("Live actors shown: 0");
   });
 
-  test("under a root of the previous release, only those who ask for live actors hear that it has none", async () => {
-    const previous = (await loadRelease(PREVIOUS)) as unknown as { startApp: typeof startApp };
+  test("under a root of 0.2.0, only those who ask for live actors hear that it has none", async () => {
+    const previous = (await loadRelease("ffb50437")) as unknown as { startApp: typeof startApp };
     await using _ = await previous.startApp(optionsOf("old_root"));
     await using app = await startApp({ ...optionsOf("old_root"), canBeRoot: false });
     await show(app);
@@ -193,8 +193,8 @@ describe("live actors", () => {
     expect((await inspect(app)({ type: "@xstate.actor", sessionId: "grid" })).status).not.toMatch(/live/i);
   });
 
-  test("a replica of the previous release does not hide the live actors of the others", async () => {
-    const previous = (await loadRelease(PREVIOUS)) as unknown as { startApp: typeof startApp };
+  test("a replica of 0.2.0 does not hide the live actors of the others", async () => {
+    const previous = (await loadRelease("ffb50437")) as unknown as { startApp: typeof startApp };
     await using _ = await previous.startApp({ ...optionsOf("grid"), canBeRoot: false });
     expect((await cli(["kinds"])).stdout).toMatch(/charger +2 +35/);
   });
