@@ -1,13 +1,14 @@
 /** The programs of every frozen release compile and run on this build. One that several releases share runs once. */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, inject, test, vi } from "vitest";
+import { afterAll, describe, expect, inject, test, vi } from "vitest";
 import { EXAMPLES } from "./released-examples.js";
 import { readersOf } from "./released-manuals.js";
 import { ReleasedPrograms } from "./released-programs.js";
 import { RunningProgram } from "./running-program.js";
 
-vi.setConfig({ maxConcurrency: 4 });
+// The programs have their own timeouts, which they can exceed if too many run at once.
+vi.setConfig({ maxConcurrency: 2 });
 
 // Beside the compiled programs, whose copy of the package has no types.
 const folder = mkdtempSync(join(inject("programs"), "../released-"));
@@ -19,16 +20,14 @@ afterAll(() => {
 const names = readdirSync(join(import.meta.dirname, "frozen"));
 const releases = await Promise.all(names.map((name) => ReleasedPrograms.unpack(name, folder)));
 
-for (const programs of releases) {
-  test.concurrent(`${programs.release}: the programs compile`, async () => {
-    expect(await programs.compile()).toBe("");
-  });
-}
-
-/** The programs have their own timeouts, which a busy machine can exceed. A fault of this build fails each try. */
-const AFTER_A_STALL = {
-  retry: { count: 2, condition: /WAIT_TIMED_OUT|confirms no writes|after its lease had ended| stalled, and/ },
-};
+// A suite of its own ends before the first program starts, so no compiler competes with a program for the CPU.
+describe("the programs compile", () => {
+  for (const programs of releases) {
+    test.concurrent(`of ${programs.release}`, async () => {
+      expect(await programs.compile()).toBe("");
+    });
+  }
+});
 
 const seen = new Set<string>();
 
@@ -37,7 +36,7 @@ function testOnce(programs: ReleasedPrograms, name: string, code: string, check:
   if (seen.has(code)) return;
   seen.add(code);
   // oxlint-disable-next-line vitest/expect-expect -- each check has its own assertions
-  test.concurrent(`${programs.release}: ${name}`, AFTER_A_STALL, async () => {
+  test.concurrent(`${programs.release}: ${name}`, async () => {
     await programs.compile();
     await check();
   });
