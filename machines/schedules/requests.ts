@@ -153,7 +153,7 @@ export type ScheduleRequest =
       readonly after: string;
       readonly offset?: number;
       readonly limit: number;
-      /** Lists those that `schedule.health` counts as such. An older root ignores it, and answers without `total`. */
+      /** Lists those that `schedule.health` counts as such. A root before 0.3.0 ignores it, and answers without `total`. */
       readonly only?: "paused" | "blocked";
     }
   | { readonly type: "schedule.health" }

@@ -1,5 +1,5 @@
 /** The limits that replace the defaults of retention while the record of the application's settings is incomplete. */
-import type { Effects, LogMachine, Tables } from "../state/log-machine.js";
+import type { Tables } from "../state/log-machine.js";
 import type { Progress } from "../store/ledger.js";
 import type { SettingValues } from "./requests.js";
 
@@ -12,8 +12,6 @@ export const FOREVER_MS = 100 * 365 * 86_400_000;
 /** The root's memory stays bounded, so each collection may only grow by this many entries or bytes. */
 const GROWTH_MAX = 100_000;
 const GROWTH_BYTES_MAX = 67_108_864;
-
-const ALARM_MAX_MS = 3_600_000;
 
 /** Returns limits that keep all that the log has now, and with a backlog all its records. `tables` are those of the whole log. */
 export function lenientLimits(tables: Tables, hasBacklog: boolean): SettingValues {
@@ -33,27 +31,4 @@ export function lenientLimits(tables: Tables, hasBacklog: boolean): SettingValue
     "parts.services.store.historyMax": last - first + GROWTH_MAX,
     "parts.services.store.pastBytesMax": pastBytes + GROWTH_BYTES_MAX,
   };
-}
-
-/** Alarms are stored. A root of an earlier release would wait for one that `FOREVER_MS` has set, and delete nothing. */
-export function withEarlyRetentionAlarms<Request, Answer, Told>(
-  tasks: LogMachine<Request, Answer, Told>,
-): LogMachine<Request, Answer, Told> {
-  return {
-    ...tasks,
-    decide: (tables, proposal, facts) => {
-      const decision = tasks.decide(tables, proposal, facts);
-      return "refusal" in decision ? decision : early(decision, facts.nowMs);
-    },
-    left: (tables, lease, facts) => early(tasks.left(tables, lease, facts), facts.nowMs),
-    rang: (tables, key, facts) => early(tasks.rang(tables, key, facts), facts.nowMs),
-  };
-}
-
-function early<Decided extends Effects<unknown>>(effects: Decided, nowMs: number): Decided {
-  const alarms = (effects.alarms ?? []).map((alarm) => {
-    const isLate = RETENTION_ALARMS.includes(alarm.key) && (alarm.afterMs ?? 0) > ALARM_MAX_MS;
-    return isLate ? { key: alarm.key, afterMs: ALARM_MAX_MS, atMs: nowMs + ALARM_MAX_MS } : alarm;
-  });
-  return { ...effects, alarms };
 }

@@ -67,7 +67,7 @@ export interface TaskFilter {
   readonly state: TaskState | null;
   readonly taskType?: string;
   readonly capability?: string;
-  /** Leaves out the ended tasks that their actor or workflow step has given up. Older roots ignore it. */
+  /** Leaves out the ended tasks that their actor or workflow step has given up. */
   readonly omitsGivenUp?: true;
 }
 
@@ -142,7 +142,7 @@ export interface HeldTaskResult {
   readonly actor: string;
   readonly meta: TaskMeta | null;
   readonly outcome: TaskEnd | { readonly refusal: Refusal };
-  /** Left out for a refusal, and by older roots. */
+  /** Left out for a refusal. */
   readonly endedMs?: number;
 }
 
@@ -264,7 +264,7 @@ export type TaskRequest =
       readonly type: "task.resume";
       readonly leases: readonly string[];
       readonly tokens: readonly number[];
-      /** Only for a root of an earlier release, which throws on an unknown request without an id. */
+      /** Unused. Release 0.3.0 sends it. */
       readonly id?: "";
     }
   /** Has the client told how it ends. */
@@ -294,7 +294,7 @@ export type TaskRequest =
   /** It is done, without a worker or whatever that does. */
   | { readonly type: "task.resolve"; readonly id: string; readonly result?: unknown }
   | { readonly type: "task.redrive"; readonly id: string; readonly force?: true }
-  /** The empty `id` is for a root of an earlier release, which then answers `UNKNOWN_TASK` and changes nothing. */
+  /** The empty `id` is unused. Release 0.3.0 sends it. */
   | ({ readonly type: "task.delete"; readonly task: string; readonly id: "" } & Signed)
   /** Something stops whoever has the claim: this task is to remove it. */
   | ({ readonly type: "task.block"; readonly task: TaskWish; readonly message: string } & ClaimName)
@@ -305,7 +305,7 @@ export type TaskRequest =
   | ({
       readonly type: "handoff.start";
       readonly starts: readonly HeldTaskStart[];
-      /** In place of `starts`: those that overtake a type without room. Older roots ignore it. */
+      /** In place of `starts`: those that overtake a type without room. */
       readonly ahead?: readonly HeldTaskStart[];
     } & HeldSender)
   /** With `isAhead`, the tasks overtake a type without room. */
@@ -318,14 +318,13 @@ export type TaskRequest =
   | { readonly type: "handoff.watch"; readonly source: string; readonly isWatching: boolean }
   /** Lists those of the tasks that have ended again, as the latest results. */
   | { readonly type: "handoff.offer"; readonly tasks: readonly string[] }
-  /** With `tasks`, it reads their results instead, and which of them are not held. Older roots ignore that field. */
+  /** With `tasks`, it reads their results instead, and which of them are not held. */
   | {
       readonly type: "handoff.read";
       readonly source: string;
       readonly after: number;
       readonly tasks?: readonly string[];
     }
-  /** Older roots ignore `taskType`. */
   | { readonly type: "task.stats"; readonly taskType?: string }
   | { readonly type: "task.health" }
   | { readonly type: "trail.confirm"; readonly name: string; readonly last: number }
@@ -372,9 +371,9 @@ export interface Assignment {
   readonly aloneMs?: number | undefined;
   /** The task was interrupted: the worker adopts an attempt at it that has at least this token, instead of starting one. */
   readonly firstToken?: number | undefined;
-  /** An actor or a workflow step waits for the task, and gets its failure. Older roots leave it out. */
+  /** An actor or a workflow step waits for the task, and gets its failure. */
   readonly isAwaited?: true | undefined;
-  /** Both are left out by older roots, and for workers without `isDetailed`. */
+  /** Both are left out for workers without `isDetailed`. */
   readonly attemptsMax?: number | undefined;
   readonly createdMs?: number | undefined;
 }

@@ -2,7 +2,8 @@
  * A replica's side of the application's settings. It gives the root this replica's values and schedules, again under
  * each new lease, and applies the retention of runs and actors that the root announces.
  *
- * A root of an earlier release records nothing. The replica then uses its own values, and joins when a later root asks.
+ * A root that `startApp` has not created records nothing. The replica then uses its own values, and joins when a later
+ * root asks.
  */
 import type { ListingMode } from "../../machines/schedules/requests.js";
 import {
@@ -100,8 +101,8 @@ export class ReplicaSettings implements SettingsSource {
   /** Resolves when the application's settings are known. The replica stays joined until its node ends. */
   async join(signal: AbortSignal): Promise<void> {
     this.#joining = this.#join();
-    void this.#stayJoined();
     await unlessAborted(this.#joining, signal);
+    void this.#stayJoined();
   }
 
   /** Calls the listener now, and after each change of the settings. */
@@ -231,7 +232,7 @@ export class ReplicaSettings implements SettingsSource {
   }
 }
 
-/** Returns null if the root runs a release that records no settings. @throws LeaseLostError, RequestRefusedError */
+/** Returns null if the root records no settings. @throws LeaseLostError, RequestRefusedError */
 async function request(lease: UsedLease, settingsRequest: SettingsRequest): Promise<SettingsAnswer | null> {
   try {
     return answerOf(await lease.propose({ service: SETTINGS, request: settingsRequest })) as SettingsAnswer;

@@ -18,12 +18,12 @@ import type { Standby } from "./standby.js";
 const replicaContract = contract("ft-replica", 1, {
   /**
    * How long the replica has been a candidate, in milliseconds, because wall clocks may disagree. Null if it is none, or
-   * still reads the log. Release 9c5d8c58 gives the time also while it reads.
+   * still reads the log.
    */
   candidateForMs: operation<null, number | null>(),
-  /** The same, but a candidate answers when it has read the log. Release 9c5d8c58 rejects it. */
+  /** The same, but a candidate answers when it has read the log. */
   caughtUpCandidateForMs: operation<null, number | null>(),
-  /** The same time if the replica is a candidate that does not follow the log, and else null. Version 0.2.0 rejects it. */
+  /** The same time if the replica is a candidate that does not follow the log, and else null. */
   restingForMs: operation<null, number | null>(),
 });
 

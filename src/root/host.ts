@@ -19,6 +19,7 @@ import type { Decide, Decided } from "../log/decisions.js";
 import { BUSY_MS, MachineAlarms } from "../log/machine-alarms.js";
 import { followsSilence, type Term } from "../log/term.js";
 import { codeOf, surface } from "../base/mishaps.js";
+import { RELEASE } from "../base/release.js";
 import type { exits } from "../tree/node/caller/exits.js";
 import type { Node } from "../tree/node/node.js";
 import type { ServiceHandlers } from "../tree/node/options/contract.js";
@@ -324,7 +325,7 @@ export class Host {
     });
     if (result === null) return GONE;
     this.#add(result.lease, path, result.leaseMs);
-    return { status: "opened", ...result };
+    return { status: "opened", ...result, release: RELEASE };
   }
 
   /** The processes in which these nodes lived have certainly ended: nothing of them is waited for. */

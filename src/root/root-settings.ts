@@ -5,7 +5,7 @@
  * made by other settings. Later changes arrive as notices of the settings machine.
  */
 import { allLeases } from "../../machines/leases/lease-tables.js";
-import { lenientLimits, withEarlyRetentionAlarms } from "../../machines/settings/lenient-limits.js";
+import { lenientLimits } from "../../machines/settings/lenient-limits.js";
 import type { AppliedSettings, BeginRequest, ReplicaClaim, SettingValues } from "../../machines/settings/requests.js";
 import type { Tables } from "../../machines/state/log-machine.js";
 import type { BacklogLimits } from "../../machines/tasks/backlog/contract.js";
@@ -79,8 +79,7 @@ export class RootSettings {
     const limits = this.#source.limitsOf(isIncomplete ? { ...this.#lenient, ...values } : values);
     this.#services = limits.services;
     this.#declared = new Map(Object.entries(declarations));
-    for (const [place, built] of this.#build(limits, this.#declared).entries()) {
-      const machine = isIncomplete && built.name === "tasks" ? withEarlyRetentionAlarms(built) : built;
+    for (const [place, machine] of this.#build(limits, this.#declared).entries()) {
       Object.assign(this.#machines[place] as Machine, machine);
     }
   }

@@ -1,7 +1,7 @@
 /** Sends requests to the schedules machine at the root. */
 import { type ScheduleAnswer, type ScheduleRequest, SCHEDULES } from "../../machines/schedules/requests.js";
-import { RequestRefusedError } from "../base/errors.js";
 import { codeOf, textOf } from "../base/mishaps.js";
+import { rootTooOld } from "../base/release.js";
 import { answerOf } from "../coordination/client/answers.js";
 import type { ServiceClient } from "../coordination/client/client.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";
@@ -48,8 +48,6 @@ async function answered<Answer>(outcome: Promise<Outcome>): Promise<Answer> {
     return answerOf(await outcome) as Answer;
   } catch (error) {
     if (!textOf(error).includes(`this host has no ${SCHEDULES}`)) throw error;
-    const message =
-      "the root runs a release of fractal-tree without schedules: upgrade the root. Stored schedules are kept, and fire again then";
-    throw new RequestRefusedError({ code: "ROOT_TOO_OLD", message });
+    throw rootTooOld();
   }
 }

@@ -8,13 +8,13 @@
  */
 import type { Refusal } from "../../machines/state/log-machine.js";
 import { DECISION_BYTES, weigh } from "../../machines/tasks/board.js";
-import { ROOT_TOO_OLD } from "../../machines/tasks/refusals.js";
 import type { Assignment, Short, TaskAnswer, TaskOutcome, TaskRequest } from "../../machines/tasks/requests.js";
 import { fullAssignment, fullOutcome, shortRequest } from "../../machines/tasks/short-forms.js";
 import { withDeadline } from "../base/async/deadline.js";
 import { sleep } from "../base/async/sleep.js";
 import { RequestRefusedError } from "../base/errors.js";
 import { codeOf, propertyOf } from "../base/mishaps.js";
+import { rootTooOld } from "../base/release.js";
 import type { Clock } from "../base/time/clock.js";
 import { answerOf } from "../coordination/client/answers.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";
@@ -170,10 +170,10 @@ export class BoardLine {
   }
 }
 
-/** A root of version 2 takes a request that it does not know for one about a task without an id. */
+/** A root of fb408a5 takes a request that it does not know for one about a task without an id. */
 export function refusedError(refusal: Refusal): RequestRefusedError {
   const isUnknownRequest = refusal.code === "UNKNOWN_TASK" && propertyOf(refusal.details, "id") === undefined;
-  return new RequestRefusedError(isUnknownRequest ? ROOT_TOO_OLD : refusal);
+  return isUnknownRequest ? rootTooOld() : new RequestRefusedError(refusal);
 }
 
 export function settle(pending: Pending, outcome: TaskOutcome): void {

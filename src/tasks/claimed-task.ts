@@ -105,8 +105,8 @@ export class Claim implements ClaimedTask {
   readonly id: string;
   readonly type: string;
   attempt: number;
-  attemptsMax: number;
-  createdAtMs: number;
+  readonly attemptsMax: number;
+  readonly createdAtMs: number;
   token: number;
   input: unknown;
   /** It reports a failure that was logged under an earlier lease. */
@@ -276,7 +276,6 @@ export class Claim implements ClaimedTask {
     try {
       if (!this.#hasEntered) return await this.giveBack().then(() => false);
       if (assignment.isLarge === true) this.input = await crew.readInput(this.id);
-      if (assignment.createdMs === undefined) await this.#readDetails();
       if (assignment.isOffer === true) await line.propose({ type: "task.begin", token: this.token });
       return true;
     } catch (error) {
@@ -285,13 +284,6 @@ export class Claim implements ClaimedTask {
     await this.giveBack();
     this.#leave();
     return false;
-  }
-
-  /** An older root leaves them out of the assignment. */
-  async #readDetails(): Promise<void> {
-    const { task } = await this.#port.crew.board.ask<"task.described">({ type: "task.describe", id: this.id });
-    this.attemptsMax = task.attemptsMax;
-    this.createdAtMs = task.createdMs;
   }
 
   /** A helper must not wait for the task that it is to unblock. A task with a kept outcome runs no handler. */

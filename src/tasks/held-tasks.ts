@@ -14,8 +14,8 @@ import type {
 } from "../../machines/tasks/requests.js";
 import { unlessAborted } from "../base/async/abort.js";
 import { sleep } from "../base/async/sleep.js";
-import { RequestRefusedError } from "../base/errors.js";
 import { codeOf, shortened, textOf } from "../base/mishaps.js";
+import { rootTooOld } from "../base/release.js";
 import { onAbort } from "../base/shared-listeners.js";
 import { BatchedReads } from "./batched-reads.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
@@ -67,8 +67,7 @@ export class HeldTasks {
 
   /** @throws NotHostedError; RequestRefusedError if the root is too old */
   async check(signal: AbortSignal): Promise<void> {
-    const message = "the root runs an older release, which cannot hold the tasks of fromTask; upgrade the root first";
-    await this.#board.ask({ type: "handoff.read", source: "", after: 0 }, signal).catch(explainOldRoot(message));
+    await this.#board.ask({ type: "handoff.read", source: "", after: 0 }, signal);
   }
 
   /** Returns null if there is no such task. */
@@ -85,20 +84,18 @@ export class HeldTasks {
     return (await sendFirst(all, send)).through;
   }
 
-  /** Sends the first of the starts ahead of their turn. Returns null if the root is too old. */
-  async startAhead(source: string, all: readonly HeldTaskStart[], signal: AbortSignal): Promise<Overtaken | null> {
+  /** Sends the first of the starts ahead of their turn. */
+  startAhead(source: string, all: readonly HeldTaskStart[], signal: AbortSignal): Promise<Overtaken> {
     const send = (ahead: readonly HeldTaskStart[]) =>
-      this.#board.insist({ type: "handoff.start", source, starts: [], ahead }, signal);
-    const answer = await sendFirst(all, send);
-    return answer.type === "handoff.overtaken" ? answer : null;
+      this.#board.insist<"handoff.overtaken">({ type: "handoff.start", source, starts: [], ahead }, signal);
+    return sendFirst(all, send);
   }
 
-  /** As `start`, for tasks that are not held. @throws RequestRefusedError if the root is too old */
+  /** As `start`, for tasks that are not held. */
   async enqueue(sender: HeldSender, all: readonly EnqueuedTask[], signal: AbortSignal): Promise<number> {
     const send = (tasks: readonly EnqueuedTask[]) =>
       this.#board.insist<"handoff.taken">({ type: "handoff.enqueue", ...sender, tasks }, signal);
-    const message = "the root runs an older release, so the tasks of enqueueTask wait until it is upgraded";
-    return (await sendFirst(all, send).catch(explainOldRoot(message))).through;
+    return (await sendFirst(all, send)).through;
   }
 
   /** As `startAhead`, for tasks that are not held. */
@@ -108,7 +105,7 @@ export class HeldTasks {
     return sendFirst(all, send);
   }
 
-  /** Reads the results of these tasks, and which of them are not held. A root that is too old finds nothing. */
+  /** Reads the results of these tasks, and which of them are not held. */
   async look(ids: readonly string[]): Promise<Pick<Found, "results" | "missing">> {
     const starts = Array.from({ length: Math.ceil(ids.length / LOOKS_MAX) }, (_, place) => place * LOOKS_MAX);
     const pages = (await Promise.all(starts.map((start) => this.#pagesOf(ids.slice(start, start + LOOKS_MAX))))).flat();
@@ -158,7 +155,7 @@ export class HeldTasks {
   /** Large results take several answers. */
   async #pagesOf(tasks: readonly string[]): Promise<readonly Found[]> {
     const page = await this.#reads.ask({ type: "handoff.read", source: "", after: 0, tasks });
-    if (page.type !== "handoff.found") return [];
+    if (page.type !== "handoff.found") throw rootTooOld();
     return page.count < tasks.length ? [page, ...(await this.#pagesOf(tasks.slice(page.count)))] : [page];
   }
 
@@ -216,13 +213,6 @@ async function sendFirst<Start extends HeldTaskStart | EnqueuedTask, Answer>(
     if (!isTooLarge(error) || first === undefined || first.refusal !== undefined) throw error;
     return await sendFirst(starts.length > 1 ? starts.slice(0, starts.length / 2) : [refused(first, error)], send);
   }
-}
-
-/** For `catch`: gives the refusal of an older root this message. */
-function explainOldRoot(message: string): (error: unknown) => never {
-  return (error) => {
-    throw reasonOf(error) === "ROOT_TOO_OLD" ? new RequestRefusedError({ code: "ROOT_TOO_OLD", message }) : error;
-  };
 }
 
 function wake(watch: Watch): void {

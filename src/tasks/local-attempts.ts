@@ -85,7 +85,7 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
   turnOf(attempt: Attempt, { runMs }: Assignment): Promise<void> | null {
     const earlier = this.#started.get(attempt.id);
     if (earlier === undefined) return null;
-    // The root has let the task wait since the revocation, unless it runs an older release.
+    // The root has let the task wait since the revocation.
     const waitedMs = earlier.revokedAtMs === null ? 0 : this.#node.clock.now() - earlier.revokedAtMs;
     return this.#awaitEarlier(attempt, Math.max(0, graceMsOf(runMs) - waitedMs));
   }

@@ -111,7 +111,6 @@ const OVER: ReadonlySet<string> = new Set([
   "STALE_TOKEN",
   "UNKNOWN_WORKER",
   "UNKNOWN_TASK",
-  "ROOT_TOO_OLD",
 ]);
 
 /** The machine's own code of a refusal; otherwise that of the error. */

@@ -166,7 +166,7 @@ export class Crew {
     const tokens = this.#resumable().map(({ token }) => token);
     try {
       const leases = this.#formerLeases;
-      const kept = await line.propose<"task.resumed">({ type: "task.resume", id: "", leases, tokens });
+      const kept = await line.propose<"task.resumed">({ type: "task.resume", leases, tokens });
       if (line === this.#watched) this.#formerLeases = [];
       for (const token of kept.tokens) this.#keep(line, token);
     } catch (error) {

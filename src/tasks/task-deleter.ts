@@ -1,10 +1,10 @@
 /** Deletes ended tasks. The root knows what actors wait for, and the node's workflows know what their steps wait for. */
 import { isStepId } from "../../machines/tasks/owners.js";
-import { ROOT_TOO_OLD, stillAwaited } from "../../machines/tasks/refusals.js";
+import { stillAwaited } from "../../machines/tasks/refusals.js";
 import type { Signed } from "../../machines/tasks/requests.js";
 import { RequestRefusedError } from "../base/errors.js";
 import type { Endpoint } from "../tree/node/node.js";
-import { nullIfUnknown, reasonOf, type RemoteBoard } from "./task-board.js";
+import { nullIfUnknown, type RemoteBoard } from "./task-board.js";
 
 /** Returns the id of the run that waits for the task with this id and input, or null. */
 type FindRun = (id: string, input: unknown) => Promise<string | null>;
@@ -26,11 +26,7 @@ export async function deleteTask(
     const remedy = "wait until the step has ended, or cancel the run";
     throw new RequestRefusedError(stillAwaited(id, `a step of the run ${run}`, remedy));
   }
-  try {
-    return (await board.insist<"task.deleted">({ type: "task.delete", task: id, id: "", ...signed }, until)).existed;
-  } catch (error) {
-    throw reasonOf(error) === "UNKNOWN_TASK" ? new RequestRefusedError(ROOT_TOO_OLD) : error;
-  }
+  return (await board.insist<"task.deleted">({ type: "task.delete", task: id, id: "", ...signed }, until)).existed;
 }
 
 async function awaitingRun(board: RemoteBoard, id: string, until: AbortSignal | undefined): Promise<string | null> {

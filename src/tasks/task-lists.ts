@@ -82,11 +82,9 @@ export async function listTasks(
 /** Lists the oldest dead tasks that a retry would run again. The failures of the others went to their owners. */
 export async function listUnhandled(board: RemoteBoard, limit: number): Promise<readonly TaskSummary[]> {
   const filter = { state: "dead", omitsGivenUp: true } as const;
-  const dead = await collect(board, { limit }, undefined, (page, until) =>
+  return await collect(board, { limit }, undefined, (page, until) =>
     board.ask<"task.listed">({ type: "task.list", ...filter, ...page }, until),
   );
-  // An older root ignores `omitsGivenUp`.
-  return dead.filter(({ isAwaited }) => isAwaited !== false);
 }
 
 export async function listQueues(

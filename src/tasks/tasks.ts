@@ -8,15 +8,15 @@ import type {
   TrailEntry,
   WorkerDescription,
 } from "../../machines/tasks/descriptions.js";
-import { ROOT_TOO_OLD } from "../../machines/tasks/refusals.js";
 import type { Signed, TaskAnswer, TaskNotice, TaskRequest, TaskWish } from "../../machines/tasks/requests.js";
 import { fullNotice } from "../../machines/tasks/short-forms.js";
 import { TASK_STATES, type TaskState } from "../../machines/tasks/task.js";
-import { InvalidOptionError, RequestRefusedError } from "../base/errors.js";
+import { InvalidOptionError } from "../base/errors.js";
 import { shortened } from "../base/mishaps.js";
 import type { Endpoint } from "../tree/node/node.js";
 import type { WaitOptions } from "../tree/node/wait.js";
 import { callable, flag, known, oneOf, record } from "../base/option-checks.js";
+import { rootTooOld } from "../base/release.js";
 import { partsOf, type TaskBacklog } from "./backlog/table.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../coordination/client/client.js";
 import { perHost, type ServiceOptions } from "../coordination/client/per-host.js";
@@ -116,9 +116,6 @@ const workDefaults = new WeakMap<Endpoint, WorkDefaults>();
 
 const UNFINISHED: readonly TaskState[] = ["delayed", "limited", "waiting", "running"];
 const REDRIVABLE: readonly TaskState[] = ["dead", "cancelled", "expired"];
-const NO_CLAIMS = { count: 0, meanWaitMs: 0, maxWaitMs: 0 };
-/** For a root that does not count them. */
-const UNCOUNTED: Pick<TasksStats, "claims" | "pushes"> = { claims: { ...NO_CLAIMS, lost: 0 }, pushes: NO_CLAIMS };
 
 class TasksOfNode implements Tasks {
   readonly held: HeldTasks;
@@ -339,9 +336,9 @@ class TasksOfNode implements Tasks {
     const within = waitIn(options, ["type"], wait);
     const ofType = options.type === undefined ? {} : { taskType: typeOf(options.type) };
     const { stats, taskType } = await this.#read<"task.counted">({ type: "task.stats", ...ofType }, within);
-    // An older root counts all types.
-    if (taskType !== ofType.taskType) throw new RequestRefusedError(ROOT_TOO_OLD);
-    return { ...UNCOUNTED, ...stats };
+    // A root before 0.2.0 counts all types.
+    if (taskType !== ofType.taskType) throw rootTooOld();
+    return stats;
   }
 
   trail(options: TrailOptions = {}): AsyncIterable<TrailEntry> {

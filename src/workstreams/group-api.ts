@@ -76,7 +76,7 @@ export interface WorkstreamGroup<Result = unknown> extends AsyncIterable<Converg
    * Reopens a group whose merge failed, and merges again. Streams that had returned do not run again; streams that the
    * failure cancelled do. Resolves once the root has accepted the retry: call `converge` for the outcome.
    *
-   * @throws RequestRefusedError (`MERGE_NOT_FAILED`, `GROUP_RUNNING`); WrongStateError if the root is of an older release
+   * @throws RequestRefusedError (`MERGE_NOT_FAILED`, `GROUP_RUNNING`)
    */
   retryMerge(options?: RetryMergeOptions): Promise<void>;
   /** Forgets an ended group with its results and shared state, and frees its name. @throws RequestRefusedError (`GROUP_RUNNING`) */

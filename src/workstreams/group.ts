@@ -10,8 +10,7 @@ import type {
   WorkstreamStatus,
 } from "../../machines/workstreams/requests.js";
 import { hasResult, isLost } from "../../machines/workstreams/workstream.js";
-import { ConvergenceFailedError, RequestRefusedError, WrongStateError } from "../base/errors.js";
-import { propertyOf } from "../base/mishaps.js";
+import { ConvergenceFailedError, RequestRefusedError } from "../base/errors.js";
 import { flag, known, nonNegativeInteger, record } from "../base/option-checks.js";
 import { WAIT_OPTIONS } from "../coordination/client/client.js";
 import { text } from "../coordination/client/request-checks.js";
@@ -152,13 +151,7 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
   async retryMerge(options: RetryMergeOptions = {}): Promise<void> {
     known("options", record("options", options), ["lastWins", "timeoutMs", "signal"]);
     const retry = { group: this.#group, lastWins: flag("lastWins", options.lastWins ?? false) };
-    try {
-      await this.#line.within(waitOptionsOf(options), (until) => this.#line.insist("group.retryMerge", retry, until));
-    } catch (error) {
-      // A root of an earlier release takes the request for a message without a recipient.
-      if (propertyOf(error, "reason") !== "UNKNOWN_STREAM") throw error;
-      throw new WrongStateError("retryMerge needs a newer root; upgrade the root, then call it again");
-    }
+    await this.#line.within(waitOptionsOf(options), (until) => this.#line.insist("group.retryMerge", retry, until));
   }
 
   async remove(wait?: WorkstreamWaitOptions): Promise<void> {

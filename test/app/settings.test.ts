@@ -60,7 +60,7 @@ async function stop(app: App): Promise<void> {
   await clock.advance(2_000);
 }
 
-/** As the root of an earlier release, it records no settings. */
+/** Unlike a root of `startApp`, it records no settings. */
 async function startPlainRoot(endedMs: number): Promise<Node> {
   const hosted = hosting(log, { tasks: { endedMs } });
   const root = createNode({ path: "shop", transport, clock, logger, children: [pool("replicas")], ...hosted });

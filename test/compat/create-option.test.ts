@@ -1,6 +1,7 @@
 /** A host of release ffb50437 does not know the option `create`. It must not apply such an event without it. */
 import { afterAll, expect, test } from "vitest";
 import { memoryActors } from "../../src/actors/state/memory.js";
+import { tooOldMessage } from "../../src/base/release.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { stopPostgres, writeDump } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
@@ -41,7 +42,7 @@ test("an older host and root rejects such a send, and such a message waits for a
   await current.actors(node).host([kindOf(current, "author")], { state });
   const [books, authors] = [current.actors(node).of("book"), current.actors(node).of("author")];
 
-  const tooOld = "the host shop runs a release of fractal-tree without the option create; update the hosts first";
+  const tooOld = tooOldMessage("the host shop");
   await expect(books.send("sent", { type: "note" }, { create: {} })).rejects.toThrow(tooOld);
   await authors.send("a", { type: "tell" }, { create: {} });
   await expect.poll(async () => (await authors.explain("a")).undelivered, POLL).toMatchObject([{ reason: tooOld }]);

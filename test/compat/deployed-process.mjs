@@ -2,7 +2,7 @@
  * One process of the rolling deploy, on whichever release it is given. It runs until SIGTERM.
  *
  * A root is a candidate for hosting the services. A worker runs tasks, creates tasks, and counts under a lock.
- * Given a `database`, a worker also hosts and calls durable actors, and runs what the schedules start.
+ * A worker also hosts and calls durable actors, and runs what the schedules start.
  */
 import { appendFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -33,15 +33,15 @@ async function runWorker() {
   const client = api.createClient({ root: "shop", name: "worker", ...patient });
   const worker = await api.tasks(client).work({ [`double-${id.split("-")[0]}`]: double });
   const place = { api, client, transport, database, folder, tickMs, patienceMs };
-  const actors = database && (await hostActors(place));
-  const schedules = database && (await runSchedules(place));
+  const actors = await hostActors(place);
+  const schedules = await runSchedules(place);
   for (let round = 0; !leaving.signal.aborted; round++) {
-    await Promise.all([countUnderLock(client), runTasks(client, round), actors?.order(`${id}-${round}`)]);
+    await Promise.all([countUnderLock(client), runTasks(client, round), actors.order(`${id}-${round}`)]);
     process.send("round");
   }
-  await Promise.all([worker.close(), schedules?.stop()]);
+  await Promise.all([worker.close(), schedules.stop()]);
   await client.stop();
-  await Promise.all([actors?.close(), schedules?.close()]);
+  await Promise.all([actors.close(), schedules.close()]);
 }
 
 async function double({ id: task, input }) {

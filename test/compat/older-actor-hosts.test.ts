@@ -2,6 +2,7 @@
 import { expect, it } from "vitest";
 import { createMachine } from "xstate";
 import { memoryActors } from "../../src/actors/state/memory.js";
+import { tooOldMessage } from "../../src/base/release.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { loadRelease } from "./releases.js";
 
@@ -23,16 +24,15 @@ it("a host of release 13405a03 rejects the new calls clearly, and takes part in 
   const doors = current.actors(client).of("door");
   await doors.create("front");
 
-  const tooOld = (feature: string) =>
-    `the host shop runs a release of fractal-tree without ${feature}; update the hosts first`;
-  await expect(doors.list({ updatedBeforeMs: 1 })).rejects.toThrow(tooOld("the filter updatedBeforeMs"));
-  await expect(doors.count({ updatedSinceMs: 1 })).rejects.toThrow(tooOld("the filter updatedSinceMs"));
-  await expect(doors.deleteMany({ updatedBeforeMs: 1 })).rejects.toThrow(tooOld("the filter updatedBeforeMs"));
-  await expect(doors.import("back", { status: "active", value: "shut" })).rejects.toThrow(tooOld("import"));
-  await expect(doors.history("front")).rejects.toThrow(tooOld("history"));
+  const tooOld = tooOldMessage("the host shop");
+  await expect(doors.list({ updatedBeforeMs: 1 })).rejects.toThrow(tooOld);
+  await expect(doors.count({ updatedSinceMs: 1 })).rejects.toThrow(tooOld);
+  await expect(doors.deleteMany({ updatedBeforeMs: 1 })).rejects.toThrow(tooOld);
+  await expect(doors.import("back", { status: "active", value: "shut" })).rejects.toThrow(tooOld);
+  await expect(doors.history("front")).rejects.toThrow(tooOld);
   expect(await doors.deleteMany({ state: "shut" })).toMatchObject({
     count: 0,
-    failures: [{ id: "front", code: "WRONG_STATE", reason: tooOld("deleteMany") }],
+    failures: [{ id: "front", code: "WRONG_STATE", reason: tooOld }],
   });
 
   await first.stop();

@@ -12,7 +12,7 @@ import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { importAll, type Release } from "./entry-points.js";
 import { WAIT } from "./expectations.js";
-import { isRollbackTested, modulesOf, PREVIOUS } from "./releases.js";
+import { modulesOf, PREVIOUS } from "./releases.js";
 
 const PROGRAM = new URL("deployed-process.mjs", import.meta.url);
 
@@ -23,9 +23,6 @@ const SLOTS = ["a", "root", "b"] as const;
 const TICK_MS = 500;
 
 const ENGINES = ["log", "postgres"] as const;
-
-const WITHOUT_ACTORS = ["fb408a5"].filter(isRollbackTested);
-const WITH_ACTORS = [PREVIOUS, "13405a03"].filter(isRollbackTested);
 
 interface Deployed {
   /** Throws if the process has exited. */
@@ -54,21 +51,12 @@ function start(settings: object): Deployed {
 }
 
 /* oxlint-disable vitest/expect-expect -- the audits make the assertions */
-test.for(WITHOUT_ACTORS)("from %s and back, the lock stays exclusive, and no write or task is lost", async (name) => {
-  await using server = await startNatsServer({ jetstream: true });
-  await using shared = await temporaryFolder();
-  const running = await upgradeAndRollBack(name, { servers: server.url, folder: shared.folder });
-  await Promise.all([running.a.stop(), running.b.stop()]);
-  await using audit = await startAudit(server.url, shared.folder);
-  await expectLocksAndTasks(audit);
-});
-
-test.for(WITH_ACTORS)("from %s and back, each event, timer, message and tick counts once", async (name) => {
+test(`from ${PREVIOUS} and back, each event, timer, message and tick counts once`, async () => {
   await using server = await startNatsServer({ jetstream: true });
   await using postgres = await startPostgres(await findPostgres());
   await using shared = await temporaryFolder();
   const settings = { servers: server.url, folder: shared.folder, database: postgres.connectionString };
-  const running = await upgradeAndRollBack(name, settings);
+  const running = await upgradeAndRollBack(PREVIOUS, settings);
   await using audit = await startAudit(server.url, shared.folder);
   await expectEachTickOnce(audit);
   await expectEachOrderOnce(audit);
@@ -80,7 +68,7 @@ type Running = Record<(typeof SLOTS)[number], Deployed>;
 
 async function upgradeAndRollBack(
   release: string,
-  settings: { readonly servers: string; readonly folder: string; readonly database?: string },
+  settings: { readonly servers: string; readonly folder: string; readonly database: string },
 ): Promise<Running> {
   const [earlier, current] = [await modulesOf(release), await modulesOf("current")];
   let started = 0;
@@ -91,7 +79,6 @@ async function upgradeAndRollBack(
     await expect.poll(() => running.root.count("leads")).toBeGreaterThan(0);
     const workers = [running.a, running.b];
     await Promise.all(workers.map((worker) => untilMore(() => worker.count("round"), 5)));
-    if (settings.database === undefined) return;
     const effects = ["timer", "message", "report", "bill"] as const;
     await Promise.all(effects.map((kind) => untilMore(() => running.a.count(kind) + running.b.count(kind))));
   };

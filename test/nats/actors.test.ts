@@ -1,6 +1,7 @@
 /** Durable actors on several hosts over a real server, each process with a connection of its own. */
 import { expect, it, onTestFinished } from "vitest";
 import { actorLogNames, actors, type ActorState, logActors, postgresActors } from "../../src/actors.js";
+import { tooOldMessage } from "../../src/base/release.js";
 import { createClient, createNode, type Endpoint, memoryLog, type Node, type Transport } from "../../src/index.js";
 import { clientPermissions, jetStreamLog, natsPermissions } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
@@ -115,7 +116,7 @@ it("an old root is named in the error, and an old node in between does no harm",
   await stage.node({ path: "shop.middle" }, old);
   const node = await stage.node({ path: "shop.middle.a" });
   const lists = actors(await stage.client("gateway")).of(listKind);
-  const tooOld = /the root shop runs a release of fractal-tree without durable actors/;
+  const tooOld = tooOldMessage("the root shop");
   await expect(actors(node).host([listKind])).rejects.toThrow(tooOld);
   await expect(lists.get("x")).rejects.toThrow(tooOld);
 

@@ -25,11 +25,10 @@ const append = async ({ id, readFile, writeFile }: RunningWorkstream) =>
 
 it.each([
   ["current", "fb408a5"],
-  ["fb408a5", "current"],
   ["current", PREVIOUS],
   [PREVIOUS, "current"],
   ["current", "13405a03"],
-  ["13405a03", "current"],
+  ["current", "ffb50437"],
 ])("a group of a %s root passes files to and from a %s worker", async (rootRelease, nodeRelease) => {
   const [{ root, node }, target] = [await mixedTree(rootRelease, nodeRelease), await folderWith({ "logs/x": "" })];
   await Promise.all([root.work({ a: append, c: append }), node.work({ b: append, d: append })]);
@@ -46,9 +45,4 @@ it("a worker of release fb408a5 gets no stream of a group with patterns", async 
   await expect.poll(async () => (await group.status()).streams[0]?.explanation).toContain("workstreamPatterns");
   await root.work({ a: () => "current" });
   expect(await group.converge()).toEqual({ a: "current" });
-});
-
-it("retryMerge says that it needs a newer root", async () => {
-  const { node } = await mixedTree("fb408a5", "current");
-  await expect((await node.open("g")).retryMerge()).rejects.toThrow("needs a newer root");
 });

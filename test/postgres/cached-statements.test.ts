@@ -9,7 +9,7 @@ import { LOG_LEDGER } from "../../src/log/postgres/schema.js";
 import { Database, type DatabaseOptions } from "../../src/base/postgres/database.js";
 import { BACKLOG_LEDGER } from "../../src/tasks/backlog/postgres-schema.js";
 import { PostgresTable } from "../../src/tasks/backlog/postgres-table.js";
-import { loadRelease } from "../compat/releases.js";
+import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { startPgBouncer } from "../support/pgbouncer.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
 import { countedPool } from "./counted-pool.js";
@@ -164,9 +164,9 @@ it("reads few rows of large tables with the plans that it has made for empty one
 });
 
 it.for(["older", "newer"])(
-  "runs large inputs beside a replica of 9c5d8c58 while the %s one is the root",
+  "runs large inputs beside a replica of the previous release while the %s one is the root",
   async (root) => {
-    const older = (await loadRelease("9c5d8c58")).startApp;
+    const older = (await loadRelease(PREVIOUS)).startApp;
     const [startRoot, startWorker] = root === "older" ? [older, startApp] : [startApp, older];
     const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
     const options = { name: "shop", storage: server.connectionString, schema: root, logger };

@@ -1,8 +1,7 @@
 /** Live actors in replicas on a real PostgreSQL server. */
 import { expect, it } from "vitest";
-import { type App, type AppOptions, startApp } from "../../src/app.js";
+import { startApp } from "../../src/app.js";
 import { charger, quiet, statesOf } from "../actors/live/kit.js";
-import { loadRelease } from "../compat/releases.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
@@ -35,26 +34,4 @@ it("keeps live actors through an outage and a change of the root", async () => {
   expect((await caller.get("before"))?.context.seen).toHaveLength(50);
   await eventually(() => expect(states).toHaveLength(52));
   expect(states).not.toContain(null);
-});
-
-it("serves local calls under a root of 0.2.0, and all calls after the deploy", async () => {
-  await using server = await startPostgres(await findPostgres());
-  const options = { ...OPTIONS, storage: server.connectionString };
-  const previous = (await loadRelease("ffb50437")) as unknown as { startApp(options: AppOptions): Promise<App> };
-  await using oldRoot = await previous.startApp(options);
-  await using oldMember = await previous.startApp({ ...options, canBeRoot: false });
-  await using one = await startApp(options);
-  await using two = await startApp(options);
-  const [holder, caller] = [one.live.of(charger), two.live.of(charger)];
-
-  await holder.start("x");
-  expect((await holder.send("x", { type: "start" })).value).toBe("charging");
-  await expect(caller.get("x")).rejects.toThrow(/without live actors/);
-  await expect(holder.list()).rejects.toThrow(/without live actors/);
-
-  await oldRoot.stop();
-  await eventually(() => expect(one.isRoot || two.isRoot).toBe(true));
-  expect((await caller.get("x"))?.value).toBe("charging");
-  expect(await caller.get("y")).toBeNull();
-  await eventually(() => expect(oldMember.health.ready).toBe(true));
 });

@@ -11,7 +11,7 @@ export const SLOW = [
   "test/app/{erasure,failover,memory-limit}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/cli/{actor-backup,consensus,doctor*,folder-backup,serve,terminal,work-commands}.test.ts",
-  "test/compat/{create-option,older-root-handoffs,transactions,workflow-features}.test.ts",
+  "test/compat/{create-option,transactions,workflow-features}.test.ts",
   "test/coordination/{faults,store-watch}.test.ts",
   "test/coordination/simulation/simulation.test.ts",
   "test/log/raft/folder.test.ts",
@@ -67,12 +67,12 @@ export const FEW_SEEDS = { FUZZ_RUNS: "5", SCHEDULE_SEEDS: "1", SEEDS: "4" };
 export const SAMPLES = { GENERATED_PATHS: "covering", ROLLBACKS: "latest", RUNS: "100" };
 
 /** The files in real time that `SAMPLES` shortens. */
-export const SAMPLED_IN_REAL_TIME = ["test/compat/{rolling-deploy,stored-data}.test.ts"];
+export const SAMPLED_IN_REAL_TIME = ["test/compat/{stored-data,task-records}.test.ts"];
 
 /** Also in `npm run test:slow`: the public surface, stored data and rolling deploys of earlier releases. */
 export const COMPATIBILITY = [
   "test/compat/{actor-history,backlog,older-actor-hosts,older-pages,rolling-app,rolling-deploy,stored-data}.test.ts",
-  "test/compat/{declarations,older-root-overview,surface,task-records}.test.ts",
+  "test/compat/{older-roots,surface,task-records}.test.ts",
 ];
 
 /** Slow files for which the gate has no time, even if `SLOW` names them. Only `npm run test:release` runs them. */

@@ -1,6 +1,7 @@
 /** How the actors' code calls the tree, and the root's directory of actor hosts in particular. */
 import { InvalidOptionError, WrongStateError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
+import { tooOldMessage } from "../../base/release.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { directoryOf } from "../../tree/node/directory/host-directory.js";
@@ -57,8 +58,6 @@ export async function askDirectory<Answer>(
     return await inBackground(runtime.core, () => runtime.caller.request<Answer>(name, input, options));
   } catch (error) {
     if (codeOf(error) !== "UNKNOWN_COMMAND") throw error;
-    throw new WrongStateError(
-      `the root ${rootOf(path)} runs a release of fractal-tree without durable actors; update the root first`,
-    );
+    throw new WrongStateError(tooOldMessage(`the root ${rootOf(path)}`));
   }
 }

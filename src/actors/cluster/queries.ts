@@ -1,6 +1,5 @@
 /** Reads over all shards of a kind: what a host answers, and how a caller gathers and merges the answers. */
 import type { WaitOptions } from "../../base/async/deadline.js";
-import { codeOf } from "../../base/mishaps.js";
 import { isUint } from "../../tree/protocol/fields.js";
 import type { ActorDeadLetter, ActorView } from "../kind/views.js";
 import { toDeadLetter } from "../shard/messages/messages.js";
@@ -82,23 +81,17 @@ function toListed(actor: ActorSummary): ListedActor {
 
 const PAGE_MAX = 1_000;
 
-/** Lists page by page. A host of an older release needs smaller pages if one does not fit into a message. */
+/** Lists page by page. */
 export async function listActors(asker: Asker, query: Query): Promise<readonly ListedActor[]> {
   const listed: ListedActor[] = [];
-  let pageMax = PAGE_MAX;
   while (listed.length < query.limit) {
-    const limit = Math.min(pageMax, query.limit - listed.length);
+    const limit = Math.min(PAGE_MAX, query.limit - listed.length);
     const after = listed.at(-1)?.id ?? query.after;
     const pageQuery = { ...query, limit, ...(after !== undefined && { after }) };
-    try {
-      const pages = await gather<readonly ListedActor[]>(asker, "list", pageQuery);
-      const page = pages.flatMap(({ result }) => result).toSorted((a, b) => compareIds(a.id, b.id));
-      listed.push(...page.slice(0, limit));
-      if (page.length < limit) break;
-    } catch (error) {
-      if (codeOf(error) !== "RESULT_NOT_SENDABLE" || limit === 1) throw error;
-      pageMax = Math.ceil(limit / 4);
-    }
+    const pages = await gather<readonly ListedActor[]>(asker, "list", pageQuery);
+    const page = pages.flatMap(({ result }) => result).toSorted((a, b) => compareIds(a.id, b.id));
+    listed.push(...page.slice(0, limit));
+    if (page.length < limit) break;
   }
   return listed;
 }

@@ -49,7 +49,7 @@ export class TaskChannel implements HandoffChannel {
     return through;
   }
 
-  startAhead(starts: readonly HandoffStart[], signal: AbortSignal): Promise<StartsAhead | null> {
+  startAhead(starts: readonly HandoffStart[], signal: AbortSignal): Promise<StartsAhead> {
     const requests = starts.map((start) => this.#requestOf(start, undefined));
     return this.#tasks.startAhead(this.#holder.source, requests, signal);
   }
@@ -61,7 +61,7 @@ export class TaskChannel implements HandoffChannel {
     return through;
   }
 
-  enqueueAhead(tasks: readonly TaskEnqueue[], signal: AbortSignal): Promise<StartsAhead | null> {
+  enqueueAhead(tasks: readonly TaskEnqueue[], signal: AbortSignal): Promise<StartsAhead> {
     const requests = tasks.map((task) => enqueuedOf(task, undefined));
     return this.#tasks.enqueueAhead(this.#holder.source, requests, signal);
   }

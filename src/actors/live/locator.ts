@@ -6,6 +6,7 @@
  */
 import { WrongStateError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
+import { tooOldMessage } from "../../base/release.js";
 import { answerLive } from "../../tree/node/directory/live-directory.js";
 import {
   FIND_LIVE,
@@ -46,9 +47,7 @@ export async function askRoot<Answer>(
     return await inBackground(core, () => caller.request<Answer>(name, input, options));
   } catch (error) {
     if (codeOf(error) !== "UNKNOWN_COMMAND") throw error;
-    throw new WrongStateError(
-      `the root ${rootOf(core.path)} runs a release of fractal-tree without live actors, so only those of this replica can be reached; finish the deploy`,
-    );
+    throw new WrongStateError(tooOldMessage(`the root ${rootOf(core.path)}`));
   }
 }
 

@@ -159,7 +159,7 @@ export class Registrar {
     this.#isRunning = false;
   }
 
-  /** An older root takes no report. The session with a newer one brings the next attempt. */
+  /** The root has rejected a report for good. A new session brings the next attempt. */
   #refused(): void {
     this.#registration = null;
     this.#isRefused = true;

@@ -10,7 +10,7 @@ const NAMED_MAX = 5;
 
 /** Returns one finding for each kind, so none for a tree without durable actors. */
 export async function checkActors(client: Endpoint, timeoutMs: number): Promise<readonly Finding[]> {
-  // An older root has no list of kinds, and `authorize` may hide it. The check of the tree reports a silent root.
+  // `authorize` may hide the list of kinds. The check of the tree reports a silent root.
   const kinds = await actors(client)
     .kinds({ timeoutMs })
     .catch(() => []);

@@ -6,10 +6,9 @@ import { schedulesHealth, tasksHealth } from "../../coordination/client/job-heal
 import { formatCount, formatCounted } from "../format.js";
 import { type Finding, judged } from "./finding.js";
 
-/** Returns only warnings, so nothing for a healthy queue or an older root. */
+/** Returns only warnings, so nothing for a healthy queue. */
 export async function checkTaskLimits(client: Endpoint): Promise<readonly Finding[]> {
   const health = await tasksHealth(client);
-  if (health === null) return [];
   const { unfinished, tasksMax, behindOldRate, oldRates, behindKeysMax = 0, stranded = 0, behindMemory } = health;
   return [
     judged("tasks", `${formatCount(unfinished)} of at most ${formatCount(tasksMax)} tasks are unfinished`, [
@@ -40,10 +39,10 @@ export async function checkTaskLimits(client: Endpoint): Promise<readonly Findin
   ].filter(({ status }) => status !== "ok");
 }
 
-/** Returns nothing for a tree without schedules, or an older root. */
+/** Returns nothing for a tree without schedules. */
 export async function checkSchedules(client: Endpoint): Promise<readonly Finding[]> {
   const health = await schedulesHealth(client);
-  if (health === null || health.total === 0) return [];
+  if (health.total === 0) return [];
   const total = formatCounted(health.total, "schedule");
   const [are, have] = health.total === 1 ? ["is", "has"] : ["are", "have"];
   const warning = ({ count, examples }: ScheduleTrouble, what: string): Finding => {

@@ -8,7 +8,7 @@ import { type Finding, judged } from "./finding.js";
 const CURE = "finish the deploy, or give the same value in all replicas";
 const RESET = "give the value in a replica; to return to the default, give the default";
 
-/** Returns nothing for a tree that is no application, or an older root. */
+/** Returns nothing for a tree that is no application. */
 export async function checkSettings(client: Endpoint): Promise<readonly Finding[]> {
   const health = await settingsHealth(client);
   if (health === null) return [];

@@ -12,6 +12,8 @@ import { answerOf } from "./answers.js";
 import { FlowWindow } from "./flow-window.js";
 import { HostCalls } from "./host-calls.js";
 import { waitOptionsOf, withDeadline } from "../../base/async/deadline.js";
+import { rootTooOld } from "../../base/release.js";
+import { isHostTooOld } from "./host-release.js";
 import { Reads } from "./reads.js";
 import { UsedLease } from "./used-lease.js";
 
@@ -91,7 +93,7 @@ export class ServiceClient {
     this.#listeners.set(service, listener);
   }
 
-  /** The present one, or another if that is lost. @throws NodeEndedError when the node ends; NotHostedError */
+  /** The present one, or another if that is lost. @throws NodeEndedError when the node ends; NotHostedError; `ROOT_TOO_OLD` */
   lease(): Promise<UsedLease> {
     return this.#isLeaving ? Promise.reject(this.#ended()) : this.leaseToWrite();
   }
@@ -161,6 +163,8 @@ export class ServiceClient {
       const { signal } = this.#over;
       const { answer, sentMs } = await this.#calls.untilAnswered(this.#calls.contract.open, () => opening, { signal });
       if (answer.status === "gone") continue;
+      if (answer.release === undefined && (await isHostTooOld(this.#reads, signal)))
+        throw rootTooOld(`the ${this.#host.includes(".") ? "host" : "root"} ${this.#host}`);
       const notified = ({ service, content }: Told): void => this.#listeners.get(service)?.(content);
       const port = { node: this.node, calls: this.#calls, window: this.#window, signal, notified };
       this.#lease = new UsedLease(port, answer, sentMs);

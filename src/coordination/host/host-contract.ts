@@ -77,7 +77,13 @@ export interface Opening {
   readonly wantedMs: number;
 }
 
-export type Opened = { readonly status: "opened"; readonly lease: string; readonly leaseMs: number };
+export type Opened = {
+  readonly status: "opened";
+  readonly lease: string;
+  readonly leaseMs: number;
+  /** The host's version of the package. Releases up to 0.3.0 leave it out. */
+  readonly release?: string;
+};
 export type Renewed = { readonly status: "renewed"; readonly leaseMs: number; readonly notices: readonly Told[] };
 
 /** The host of services, as it sees itself. */

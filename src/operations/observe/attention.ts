@@ -1,6 +1,5 @@
 /** What needs an operator, across all services. A part that cannot be read is a concern too, never an empty list. */
 import { spokenDuration } from "../../../machines/state/spoken-duration.js";
-import { WrongStateError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { schedulesHealth } from "../../coordination/client/job-health.js";
 import type { RunQuery } from "../../workflows/state/state-manager.js";
@@ -135,7 +134,6 @@ async function checkFailedRuns(source: Source): Promise<Concern[]> {
 
 async function checkSchedules({ endpoint }: Source): Promise<Concern[]> {
   const health = await schedulesHealth(endpoint);
-  if (health === null) throw new WrongStateError("the root runs an older release");
   return [
     ...ifAny(health.blocked.count, "blocked schedule", "blocked", ["schedules", "", { show: "blocked" }]),
     ...ifAny(health.paused, "paused schedule", "paused", ["schedules", "", { show: "paused" }]),

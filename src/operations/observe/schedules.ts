@@ -1,16 +1,15 @@
 /** Readings and actions for schedules. */
 import { WrongStateError } from "../../base/errors.js";
+import { rootTooOld } from "../../base/release.js";
 import { clientOf } from "../../coordination/client/client.js";
 import { ask } from "../../schedules/schedules-host.js";
 import { type Schedule, schedules, withTimes } from "../../schedules/schedules.js";
-import { mapped, type Range, readWindow, type Window, windowOf } from "./lists.js";
+import { mapped, type Range, readWindow, type Window } from "./lists.js";
 import { param, WINDOW } from "./params.js";
 import { reading, serviceAction, type Source } from "./source.js";
 
 const TROUBLES = ["paused", "blocked"] as const;
 const FILTER = { prefix: param.optional(param.text, ""), show: param.optional(param.oneOf(TROUBLES)) };
-/** Under a root that cannot filter. */
-const SEARCHED_MAX = 10_000;
 
 interface Wanted extends Range {
   readonly prefix: string;
@@ -76,17 +75,10 @@ async function listOnly(source: Source, wanted: Wanted): Promise<Window<Schedule
     const request = { type: "schedule.list", after: "", ...wanted, ...rest } as const;
     const page = await client.within(source.within, (until) => ask<"schedule.listed">(client, request, until));
     const { hasMore, total } = page;
-    if (total === undefined) return await search(source, wanted);
+    if (total === undefined) throw rootTooOld();
     items.push(...page.schedules.map((schedule) => withTimes(schedule)));
     if (!hasMore || items.length >= limit) return { items, offset, limit, hasMore, total };
   }
-}
-
-/** A summary does not say whether a tick only waits for its turn, so such a schedule is among the blocked ones here. */
-async function search({ endpoint }: Source, { prefix, only, ...range }: Wanted): Promise<Window<Schedule>> {
-  const all = await schedules(endpoint).list({ prefix, limit: SEARCHED_MAX });
-  const found = all.filter(({ isPaused, problem }) => (only === "paused" ? isPaused : !isPaused && problem !== null));
-  return windowOf(found, range);
 }
 
 async function checkSchedule({ endpoint }: Source, name: string, unlessPaused?: boolean): Promise<void> {

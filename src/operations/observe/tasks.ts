@@ -4,7 +4,6 @@ import { describeNeed, type Needs } from "../../../machines/tasks/fitting.js";
 import { TASK_STATES } from "../../../machines/tasks/task.js";
 import { WrongStateError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
-import type { TaskListOptions } from "../../tasks/task-lists.js";
 import { tasks, unhandledTasks } from "../../tasks/tasks.js";
 import { mapped, type Range, readWindow, windowOf } from "./lists.js";
 import { LIMIT_MAX, param, present, WINDOW } from "./params.js";
@@ -28,18 +27,15 @@ const QUEUES_SEARCHED_MAX = 1_000;
 const QUEUES = { type: FILTER.type, show: param.optional(param.oneOf(["unrunnable"] as const)), ...WINDOW };
 
 export const TASK_READINGS = {
-  board: reading(
-    { type: FILTER.type },
-    async (source, { type }) => (await statsOfType(source, type)) ?? statsOf(source),
-  ),
+  board: reading({ type: FILTER.type }, (source, { type }) => statsOfType(source, type)),
 
   /** `show` replaces the filter. */
   tasks: reading({ ...FILTER, ...SHOW, ...WINDOW }, async (source, { show, ...wanted }) => {
     if (show !== undefined) return mapped(windowOf(await keptUnhandledTasks(source), wanted), withActions);
     const stats = await statsOf(source);
     const ofType = wanted.type === undefined ? stats : await statsOfType(source, wanted.type);
-    const inState = ofType && (wanted.state === undefined ? sizeOf(ofType) : ofType.tasks[wanted.state]);
-    const list = (range: Range) => listNewestFirst(source, { ...wanted, ...range });
+    const inState = wanted.state === undefined ? sizeOf(ofType) : ofType.tasks[wanted.state];
+    const list = (range: Range) => tasks(source.endpoint).list({ ...wanted, ...range, order: "newest" });
     const window = await source.memo.get(
       ["tasks", wanted],
       () => readWindow(wanted, list),
@@ -68,12 +64,7 @@ export const TASK_READINGS = {
   }),
 
   pausedTypes: reading(WINDOW, async ({ endpoint }, range) =>
-    windowOf(
-      await tasks(endpoint)
-        .paused({ limit: Number.MAX_SAFE_INTEGER })
-        .catch(ifRootTooOld(() => [])),
-      range,
-    ),
+    windowOf(await tasks(endpoint).paused({ limit: Number.MAX_SAFE_INTEGER }), range),
   ),
 
   blockers: reading(WINDOW, ({ endpoint }, wanted) => readWindow(wanted, (range) => tasks(endpoint).blockers(range))),
@@ -174,19 +165,6 @@ export function keptUnhandledTasks({ endpoint, memo }: Source): Promise<readonly
   );
 }
 
-/** A root of an earlier release lists the oldest first. */
-function listNewestFirst({ endpoint }: Source, options: TaskListOptions): Promise<readonly TaskSummary[]> {
-  const list = (more: TaskListOptions) => tasks(endpoint).list({ ...options, ...more });
-  return list({ order: "newest" }).catch(ifRootTooOld(() => list({})));
-}
-
-function ifRootTooOld<Value>(fallback: () => Value): (error: unknown) => Value {
-  return (error) => {
-    if (propertyOf(error, "reason") !== "ROOT_TOO_OLD") throw error;
-    return fallback();
-  };
-}
-
 function cannotCancel(id: string, state: string): Error {
   return new WrongStateError(`cannot cancel task ${id}: it is ${state} already`);
 }
@@ -208,14 +186,10 @@ function statsOf({ endpoint, memo }: Source): Promise<TasksStats> {
   );
 }
 
-/** Returns null if the root is too old to count one type. */
-async function statsOfType(source: Source, type: string | undefined): Promise<TasksStats | null> {
+async function statsOfType(source: Source, type: string | undefined): Promise<TasksStats> {
   const all = await statsOf(source);
   if (type === undefined) return all;
-  const count = () =>
-    tasks(source.endpoint)
-      .stats({ type })
-      .catch(ifRootTooOld(() => null));
+  const count = () => tasks(source.endpoint).stats({ type });
   return source.memo.get(["board", type], count, () => countVisited(all) / TASKS_PER_MS);
 }
 

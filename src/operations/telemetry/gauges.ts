@@ -95,7 +95,6 @@ async function ofServices(node: Node): Promise<readonly Reading[]> {
 
 async function ofTaskLimits(node: Node): Promise<readonly Reading[]> {
   const health = await tasksHealth(node, node.path);
-  if (health === null) return [];
   return [
     ["tasks.unfinished", health.unfinished],
     ["tasks.unfinished_max", health.tasksMax],
@@ -106,7 +105,6 @@ async function ofTaskLimits(node: Node): Promise<readonly Reading[]> {
 
 async function ofSchedules(node: Node): Promise<readonly Reading[]> {
   const health = await schedulesHealth(node, node.path);
-  if (health === null) return [];
   const { total, paused, blocked, longestDelayMs } = health;
   return [
     ["schedules", total - paused - blocked.count, "active"],

@@ -179,20 +179,6 @@ describe("live actors", () => {
     expect(status).toContain("Live actors shown: 0");
   });
 
-  test("under a root of 0.2.0, only those who ask for live actors hear that it has none", async () => {
-    const previous = (await loadRelease("ffb50437")) as unknown as { startApp: typeof startApp };
-    await using _ = await previous.startApp(optionsOf("old_root"));
-    await using app = await startApp({ ...optionsOf("old_root"), canBeRoot: false });
-    await show(app);
-    const answered = stage.page.waitForResponse(/read=liveKinds/);
-    await stage.open("actors");
-    await answered;
-    await stage.sees("No kind of actor is running");
-    expect(await stage.page.locator("main").innerText()).not.toMatch(/live actors/i);
-    expect((await cli(["kinds"], 1, "old_root")).stderr).toContain("without live actors");
-    expect((await inspect(app)({ type: "@xstate.actor", sessionId: "grid" })).status).not.toMatch(/live/i);
-  });
-
   test("a replica of 0.2.0 does not hide the live actors of the others", async () => {
     const previous = (await loadRelease("ffb50437")) as unknown as { startApp: typeof startApp };
     await using _ = await previous.startApp({ ...optionsOf("grid"), canBeRoot: false });

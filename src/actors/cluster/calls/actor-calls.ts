@@ -10,7 +10,7 @@
 import { shardOf } from "../../../../machines/actors/placement.js";
 import type { WaitOptions } from "../../../base/async/deadline.js";
 import { ActorError, type ActorErrorDetails } from "../../../base/errors.js";
-import { codeOf, propertyOf, textOf } from "../../../base/mishaps.js";
+import { propertyOf, textOf } from "../../../base/mishaps.js";
 import type { NodeCore } from "../../../tree/node/core/core.js";
 import { decodePayload, encodePayload, payloadBytes } from "../../../tree/protocol/payload.js";
 import { onAbort } from "../../../base/shared-listeners.js";
@@ -148,7 +148,6 @@ export class ActorCalls implements PendingCallPort {
   /** Sends the calls to one actor until none is left. */
   async #work(id: string, queue: CallQueue): Promise<void> {
     const router = this.#router;
-    let batchMax = BATCH_MAX;
     let answerBytes: number | undefined;
     while (!queue.isEmpty && router.shards === 0) await this.#discover(queue);
     while (!queue.isEmpty) {
@@ -157,14 +156,14 @@ export class ActorCalls implements PendingCallPort {
       if (turn !== null) await turn;
       const messageBytes = this.core.maxBodyBytes();
       const fitting = Math.min(ANSWERS_BYTES, messageBytes / 2) / (answerBytes ?? this.#answerBytes); // AQ5
-      const batch = queue.nextBatch(Math.min(batchMax, Math.floor(fitting)), messageBytes);
+      const batch = queue.nextBatch(Math.min(BATCH_MAX, Math.floor(fitting)), messageBytes);
       try {
         const attempt = batch.length === 0 ? null : await this.#attempt(shard, batch);
         const pause = attempt && this.#settle(shard, batch, attempt);
         if (attempt !== null && "value" in attempt && !queue.isEmpty) answerBytes = this.#measure(attempt.value.at(-1));
         if (pause !== null) await pause;
       } catch (error) {
-        if (!this.#settleThrown(batch, error)) batchMax = 1;
+        this.#settleThrown(batch, error);
       }
       this.#leave(shard);
     }
@@ -241,13 +240,10 @@ export class ActorCalls implements PendingCallPort {
     return null;
   }
 
-  /** Rejects the calls of an attempt that threw. Returns false if they are to be repeated one by one instead. */
-  #settleThrown(batch: readonly PendingCall[], error: unknown): boolean {
+  /** Rejects the calls of an attempt that threw. */
+  #settleThrown(batch: readonly PendingCall[], error: unknown): void {
     for (const pending of batch) pending.landed(mayHaveRun(error));
-    // A host of an older release sends no parts.
-    if (codeOf(error) === "RESULT_NOT_SENDABLE" && batch.length > 1) return false;
     for (const pending of batch) this.#fail(pending, error);
-    return true;
   }
 
   #fail(pending: PendingCall, error: unknown): void {

@@ -1,5 +1,5 @@
 /**
- * Sends the requests that a host of an older release cannot serve, so that they fail with a clear error there.
+ * Sends the requests that a host before 0.3.0 cannot serve, so that they fail with a clear error there.
  *
  * Such a host ignores fields that it does not know, and would list or delete too many actors. So a new variant of an
  * operation travels in an envelope, which that host rejects as malformed. The variant keeps the operation's name, so
@@ -7,6 +7,7 @@
  */
 import { WrongStateError } from "../../../base/errors.js";
 import { codeOf, propertyOf } from "../../../base/mishaps.js";
+import { tooOldMessage } from "../../../base/release.js";
 import { createsReceiver } from "../../shard/messages/messages.js";
 import type { MessageBatch } from "../../shard/ports.js";
 import type { HostOperation } from "../messages.js";
@@ -29,10 +30,9 @@ export interface RemoteHost<Answer> {
 /** Calls a host in another process. @throws WrongStateError if its release is too old for the request */
 export function callHost<Answer>(host: RemoteHost<Answer>, operation: HostOperation, input: unknown): Promise<Answer> {
   if (operation === "import" || operation === "history") return callNewOperation(host, operation, input);
-  const feature = featureOf(operation, input);
-  if (feature === null) return host.call(operation, input);
+  if (!needsEnvelope(operation, input)) return host.call(operation, input);
   return host.call(VARIANTS.get(operation) ?? operation, { variant: operation, input }).catch((error: unknown) => {
-    throw codeOf(error) === "INVALID_INPUT" ? tooOld(host.path, feature) : error;
+    throw codeOf(error) === "INVALID_INPUT" ? tooOld(host.path) : error;
   });
 }
 
@@ -43,13 +43,10 @@ export function openEnvelope(operation: HostOperation, input: unknown): readonly
   return isEnvelope ? [variant, propertyOf(input, "input")] : [operation, input];
 }
 
-function featureOf(operation: HostOperation, input: unknown): string | null {
-  if (operation === "resumeMatching") return "resumeMany";
-  if (operation === "deleteMatching") return "deleteMany";
-  if (operation === "createAndSend" || (operation === "deliver" && hasCreation(input))) return "the option create";
-  if (operation !== "list" && operation !== "count") return null;
-  const field = ["updatedSinceMs", "updatedBeforeMs"].find((name) => propertyOf(input, name) !== undefined);
-  return field === undefined ? null : `the filter ${field}`;
+function needsEnvelope(operation: HostOperation, input: unknown): boolean {
+  if (operation === "deliver") return hasCreation(input);
+  if (operation !== "list" && operation !== "count") return VARIANTS.has(operation);
+  return ["updatedSinceMs", "updatedBeforeMs"].some((name) => propertyOf(input, name) !== undefined);
 }
 
 function hasCreation(delivery: unknown): boolean {
@@ -71,12 +68,10 @@ async function callNewOperation<Answer>(
   }
   // The node may have begun to host the kind between the two calls.
   return await host.call(operation, input).catch((error: unknown) => {
-    throw codeOf(error) === "UNKNOWN_COMMAND" ? tooOld(host.path, operation) : error;
+    throw codeOf(error) === "UNKNOWN_COMMAND" ? tooOld(host.path) : error;
   });
 }
 
-function tooOld(path: string, feature: string): WrongStateError {
-  return new WrongStateError(
-    `the host ${path} runs a release of fractal-tree without ${feature}; update the hosts first`,
-  );
+function tooOld(path: string): WrongStateError {
+  return new WrongStateError(tooOldMessage(`the host ${path}`));
 }

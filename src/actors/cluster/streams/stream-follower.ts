@@ -2,6 +2,7 @@
 import type { AnyEventObject } from "xstate";
 import { InvalidOptionError, WrongStateError } from "../../../base/errors.js";
 import { propertyOf } from "../../../base/mishaps.js";
+import { tooOldMessage } from "../../../base/release.js";
 import { isUint } from "../../../tree/protocol/fields.js";
 import type { StreamChunk, StreamOptions, StreamPosition } from "../../kind/chunks.js";
 import { type Coverage, REPLAY_MS, type StepKey, type StepMark } from "../../shard/steps/step-mark.js";
@@ -88,8 +89,8 @@ export class StreamFollower {
   checkHost(session: string, host: string | null): void {
     if (session === this.#session) return;
     this.receive(session, { known: [] }, 0);
-    const text = `${host ?? "a node"} hosts the actor kind ${this.#router.kind} with a release of fractal-tree without streams`;
-    this.#listener.unsupported?.(new WrongStateError(`${text}; update the kind's hosts first`));
+    const peer = `the host ${host ?? `of the actor kind ${this.#router.kind}`}`;
+    this.#listener.unsupported?.(new WrongStateError(tooOldMessage(peer)));
   }
 
   #end(run: string, count: number | null, step?: StepMark): void {

@@ -46,7 +46,7 @@ export type HandoffOutcome = { readonly output: unknown } | { readonly error: un
 export interface HandoffResult extends HandoffRef {
   readonly outcome: HandoffOutcome;
   readonly meta: Meta | undefined;
-  /** When the service recorded the end. Undefined if it runs an earlier release, or has rejected the task. */
+  /** When the service recorded the end. Undefined if it has rejected the task. */
   readonly endedAtMs?: number | undefined;
   /** For work that was cancelled or never ran, which no bulk retry covers: how a `resume` gets it done. */
   readonly remedy?: "retry" | "replace" | undefined;
@@ -79,18 +79,18 @@ export interface HandoffChannel {
   watch(signal: AbortSignal): void;
   /** Offers a result again, if there is one. */
   repeat(id: string): void;
-  /** Reads the results that these hand-offs have now. A root of an earlier release finds none. */
+  /** Reads the results that these hand-offs have now. */
   results(ids: readonly string[]): Promise<readonly HandoffResult[]>;
-  /** Returns those of the ids that the service does not hold. A root of an earlier release finds none. */
+  /** Returns those of the ids that the service does not hold. */
   missing(ids: readonly string[]): Promise<readonly string[]>;
   /** Queues a task again whose result has the remedy `retry`. */
   retry?(id: string, signal: AbortSignal): Promise<void>;
-  /** Takes starts before their turn, which `start` will then skip. Returns null if the root is too old. */
-  startAhead?(starts: readonly HandoffStart[], signal: AbortSignal): Promise<StartsAhead | null>;
+  /** Takes starts before their turn, which `start` will then skip. */
+  startAhead?(starts: readonly HandoffStart[], signal: AbortSignal): Promise<StartsAhead>;
   /** As `start`, with sequence numbers of their own. */
   enqueue?(tasks: readonly TaskEnqueue[], signal: AbortSignal): Promise<number>;
   /** As `startAhead`, for `enqueue`. */
-  enqueueAhead?(tasks: readonly TaskEnqueue[], signal: AbortSignal): Promise<StartsAhead | null>;
+  enqueueAhead?(tasks: readonly TaskEnqueue[], signal: AbortSignal): Promise<StartsAhead>;
   /** Returns null if the service has no such task or run. */
   describe(id: string, signal: AbortSignal): Promise<HandoffStatus | null>;
 }

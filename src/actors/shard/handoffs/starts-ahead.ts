@@ -10,7 +10,7 @@ import type { HandoffStart, StartsAhead } from "./handoff-port.js";
 export interface OvertakerPort<Start> {
   /** Returns a page of the committed starts after this sequence number. */
   read(after: number): Promise<readonly Start[]>;
-  /** Returns null if the root is too old. */
+  /** Returns null if the service takes no starts ahead of their turn. */
   send(starts: readonly Start[], signal: AbortSignal): Promise<StartsAhead | null>;
 }
 

@@ -53,11 +53,11 @@ export function Kinds() {
   );
 }
 
-/** Shows nothing to an application without live actors, or under a root of a release that has none. */
+/** Shows nothing to an application without live actors. */
 function LiveKinds() {
   const live = useReading("liveKinds", {});
   const { value = [], failure } = live;
-  const hasFailed = failure?.status !== undefined && failure.code !== "WRONG_STATE";
+  const hasFailed = failure?.status !== undefined;
   if (value.length === 0 && !hasFailed) return null;
   return (
     <Card title="Live actors">
