@@ -101,7 +101,9 @@ export const EXAMPLES: Readonly<Record<string, Check>> = {
   async "subscriptions/server"(start) {
     await using postgres = await startPostgres(await findPostgres());
     const server = start({ PORT: String(await freePort()), DATABASE_URL: postgres.connectionString });
-    await server.printed(/http:\S+/);
+    const url = await server.printed(/http:\S+/);
+    // It prints its address just before it handles signals, and answers only afterwards.
+    expect((await fetch(`${url}/unknown`)).status).toBe(404);
     await server.ended("SIGTERM");
   },
 
