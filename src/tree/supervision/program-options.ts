@@ -3,8 +3,9 @@ import { InvalidOptionError } from "../../base/errors.js";
 
 /** A misspelt option would silently do nothing. @throws InvalidOptionError, like all below */
 export function known(options: object, names: readonly string[]): void {
-  const unknown = Object.entries(options).find(([name]) => !names.includes(name));
-  if (unknown !== undefined) throw new InvalidOptionError(unknown[0], unknown[1], `one of ${names.join(", ")}`);
+  const unknown = Object.keys(options).find((name) => !names.includes(name));
+  if (unknown === undefined) return;
+  throw new InvalidOptionError(unknown, undefined, `one of ${names.join(", ")}`, "but there is no such option");
 }
 
 /** @param of what the options belong to */
@@ -14,17 +15,29 @@ export function optionsOf<Options extends object>(of: string, options: Options):
 }
 
 export function strings(option: string, value: readonly string[]): string[] {
-  if (Array.isArray(value) && value.every((entry) => typeof entry === "string")) return [...value];
-  throw new InvalidOptionError(option, value, "an array of strings");
+  checkStrings(option, value, "an array of strings", Array.isArray(value));
+  return [...value];
 }
 
 /** This process's environment with more. */
 export function environment(option: string, value: Readonly<Record<string, string>>): NodeJS.ProcessEnv {
   const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
-  if (!isObject || !Object.values(value).every((entry) => typeof entry === "string")) {
-    throw new InvalidOptionError(option, value, "an object of strings");
-  }
+  checkStrings(option, value, "an object of strings", isObject);
   return { ...process.env, ...value };
+}
+
+/** Arguments and variables may hold secrets, so the error names the wrong entry and carries no value. */
+function checkStrings(option: string, value: object, rule: string, isCollection: boolean): void {
+  if (!isCollection) throw new InvalidOptionError(option, undefined, rule, `got a value of type ${typeOf(value)}`);
+  for (const [key, entry] of Object.entries(value)) {
+    if (typeof entry === "string") continue;
+    throw new InvalidOptionError(option, undefined, rule, `but its entry ${key} has the type ${typeOf(entry)}`);
+  }
+}
+
+function typeOf(value: unknown): string {
+  if (value === null) return "null";
+  return Array.isArray(value) ? "array" : typeof value;
 }
 
 /** What can be sent to a thread or process. */
