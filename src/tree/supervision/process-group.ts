@@ -73,6 +73,8 @@ export class ProcessGroup {
     this.#stoppedBy = method;
     if (method.isForGroup || !HAS_GROUPS) this.#signal(method.signal);
     else this.#leader.kill(method.signal);
+    // A suspended process handles no signal until it continues.
+    if (HAS_GROUPS) this.#signal("SIGCONT");
   }
 
   kill(): void {

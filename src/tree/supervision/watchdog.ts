@@ -43,6 +43,7 @@ for group in $groups; do
   drain "/proc/$id/fd/1"
   drain "/proc/$id/fd/2"
   kill -s "\${step#leader-}" -- "$target"
+  kill -s CONT -- "-$id"
 done
 polls=0
 while [ "$groups" != ' ' ]; do
@@ -66,7 +67,10 @@ const kill = (id, signal) => { try { return process.kill(id, signal); } catch { 
 const poll = (polls) => {
   for (const [id, step] of groups) {
     const isForLeader = step.startsWith("leader-");
-    if (polls === 0 && step !== "wait") kill(isForLeader ? id : -id, "SIG" + step.replace("leader-", ""));
+    if (polls === 0 && step !== "wait") {
+      kill(isForLeader ? id : -id, "SIG" + step.replace("leader-", ""));
+      kill(-id, "SIGCONT");
+    }
     if (isForLeader && !kill(id, 0)) {
       kill(-id, "SIGTERM");
       groups.set(id, "TERM");

@@ -25,6 +25,18 @@ test.each([
   await expect.poll(() => contentOf(`${cwd}/log`)).toBe(log);
 });
 
+test.each(["SIGTERM", "SIGKILL"] as const)(
+  "a suspended program stops gracefully at a %s of its supervisor",
+  async (signal) => {
+    const cwd = scratchFolder();
+    const { child, pids } = await runSupervisor([{ command: "sh", args: ["-c", WORKER], cwd, output: "up" }]);
+    process.kill(Number(pids[0]), "SIGSTOP");
+    await expect.poll(() => contentOf(`/proc/${pids[0]}/stat`)).toContain(") T ");
+    child.kill(signal);
+    await expect.poll(() => contentOf(`${cwd}/log`)).toBe("worker TERM\n");
+  },
+);
+
 test("without a shell, the watchdog signals the leader first, too", async () => {
   const cwd = scratchFolder();
   const master = spawn("sh", ["-c", MASTER], { cwd, detached: true });
