@@ -19,6 +19,7 @@ export class LineCopier {
   #partial: Buffer[] = [];
   #partialBytes = 0;
   #timer: NodeJS.Timeout | undefined;
+  #lastWrite = Promise.resolve();
   #queuedBytes = 0;
   #queuedBytesMax = QUEUED_BYTES;
 
@@ -28,6 +29,11 @@ export class LineCopier {
     this.#queue = OutputQueue.of(target);
     source.on("data", (chunk: Buffer) => this.#receive(chunk));
     source.once("close", () => this.#flush());
+  }
+
+  /** Resolves when the lines that were read so far have left the queue. */
+  get written(): Promise<void> {
+    return this.#lastWrite;
   }
 
   /** Reads what an ended program has left in its pipe, even if the output is stalled. */
@@ -59,7 +65,7 @@ export class LineCopier {
     const bytes = Buffer.concat(this.#partial);
     this.#partial = [];
     this.#partialBytes = 0;
-    void this.#write(bytes);
+    this.#lastWrite = this.#write(bytes);
   }
 
   async #write(bytes: Buffer): Promise<void> {

@@ -25,10 +25,11 @@ export class ProgramOutput {
     this.#copier = new LineCopier(source, target);
   }
 
-  /** Resolves when all output of the ended program has been read. */
-  readToEnd(): Promise<void> {
+  /** Resolves when all output of the ended program has been read and copied. */
+  async readToEnd(): Promise<void> {
     this.#copier.readRemainder();
-    return this.#closed;
+    await this.#closed;
+    await this.#copier.written;
   }
 
   /** Resolves when the output, or one of its lines, matches. */

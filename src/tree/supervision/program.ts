@@ -24,7 +24,7 @@ export interface Command {
   readonly isKilledWhenOrphaned: boolean;
 }
 
-/** How long output may take to arrive after the exit, in milliseconds. */
+/** How long output may take to be copied after the exit, in milliseconds. */
 const LAST_OUTPUT_MS = 250;
 
 /** How much of the standard error fits into a reason, in characters. */

@@ -1,8 +1,10 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, createReadStream, openSync } from "node:fs";
 import { createInterface } from "node:readline";
+import { Writable } from "node:stream";
 import { expect, onTestFinished, test } from "vitest";
+import { ProgramOutput } from "../../../src/tree/supervision/program-output.js";
 import { contentOf, type ProgramSpec, runSupervisor, scratchFolder } from "./program-supervisor.js";
 
 const sh = (script: string): ProgramSpec => ({ command: "sh", args: ["-ec", script] });
@@ -59,4 +61,16 @@ test("a program logs more than a pipe holds while it saves after its supervisor'
   const { child } = await runSupervisor([{ ...saving, cwd, output: "up" }]);
   child.kill("SIGKILL");
   await expect.poll(() => contentOf(`${cwd}/work`)).toBe("saved\n");
+});
+
+test("a program's output ends only when a slow destination has its last line", async () => {
+  let copied = "";
+  const slow = new Writable({
+    write(chunk, _encoding, done) {
+      copied += String(chunk);
+      setTimeout(done, 5);
+    },
+  });
+  await new ProgramOutput(spawn("seq", ["25000"]).stdout as never, slow as never).readToEnd();
+  expect(copied.slice(-6)).toBe("25000\n");
 });
