@@ -19,6 +19,7 @@ import { Supervisor } from "../../../machines/supervision/supervisor.js";
 import { atMost } from "../../base/async/sleep.js";
 import type { Clock, Random, Timer } from "../../base/time/clock.js";
 import { isManual, setLimit, type UserWork } from "../../base/time/manual-clock.js";
+import { nextStopAtMs } from "./stop-order.js";
 import type { Transport } from "../transport/transport.js";
 import { Adoption } from "./adoption.js";
 import { DecisionWaits } from "./decision-waits.js";
@@ -175,14 +176,15 @@ export class Supervision {
     }, timeoutMs);
     const plans = Array.from(this.#machine.all(), ({ plan }) => plan).toReversed();
     const ordered = plans.filter(({ isDynamic }) => !isDynamic).map((plan) => [plan]);
-    const deadlineAtMs = clock.now() + timeoutMs;
+    const beganAtMs = clock.now();
     const ends: Promise<unknown>[] = [];
     for (const step of [plans.filter(({ isDynamic }) => isDynamic), ...ordered]) {
       // The node has begun anew: children that were not ended yet go on.
       if (!this.#machine.isHalted) break;
       const ended = Promise.all(step.map(({ id }) => this.end(id)));
       ends.push(ended);
-      await atMost(clock, Math.max(0, deadlineAtMs - clock.now()) / 2, ended);
+      const waitMs = nextStopAtMs(beganAtMs, clock.now(), beganAtMs + timeoutMs) - clock.now();
+      if (waitMs > 0) await atMost(clock, waitMs, ended);
     }
     await Promise.all(ends);
     clock.clearTimeout(timer);

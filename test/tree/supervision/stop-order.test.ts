@@ -47,6 +47,11 @@ describe.for<[string, (node: Node) => void]>([
     expect(await endsOf([1_000, 1_000, Infinity])).toEqual(["c1 stopped", "c0 stopped", "c2 killed"]);
   });
 
+  test("children that have no time to stop in turn still stop gracefully", async () => {
+    const ends = await endsOf(Array.from({ length: 20 }, () => 1_000));
+    expect(ends.filter((each) => each.endsWith("killed"))).toEqual([]);
+  });
+
   test("the deadline holds with many hung children", async () => {
     expect(await endsOf(Array.from({ length: 300 }, () => Infinity))).toHaveLength(300);
   });

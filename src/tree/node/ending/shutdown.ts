@@ -4,13 +4,14 @@
  * SD1. The deadline is absolute for the node that began the shutdown; each level below gets what is left, less a reserve for its answer.
  * SD2. Joined children, which have no order, go first and together; listed ones follow one by one in reverse order. The
  *     next is asked when the last has ended, or has used half of the remaining time: a hung child must not keep its
- *     siblings from being shut down.
+ *     siblings from being shut down. In the last fifth of the time, all that are left are asked.
  * SD3. It ends by its deadline whatever the children do.
  */
 import type { ChildLink } from "../children/child-link.js";
 import type { NodeCore } from "../core/core.js";
 import type { ShutdownOrder } from "../owned-children/owned-children.js";
 import type { Uplink } from "../parent/uplink.js";
+import { nextStopAtMs } from "../../supervision/stop-order.js";
 import { reserveMs } from "../../../base/time/reserve.js";
 
 /** How long a child that was offered a session is waited for, milliseconds. */
@@ -49,11 +50,13 @@ export async function shutdownChildren(
   const ordered = links.filter((link) => options.isOrdered(link)).toReversed();
   const steps = [links.filter((link) => !options.isOrdered(link)), ...ordered.map((link) => [link])]; // SD2
   const ends: Promise<unknown>[] = [];
+  const beganAtMs = core.now();
   for (const step of steps) {
     const ended = Promise.all(step.map((link) => options.endOwned(link.id) ?? shutdownChild(core, link, options)));
     ends.push(ended);
     const nowMs = core.now();
-    await withDeadline(core, ended, { ...patience, deadlineAtMs: () => (nowMs + patience.deadlineAtMs()) / 2 });
+    const deadlineAtMs = (): number => nextStopAtMs(beganAtMs, nowMs, patience.deadlineAtMs());
+    await withDeadline(core, ended, { ...patience, deadlineAtMs });
   }
   await withDeadline(core, Promise.all(ends), patience); // SD3
 }
