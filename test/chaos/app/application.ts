@@ -10,6 +10,7 @@ import { Executions } from "./executions.js";
 import type { AppPlan, Release } from "./plan.js";
 import { checkout, dispatch, hold, payment, type Purchase, release, shipping, type WorkInput } from "./purchase.js";
 import { type AppEvent, RECEIPT_SLOTS, receiptOf, STEPS } from "./records.js";
+import { declareSingleton } from "./singleton.js";
 
 export const ACTORS = Array.from({ length: 6 }, (_, place) => `a${place}`);
 export const EFFECTS_TABLE = "create table effects (run text, step text, execution text)";
@@ -84,6 +85,7 @@ export function hostedBy(host: Host, { valueBytesMax, everyMs }: Release): Parti
   const executions = new Executions(id, journal);
   if (CAN_ENQUEUE) journal.write({ type: "enqueues" });
   return {
+    ...declareSingleton(journal),
     actors: [account, ledger, purchase],
     tasks: handlersOf(host, executions),
     workflows: { definitions: [order, shipping, checkout], executors: executorsOf(host, executions) },

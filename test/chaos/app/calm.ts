@@ -87,7 +87,7 @@ export function merged(spans: readonly Span[]): Span[] {
 }
 
 /** Returns the parts of the span that no hole covers, in order. */
-function without(span: Span, holes: readonly Span[]): Span[] {
+export function without(span: Span, holes: readonly Span[]): Span[] {
   const parts: Span[] = [];
   let fromMs = span[0];
   for (const [start, end] of holes.filter((hole) => overlaps(hole, span)).toSorted((a, b) => a[0] - b[0])) {

@@ -15,6 +15,7 @@ import { liveActors } from "./rules/live-actors.js";
 import { nobodyWaitsForNothing } from "./rules/nobody-waits.js";
 import { nothingLost } from "./rules/nothing-lost.js";
 import { repeatedForAReason } from "./rules/repeated-for-a-reason.js";
+import { singleton } from "./rules/singleton.js";
 
 /** In the order of the promises' numbers. */
 const RULES: readonly (readonly [title: string, rule: Rule])[] = [
@@ -29,6 +30,7 @@ const RULES: readonly (readonly [title: string, rule: Rule])[] = [
   ["It does not matter which replica is the root", anyRoot],
   ["Live actors keep their promises", liveActors],
   ["Handlers that ignore their signal do limited harm", hungHandlers],
+  ["A singleton runs once", singleton],
 ];
 
 export interface Verdict {

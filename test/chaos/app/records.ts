@@ -167,7 +167,12 @@ type LiveEvent =
       readonly error?: { readonly code: string; readonly outcome: string };
     };
 
-export type AppEvent = DriverEvent | CallerEvent | HostEvent | LiveEvent;
+type SingletonEvent =
+  | { readonly type: "singletonDeclared" }
+  /** `generation` tells the runs on one replica apart. */
+  | { readonly type: "singletonWrote"; readonly generation: number; readonly token: number };
+
+export type AppEvent = DriverEvent | CallerEvent | HostEvent | LiveEvent | SingletonEvent;
 export type AppRecord = Journaled<AppEvent>;
 export type RecordOf<Type extends AppEvent["type"]> = AppRecord & { readonly type: Type };
 

@@ -1,0 +1,91 @@
+/** The rule of the singleton gets pairs of made-up histories: the first keeps the promises, the second breaks one. */
+import { expect, it } from "vitest";
+import { judge } from "./judge.js";
+import { at, fault, runWith, worker } from "./made-up-history.js";
+import { type Release, RELEASES } from "./plan.js";
+import type { AppRecord } from "./records.js";
+
+const END_MS = 60_000;
+const OVERLAP = "the singleton ran on r1 and r2 at once";
+const NONE = "no replica ran the singleton";
+
+function runs(process: string, token: number, fromMs: number, toMs = END_MS): AppRecord[] {
+  return Array.from({ length: (toMs - fromMs) / 100 }, (_, place) =>
+    at(fromMs + 100 * place, { type: "singletonWrote", generation: fromMs, token }, process),
+  );
+}
+
+function historyOf(...records: AppRecord[][]): AppRecord[] {
+  return runWith([at(1, { type: "singletonDeclared" }), worker("r2", 0, RELEASES[0] as Release), ...records]);
+}
+
+function frozen(replica: string, fromMs: number, toMs: number, records: AppRecord[]): AppRecord[] {
+  return records.filter(({ process, atMs }) => process !== replica || atMs <= fromMs || atMs >= toMs);
+}
+
+/** No write through the root succeeds in the five seconds around the takeover. */
+function cutOff(records: AppRecord[]): AppRecord[] {
+  return records.filter(({ type, atMs }) => type !== "beat" || atMs < 6_000 || atMs > 11_000);
+}
+
+/** `r2` takes over after ten seconds. */
+function takeover(oldEndMs: number, token = 2): AppRecord[] {
+  return historyOf(runs("r1", 1, 0, oldEndMs), runs("r2", token, 10_000));
+}
+
+const FROZEN_LEADER = frozen("r1", 6_000, 11_000, takeover(11_200));
+const BRIEFLY_FROZEN = frozen("r1", 9_600, 10_300, takeover(10_400));
+const RESTARTED = historyOf(runs("r1", 1, 0, 10_000), runs("r1", 1, 10_000));
+const LATE_START = historyOf(
+  runs("r2", 1, 0, 9_000),
+  runs("r2", 3, 10_000, 10_900),
+  runs("r1", 2, 11_000, 11_100),
+  runs("r2", 3, 11_200),
+);
+const resumesAt = (atMs: number): AppRecord[] =>
+  historyOf(runs("r1", 1, 0, 10_000), fault(10_000, 20_000), runs("r2", 2, atMs));
+
+it.for<[name: string, kept: AppRecord[], violated: AppRecord[], message: string]>([
+  ["a successor waits for the end", takeover(10_000), takeover(10_200), OVERLAP],
+  [
+    "a restart waits for the end",
+    RESTARTED,
+    historyOf(runs("r1", 1, 0, 10_200), runs("r1", 1, 10_000)),
+    "the singleton ran on r1 and r1 at once",
+  ],
+  [
+    "a freeze excuses an overlap only until the replica wakes",
+    FROZEN_LEADER,
+    frozen("r1", 6_000, 11_000, takeover(12_000)),
+    OVERLAP,
+  ],
+  [
+    "an earlier freeze excuses no overlap",
+    FROZEN_LEADER,
+    cutOff(frozen("r1", 2_000, 8_000, takeover(10_200))),
+    OVERLAP,
+  ],
+  [
+    "the freeze of another replica excuses no overlap",
+    FROZEN_LEADER,
+    frozen("r2", 6_000, 10_000, takeover(10_200)),
+    OVERLAP,
+  ],
+  ["an outage excuses no overlap", cutOff(takeover(9_000)), cutOff(takeover(10_200)), OVERLAP],
+  ["a brief freeze excuses an overlap only at the end of the lease", cutOff(BRIEFLY_FROZEN), BRIEFLY_FROZEN, OVERLAP],
+  ["a token rises with a move", takeover(10_000), takeover(10_000, 0), "the token 0 followed the token 1"],
+  ["only a restart in place keeps the token", RESTARTED, takeover(10_000, 1), "the token 1 followed the token 1"],
+  [
+    "only a replica that wakes may start with an old token",
+    frozen("r1", 6_000, 11_000, LATE_START),
+    LATE_START,
+    "the token 2 followed the token 3",
+  ],
+  ["a fault excuses a pause only until soon after its end", resumesAt(25_000), resumesAt(27_000), NONE],
+  ["the singleton runs until the end", historyOf(runs("r1", 1, 0)), historyOf(runs("r1", 1, 0, 50_000)), NONE],
+  ["only a release without singletons runs none", runWith([]), historyOf(), NONE],
+])("%s", ([, kept, violated, message]) => {
+  const violationsIn = (records: AppRecord[]) => judge(records).verdicts[11]?.violations.map(({ what }) => what);
+  expect(violationsIn(kept)).toEqual([]);
+  expect(violationsIn(violated)).toEqual([message]);
+});
