@@ -12,6 +12,7 @@ import { measureImport } from "./import-cost.js";
 import { PREVIOUS, PREVIOUS_VERSION } from "./previous.js";
 import { measureRivals } from "./rivals.js";
 import { startServer } from "./server.js";
+import { measureAlias, measureHandover, measureIdleSingletons, measureTakeover } from "./singletons.js";
 import { measureBareStart, measureStart } from "./start.js";
 import { measureSingleTask, measureTaskCost, UNBATCHED } from "./task-cost.js";
 import { measureBytes, measureRoundTrips } from "./traffic.js";
@@ -48,6 +49,20 @@ function sideBySide(take: (stage: Stage) => Promise<readonly Reading[]>): Part {
   };
 }
 
+/** Subjects that mostly wait. Measuring one of them starts all. */
+function atOnce(subjects: readonly Subject[]): Subject[] {
+  const started = new Map<Subject, ReturnType<Subject["measure"]>>();
+  return subjects.map((subject) => ({
+    variant: subject.variant,
+    measure: async () => {
+      if (started.size === 0) for (const each of subjects) started.set(each, each.measure());
+      const readings = await started.get(subject);
+      started.delete(subject);
+      return readings ?? [];
+    },
+  }));
+}
+
 /** The peers come first, because a short run repeats nothing after its first two minutes. */
 const PARTS: Readonly<Record<string, Part>> = {
   peers: measureRivals,
@@ -68,6 +83,14 @@ const PARTS: Readonly<Record<string, Part>> = {
   ]),
   stall: once((stage) => VICTIMS.map((role) => guarded(`${role} stalled`, () => measureStall(stage, role)))),
   idle: sideBySide(measureIdle),
+  singletons: once((stage) => [
+    ...VICTIMS.map((role) => guarded(`singleton on ${role}`, () => measureHandover(stage, role))),
+    ...TRANSPORTS.map((transport) => guarded(`singleton over ${transport}`, () => measureAlias(stage, transport))),
+    ...atOnce([
+      guarded("20 singletons", () => measureIdleSingletons(stage)),
+      ...VICTIMS.map((role) => guarded(`singleton on ${role}`, () => measureTakeover(stage, role))),
+    ]),
+  ]),
   import: measureImport,
   start: once((stage) => [
     guarded("folder", () => measureStart(stage, "folder")),
@@ -133,6 +156,13 @@ export const app: Bench = {
     "startApp, idle, statements": [atMost(7), NO_HIGHER],
     "startApp, idle, connections": atMost(8),
     "startApp, idle, CPU": NO_HIGHER,
+    ...limitsOf(["singleton on root", "singleton on standby"], {
+      "deploy, end to next start": 1,
+      "kill, against the task": 1,
+    }),
+    "singleton over PostgreSQL, alias against full path": { of: "value", is: ">=", limit: 0.9 },
+    "singleton over NATS, alias against full path": { of: "value", is: ">=", limit: 0.9 },
+    "20 singletons, idle, statements against none": atMost(1.1),
     "startApp, import, CPU": atMostTimes(9, "bare Node"),
     "startApp, first answer, beyond bare Node": NO_HIGHER,
     ...limitsOf(["testApp"], { "a year of 10 subscriptions": 5 }),
@@ -160,6 +190,7 @@ export const app: Bench = {
     "In the deploy, each of three replicas makes 25 events, 12.5 tasks and 1.25 workflow runs a second. The old replicas first warm up for 2 s, and the new ones do not. A wait lasts until the event's answer, the task's result or the run's end. The replicas, the starting one and the servers share the machine's cores, so loading a new process alone delays calls.",
     "After a kill, events have resumed when the slowest event is answered. New tasks have resumed when tasks complete again; one that was given to the dead replica waits for its lease, as an interrupted task does. Each kill is one sample, which depends on when the last heartbeat was. A stall lasts 5 s.",
     "Three idle replicas with three actor kinds are measured for 15 s, from 65 s after the start, on a server of their own. Statements and connections are those of the busiest replica; pg_stat_statements counts the statements, NOTIFY included. CPU is a third of the time of the replicas and the server together.",
+    "A singleton moves among three replicas with the default failoverMs of 10 s, and each move is one sample. Its calls come from a replica that is neither its own nor the root, with 50 in flight. For the idle statements, all three replicas declare the 20 singletons.",
     "For the first enqueue, a new process stores one job in a prepared database. Its CPU time counts from the start of the process, so it includes Node.js and the loading of modules. pg-boss runs without migration, supervision and schedules. A relay counts the connections and the statements of one further process.",
   ],
   stage: stageParts,

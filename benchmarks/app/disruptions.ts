@@ -25,7 +25,7 @@ const SIZES = {
 const POLL_MS = 200;
 const SETTLED_MS = 1_500;
 
-const sizesOf = ({ isSmoke }: Stage) => SIZES[isSmoke ? "smoke" : "full"];
+export const sizesOf = ({ isSmoke }: Stage) => SIZES[isSmoke ? "smoke" : "full"];
 
 /** The oldest replica, which is the root, goes first. Each new replica serves before an old one stops. */
 export async function measureDeploy(stage: Stage, setUp: SetUp): Promise<readonly Reading[]> {
@@ -112,7 +112,7 @@ async function whenSettled(read: () => Promise<string[]>): Promise<string[]> {
 }
 
 /** Starts the replicas so that the victim has its role and runs an endless task, while the others make calls. */
-async function startAround(
+export async function startAround(
   stage: Stage,
   fleet: Fleet,
   role: Victim,
@@ -136,13 +136,22 @@ async function startCalls<Each extends Replica>(stage: Stage, replica: Each, loa
 }
 
 /** Returns when its handler started. */
-async function untilEndlessTaskRuns(replicas: readonly Replica[]): Promise<number> {
+export async function untilEndlessTaskRuns(replicas: readonly Replica[]): Promise<number> {
+  const found = await untilFound("the endless task", replicas, async (replica) => (await replica.status()).executions);
+  return found.startedAtMs;
+}
+
+/** Polls the replicas until one of them reports a run. */
+export async function untilFound<Run>(
+  what: string,
+  replicas: readonly Replica[],
+  runsOf: (replica: Replica) => Promise<readonly Run[]>,
+): Promise<Run> {
   for (const untilMs = sharedNowMs() + PATIENCE_MS; sharedNowMs() < untilMs; await sleep(POLL_MS)) {
-    const statuses = await Promise.all(replicas.map((replica) => replica.status()));
-    const [execution] = statuses.flatMap(({ executions }) => executions);
-    if (execution !== undefined) return execution.startedAtMs;
+    const [run] = (await Promise.all(replicas.map(runsOf))).flat();
+    if (run !== undefined) return run;
   }
-  throw new Error(`the endless task did not start within ${PATIENCE_MS} ms`);
+  throw new Error(`${what} did not start within ${PATIENCE_MS} ms`);
 }
 
 function longest(
@@ -159,6 +168,6 @@ function failedCalls(name: string, all: readonly Pauses[]): Reading {
   return { case: name, unit: "calls", value: errors.length };
 }
 
-function seconds(name: string, ms: number): Reading {
+export function seconds(name: string, ms: number): Reading {
   return { case: name, unit: "s", value: ms / 1_000 };
 }

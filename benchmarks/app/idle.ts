@@ -9,7 +9,7 @@ import { serverCpuMicros, withOwnServer } from "./server.js";
 const FULL = { replicas: 3, kinds: 3, settleMs: 65_000, windowMs: 15_000 };
 const SMOKE = { replicas: 1, kinds: 1, settleMs: 0, windowMs: 300 };
 
-export async function measureIdle(shared: Stage): Promise<readonly Reading[]> {
+export async function measureIdle(shared: Stage, singletons = 0): Promise<readonly Reading[]> {
   await using stage = await withOwnServer(shared);
   const { replicas: count, kinds, settleMs, windowMs } = stage.isSmoke ? SMOKE : FULL;
   await using fleet = new Fleet(stage, "PostgreSQL", { kinds });
@@ -21,6 +21,7 @@ export async function measureIdle(shared: Stage): Promise<readonly Reading[]> {
     return await fleet.start({ storage: Object.assign(new URL(stage.connectionString), { username: role }).href });
   };
   const replicas = await Promise.all(roles.map(start));
+  if (singletons > 0) for (const replica of replicas) await replica.declareFeeds(singletons);
   const cpu = async (): Promise<number[]> => [
     serverCpuMicros(stage.postgres),
     ...(await Promise.all(replicas.map((each) => each.cpuMicros()))),

@@ -4,6 +4,7 @@ import { sharedNowMs } from "../../test/chaos/records.js";
 import { actorIds, type Load, sendEvents, type Sent } from "../actors/load.js";
 import { ADD } from "../actors/order.js";
 import type { JobQueue } from "../peers/job-queues.js";
+import { runsFeeds } from "./feeds.js";
 import { chain, endless, type Execution, job, order, type ShopSettings, startShop, timed } from "./shop.js";
 import { type Pauses, SteadyCalls } from "./steady-calls.js";
 import { runsJobs } from "./throughput.js";
@@ -76,6 +77,7 @@ export async function openReplica(settings: ShopSettings) {
       };
     },
     stopCalls,
+    ...runsFeeds(app),
     stop: async (timeoutMs?: number): Promise<void> => {
       for (const calls of Object.values(steady ?? {})) void calls.stop();
       await app.stop(timeoutMs === undefined ? {} : { timeoutMs });
