@@ -1,0 +1,36 @@
+/** A root of 0.3.0 knows nothing of singletons. It only hosts their elections, and rejects their aliases. */
+import type { NodeFactory } from "fractal-tree";
+import { expect, test } from "vitest";
+import { PATIENCE_MS } from "../support/patience.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
+import { loadRelease, PREVIOUS } from "./releases.js";
+
+test("a singleton moves, and its alias follows, under a root of the previous release", async () => {
+  await using postgres = await startPostgres(await findPostgres());
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+  const errors: string[] = [];
+  const logger = { debug() {}, info() {}, warn() {}, error: (_: object, message: string) => errors.push(message) };
+  const options = { name: "shop", storage: postgres.connectionString, failoverMs: PATIENCE_MS, logger };
+  const tokens: number[] = [];
+  const start: NodeFactory = ({ path, transport, token = 0 }) => {
+    tokens.push(token);
+    return current.createNode({ path, transport, commands: { where: () => path } });
+  };
+  const declaring = { ...options, children: [{ id: "feed", singleton: true, start }] };
+
+  await using root = await previous.startApp(options);
+  await using first = await current.startApp(declaring);
+  await using standby = await current.startApp(declaring);
+  await using newest = await current.startApp(declaring);
+  await using web = await current.startApp(options);
+  const answers = async () =>
+    new Set(await Promise.all([web, standby, newest].map(({ node }) => node.call("shop.feed", "where"))));
+  expect(await answers()).toEqual(new Set([`${first.node.path}.feed`]));
+  await expect(web.node.call("shop.fead", "where")).rejects.toMatchObject({ code: "UNKNOWN_CHILD" });
+
+  await first.stop();
+  expect(await answers()).toEqual(new Set([`${newest.node.path}.feed`]));
+  expect(tokens).toHaveLength(2);
+  expect(tokens[1]).toBeGreaterThan(tokens[0] as number);
+  expect([root.isRoot, errors]).toEqual([true, []]);
+});
