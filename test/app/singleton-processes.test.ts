@@ -91,7 +91,7 @@ it("the processes of singletons die with their replica, while an ordinary progra
     );
   onTestFinished(() => running().forEach(({ pid }) => process.kill(pid, "SIGKILL")));
   await expect.poll(output).toContain("ready");
-  await expect.poll(running).toHaveLength(6);
+  await expect.poll(running).toHaveLength(7);
   // A frozen process, like a busy one, cannot notice the loss of its parent.
   for (const { pid } of running()) process.kill(pid, "SIGSTOP");
   child.kill("SIGKILL");

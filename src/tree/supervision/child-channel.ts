@@ -18,6 +18,8 @@ export interface StartOrder extends PortTransportNames {
   readonly generation: number;
   readonly args: unknown;
   readonly token?: number | undefined;
+  /** Whether the child is a singleton, or below one. */
+  readonly isWithinSingleton?: boolean;
   readonly data: unknown;
   /** It goes on when its parent's process is gone. */
   readonly outlivesParent: boolean;

@@ -18,6 +18,7 @@ import { encodePayload } from "../protocol/payload.js";
 import { known, optionsOf } from "./program-options.js";
 import { watchOwnGroup } from "./process-group.js";
 import { tellBootsTo } from "./boots.js";
+import { runningSingletons } from "./running-singletons.js";
 import { hasStarterMark } from "./starter-mark.js";
 import { watchThreadProcesses } from "./thread-processes.js";
 import { asToChild, EXIT_DEPENDENCY_DOWN, fromChild, type StartOrder } from "./child-channel.js";
@@ -96,6 +97,7 @@ export async function runChild(
   const order = await hello(channel);
   const transport = new PortTransport(channel, order);
   const forget = isMainThread ? watchProcess({ channel, transport, life, order }) : () => {};
+  if (order.isWithinSingleton === true) runningSingletons.add(order.path);
   const node = await startNode(channel, life, order.path, () => build(contextOf(order, transport, life.signal)));
   if (node !== null) {
     channel.post(fromChild("started"));

@@ -9,6 +9,7 @@ import { toError } from "../../base/mishaps.js";
 import { lendTransport, type MessagePort } from "../transport/port-transport.js";
 import { asFromChild, EXIT_DEPENDENCY_DOWN, type StartOrder, toChild } from "./child-channel.js";
 import { codeOfStart, exitOfEnd } from "./exit.js";
+import { isWithinSingleton } from "./running-singletons.js";
 import type { InnerStartContext, ProcessInfo } from "./spawned.js";
 import type { ChildExit, StartedChild } from "./starter.js";
 
@@ -119,7 +120,20 @@ export function startSeparate(
 function orderOf(context: InnerStartContext, { data, outlivesParent }: SeparateStart): StartOrder {
   const { path, id, generation, args, token } = context;
   const { namespace, tree, maxPayloadBytes, connected } = context.transport;
-  return { namespace, tree, maxPayloadBytes, connected, path, id, generation, args, token, data, outlivesParent };
+  const order = {
+    namespace,
+    tree,
+    maxPayloadBytes,
+    connected,
+    path,
+    id,
+    generation,
+    args,
+    token,
+    data,
+    outlivesParent,
+  };
+  return { ...order, isWithinSingleton: isWithinSingleton(path) };
 }
 
 function toEarlyExit(program: string, raw: RawExit, verdict: ChildExit, crashStack: string): Error {

@@ -13,7 +13,7 @@ if (storage === undefined) {
     return createNode({
       path,
       transport,
-      children: id === "process" ? [program("programBelowProcess")] : [],
+      children: id === "process" ? [program("programBelowProcess"), forked("nested")] : [],
     });
   });
 } else {
