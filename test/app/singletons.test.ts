@@ -78,6 +78,9 @@ describe("a singleton", () => {
   it("is killed before its successor starts if its replica is cut off, which counts as no restart", async () => {
     const { fleet, first, second } = await threeReplicas();
     first.host.disconnect();
+    await fleet.until(() => stateAt(first) !== "running", 10_000);
+    // Its stop hook would take a second.
+    await fleet.until(() => fleet.latest.isOver, 60);
     await fleet.until(() => stateAt(second) === "running", 15_000);
     expect(first.node.whichChildren()).toMatchObject([{ state: "stopped", restartsLeft: 3 }]);
     first.host.reconnect();

@@ -97,7 +97,7 @@ export async function runChild(
   const order = await hello(channel);
   const transport = new PortTransport(channel, order);
   const forget = isMainThread ? watchProcess({ channel, transport, life, order }) : () => {};
-  if (order.isWithinSingleton === true) runningSingletons.add(order.path);
+  if (order.isWithinSingleton === true) runningSingletons.set(order.path, "leading");
   const node = await startNode(channel, life, order.path, () => build(contextOf(order, transport, life.signal)));
   if (node !== null) {
     channel.post(fromChild("started"));

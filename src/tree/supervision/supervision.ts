@@ -225,6 +225,7 @@ export class Supervision {
   }
 
   depose(id: string, reason: string): void {
+    if (this.isActive(id)) runningSingletons.set(`${this.#port.path}.${id}`, "deposed");
     this.#do(this.#machine.depose(id, reason, this.nowMs));
   }
 
@@ -349,7 +350,7 @@ export class Supervision {
     if (spec === undefined) return;
     const { clock, random, transport, path } = this.#port;
     const token = this.#port.tokenOf(id);
-    if (token !== null) runningSingletons.add(`${path}.${id}`);
+    if (token !== null) runningSingletons.set(`${path}.${id}`, "leading");
     const incarnation: Incarnation = new Incarnation({
       starter: spec.starter,
       context: {

@@ -11,6 +11,7 @@ import { callable } from "../../../base/option-checks.js";
 import type { Timer } from "../../../base/time/clock.js";
 import { userCodeObserver } from "../../../base/user-code-observer.js";
 import { assertCommandName } from "../options/commands.js";
+import { isWithinDeposedSingleton } from "../../supervision/running-singletons.js";
 import type { NodeCore } from "./core.js";
 
 /** What a hook is given. */
@@ -153,7 +154,8 @@ export class Hooks {
     const setAfter = (afterMs: number, callback: () => void): Timer =>
       clock.setTimeout(callback, Math.max(0, sinceMs + afterMs - this.#core.now()));
     const measure = (): readonly Timer[] => {
-      const untilMs = Math.max(this.#deadlineAtMs, this.#endingSinceMs + HOOKS_MIN_MS);
+      const minMs = isWithinDeposedSingleton(this.#core.path) ? 0 : HOOKS_MIN_MS;
+      const untilMs = Math.max(this.#deadlineAtMs, this.#endingSinceMs + minMs);
       const shareMs = Math.max(0, Math.ceil((untilMs - sinceMs) / sharers));
       const lastCallMs = Math.max(shareMs - LAST_CALL_MS, Math.floor(shareMs * BEFORE_LAST_CALL_FRACTION));
       return [setAfter(lastCallMs, () => lastCall.abort()), setAfter(shareMs, () => giveUp(shareMs))];
