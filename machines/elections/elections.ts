@@ -46,9 +46,10 @@ class Roll extends Draft<ElectionNotice> {
   }
 
   /** Tells all who watch. */
-  lead(name: string, leader: ElectionLeader | null): void {
+  lead(name: string, leader: ElectionLeader | null, lostLeader?: string): void {
+    const cause = lostLeader === undefined ? {} : { lostLeader };
     this.set("leaders", name, leader ?? undefined);
-    if (leader !== null) this.tell(leader.lease, { type: "election.won", name, leader });
+    if (leader !== null) this.tell(leader.lease, { type: "election.won", name, leader, ...cause });
     for (const [lease] of this.entries(`watch ${name}`)) this.tell(lease, { type: "election.changed", name, leader });
   }
 
@@ -125,12 +126,13 @@ function withdraw(
   who: Pick<ElectionCandidate, "lease" | "candidate">,
   heir: string | null,
   facts: Facts,
+  lostLeader?: string,
 ): void {
   roll.remove(name, who);
   const leader = roll.leader(name);
   if (leader === null || keyOf(leader) !== keyOf(who)) return; // EL3
   const next = nextOf(Array.from(roll.candidates(name)), heir);
-  roll.lead(name, next === undefined ? null : { ...next, token: facts.token() }); // EL2
+  roll.lead(name, next === undefined ? null : { ...next, token: facts.token() }, lostLeader); // EL2
 }
 
 function nextOf(candidates: readonly ElectionCandidate[], heir: string | null): ElectionCandidate | undefined {
@@ -146,7 +148,7 @@ function endLease(roll: Roll, lease: string, facts: Facts): Roll {
     return { name: key.slice(0, end), candidate: key.slice(end + 1) };
   });
   for (const { name, candidate } of stood) roll.remove(name, { lease, candidate });
-  for (const { name, candidate } of stood) withdraw(roll, name, { lease, candidate }, null, facts);
+  for (const { name, candidate } of stood) withdraw(roll, name, { lease, candidate }, null, facts, candidate);
   return roll;
 }
 

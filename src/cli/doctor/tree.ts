@@ -2,6 +2,7 @@
 import { withDeadline } from "../../base/async/deadline.js";
 import { type ClientOptions, createClient, type Endpoint, type TreeRow } from "../../index.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
+import { singletonsRunningNowhere } from "../../operations/observe/words.js";
 import { tasks, unhandledTasks } from "../../tasks/tasks.js";
 import { realClock } from "../../base/time/real-clock.js";
 import { storeState } from "../../workflows/state/store-state.js";
@@ -18,6 +19,7 @@ import { checkSettings } from "./settings.js";
 const DEAD_MAX = 200;
 const NAMED_MAX = 10;
 const WAIT_MAX_MS = 60_000;
+const SINGLETON_CURE = 'see why with "fractal-tree tree", fix the cause, then restart it on one replica';
 
 interface TreeCheck extends Pick<RoutesCheck, "timeoutMs" | "deniedSubjects"> {
   readonly isApplication?: boolean;
@@ -32,13 +34,16 @@ export async function checkTree(
     if (isApplication) rewordSilence(error, timeoutMs);
     throw error;
   });
-  const rows = await client.tree(options.root, { timeoutMs });
+  const declared = await client.tree(options.root, { timeoutMs });
+  const rows = declared.filter(({ singleton }) => singleton !== "standby");
+  const nowhere = singletonsRunningNowhere(declared);
   const unwell = rows.filter(({ state }) => state !== "SYNCHRONIZED");
   const found = `${rows.length - unwell.length} of ${rows.length} nodes are SYNCHRONIZED`;
   const cure = `check ${unwell.slice(-NAMED_MAX).map(troubleOf).join("; ")}`;
   const routes = await checkRoutes({ client, rows, timeoutMs, deniedSubjects });
   return [
     judged("tree", found, [unwell.length > 0, "warn", cure]),
+    ...nowhere.map((id) => judged("tree", `the singleton ${id} runs on no replica`, [true, "warn", SINGLETON_CURE])),
     ...routes,
     ...(await checkHandlers(client, rows, timeoutMs)),
     ...(await checkServices(client, timeoutMs)),

@@ -35,21 +35,24 @@ export interface CandidacyOptions {
   readonly drainTimeoutMs: number;
 }
 
+/** A leader, with the `lostLeader` of the notice that announced it. */
+type Winner = ElectionLeader & { readonly lostLeader?: string | undefined };
+
 export class Candidacy {
   readonly #options: CandidacyOptions;
   readonly #over = guardedController("a leader");
   readonly #forget: readonly (() => void)[];
   readonly #unuse: () => void;
   /** Null if it is over before that. */
-  readonly #outcome: Promise<ElectionLeader | null>;
+  readonly #outcome: Promise<Winner | null>;
   /** The token of who led when it began to stand: a notice with a smaller one is a late one, to an earlier candidacy. */
   #tokenMin = Infinity;
   /** Of the latest notice, which may come before the answer. */
-  #noticed: ElectionLeader | null = null;
+  #noticed: Winner | null = null;
   #isRefused = false;
   #withdrawal: Promise<void> | null = null;
   #drainTimer: object | null = null;
-  #settle!: (leader: ElectionLeader | null) => void;
+  #settle!: (leader: Winner | null) => void;
 
   constructor(options: CandidacyOptions) {
     const { lease, signal } = options;
@@ -68,7 +71,7 @@ export class Candidacy {
   }
 
   /** Waits until it leads; null if it is over before that. */
-  async won(queued?: () => void): Promise<ElectionLeader | null> {
+  async won(queued?: () => void): Promise<Winner | null> {
     const { lease, name, candidate, priority } = this.#options;
     try {
       const stand = { type: "election.stand", name, candidate, priority } as const;
@@ -87,7 +90,8 @@ export class Candidacy {
   }
 
   notified(notice: ElectionNotice): void {
-    if (notice.type === "election.won" && notice.name === this.#options.name) this.#see(notice.leader);
+    if (notice.type !== "election.won" || notice.name !== this.#options.name) return;
+    this.#see({ ...notice.leader, lostLeader: notice.lostLeader });
   }
 
   /** Only once: a later candidacy may have the same name. */
@@ -114,7 +118,7 @@ export class Candidacy {
     return leader.lease === lease.name && leader.candidate === candidate;
   }
 
-  #see(leader: ElectionLeader): void {
+  #see(leader: Winner): void {
     if (!this.#isOurs(leader)) return;
     if (leader.token >= this.#tokenMin) this.#settle(leader);
     else this.#noticed = leader;

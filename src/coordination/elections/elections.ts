@@ -7,6 +7,7 @@ import { drainTimeoutOf } from "../../log/elect.js";
 import { codeOf, ignoring } from "../../base/mishaps.js";
 import { abortSignal, known } from "../../base/option-checks.js";
 import type { Endpoint } from "../../tree/node/node.js";
+import type { CandidacyListener } from "../../tree/node/owned-children/singletons.js";
 import { firstOf } from "../../base/shared-listeners.js";
 import type { Clock } from "../../base/time/clock.js";
 import type { HostWaitOptions, ServiceClient } from "../client/client.js";
@@ -115,11 +116,10 @@ class ElectionsOfNode implements Elections {
     });
   }
 
-  /** `queued` is called whenever the node has become a candidate while another one leads. */
   async *elect(
     name: string,
     options: NodeElectOptions = {},
-    queued?: () => void,
+    listener?: Pick<CandidacyListener, "queued" | "won">,
   ): AsyncGenerator<Leadership, undefined> {
     known("options", options, ["priority", "id", "signal", "drainTimeoutMs"]);
     const { priority = 0, id: candidate = this.#client.node.path, signal = NEVER } = options;
@@ -135,7 +135,8 @@ class ElectionsOfNode implements Elections {
       const candidacy = new Candidacy({ lease, name, candidate, priority, signal, clock, drainTimeoutMs });
       const forget = this.#listen((notice) => candidacy.notified(notice));
       try {
-        const leader = await candidacy.won(queued);
+        const leader = await candidacy.won(() => listener?.queued());
+        if (leader !== null && !candidacy.signal.aborted) listener?.won(leader.token, leader.lostLeader);
         if (leader !== null) yield leadershipOf(candidacy, leader, clock);
       } finally {
         forget();

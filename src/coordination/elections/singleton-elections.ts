@@ -12,10 +12,7 @@ export function singletonElections(replica: Endpoint): SingletonElections {
   const priority = replica.clock.wallNow();
   return {
     async stand(id, listener, signal) {
-      const queued = (): void => listener.queued();
-      for await (const term of electionsOf(replica).elect(SINGLETON_PREFIX + id, { priority, signal }, queued)) {
-        if (term.signal.aborted) continue;
-        listener.won(term.token);
+      for await (const term of electionsOf(replica).elect(SINGLETON_PREFIX + id, { priority, signal }, listener)) {
         await new Promise<void>((resolve) => whenAborted(term.signal, resolve));
         if (!signal.aborted) listener.lost();
       }

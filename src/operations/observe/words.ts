@@ -15,8 +15,11 @@ export function stateOf({
   draining,
   held,
   reasons,
-}: Pick<TreeRow, "state" | "link" | "draining" | "held" | "reasons">): string {
+  singleton,
+}: Pick<TreeRow, "state" | "link" | "draining" | "held" | "reasons" | "singleton">): string {
+  if (singleton === "standby") return "STANDBY (singleton)";
   const notes = [
+    ...(singleton === undefined ? [] : ["singleton"]),
     ...(link === "alive" || link === "opening" ? [] : [link]),
     ...reasons,
     ...(draining ? ["draining"] : []),
@@ -52,7 +55,16 @@ export function signedBy(by: string, reason: string | undefined): { readonly by:
   return reason === undefined ? { by } : { by, reason };
 }
 
-export function toneOfNode({ state, link, draining, held, unseen }: TreeRow): "good" | "warning" | "bad" {
+/** The ids of the singletons that some replica declares and none runs. */
+export function singletonsRunningNowhere(rows: readonly TreeRow[]): readonly string[] {
+  const idOf = ({ path }: TreeRow): string => path.slice(path.lastIndexOf(".") + 1);
+  const ids = new Set(rows.filter(({ singleton }) => singleton !== undefined).map(idOf));
+  for (const row of rows) if (row.singleton === "active") ids.delete(idOf(row));
+  return [...ids];
+}
+
+export function toneOfNode({ state, link, draining, held, unseen, singleton }: TreeRow): "good" | "warning" | "bad" {
+  if (singleton === "standby") return "good";
   if (state === "FAILED" || link === "dead") return "bad";
   return state === "SYNCHRONIZED" && link === "alive" && !draining && !held && unseen === "" ? "good" : "warning";
 }

@@ -27,7 +27,11 @@ export type ViewEntry = readonly [
   localHealth: number,
   nodes: number,
   available: number,
+  /** Only of a singleton: an index into `SINGLETON_ROLES`. Viewers of 0.3.0 ignore it. */
+  singleton?: number,
 ];
+
+export const SINGLETON_ROLES = ["active", "standby", "withdrawn"] as const;
 
 const FIRST_NUMBER = 4;
 const ENTRY_LENGTH = 17;

@@ -24,7 +24,9 @@ export function witnessFencing(node: OperatedNode, { path }: ChildLink): void {
 
 export function witnessDecision(node: OperatedNode, link: ChildLink, decided: SupervisionDecision): void {
   const { decision, reason, exit, delayMs } = decided;
-  if (decision === "restarting" || decision === "cooling") {
+  if (decision === "cooling" && node.owned.isSingleton(link.id)) {
+    troubled(node, link, "restart", `restarts on a standby, or here after its cooldown: ${reason}`);
+  } else if (decision === "restarting" || decision === "cooling") {
     troubled(node, link, "restart", `restarts${delayMs ? ` in ${Math.round(delayMs)} ms` : ""}: ${reason}`);
   } else if (decision === "escalated") {
     troubled(node, link, "escalation", `its supervisor gives up: ${reason}`);

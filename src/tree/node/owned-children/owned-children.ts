@@ -15,16 +15,14 @@ import { textOf, toError } from "../../../base/mishaps.js";
 import { Supervision, type SupervisionPort } from "../../supervision/supervision.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
-import type { NodeCore } from "../core/core.js";
 import type { Fault, SupervisionEvent } from "../core/events.js";
 import type { OwnedChildSpec, ResolvedChildSpec, ResolvedOwnership } from "../options/child-options.js";
 import { directiveFor } from "./directive.js";
 import { ProgressWatch } from "./progress-watch.js";
-import { type SingletonElections, Singletons } from "./singletons.js";
+import { type SingletonElections, Singletons, type SingletonsPort } from "./singletons.js";
 import type { Starter } from "../../supervision/starter.js";
 
-export interface OwnedChildrenPort {
-  readonly core: NodeCore;
+export interface OwnedChildrenPort extends SingletonsPort {
   readonly children: Children;
   readonly coordinator: { readonly state: string; readonly isInitOverdue: boolean };
   scheduleCounts(): void;
@@ -140,7 +138,7 @@ export class OwnedChildren {
     (this.#ownerships ??= new Map()).set(id, owned);
     this.requiresProgress ||= owned.progress !== null;
     if (owned.plan.isSingleton === true) {
-      this.singletons ??= new Singletons(this.#port.core, this.supervision, () => this.elections as SingletonElections);
+      this.singletons ??= new Singletons(this.#port, this.supervision, () => this.elections as SingletonElections);
       this.singletons.expect(id, options?.isTrial === true ? "new" : null);
     }
     this.supervision.declare({ ...owned, starter: this.#port.starterFor(id, owned.starter) }, options);

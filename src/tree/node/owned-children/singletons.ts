@@ -12,11 +12,14 @@ import { sleep } from "../../../base/async/sleep.js";
 import { textOf, toError } from "../../../base/mishaps.js";
 import type { Supervision } from "../../supervision/supervision.js";
 import type { NodeCore } from "../core/core.js";
+import type { Incidents } from "../operating/incidents.js";
+import type { TreeRow } from "../view/tree-view.js";
 
 export interface CandidacyListener {
   /** The replica is a candidate, and another one leads. */
   queued(): void;
-  won(token: number): void;
+  /** `lostLeader` is the path of the last leader, if its lease ended before it withdrew. */
+  won(token: number, lostLeader?: string): void;
   /** The lease is lost. The replica stands again under its next one. */
   lost(): void;
 }
@@ -27,6 +30,11 @@ export interface SingletonElections {
   stand(id: string, listener: CandidacyListener, signal: AbortSignal): Promise<void>;
   /** Resolves with the path of the replica that leads, or with null if none stands. */
   leaderOf(id: string, signal: AbortSignal): Promise<string | null>;
+}
+
+export interface SingletonsPort {
+  readonly core: NodeCore;
+  needIncidents(): Incidents;
 }
 
 interface Seat {
@@ -43,15 +51,15 @@ interface Seat {
 const REFUSED_MS = 5_000;
 
 export class Singletons {
-  readonly #core: NodeCore;
+  readonly #port: SingletonsPort;
   readonly #supervision: Supervision;
   readonly #elections: () => SingletonElections;
   readonly #seats = new Map<string, Seat>();
   /** A new candidacy for an id must follow the withdrawal of the last one. */
   readonly #candidacies = new SerialQueue();
 
-  constructor(core: NodeCore, supervision: Supervision, elections: () => SingletonElections) {
-    this.#core = core;
+  constructor(port: SingletonsPort, supervision: Supervision, elections: () => SingletonElections) {
+    this.#port = port;
     this.#supervision = supervision;
     this.#elections = elections;
   }
@@ -59,6 +67,14 @@ export class Singletons {
   /** The token of the replica's term; null unless it leads. */
   tokenOf(id: string): number | null {
     return this.#seats.get(id)?.token ?? null;
+  }
+
+  /** Undefined for a child that is no singleton. */
+  roleOf(id: string): TreeRow["singleton"] {
+    const seat = this.#seats.get(id);
+    if (seat === undefined) return undefined;
+    if (seat.token !== null) return "active";
+    return seat.candidacy === null ? "withdrawn" : "standby";
   }
 
   /** Call it before the supervisor declares or restarts the child. If the replica leads at once, the start is that trial. */
@@ -109,7 +125,7 @@ export class Singletons {
   }
 
   async #campaign(id: string, seat: Seat, signal: AbortSignal): Promise<void> {
-    const { log, path, options } = this.#core;
+    const { log, path, options } = this.#port.core;
     while (!signal.aborted) {
       try {
         return await this.#elections().stand(id, this.#listenerOf(id, seat), signal);
@@ -125,13 +141,17 @@ export class Singletons {
   }
 
   #listenerOf(id: string, seat: Seat): CandidacyListener {
-    const { log, path } = this.#core;
+    const { log, path } = this.#port.core;
     return {
       queued: () => {
         log.info({ event: "singleton.standby", path, id }, `the singleton ${id} runs on another replica`);
         answer(seat);
       },
-      won: (token) => {
+      won: (token, lostLeader) => {
+        if (lostLeader !== undefined) {
+          const text = `restarts on this replica: ${lostLeader}, which ran the singleton, has lost its lease`;
+          this.#port.needIncidents().note("restart", `${path}.${id}`, text);
+        }
         log.info({ event: "singleton.elected", path, id, token }, `the singleton ${id} runs on this replica`);
         seat.token = token;
         this.reconcile();

@@ -148,7 +148,7 @@ class Census {
 
   #compare(entry: ViewEntry): void {
     const known = this.#noted.get(entry[0])?.entry;
-    if (!known || entry.some((value, at) => value !== known[at])) this.#note(entry[0], entry);
+    if (known?.length !== entry.length || entry.some((value, at) => value !== known[at])) this.#note(entry[0], entry);
   }
 
   #note(id: string, entry: ViewEntry | null): void {

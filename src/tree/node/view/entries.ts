@@ -1,12 +1,13 @@
 /** What a node tells of itself and of each child to whoever looks: all of it is known to it anyway. */
 import { sendableText } from "../../protocol/fields.js";
 import { STATES } from "../../protocol/messages.js";
-import type { ViewEntry } from "../../protocol/view.js";
+import { SINGLETON_ROLES, type ViewEntry } from "../../protocol/view.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Coordinator } from "../coordination/coordinator.js";
 import type { NodeCore } from "../core/core.js";
 import type { Reporter } from "../heartbeat/reporter.js";
 import type { OwnedChildren } from "../owned-children/owned-children.js";
+import type { TreeRow } from "./tree-view.js";
 
 export interface EntriesPort {
   readonly core: NodeCore;
@@ -43,11 +44,12 @@ export function childEntry({ owned }: EntriesPort, link: ChildLink, nowMs: numbe
   const report = (link.isOpen && link.hasReported ? link.report : null) ?? (link.state === "failed" ? FAILED : ABSENT);
   // A start that fails before its first session is known to the supervisor alone.
   const starts = owned.has(link.id) ? (owned.supervision.machine.get(link.id)?.generation ?? 0) : 0;
-  return [
+  const role = owned.singletons?.roleOf(link.id);
+  const entry = [
     link.id,
     link.state,
     link.epoch,
-    link.isOpen ? "" : sendableText(link.endedWhy || `no process has announced itself as ${link.path}`),
+    link.isOpen ? "" : sendableText(absenceOf(link, role)),
     link.report?.profile ?? 0,
     report.children,
     report.state,
@@ -61,7 +63,15 @@ export function childEntry({ owned }: EntriesPort, link: ChildLink, nowMs: numbe
     report.localHealth,
     report.nodes,
     report.available,
-  ];
+  ] as const;
+  return role === undefined ? entry : [...entry, SINGLETON_ROLES.indexOf(role)];
+}
+
+function absenceOf({ endedWhy, path }: ChildLink, role: TreeRow["singleton"]): string {
+  // Only viewers of 0.3.0 show this text.
+  if (role === "standby") return "its replica stands by for this singleton";
+  if (role === "withdrawn") return endedWhy || "it was stopped on this replica";
+  return endedWhy || `no process has announced itself as ${path}`;
 }
 
 function lagMsOf({ detector, isLocal }: ChildLink, nowMs: number): number {

@@ -1,7 +1,7 @@
 /** The rows of one view, and which of them its reader has not seen. */
 import { formatEpoch } from "../../../../machines/node/epoch.js";
 import { REASON_DRAINING, REASON_HELD, REASON_LEAVING, STATES } from "../../protocol/messages.js";
-import type { Profile, ViewEntry } from "../../protocol/view.js";
+import { type Profile, SINGLETON_ROLES, type ViewEntry } from "../../protocol/view.js";
 import { reasonsOf } from "../heartbeat/reporter.js";
 import type { TreeChange, TreeRow } from "./tree-view.js";
 
@@ -9,7 +9,8 @@ export function toRow(path: string, entry: ViewEntry, { version, serves }: Profi
   // By place: cold code runs an iterator for a list's pattern, ten thousand times.
   const { 1: link, 2: epoch, 3: problem, 6: state, 7: reasons, 8: restarts, 9: running, 10: queued } = entry;
   const { 11: pending, 12: handled, 13: lagMs, 14: localHealth, 15: nodes, 16: available } = entry;
-  return {
+  const singleton = typeof entry[17] === "number" ? SINGLETON_ROLES[entry[17]] : undefined;
+  const row: TreeRow = {
     path,
     state: STATES[state] ?? "DISCONNECTED",
     link,
@@ -28,9 +29,10 @@ export function toRow(path: string, entry: ViewEntry, { version, serves }: Profi
     available,
     version,
     serves,
-    problem,
+    problem: singleton === "standby" ? "" : problem,
     unseen,
   };
+  return singleton === undefined ? row : { ...row, singleton };
 }
 
 export class Rows {

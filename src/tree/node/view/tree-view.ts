@@ -15,6 +15,11 @@ export interface TreeRow {
   readonly draining: boolean;
   /** An operator holds it: commands wait there. */
   readonly held: boolean;
+  /**
+   * Set only for a singleton child. `active`: this replica runs it. `standby`: this replica can take over. `withdrawn`:
+   * it cannot, because the child cools down or was stopped, or the replica is stopping.
+   */
+  readonly singleton?: "active" | "standby" | "withdrawn";
   /** Dotted; empty when it was granted none. */
   readonly epoch: string;
   /** Incarnations before this one that its present parent remembers. */

@@ -8,7 +8,8 @@ import { Badge } from "./layout.js";
 const REASONS = { children: "children are missing", uplink: "its parent is missing" };
 
 /** What its state alone does not say. */
-export function troubleOf({ link, draining, held, reasons, problem, unseen }: TreeRow): string {
+export function troubleOf({ link, draining, held, reasons, problem, unseen, singleton }: TreeRow): string {
+  if (singleton === "standby") return "";
   const words = reasons.map((reason) => REASONS[reason]);
   return [problem || (link !== "alive" && link), draining && "draining", held && "held", ...words, unseen]
     .filter(Boolean)
@@ -20,6 +21,7 @@ export function titled(word: string): string {
 }
 
 export function StateBadge({ row }: { row: TreeRow }) {
+  if (row.singleton === "standby") return <Badge>Standby</Badge>;
   return <Badge tone={toneOfNode(row)}>{titled(row.state)}</Badge>;
 }
 

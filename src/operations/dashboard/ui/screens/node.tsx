@@ -31,6 +31,7 @@ export function NodeScreen({ id: path }: Route) {
   const live = useReading("node", { path });
   const row = tree.value.entries.get(path)?.row;
   const detail = live.value?.detail ?? null;
+  if (row?.singleton === "standby") return <Standby row={row} />;
   return (
     <>
       <Heading
@@ -38,6 +39,7 @@ export function NodeScreen({ id: path }: Route) {
         note={
           <>
             {row && <StateBadge row={row} />}
+            {row?.singleton && <Badge>Singleton</Badge>}
             {row?.held && <Badge tone="warning">Held</Badge>}
             {row?.draining && <Badge tone="warning">Draining</Badge>}
             <Ancestors path={path} screen="node" />
@@ -68,6 +70,20 @@ export function NodeScreen({ id: path }: Route) {
       </Loaded>
       {path !== "" && <Locks node={path} />}
       {row && <NodeSequence key={path} path={path} />}
+    </>
+  );
+}
+
+/** A standby has no node that could be asked or restarted. */
+function Standby({ row }: { row: TreeRow }) {
+  return (
+    <>
+      <Heading title={row.path} note={<><StateBadge row={row} /><Ancestors path={row.path} screen="node" /></>} />
+      <Card title="Singleton" tools={<a href={href("tree", "", { q: "singleton" })}>Where singletons run</a>}>
+        <div class="explanation padded">
+          <Explanation kind="node" id={row.path} />
+        </div>
+      </Card>
     </>
   );
 }

@@ -171,6 +171,7 @@ function Row({
         <a href={href("node", row.path)} title={row.path} tabIndex={-1}>
           {closed === null ? row.path : entry.id}
         </a>
+        {row.singleton && <small class="muted">singleton</small>}
         {row.nodes > 1 && (
           <small class="muted">
             {count(row.available)}/{count(row.nodes)}

@@ -1,5 +1,5 @@
 /** The shape of a tree at a glance. Nodes for which there is no room share a square, which has the colour of the worst of them. */
-import { toneOfNode } from "../../../observe/words.js";
+import { stateOf, toneOfNode } from "../../../observe/words.js";
 import { count } from "../format.js";
 import { useSize } from "../parts/size.js";
 import { href } from "../router.js";
@@ -72,7 +72,7 @@ function Dot(mark: Mark) {
   const link = href(isMany && children.length > 0 ? "tree" : "node", row.path);
   return (
     <g class={tone} transform={`translate(${xOf(mark)} ${yOf(mark)})`} onClick={() => location.assign(link)}>
-      <title>{isMany ? `${row.path} and ${count(sizeOf(entries) - 1)} more` : `${row.path}: ${row.state}`}</title>
+      <title>{isMany ? `${row.path} and ${count(sizeOf(entries) - 1)} more` : `${row.path}: ${stateOf(row)}`}</title>
       <rect x={-5} y={-5} width={10} height={10} rx={isMany ? 2 : 5} />
       {fits &&
         (isBeside ? (

@@ -1,7 +1,7 @@
 /** The live tree, or the subtree that the route names: its sums, a map and the list of its nodes. */
 import "./tree.css";
 import type { TreeRow } from "../../../../tree/node/view/tree-view.js";
-import { isOfApplication, toneOfNode } from "../../../observe/words.js";
+import { isOfApplication, stateOf, toneOfNode } from "../../../observe/words.js";
 import { count } from "../format.js";
 import { Choice, Filter } from "../parts/controls.js";
 import { Heading, Stats } from "../parts/layout.js";
@@ -91,7 +91,7 @@ const texts = new WeakMap<TreeRow, string>();
 function matches(row: TreeRow, word: string): boolean {
   const text =
     texts.get(row) ??
-    [row.path, row.state, row.version, troubleOf(row), ...row.serves.filter(isOfApplication)].join(" ").toLowerCase();
+    [row.path, stateOf(row), row.version, troubleOf(row), ...row.serves.filter(isOfApplication)].join(" ").toLowerCase();
   texts.set(row, text);
   return word.startsWith("!") ? !text.includes(word.slice(1)) : text.includes(word);
 }

@@ -1,7 +1,7 @@
 /** What needs an operator: what the server's checks have found, and what the live tree shows. */
 import type { Incident } from "../../../../../tree/protocol/incident.js";
 import type { Concern } from "../../../../observe/attention.js";
-import { toneOfNode } from "../../../../observe/words.js";
+import { singletonsRunningNowhere, toneOfNode } from "../../../../observe/words.js";
 import { duration, withLocalTimes } from "../../format.js";
 import { Badge, Card } from "../../parts/layout.js";
 import { titled, troubleOf } from "../../parts/node-state.js";
@@ -19,7 +19,7 @@ const CAUSE_LENGTH_MAX = 200;
 export function Attention({ pool }: { pool: Entry }) {
   const { value, failure } = useOverviewReading("attention", {});
   const incidents = useOverviewReading("incidents", {});
-  const concerns = [...replicaConcerns(pool), ...childConcerns(pool, incidents.value ?? []), ...(value ?? [])];
+  const concerns = [...replicaConcerns(pool), ...singletonConcerns(pool), ...childConcerns(pool, incidents.value ?? []), ...(value ?? [])];
   const whyUnknown = whyStale.value || pool.row.unseen || (failure ?? incidents.failure)?.message;
   if (whyUnknown) concerns.unshift({ state: "unknown", text: `Not up to date: ${whyUnknown}`, link: ["incidents"] });
   const isLoading = value === undefined || incidents.value === undefined;
@@ -50,6 +50,14 @@ function replicaConcerns({ children }: Entry): readonly Concern[] {
       text: `Replica ${id}: ${troubleOf(row) || row.state.toLowerCase()}`,
       link: ["node", row.path],
     }));
+}
+
+function singletonConcerns(pool: Entry): readonly Concern[] {
+  return singletonsRunningNowhere(flatten(pool).map(({ row }) => row)).map((id) => ({
+    state: "blocked",
+    text: `Singleton ${id} runs on no replica`,
+    link: ["tree", "", { q: `singleton .${id}` }],
+  }));
 }
 
 /** The supervised children of the replicas and of the root, at any depth. */

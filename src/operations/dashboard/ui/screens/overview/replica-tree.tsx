@@ -55,10 +55,14 @@ function isUnwell(entry: Entry): boolean {
   return flatten(entry).some(({ row }) => toneOfNode(row) !== "good");
 }
 
+function runsSingleton(entry: Entry): boolean {
+  return flatten(entry).some(({ row }) => row.singleton === "active");
+}
+
 /** Keeps their order. */
 function firstOf(siblings: readonly Entry[], rootId?: string): readonly Entry[] {
   if (siblings.length <= SIBLINGS_MAX) return siblings;
-  const wanted = [...siblings.filter(({ id }) => id === rootId), ...siblings.filter(isUnwell), ...siblings];
+  const wanted = [...siblings.filter(({ id }) => id === rootId), ...siblings.filter(isUnwell), ...siblings.filter(runsSingleton), ...siblings];
   const first = new Set([...new Set(wanted)].slice(0, SIBLINGS_MAX));
   return siblings.filter((entry) => first.has(entry));
 }
@@ -68,6 +72,7 @@ function Node({ entry: { id, row }, children }: Parent & { entry: Entry }) {
     <div class="branch" title={troubleOf(row)}>
       <Name of={id} link={href("node", row.path)} />
       {children}
+      {row.singleton && <span class="chip">singleton</span>}
       {row.restarts > 0 && <span class="muted">{counted(row.restarts, "restart")}</span>}
       {row.draining && <span class="muted">draining</span>}
       {row.held && <span class="muted">held</span>}
