@@ -55,9 +55,12 @@ export type ElectionAnswer =
 
 export type ElectionNotice =
   | {
- readonly type: "election.won"; readonly name: string; readonly leader: ElectionLeader;
- /** The candidate that led before, if its lease ended before it withdrew. A root of 0.3.0 does not report it. */
- readonly lostLeader?: string }
+      readonly type: "election.won";
+      readonly name: string;
+      readonly leader: ElectionLeader;
+      /** The candidate that led before, if its lease ended before it withdrew. A root of 0.3.0 does not report it. */
+      readonly lostLeader?: string;
+    }
   | { readonly type: "election.changed"; readonly name: string; readonly leader: ElectionLeader | null };
 
 export interface ElectionsOptions {

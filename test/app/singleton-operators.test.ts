@@ -16,10 +16,12 @@ it("marks where a singleton runs, and a standby as healthy, also after it has lo
   const expectRoles = async (active: Member, standby: Member): Promise<void> => {
     await fleet.world.run(20_000);
     const rows = await fleet.settle(web.node.tree("shop"));
-    expect(Object.fromEntries(rows.filter((row) => "singleton" in row).map((row) => [row.path, stateOf(row)]))).toEqual({
-      [feedOf(active)]: "SYNCHRONIZED (singleton)",
-      [feedOf(standby)]: "STANDBY (singleton)",
-    });
+    expect(Object.fromEntries(rows.filter((row) => "singleton" in row).map((row) => [row.path, stateOf(row)]))).toEqual(
+      {
+        [feedOf(active)]: "SYNCHRONIZED (singleton)",
+        [feedOf(standby)]: "STANDBY (singleton)",
+      },
+    );
     expect(rows.filter((row) => toneOfNode(row) !== "good" || row.problem !== "")).toEqual([]);
     expect(rows[0]?.available).toBe(rows[0]?.nodes);
     expect(singletonsRunningNowhere(rows)).toEqual([]);

@@ -66,7 +66,10 @@ async function rowsAbout(source: Source, path: string): Promise<readonly TreeRow
   const subtree = endpoint.tree(path, within);
   const [own, rows] = await Promise.all([rowOf(source, path), path === root ? subtree : subtree.catch(() => [])]);
   const top = own ?? rows[0] ?? (await nearestAncestor(source, path));
-  const unwell = rows.slice(1).filter((row) => row.singleton !== "standby").filter((row) => row.held || troublesOf(row).length > 0 || row.state !== "SYNCHRONIZED");
+  const unwell = rows
+    .slice(1)
+    .filter((row) => row.singleton !== "standby")
+    .filter((row) => row.held || troublesOf(row).length > 0 || row.state !== "SYNCHRONIZED");
   return top === undefined ? [] : [top, ...unwell];
 }
 

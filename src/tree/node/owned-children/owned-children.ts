@@ -340,6 +340,8 @@ export class OwnedChildren {
     if (isLeftDown || LOUD.has(decision.decision)) core.log.warn(fields, text);
     else core.log.info(fields, text);
     if (link !== undefined && decision.exit !== null) link.endedWhy = decision.reason;
+    // The last report of a singleton that has moved would count as unavailable nodes of this subtree.
+    if (link?.isOpen === false && this.isSingleton(link.id) && !this.owns(link.id)) link.report = null;
     this.#port.decided(link, decision);
     core.emitter.emit("supervision.decided", event);
   }

@@ -78,7 +78,15 @@ export function NodeScreen({ id: path }: Route) {
 function Standby({ row }: { row: TreeRow }) {
   return (
     <>
-      <Heading title={row.path} note={<><StateBadge row={row} /><Ancestors path={row.path} screen="node" /></>} />
+      <Heading
+        title={row.path}
+        note={
+          <>
+            <StateBadge row={row} />
+            <Ancestors path={row.path} screen="node" />
+          </>
+        }
+      />
       <Card title="Singleton" tools={<a href={href("tree", "", { q: "singleton" })}>Where singletons run</a>}>
         <div class="explanation padded">
           <Explanation kind="node" id={row.path} />

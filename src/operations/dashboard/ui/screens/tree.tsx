@@ -91,7 +91,9 @@ const texts = new WeakMap<TreeRow, string>();
 function matches(row: TreeRow, word: string): boolean {
   const text =
     texts.get(row) ??
-    [row.path, stateOf(row), row.version, troubleOf(row), ...row.serves.filter(isOfApplication)].join(" ").toLowerCase();
+    [row.path, stateOf(row), row.version, troubleOf(row), ...row.serves.filter(isOfApplication)]
+      .join(" ")
+      .toLowerCase();
   texts.set(row, text);
   return word.startsWith("!") ? !text.includes(word.slice(1)) : text.includes(word);
 }

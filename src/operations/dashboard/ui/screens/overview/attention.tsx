@@ -19,7 +19,12 @@ const CAUSE_LENGTH_MAX = 200;
 export function Attention({ pool }: { pool: Entry }) {
   const { value, failure } = useOverviewReading("attention", {});
   const incidents = useOverviewReading("incidents", {});
-  const concerns = [...replicaConcerns(pool), ...singletonConcerns(pool), ...childConcerns(pool, incidents.value ?? []), ...(value ?? [])];
+  const concerns = [
+    ...replicaConcerns(pool),
+    ...singletonConcerns(pool),
+    ...childConcerns(pool, incidents.value ?? []),
+    ...(value ?? []),
+  ];
   const whyUnknown = whyStale.value || pool.row.unseen || (failure ?? incidents.failure)?.message;
   if (whyUnknown) concerns.unshift({ state: "unknown", text: `Not up to date: ${whyUnknown}`, link: ["incidents"] });
   const isLoading = value === undefined || incidents.value === undefined;

@@ -62,7 +62,12 @@ function runsSingleton(entry: Entry): boolean {
 /** Keeps their order. */
 function firstOf(siblings: readonly Entry[], rootId?: string): readonly Entry[] {
   if (siblings.length <= SIBLINGS_MAX) return siblings;
-  const wanted = [...siblings.filter(({ id }) => id === rootId), ...siblings.filter(isUnwell), ...siblings.filter(runsSingleton), ...siblings];
+  const wanted = [
+    ...siblings.filter(({ id }) => id === rootId),
+    ...siblings.filter(isUnwell),
+    ...siblings.filter(runsSingleton),
+    ...siblings,
+  ];
   const first = new Set([...new Set(wanted)].slice(0, SIBLINGS_MAX));
   return siblings.filter((entry) => first.has(entry));
 }
