@@ -9,6 +9,7 @@ import { afterEach, describe, expect, inject, it } from "vitest";
 import { findNatsServer } from "../support/find-nats-server.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { freePort } from "../support/ports.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
 import { folderWith } from "../workstreams/kit.js";
 import { keepAsking } from "./keep-asking.js";
 
@@ -26,6 +27,7 @@ const TESTED = [
   "rolling-deploy",
   "service",
   "simulated-tree",
+  "singleton",
   "stock",
   "supervised-in-process",
   "supervised-process",
@@ -173,6 +175,20 @@ describe("the stock", () => {
     const lines = (await run("stock")).trimEnd().split("\n");
     expect(lines.slice(0, -1).toSorted()).toEqual(["ann: SIGKILL", "ann: SIGKILL", "bob: SIGKILL", "bob: SIGKILL"]);
     expect(lines.at(-1)).toBe("900 of 1000 are left, 100 orders are sold");
+  });
+});
+
+describe("the singleton", () => {
+  it("answers from another process, with a greater token, after its replica is killed", async () => {
+    await using server = await startNatsServer();
+    await using postgres = await startPostgres(await findPostgres());
+    const child = start("singleton", { NATS_URL: server.url, DATABASE_URL: postgres.connectionString });
+    const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "exit")]);
+    expect({ code, stderr }).toMatchObject({ code: 0 });
+    const [before, after] = stdout.matchAll(/runs in process (\d+) with token (\d+)/g);
+    expect(stdout).toContain(`killed process ${before?.[1]};`);
+    expect(after?.[1]).not.toBe(before?.[1]);
+    expect(Number(after?.[2])).toBeGreaterThan(Number(before?.[2]));
   });
 });
 
