@@ -29,9 +29,10 @@ async function forkReplica(): Promise<ChildProcess> {
 }
 
 if (process.argv[2] === "replica") {
-  await using _app = await startReplica();
+  const app = await startReplica();
   process.send?.("ready");
   await once(process, "disconnect");
+  await app.stop();
 } else {
   const first = await forkReplica(); // The first replica runs the singleton.
   await using app = await startReplica();

@@ -55,9 +55,10 @@ export function signedBy(by: string, reason: string | undefined): { readonly by:
   return reason === undefined ? { by } : { by, reason };
 }
 
+const idOf = ({ path }: TreeRow): string => path.slice(path.lastIndexOf(".") + 1);
+
 /** The ids of the singletons that some replica declares and none runs. */
 export function singletonsRunningNowhere(rows: readonly TreeRow[]): readonly string[] {
-  const idOf = ({ path }: TreeRow): string => path.slice(path.lastIndexOf(".") + 1);
   const ids = new Set(rows.filter(({ singleton }) => singleton !== undefined).map(idOf));
   for (const row of rows) if (row.singleton === "active") ids.delete(idOf(row));
   return [...ids];

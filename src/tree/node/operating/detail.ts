@@ -116,7 +116,8 @@ function listedLinks(node: OperatedNode): ChildLink[] {
 }
 
 function childOf({ owned, operations }: OperatedNode, link: ChildLink): ChildDetail {
-  const child = { path: link.path, link: link.state, critical: link.critical, problem: sendableText(link.absence) };
+  const problem = owned.singletons?.roleOf(link.id) === "standby" ? "" : sendableText(link.absence);
+  const child = { path: link.path, link: link.state, critical: link.critical, problem };
   if (!owned.has(link.id)) return { ...child, supervision: null };
   const { state, restart, generation, restartsLeft } = operations.info(link.id);
   return { ...child, supervision: { state, restart, generation, restartsLeft } };
