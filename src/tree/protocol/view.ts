@@ -32,6 +32,7 @@ export type ViewEntry = readonly [
 ];
 
 export const SINGLETON_ROLES = ["active", "standby", "withdrawn"] as const;
+export type SingletonRole = (typeof SINGLETON_ROLES)[number];
 
 const FIRST_NUMBER = 4;
 const ENTRY_LENGTH = 17;

@@ -10,10 +10,9 @@ import { SerialQueue } from "../../../base/async/serial-queue.js";
 import type { Settlers } from "../../../base/async/settlers.js";
 import { sleep } from "../../../base/async/sleep.js";
 import { textOf, toError } from "../../../base/mishaps.js";
+import type { SingletonRole } from "../../protocol/view.js";
 import type { Supervision } from "../../supervision/supervision.js";
 import type { NodeCore } from "../core/core.js";
-import type { Incidents } from "../operating/incidents.js";
-import type { TreeRow } from "../view/tree-view.js";
 
 export interface CandidacyListener {
   /** The replica is a candidate, and another one leads. */
@@ -34,7 +33,7 @@ export interface SingletonElections {
 
 export interface SingletonsPort {
   readonly core: NodeCore;
-  needIncidents(): Incidents;
+  needIncidents(): { note(kind: "restart", path: string, text: string): void };
 }
 
 interface Seat {
@@ -70,7 +69,7 @@ export class Singletons {
   }
 
   /** Undefined for a child that is no singleton. */
-  roleOf(id: string): TreeRow["singleton"] {
+  roleOf(id: string): SingletonRole | undefined {
     const seat = this.#seats.get(id);
     if (seat === undefined) return undefined;
     if (seat.token !== null) return "active";

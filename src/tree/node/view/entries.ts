@@ -1,13 +1,12 @@
 /** What a node tells of itself and of each child to whoever looks: all of it is known to it anyway. */
 import { sendableText } from "../../protocol/fields.js";
 import { STATES } from "../../protocol/messages.js";
-import { SINGLETON_ROLES, type ViewEntry } from "../../protocol/view.js";
+import { SINGLETON_ROLES, type SingletonRole, type ViewEntry } from "../../protocol/view.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Coordinator } from "../coordination/coordinator.js";
 import type { NodeCore } from "../core/core.js";
 import type { Reporter } from "../heartbeat/reporter.js";
 import type { OwnedChildren } from "../owned-children/owned-children.js";
-import type { TreeRow } from "./tree-view.js";
 
 export interface EntriesPort {
   readonly core: NodeCore;
@@ -67,7 +66,7 @@ export function childEntry({ owned }: EntriesPort, link: ChildLink, nowMs: numbe
   return role === undefined ? entry : [...entry, SINGLETON_ROLES.indexOf(role)];
 }
 
-function absenceOf({ endedWhy, path }: ChildLink, role: TreeRow["singleton"]): string {
+function absenceOf({ endedWhy, path }: ChildLink, role: SingletonRole | undefined): string {
   // Only viewers of 0.3.0 show this text.
   if (role === "standby") return "its replica stands by for this singleton";
   if (role === "withdrawn") return endedWhy || "it was stopped on this replica";
