@@ -1,5 +1,4 @@
 /** The content of the performance page: each benchmark's method in brief, and the rows that the page quotes. */
-import { PREVIOUS, PREVIOUS_VERSION } from "../app/previous.js";
 
 /** A label for readers, the `case` of a saved row, and the cases that it is compared with, by their labels. */
 export type Figure = readonly [label: string, row: string, others?: Readonly<Record<string, string>>];
@@ -16,12 +15,9 @@ export interface Topic {
   readonly benchmarks: readonly Summary[];
 }
 
-/** The variants of earlier releases. A saved result has the one that was the previous release when it was measured. */
-const RELEASES = { "0.2.0": "ffb50437", [PREVIOUS_VERSION]: PREVIOUS };
-
-/** A reading of `startApp`, compared with the same reading of other variants, by their labels, and of an earlier release. */
+/** A reading of `startApp`, compared with the same reading of other variants, by their labels. */
 function ofStartApp(label: string, reading: string, variants: Readonly<Record<string, string>> = {}): Figure {
-  const others = Object.entries({ ...variants, ...RELEASES });
+  const others = Object.entries(variants);
   return [
     label,
     `startApp, ${reading}`,
@@ -36,7 +32,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "app",
         method:
-          'Two replicas create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes. CPU time for tasks and for idle replicas includes PostgreSQL\'s. "One at a time" means a task every 50 ms. For bulk tasks and 10 kB inputs, the replicas have 100 slots and a prefetch of 400, pg-boss uses batches of 1,000, and Graphile Worker a local queue of 500. Its table then has no autovacuum, because statistics of the empty table slow its batches. In the other rows, Graphile Worker does not batch, and its concurrency equals the slots. During the deploy, three replicas make 116 calls a second. All replicas share the same cores, so more replicas add no capacity. The benchmark takes about twelve minutes, and `--part NAME` runs one part.',
+          'Two replicas create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes. CPU time for tasks and for idle replicas includes PostgreSQL\'s. "One at a time" means a task every 50 ms. For bulk tasks and 10 kB inputs, the replicas have 100 slots and a prefetch of 400, pg-boss uses batches of 1,000, and Graphile Worker a local queue of 500. Its table then has no autovacuum, because statistics of the empty table slow its batches. In the other rows, Graphile Worker does not batch, and its concurrency equals the slots. During the deploy, three replicas make 116 calls a second. All replicas share the same cores, so more replicas add no capacity. The benchmark takes about twelve minutes.',
         figures: [
           ofStartApp("Workflow steps, 2 replicas", "workflow steps", { DBOS: "DBOS" }),
           ofStartApp("Tasks enqueued in bulk and completed, 2 replicas", "tasks in bulk", {

@@ -17,13 +17,11 @@ Each figure is the median over all runs, and the range is from the lowest run to
 in turn within the same run. All processes, including servers, share [one machine](#hardware), so the figures include no
 network latency. p50 and p99 are percentiles, and "in flight" is the number of concurrent operations.
 
-A benchmark's "goals" are the project's own targets, mostly ratios to an alternative in the same run. In the repository,
-\`benchmarks/results\` has every reading with its goal. A \`+\` after a commit marks uncommitted changes, and "load" is the
-machine's load average.
+No range means one run, or equal runs. In the repository, \`benchmarks/results\` has each result's date,
+commit and repetitions, the comparison with an earlier release, and which of the project's goals were met or missed.`;
 
-To measure your own hardware, run a benchmark's command in a clone of the repository, on an idle machine. Most take
-about a minute. \`--long\` adds repetitions, sizes and variants, \`--save\` updates this page, and \`NATS_SERVER\` selects
-the \`nats-server\`. Node ${REFERENCE_NODE} is the reference: \`.ci/on-node ${REFERENCE_NODE} npm run bench -- NAME\`.`;
+const HOW_TO_RUN = `To measure your own hardware, run \`npm run bench -- ARGUMENTS\` in a clone of the repository, on an idle machine with
+Node ${REFERENCE_NODE}. Without arguments, the command lists its options. The figures above come from these runs:`;
 
 /** Whether the machine was idle enough for the result to be published. */
 export function isReliable({ environment }: Result): boolean {
@@ -33,19 +31,18 @@ export function isReliable({ environment }: Result): boolean {
 /** Returns the Markdown of `docs/reference/performance.md`. */
 export function toReport(results: readonly Result[]): string {
   const byName = new Map(results.map((result) => [result.name, result]));
-  const setups = [...new Set(results.filter(isReliable).map(setupOf))].toSorted();
-  const hardware = setups.map((setup, index) => listItem(`${index + 1}. `, setup)).join("\n");
-  const sections = TOPICS.flatMap((topic) => toSection(topic, byName, setups));
-  return `${[INTRODUCTION, ...sections, "## Hardware", "The measurements used these set-ups:", hardware].join("\n\n")}\n`;
+  const sections = TOPICS.flatMap((topic) => toSection(topic, byName));
+  const hardware = toHardwareTable(results.filter(isReliable));
+  return `${[INTRODUCTION, ...sections, "## Hardware", HOW_TO_RUN, hardware].join("\n\n")}\n`;
 }
 
-function toSection(topic: Topic, results: ReadonlyMap<string, Result>, setups: readonly string[]): readonly string[] {
+function toSection(topic: Topic, results: ReadonlyMap<string, Result>): readonly string[] {
   const cells = topic.benchmarks.flatMap(({ name, figures }) => {
     const result = results.get(name);
     return result !== undefined && isReliable(result) ? figures.flatMap((figure) => toCells(figure, result)) : [];
   });
   const table = cells.length === 0 ? [] : [markdownTable(COLUMNS, cells, new Set(["Median", "Range"]))];
-  const methods = topic.benchmarks.map((each) => listItem("- ", toMethod(each, results.get(each.name), setups)));
+  const methods = topic.benchmarks.map((each) => listItem(toMethod(each, results.get(each.name))));
   return [`## ${topic.title}`, ...table, methods.join("\n")];
 }
 
@@ -58,7 +55,7 @@ function toCells([label, own, others = {}]: Figure, { name, rows }: Result): rea
     const found = find(wanted);
     return found === undefined ? [] : [`${other}: ${withUnit(found)}`];
   });
-  const range = row.min === row.max ? readable(row.min) : `${readable(row.min)} to ${readable(row.max)}`;
+  const range = row.min === row.max ? "" : `${readable(row.min)} to ${readable(row.max)}`;
   return [[name, label, withUnit(row), range, compared.join("; ")]];
 }
 
@@ -66,31 +63,40 @@ function withUnit({ value, unit }: Row): string {
   return `${readable(value)}${unit.startsWith("1/") ? unit.slice(1) : ` ${unit}`}`.trimEnd();
 }
 
-function toMethod({ name, method }: Summary, result: Result | undefined, setups: readonly string[]): string {
-  const command = (options = ""): string => `\`${`npm run bench -- ${name} ${options}`.trimEnd()}\``;
-  if (result === undefined) return `${command()}: ${method} No result has been saved yet.`;
-  const { commit, load, measuredAt } = result.environment;
-  if (!isReliable(result))
-    return `${command()}: ${method} No figures are shown, because the saved result was measured at a load average of ${load}.`;
-  const runs = Math.max(...result.rows.map((row) => row.runs));
-  const goals = result.rows.filter(({ met }) => met !== null);
-  const met = goals.length === 0 ? "" : `; goals met: ${goals.filter((row) => row.met).length} of ${goals.length}`;
-  const origin = `${measuredAt.slice(0, 10)} at commit ${commit} on set-up ${setups.indexOf(setupOf(result)) + 1}`;
-  return `${command(result.length === "long" ? `--long ${result.options}` : result.options)}: ${method} Measured ${origin} (${result.length} run; repetitions: ${runs}; load: ${load}${met}).`;
+function toMethod({ name, method }: Summary, result: Result | undefined): string {
+  const text = `\`${name}\`: ${method}`;
+  if (result === undefined) return `${text} No result has been saved yet.`;
+  if (isReliable(result)) return text;
+  return `${text} No figures are shown, because \`npm run bench -- ${name}\` ran at a load average of ${result.environment.load}.`;
+}
+
+/** Returns a table with one row for each set-up, which lists the benchmarks that ran on it. */
+function toHardwareTable(results: readonly Result[]): string {
+  const setups = [...new Set(results.map(setupOf))].toSorted();
+  const rows = setups.map((setup) => {
+    const measured = results.filter((result) => setupOf(result) === setup);
+    return [setup, measured.map(argumentsOf).toSorted().join(", ")];
+  });
+  return markdownTable(["Set-up", "Arguments"], rows);
+}
+
+function argumentsOf({ name, length, options }: Result): string {
+  const words = [name, length === "long" ? "--long" : "", options];
+  return `\`${words.filter(Boolean).join(" ")}\``;
 }
 
 function setupOf({ environment: { machine, versions } }: Result): string {
-  return `${machine}; ${versions.filter((each) => /^(?:Node|nats-server) /.test(each)).join(", ")}.`;
+  return `${machine}; ${versions.filter((each) => /^(?:Node|nats-server) /.test(each)).join(", ")}`;
 }
 
 /** Wraps a list item at 120 columns, without breaking a code span. */
-function listItem(marker: string, text: string): string {
+function listItem(text: string): string {
   const lines: string[] = [];
-  let line = marker.trimEnd();
+  let line = "-";
   for (const word of text.match(/(?:`[^`]*`|\S)+/g) ?? []) {
     if (line.length + word.length >= 120) {
       lines.push(line);
-      line = " ".repeat(marker.length - 1);
+      line = " ";
     }
     line += ` ${word}`;
   }

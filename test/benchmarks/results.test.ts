@@ -63,20 +63,18 @@ function commands(load: number): Result {
 }
 
 describe("the performance page", () => {
-  it("gives a figure with its comparison, command, commit, date and hardware", () => {
+  it("gives a figure with its comparison, command and hardware", () => {
     const page = toReport([commands(0.1)]).replaceAll(/\s+/g, " ");
-    expect(page).toContain("| 20,000/s | 20,000 | Moleculer: 10,000/s |");
-    expect(page).toContain("`npm run bench -- commands --runs 1`");
-    expect(page).toContain("2026-11-21 at commit abcdef0 on set-up 1");
-    expect(page).toContain("1. 2 × CPU; Node 20.0.0, nats-server 2.9.10.");
+    expect(page).toContain("| 20,000/s | | Moleculer: 10,000/s |");
+    expect(page).toContain("`npm run bench -- ARGUMENTS`");
+    expect(page).toContain("| 2 × CPU; Node 20.0.0, nats-server 2.9.10 | `commands --runs 1` |");
   });
 
   it("says whether a result is from a short or a long run", () => {
     const pageOf = (length: Result["length"]): string =>
       toReport([{ ...commands(0.1), length }]).replaceAll(/\s+/g, " ");
-    expect(pageOf("short")).toContain("(short run;");
-    expect(pageOf("long")).toContain("(long run;");
-    expect(pageOf("long")).toContain("`npm run bench -- commands --long --runs 1`");
+    expect(pageOf("short")).toContain("`commands --runs 1`");
+    expect(pageOf("long")).toContain("`commands --long --runs 1`");
   });
 
   it("leaves out figures from an overloaded machine, and says how to measure them", () => {
