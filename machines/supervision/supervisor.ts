@@ -288,6 +288,7 @@ export class Supervisor {
       // Also the next delay of one whose attempt is under way, and comes too early, is short.
       child.delayMs = 0;
       child.notBeforeMs = Math.min(child.notBeforeMs, nowMs + nextBackoffMs(this.#options.backoff, 0, random()));
+      if (child.goal === "standby") this.#endCooldownIfDue(child, nowMs);
     }
     return this.#settle(nowMs);
   }
@@ -454,8 +455,18 @@ export class Supervisor {
     return nowMs - child.readyAtMs >= Math.max(this.#options.stableMs, child.delayMs);
   }
 
+  /**
+   * Slow starts and missing dependencies never exceed the restart limit, but the cause may be local. Such a singleton
+   * spends its backoff outside the election, so that a standby can try.
+   */
+  #isStuckSingleton(child: ChildLife): boolean {
+    const cannotStart = child.lacksDependency || child.readyAtMs === Infinity;
+    return child.plan.isSingleton === true && cannotStart && child.attempt > this.#options.childIntensity;
+  }
+
   #again(child: ChildLife, exit: SupervisedExit, delayMs: number, nowMs: number): void {
     child.delayMs = delayMs;
+    if (this.#isStuckSingleton(child)) return this.#coolFor(child, exit, delayMs, nowMs);
     this.#send(child, { type: "restart.scheduled" }, nowMs);
     this.#decide(child, { decision: "restarting", reason: exit.reason, exit: exit.kind, delayMs }, nowMs);
     this.#schedule(child, delayMs, nowMs);
@@ -464,6 +475,10 @@ export class Supervisor {
   #cool(child: ChildLife, exit: SupervisedExit, delayMs: number, nowMs: number): void {
     child.forgetFailures();
     this.#budget.reset();
+    this.#coolFor(child, exit, delayMs, nowMs);
+  }
+
+  #coolFor(child: ChildLife, exit: SupervisedExit, delayMs: number, nowMs: number): void {
     this.#send(child, { type: "restart.cooling" }, nowMs);
     this.#standBy(child, nowMs);
     this.#decide(child, { decision: "cooling", reason: exit.reason, exit: exit.kind, delayMs }, nowMs);

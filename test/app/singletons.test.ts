@@ -1,7 +1,14 @@
 import { describe, expect, it } from "vitest";
 import { assign, createMachine } from "xstate";
 import { startApp } from "../../src/app.js";
-import { createNode, machineAt, memoryTransport, type Node, type StartContext } from "../../src/index.js";
+import {
+  createNode,
+  DependencyDownError,
+  machineAt,
+  memoryTransport,
+  type Node,
+  type StartContext,
+} from "../../src/index.js";
 import { feedOf, Fleet, type Member, stateAt, threeReplicas } from "./singleton-fleet.js";
 
 const machine = createMachine({
@@ -51,6 +58,31 @@ describe("a singleton", () => {
     await fleet.settle(second.stop());
     await fleet.until(() => stateAt(first) === "running", 30_000);
     expect(fleet.overlaps).toBe(0);
+  });
+
+  it.for<[string, () => Promise<never>]>([
+    ["hangs", () => new Promise(() => {})],
+    ["lacks a dependency", () => Promise.reject(new DependencyDownError("no route"))],
+  ])("moves if its start always %s on one replica", async ([, start]) => {
+    const fleet = new Fleet();
+    const broken = await fleet.start([fleet.feed({ start })]);
+    const healthy = await fleet.start();
+    await fleet.until(() => stateAt(healthy) === "running");
+    expect(broken.node.whichChildren()).toMatchObject([{ generation: 4 }]);
+  });
+
+  it("starts within its backoff when a dependency that all replicas lacked is back", async () => {
+    const fleet = new Fleet();
+    let isDown = true;
+    const start = (context: StartContext) =>
+      isDown ? Promise.reject(new DependencyDownError("no route")) : fleet.feed().start(context);
+    const parts = { node: { supervision: { backoff: { maxMs: 1_000 } } } };
+    await fleet.start([fleet.feed({ start })], parts);
+    await fleet.start([fleet.feed({ start })], parts);
+    await fleet.world.run(15_000);
+    isDown = false;
+    await fleet.world.run(1_200);
+    expect(fleet.runs).toMatchObject([{ isOver: false }]);
   });
 
   it.for(["terminateChild", "onFailure"])("moves after %s, and restartChild stands again", async (how) => {
