@@ -42,7 +42,7 @@ export class Fleet {
     const start = ({ path, transport, clock, random, token = 0 }: StartContext): Node => {
       const where = (input: unknown) => (this.handled.push(input), path);
       const slow = (input: unknown) => (where(input), sleep(clock, 2_000).then(() => path));
-      const node = createNode({ path, transport, clock, random, commands: { where, slow } });
+      const node = createNode({ path, transport, clock, random, commands: { where, slow }, authorize: () => true });
       const run = { node, token, isOver: false };
       node.onStop("feed", ({ signal }) => sleep(clock, 1_000, signal));
       node.on("node.ended", () => (run.isOver = true));

@@ -61,3 +61,28 @@ it.for([
   expect(rows.filter(({ singleton }) => singleton)).toMatchObject([withdrawn, withdrawn]);
   expect(singletonsRunningNowhere(rows)).toEqual(["feed"]);
 });
+
+it("reports a singleton whose leader cannot start it", async () => {
+  const fleet = new Fleet();
+  const { node } = await fleet.start([fleet.feed({ start: () => new Promise(() => {}) })]);
+  const rows = await fleet.settle(node.tree("shop"));
+  expect(rows.filter(({ singleton }) => singleton)).toMatchObject([{ singleton: "active" }]);
+  expect(singletonsRunningNowhere(rows)).toEqual(["feed"]);
+});
+
+it("lets an operator restart a singleton in place, and make a withdrawn replica stand again", async () => {
+  const fleet = new Fleet();
+  const parts = { node: { authorize: () => true } };
+  const web = await fleet.start([]);
+  const first = await fleet.start([fleet.feed()], parts);
+  const second = await fleet.start([fleet.feed()], parts);
+  const restart = (member: Member) =>
+    fleet.settle(web.node.call(feedOf(member), nodeOperations.restart.command, { by: "ada" }));
+  const { token } = fleet.latest;
+  expect([await restart(first), await restart(second)]).toMatchObject([{ done: true }, { done: false }]);
+  expect(fleet.runs.map((run) => run.token)).toEqual([token, token]);
+  await fleet.settle(second.node.terminateChild("feed"));
+  await fleet.settle(first.node.terminateChild("feed"));
+  expect(await restart(second)).toMatchObject({ done: true });
+  await fleet.until(() => stateAt(second) === "running", 100);
+});

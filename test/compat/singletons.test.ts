@@ -1,6 +1,7 @@
 /** A root of 0.3.0 knows nothing of singletons. It only hosts their elections, and rejects their aliases. */
 import type { NodeFactory } from "fractal-tree";
 import { expect, test } from "vitest";
+import { singletonsRunningNowhere } from "../../src/operations/observe/words.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { loadRelease, PREVIOUS } from "./releases.js";
@@ -27,10 +28,23 @@ test("a singleton moves, and its alias follows, under a root of the previous rel
     new Set(await Promise.all([web, standby, newest].map(({ node }) => node.call("shop.feed", "where"))));
   expect(await answers()).toEqual(new Set([`${first.node.path}.feed`]));
   await expect(web.node.call("shop.fead", "where")).rejects.toMatchObject({ code: "UNKNOWN_CHILD" });
+  const marks = async () => {
+    const rows = await web.node.tree("shop");
+    const roles = [first, standby, newest].map(
+      ({ node }) => rows.find(({ path }) => path === `${node.path}.feed`)?.singleton,
+    );
+    return { roles, nowhere: singletonsRunningNowhere(rows) };
+  };
+  const patiently = { timeout: PATIENCE_MS };
+  await expect.poll(marks, patiently).toEqual({ roles: ["active", "standby", "standby"], nowhere: [] });
 
   await first.stop();
   expect(await answers()).toEqual(new Set([`${newest.node.path}.feed`]));
   expect(tokens).toHaveLength(2);
   expect(tokens[1]).toBeGreaterThan(tokens[0] as number);
+
+  await standby.node.terminateChild("feed");
+  await newest.node.terminateChild("feed");
+  await expect.poll(marks, patiently).toEqual({ roles: [undefined, "withdrawn", "withdrawn"], nowhere: ["feed"] });
   expect([root.isRoot, errors]).toEqual([true, []]);
 });

@@ -57,10 +57,15 @@ export function signedBy(by: string, reason: string | undefined): { readonly by:
 
 const idOf = ({ path }: TreeRow): string => path.slice(path.lastIndexOf(".") + 1);
 
+/** A replica also leads while its child fails to start. */
+function isRunningSingleton({ singleton, state }: TreeRow): boolean {
+  return singleton === "active" && (state === "SYNCHRONIZED" || state === "DEGRADED");
+}
+
 /** The ids of the singletons that some replica declares and none runs. */
 export function singletonsRunningNowhere(rows: readonly TreeRow[]): readonly string[] {
   const ids = new Set(rows.filter(({ singleton }) => singleton !== undefined).map(idOf));
-  for (const row of rows) if (row.singleton === "active") ids.delete(idOf(row));
+  for (const row of rows) if (isRunningSingleton(row)) ids.delete(idOf(row));
   return [...ids];
 }
 
