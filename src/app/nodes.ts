@@ -1,6 +1,6 @@
 /** The two nodes of a replica: a candidate for the root, and a member of the root's one pool, which runs all user code. */
-import { createNode } from "../tree/node/create-node.js";
-import type { DeathHints } from "../tree/node/directory/death-hints.js";
+import { createNode } from "../actors/directory/create-node.js";
+import type { DeathHints } from "../actors/directory/death-hints.js";
 import type { Node, NodeExtension } from "../tree/node/node.js";
 import type { NodeOptions } from "../tree/node/options/options.js";
 import { pool } from "../tree/node/pool.js";

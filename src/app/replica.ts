@@ -14,7 +14,7 @@ import { outboxOf } from "../actors/live/outbox.js";
 import { unlessAborted } from "../base/async/abort.js";
 import { setLeaderHint } from "../log/leader-hints.js";
 import { codeOf, textOf, toError } from "../base/mishaps.js";
-import { DeathHints } from "../tree/node/directory/death-hints.js";
+import { DeathHints } from "../actors/directory/death-hints.js";
 import type { Node, StopOptions } from "../tree/node/node.js";
 import type { Health } from "../tree/node/obstacles.js";
 import { singletonElections } from "../coordination/elections/singleton-elections.js";

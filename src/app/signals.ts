@@ -1,6 +1,6 @@
 import { InvalidOptionError } from "../base/errors.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
-import { liveAnswers } from "../tree/node/directory/live-protocol.js";
+import { liveAnswers } from "../actors/directory/live-protocol.js";
 import type { Node } from "../tree/node/node.js";
 import { stopOnSignals as stopNodeOnSignals, type StopOnSignalsOptions } from "../tree/node/signals.js";
 import { callable, record } from "../base/option-checks.js";

@@ -59,7 +59,7 @@ import { QueueMonitor } from "./queue-monitor.js";
 import { ReadAnswers } from "./read-answers.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { NodeCore } from "../tree/node/core/core.js";
-import { expectReplicas } from "../tree/node/directory/live-directory.js";
+import { expectReplicas } from "../tree/node/core/expected-replicas.js";
 import type { RootSettings } from "./root-settings.js";
 import { ScheduleReports } from "./schedule-reports.js";
 import { StorePushes } from "../coordination/host/store-pushes.js";

@@ -34,7 +34,14 @@ const MODULES: Record<string, Record<string, string[]>> = {
   testing: { ".": ["simulation"], simulation: ["world"], world: [] },
   web: { gateway: ["browser"], browser: [] },
   operations: { "dashboard/ui": ["dashboard"], dashboard: ["observe"], observe: [], telemetry: [] },
-  actors: { live: ["cluster"], cluster: ["handoffs"], handoffs: ["."], ".": ["state"], state: [] },
+  actors: {
+    live: ["cluster"],
+    cluster: ["handoffs", "directory"],
+    directory: [],
+    handoffs: ["."],
+    ".": ["state"],
+    state: [],
+  },
   workflows: {
     ".": ["orchestration"],
     orchestration: ["execution"],
@@ -56,9 +63,8 @@ const MODULES: Record<string, Record<string, string[]>> = {
   },
   log: { postgres: ["."], raft: ["."], ".": [] },
   tree: {
-    node: ["node/operating", "node/directory", "node/clients", "node/ending", "watch", "statechart"],
+    node: ["node/operating", "node/clients", "node/ending", "watch", "statechart"],
     "node/operating": ["node/view"],
-    "node/directory": ["node/caller"],
     "node/clients": ["node/heartbeat"],
     "node/view": ["node/heartbeat", "node/caller"],
     "node/ending": ["node/owned-children", "node/parent"],

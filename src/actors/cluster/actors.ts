@@ -5,7 +5,7 @@ import { type WaitOptions, withDeadline } from "../../base/async/deadline.js";
 import { sleep } from "../../base/async/sleep.js";
 import { InvalidOptionError, NodeEndedError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
-import { type KindListing, LIST_KINDS } from "../../tree/node/directory/protocol.js";
+import { type KindListing, LIST_KINDS } from "../directory/protocol.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { known, list, positiveInteger, record } from "../../base/option-checks.js";

@@ -4,7 +4,7 @@ import { codeOf } from "../../base/mishaps.js";
 import { tooOldMessage } from "../../base/release.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import { directoryOf } from "../../tree/node/directory/host-directory.js";
+import { directoryOf } from "../directory/host-directory.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { rootOf } from "../../tree/protocol/path.js";

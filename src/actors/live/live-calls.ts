@@ -6,7 +6,7 @@
  * LC3. An error says `notStarted` only if no attempt can have been applied.
  */
 import { propertyOf, textOf } from "../../base/mishaps.js";
-import type { LiveRoute } from "../../tree/node/directory/live-protocol.js";
+import type { LiveRoute } from "../directory/live-protocol.js";
 import { answerItem, answerItems } from "./answer-send.js";
 import type { LiveCallOptions } from "./api.js";
 import { type LiveClient, mayPass } from "./client.js";

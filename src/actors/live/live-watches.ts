@@ -1,6 +1,6 @@
 /** Follows an id from one start to the next, in this replica and in others. `watch` and `until` are built on it. */
 import { unlessAborted, whenAborted } from "../../base/async/abort.js";
-import type { LiveRoute } from "../../tree/node/directory/live-protocol.js";
+import type { LiveRoute } from "../directory/live-protocol.js";
 import { type LiveClient, mayPass } from "./client.js";
 import { encodeView, roomBytesOf } from "./encoded-views.js";
 import type { LiveActor } from "./live-actor.js";

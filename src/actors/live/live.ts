@@ -4,7 +4,8 @@ import { NodeEndedError } from "../../base/errors.js";
 import { onParentSession, onPrepareStop } from "../../tree/node/core/background-work.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { offerDirectly } from "../../tree/node/direct/offers.js";
-import { liveAnswers } from "../../tree/node/directory/live-protocol.js";
+import { attachDirectories } from "../directory/create-node.js";
+import { liveAnswers } from "../directory/live-protocol.js";
 import { InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { answerItems } from "./answer-send.js";
@@ -65,6 +66,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     this.#sessions = new WatchSessions(this.core);
     this.calls = new LiveCalls(this.client, this.#actors);
     this.watches = new LiveWatches(this.client, this.#actors, this.#registrar);
+    attachDirectories(node);
     liveAnswers.set(this.core, {
       read: (question) => readLocal(this.core, this.#actors, question as ReadQuestion | null),
       notify: (notice) => {

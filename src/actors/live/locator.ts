@@ -7,14 +7,14 @@
 import { WrongStateError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
 import { tooOldMessage } from "../../base/release.js";
-import { answerLive } from "../../tree/node/directory/live-directory.js";
+import { answerLive } from "../directory/live-directory.js";
 import {
   FIND_LIVE,
   type LiveListing,
   type LiveRoute,
   REPLACE_WAIT_MS,
   takeFitting,
-} from "../../tree/node/directory/live-protocol.js";
+} from "../directory/live-protocol.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { rootOf } from "../../tree/protocol/path.js";
 import { inBackground } from "../cluster/directory-client.js";

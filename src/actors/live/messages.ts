@@ -1,6 +1,6 @@
 /** The calls between replicas about live actors, and what they carry. */
 import { ActorError, type ActorErrorCode, type ActorErrorDetails } from "../../base/errors.js";
-import type { LiveRoute } from "../../tree/node/directory/live-protocol.js";
+import type { LiveRoute } from "../directory/live-protocol.js";
 import type { DetailQuestion } from "../../tree/node/machine/operations.js";
 import { decodePayload } from "../../tree/protocol/payload.js";
 import { detailsOf } from "../cluster/results.js";

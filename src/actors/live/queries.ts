@@ -1,5 +1,5 @@
 /** Asks all replicas about their live actors. It works from any node or client of the tree, so operators' tools use it too. */
-import { liveAnswers, READ_LIVE } from "../../tree/node/directory/live-protocol.js";
+import { liveAnswers, READ_LIVE } from "../directory/live-protocol.js";
 import type { DetailQuestion, MachineDetail } from "../../tree/node/machine/operations.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { compareIds } from "../state/names.js";

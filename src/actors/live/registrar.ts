@@ -16,7 +16,7 @@ import {
   type Repetition,
   REPORT_LIVE,
   takeFitting,
-} from "../../tree/node/directory/live-protocol.js";
+} from "../directory/live-protocol.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { isTransient } from "../cluster/directory-client.js";
 import type { LiveActor } from "./live-actor.js";

@@ -2,7 +2,7 @@
 import type { CountQuestion, KindTally } from "../../actors/live/messages.js";
 import { abandonedHandlersOf } from "../../tree/node/core/abandoned-handlers.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import { liveAnswers } from "../../tree/node/directory/live-protocol.js";
+import { liveAnswers } from "../../actors/directory/live-protocol.js";
 import type { Node } from "../../tree/node/node.js";
 import { schedulesHealth, tasksHealth } from "../../coordination/client/job-health.js";
 import { hasOwnHost } from "../../coordination/host/own-host.js";

@@ -9,7 +9,7 @@ import type { ActorExplanation } from "../../actors/kind/views.js";
 import { memoryActors } from "../../actors/state/memory.js";
 import { memoryLog } from "../../log/memory-log.js";
 import { propertyOf } from "../../base/mishaps.js";
-import { createNode } from "../../tree/node/create-node.js";
+import { createNode } from "../../actors/directory/create-node.js";
 import type { Logger } from "../../tree/node/options/options.js";
 import { hosting } from "../../root/hosting.js";
 import { StandIns } from "../../tree/statechart/model/stand-ins.js";

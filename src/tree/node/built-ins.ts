@@ -1,9 +1,6 @@
 /** The operations that every node has. They are called by `call`, and travel as `routing/built-in-lane.ts` says. */
 import { SEQUENCE } from "../protocol/sequence.js";
 import { PROFILE, VIEW } from "../protocol/view.js";
-import { rootOf } from "../protocol/path.js";
-import { liveAnswers, type LiveNotice, NOTIFY_LIVE, READ_LIVE } from "./directory/live-protocol.js";
-import { Forbidden } from "./routing/built-in-lane.js";
 import { type BuiltIn, OPERATOR_BUILT_INS } from "./operating/operator-built-ins.js";
 import { censusOf } from "./view/census.js";
 import { recordingOf } from "./view/recording.js";
@@ -21,12 +18,6 @@ export const BUILT_INS: Readonly<Record<string, BuiltIn<NodeParts>>> = {
     return history.follow(input as FollowQuestion, signal);
   },
   [MACHINE_DETAIL.command]: ({ core }, input) => historyOf(core)?.detail(input as DetailQuestion) ?? null,
-  [READ_LIVE]: ({ core }, input) => liveAnswers.get(core)?.read(input) ?? null,
-  [NOTIFY_LIVE]: ({ core }, input, { caller }) => {
-    if (caller !== rootOf(core.path)) throw new Forbidden("only the root tells a replica about its live actors");
-    return liveAnswers.get(core)?.notify(input as LiveNotice) ?? null;
-  },
-
   [SEQUENCE]: (node, input) => recordingOf(node).answer(input),
   [VIEW]: (node, input, context) => censusOf(node).answer(input, context),
   [PROFILE]: ({ work }) => work.profile,

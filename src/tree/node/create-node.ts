@@ -58,19 +58,8 @@ import { type ChildView, childView, type NodeStatus } from "./views.js";
 import { untilState, type WaitOptions } from "./wait.js";
 import { type Health, healthOf } from "./obstacles.js";
 
-/**
- * Creates a node; `start` makes it take part.
- *
- * @example
- * ```ts
- * const shop = createNode({ path: "shop", transport: memoryTransport(), children: [{ id: "orders", remote: true }] });
- * await shop.start();
- * ```
- *
- * @throws InvalidOptionError, InvalidPathError
- */
+/** Creates a node of the tree alone. The public `createNode` adds the actors' directories. @throws InvalidOptionError, InvalidPathError */
 export function createNode(
-  // No type parameter or overload: with one, a handler that mentions its own node no longer compiles.
   options: Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions,
 ): Node {
   const resolved = resolveNodeOptions(withoutMachines(record("options", options), createNode));

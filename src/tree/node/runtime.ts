@@ -27,8 +27,6 @@ import { type CoreOwner, NodeCore, type Phase } from "./core/core.js";
 import type { Fault, StateChange } from "./core/events.js";
 import { Hooks } from "./core/hooks.js";
 import { NO_EVENTS } from "./core/last-events.js";
-import { directoryHandler } from "./directory/host-directory.js";
-import { liveDirectoryHandler } from "./directory/live-directory.js";
 import { DirectRoutes } from "./direct/direct-routes.js";
 import { Ending } from "./ending/ending.js";
 import type { Handlers, Invocation, PreparedHandler } from "./handlers/executor.js";
@@ -62,6 +60,7 @@ export interface InnerStarter extends Starter {
 }
 
 export class NodeRuntime implements CoordinatorPort, CoreOwner {
+  feature: NodeFeature | null = null;
   readonly core: NodeCore;
   phase: Phase = "created";
   /** The state is one in which the node can work. Asked for each command: the coordinator is a place more that no cache holds. */
@@ -185,11 +184,11 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   ownHandler(name: string, handlers: Handlers): PreparedHandler | undefined {
     if (name === TICKET_REQUEST && this.core.directOffers !== null) return (_, call) => this.needDirect().grant(call);
     if (name === DESCRIBE) return () => describeHandlers(handlers);
-    return this.isRoot ? (directoryHandler(this, name) ?? liveDirectoryHandler(this, name)) : undefined;
+    return this.isRoot ? this.feature?.rootHandler(this, name) : undefined;
   }
 
   builtIn(name: string): ((input: unknown, context: BuiltInContext) => unknown) | undefined {
-    return BUILT_INS[name]?.bind(null, this);
+    return (BUILT_INS[name] ?? this.feature?.builtIns[name])?.bind(null, this);
   }
 
   /** Work was done, for a parent that requires progress. */
@@ -380,4 +379,11 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.core.options.transport.locals?.delete(this.core.boot);
     return true;
   }
+}
+
+/** Operations that a higher layer adds to a node. */
+export interface NodeFeature {
+  readonly builtIns: Readonly<Record<string, (node: NodeRuntime, input: unknown, context: BuiltInContext) => unknown>>;
+  /** Returns the root's handler for a request, or undefined if the name is not one of this feature. */
+  rootHandler(root: NodeRuntime, name: string): PreparedHandler | undefined;
 }

@@ -3,7 +3,7 @@ import { compareVersions } from "../../../../machines/actors/versions.js";
 import { waitOptionsOf } from "../../../base/async/deadline.js";
 import { sleep } from "../../../base/async/sleep.js";
 import { ActorError, InvalidOptionError, WrongStateError } from "../../../base/errors.js";
-import { actorOperation, type KindListing } from "../../../tree/node/directory/protocol.js";
+import { actorOperation, type KindListing } from "../../directory/protocol.js";
 import { flag, known, oneOf, record } from "../../../base/option-checks.js";
 import { hasCondition } from "../../state/filter.js";
 import type { ActorFilter } from "../../state/state.js";

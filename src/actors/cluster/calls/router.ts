@@ -13,7 +13,7 @@ import { exponentialDelayMs } from "../../../../machines/state/exponential-delay
 import { unlessAborted } from "../../../base/async/abort.js";
 import { sleep } from "../../../base/async/sleep.js";
 import { propertyOf, textOf, toError } from "../../../base/mishaps.js";
-import { actorOperation, type KindListing } from "../../../tree/node/directory/protocol.js";
+import { actorOperation, type KindListing } from "../../directory/protocol.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { Shard } from "../../shard/shard.js";

@@ -9,8 +9,8 @@ import {
   onPrepareStop,
   onRefusingCommands,
 } from "../../../tree/node/core/background-work.js";
-import { directoryOf } from "../../../tree/node/directory/host-directory.js";
-import { directoryEvents } from "../../../tree/node/directory/protocol.js";
+import { directoryOf } from "../../directory/host-directory.js";
+import { directoryEvents } from "../../directory/protocol.js";
 import type { Endpoint } from "../../../tree/node/node.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
 import { atLeast, delay, known, list, positiveInteger, record } from "../../../base/option-checks.js";

@@ -4,7 +4,7 @@ import { ActorError } from "../../../base/errors.js";
 import { codeOf, textOf, toError } from "../../../base/mishaps.js";
 import { addReadinessCheck } from "../../../tree/node/core/readiness.js";
 import { offerDirectly } from "../../../tree/node/direct/offers.js";
-import { actorOperation } from "../../../tree/node/directory/protocol.js";
+import { actorOperation } from "../../directory/protocol.js";
 import type { PreparedHandler } from "../../../tree/node/handlers/executor.js";
 import type { Endpoint } from "../../../tree/node/node.js";
 import { rootOf } from "../../../tree/protocol/path.js";

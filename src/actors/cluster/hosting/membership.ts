@@ -7,8 +7,8 @@
  */
 import type { HostEntry, HostRejection, HostReport } from "../../../../machines/actors/hosts.js";
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
-import { deathHintsOf } from "../../../tree/node/directory/death-hints.js";
-import { actorOperation, type Registration, RENEWALS_PER_LEASE } from "../../../tree/node/directory/protocol.js";
+import { deathHintsOf } from "../../directory/death-hints.js";
+import { actorOperation, type Registration, RENEWALS_PER_LEASE } from "../../directory/protocol.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
 import { rootOf } from "../../../tree/protocol/path.js";
 import { endSubject } from "../../../tree/protocol/subjects.js";

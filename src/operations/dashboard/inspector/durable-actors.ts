@@ -5,7 +5,7 @@ import { assertKindName } from "../../../actors/kind/actor-kind.js";
 import type { ActorView } from "../../../actors/kind/views.js";
 import { InvalidOptionError } from "../../../base/errors.js";
 import { codeOf, textOf } from "../../../base/mishaps.js";
-import { LIST_KINDS } from "../../../tree/node/directory/protocol.js";
+import { LIST_KINDS } from "../../../actors/directory/protocol.js";
 import { disclose, type PayloadPolicy } from "../../observe/payloads.js";
 import type { Source } from "../../observe/source.js";
 import { list } from "../../../base/option-checks.js";

@@ -2,7 +2,7 @@
 import { type Address, keyOf } from "../../../actors/live/messages.js";
 import { countLive, describeLive, listLive } from "../../../actors/live/queries.js";
 import { textOf } from "../../../base/mishaps.js";
-import { FIND_LIVE } from "../../../tree/node/directory/live-protocol.js";
+import { FIND_LIVE } from "../../../actors/directory/live-protocol.js";
 import type { StepCursor } from "../../../tree/node/machine/operations.js";
 import { pathBelow } from "../../../tree/protocol/path.js";
 import { disclose } from "../../observe/payloads.js";

@@ -6,7 +6,7 @@ function known(invariant: Invariant, name: string, bug: string, file: string, fi
   return { name: `live-${invariant}-${name}`, bug, edits: [{ file: `src/${file}`, find, replace }], withinSeeds: 200 };
 }
 
-const DIRECTORY = "tree/node/directory/live-directory.ts";
+const DIRECTORY = "actors/directory/live-directory.ts";
 const ACTOR = "actors/live/live-actor.ts";
 
 export const LIVE_MUTATIONS: readonly Mutation[] = [

@@ -1,8 +1,8 @@
 /** What the root's directory of live actors and the replicas say to each other. */
-import type { Epoch } from "../../../../machines/node/epoch.js";
-import { isEpoch, isText, isUint } from "../../protocol/fields.js";
-import type { NodeCore } from "../core/core.js";
-import { InvalidInput } from "../handlers/executor.js";
+import type { Epoch } from "../../../machines/node/epoch.js";
+import { isEpoch, isText, isUint } from "../../tree/protocol/fields.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
+import { InvalidInput } from "../../tree/node/handlers/executor.js";
 
 /** A request to the root. It takes a `LiveReport`, and returns a `LiveReceipt`. */
 export const REPORT_LIVE = "ft.live.report";

@@ -4,9 +4,9 @@
  * DH1. A hint only moves actors' shards, which their storage fences. It never ends a lease of locks or tasks.
  * DH2. Hints are looked up only for a host that is overdue or unconfirmed, and all kinds of a process share one lookup.
  */
-import type { Clock } from "../../../base/time/clock.js";
-import type { NodeCore } from "../core/core.js";
-import { coreOf } from "../core/endpoint-core.js";
+import type { Clock } from "../../base/time/clock.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
 
 /** How long the result of a lookup is reused, in milliseconds. */
 const FRESH_MS = 400;

@@ -8,15 +8,16 @@
  * LD4. The list is complete when each expected replica has reported all, has no live actors, or has stayed silent.
  * LD5. Actors start during an outage too. So after one, the list is incomplete until each replica has reported afresh.
  */
-import { compareEpochs } from "../../../../machines/node/epoch.js";
-import { decodeEndNotice } from "../../protocol/end-notice.js";
-import { endSubject } from "../../protocol/subjects.js";
-import type { Caller } from "../caller/caller.js";
-import type { Children } from "../children/children.js";
-import type { OpenLink } from "../children/pool-entrance.js";
-import type { NodeCore } from "../core/core.js";
-import { lastReconnectionMs, noteLateness } from "../core/outages.js";
-import { InvalidInput, type PreparedHandler } from "../handlers/executor.js";
+import { compareEpochs } from "../../../machines/node/epoch.js";
+import { decodeEndNotice } from "../../tree/protocol/end-notice.js";
+import { endSubject } from "../../tree/protocol/subjects.js";
+import type { Caller } from "../../tree/node/caller/caller.js";
+import type { Children } from "../../tree/node/children/children.js";
+import type { OpenLink } from "../../tree/node/children/pool-entrance.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
+import { type ExpectedReplicas, onExpectedReplicas } from "../../tree/node/core/expected-replicas.js";
+import { lastReconnectionMs, noteLateness } from "../../tree/node/core/outages.js";
+import { InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
 import {
   FIND_LIVE,
   type LiveClaim,
@@ -55,16 +56,6 @@ const SILENCE_SHARE = 0.9;
 const START_PRECISION_MS = 5;
 
 const directories = new WeakMap<NodeCore, LiveDirectory>();
-const expectations = new WeakMap<NodeCore, { readonly paths: readonly string[]; readonly sinceMs: number }>();
-
-/**
- * Tells a root at its start which replicas may have live actors. Without this, it waits for all of the time that replicas
- * have to reach it.
- */
-export function expectReplicas(root: NodeCore, paths: readonly string[]): void {
-  expectations.set(root, { paths, sinceMs: root.now() });
-  directories.get(root)?.expect();
-}
 
 /** Returns the root's handler for a request to the directory, or undefined for any other name. */
 export function liveDirectoryHandler(root: Root, name: string): PreparedHandler | undefined {
@@ -99,16 +90,14 @@ class LiveDirectory implements ListedReplicaPort {
     this.core = core;
     this.caller = caller;
     this.#incompleteUntilMs = core.now() + rebuildMsOf(core);
-    this.expect();
+    onExpectedReplicas(core, (expected) => this.#expect(expected));
     core.emitter.on("node.ended", () =>
       [...this.#replicas.values(), ...this.#called.values()].forEach((replica) => replica.close()),
     );
   }
 
   /** Asks each expected replica to report, for what is left of its time. */
-  expect(): void {
-    const expected = expectations.get(this.core);
-    if (expected === undefined) return;
+  #expect(expected: ExpectedReplicas): void {
     const leftMs = expected.sinceMs + rebuildMsOf(this.core) - this.core.now();
     this.#incompleteUntilMs = -Infinity;
     for (const path of expected.paths) {

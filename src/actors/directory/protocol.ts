@@ -1,8 +1,8 @@
 /** The requests that the root's directory of actor hosts answers. */
-import type { HostEntry, HostRejection, HostReport } from "../../../../machines/actors/hosts.js";
-import { isEpoch, isText, isUint } from "../../protocol/fields.js";
-import { InvalidInput } from "../handlers/executor.js";
-import { contract, operation } from "../options/contract.js";
+import type { HostEntry, HostRejection, HostReport } from "../../../machines/actors/hosts.js";
+import { isEpoch, isText, isUint } from "../../tree/protocol/fields.js";
+import { InvalidInput } from "../../tree/node/handlers/executor.js";
+import { contract, operation } from "../../tree/node/options/contract.js";
 
 /** Takes nothing, and returns a `KindListing` for each kind. */
 export const LIST_KINDS = "ft.actor.kinds";

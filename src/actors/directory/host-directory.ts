@@ -7,16 +7,16 @@
  *      The entry of an overdue host also ends at a hint that its process has died.
  * HD2. Kinds and hosts are bounded.
  */
-import { type HostEntry, rejectionOf } from "../../../../machines/actors/hosts.js";
-import { compareEpochs } from "../../../../machines/node/epoch.js";
-import { decodeEndNotice } from "../../protocol/end-notice.js";
-import { endSubject } from "../../protocol/subjects.js";
-import { Alarm } from "../../../base/time/alarm.js";
-import type { Subscription } from "../../transport/transport.js";
-import type { Caller } from "../caller/caller.js";
-import { exits } from "../caller/exits.js";
-import type { NodeCore } from "../core/core.js";
-import { type Executor, InvalidInput, type PreparedHandler } from "../handlers/executor.js";
+import { type HostEntry, rejectionOf } from "../../../machines/actors/hosts.js";
+import { compareEpochs } from "../../../machines/node/epoch.js";
+import { decodeEndNotice } from "../../tree/protocol/end-notice.js";
+import { endSubject } from "../../tree/protocol/subjects.js";
+import { Alarm } from "../../base/time/alarm.js";
+import type { Subscription } from "../../tree/transport/transport.js";
+import type { Caller } from "../../tree/node/caller/caller.js";
+import { exits } from "../../tree/node/caller/exits.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
+import { type Executor, InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
 import { deathHintsOf } from "./death-hints.js";
 import {
   directoryEvents,

@@ -1,11 +1,11 @@
 /** One replica in the root's directory of live actors: what it has reported, and the notices that it has yet to get. */
-import type { Epoch } from "../../../../machines/node/epoch.js";
-import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
-import { atMost, sleep } from "../../../base/async/sleep.js";
-import { codeOf } from "../../../base/mishaps.js";
-import type { Subscription } from "../../transport/transport.js";
-import type { Caller } from "../caller/caller.js";
-import type { NodeCore } from "../core/core.js";
+import type { Epoch } from "../../../machines/node/epoch.js";
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
+import { atMost, sleep } from "../../base/async/sleep.js";
+import { codeOf } from "../../base/mishaps.js";
+import type { Subscription } from "../../tree/transport/transport.js";
+import type { Caller } from "../../tree/node/caller/caller.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
 import { type LiveNotice, NOTIFY_LIVE, REPLACE_WAIT_MS, takeFitting } from "./live-protocol.js";
 
 export interface ListedReplicaPort {
