@@ -11,15 +11,26 @@ import type { Endpoint } from "../../tree/node/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { inBackground, isTransient, runtimeOf } from "../cluster/directory-client.js";
 import type { LiveCallOptions } from "./api.js";
+import { CallWindow } from "./call-window.js";
 import { Locator, RebuildingError } from "./locator.js";
 import { liveError } from "./messages.js";
 
-const ATTEMPT_MS = 2_000;
+/** An attempt may take twice as long as the replica's slowest lately, within these bounds. */
+const ATTEMPT_MIN_MS = 2_000;
+const ATTEMPT_MAX_MS = 16_000;
+/** What is left of the slowest attempt after each further one. */
+const SLOWEST_DECAY = 0.9;
+const SLOW_REPLICAS_MAX = 256;
 /** How often the root is asked about a replica that owes an answer. */
 const RECHECK_MS = 200;
 const PAUSE_MAX_MS = 250;
-/** A replica takes that many with its default `concurrency`, beside its other work. */
-const IN_FLIGHT_MAX = 256;
+
+interface AttemptOptions {
+  /** How long the replica may hold a poll on purpose, in milliseconds. Polls pass by the window. */
+  readonly holdMs?: number;
+  /** The actor that is called. A slow attempt ends when the root lists it elsewhere. */
+  readonly key?: string;
+}
 
 const clients = new WeakMap<Endpoint, LiveClient>();
 
@@ -45,8 +56,10 @@ export class LiveClient {
   readonly locator: Locator;
   /** Aborts when the node has ended. */
   readonly ended: AbortSignal;
-  /** The requests in flight to each replica, and those that wait for their turn. */
-  readonly #windows = new Map<string, { inFlight: number; readonly waiting: Set<() => void> }>();
+  /** By the replica's path, while it has requests in flight. */
+  readonly #windows = new Map<string, CallWindow>();
+  /** How long the slowest attempt took lately, answered or not, by the path of each slow replica. */
+  readonly #slowestMs = new Map<string, number>();
 
   constructor(endpoint: Endpoint) {
     const ended = new AbortController();
@@ -61,26 +74,53 @@ export class LiveClient {
     onAbort(ended.signal, () => {});
   }
 
-  /** Calls a replica once. `holdMs` is how long it may hold the call on purpose. @throws CommandError */
-  async call<Answer>(path: string, name: string, input: unknown, holdMs = 0): Promise<Answer> {
-    const options = { timeoutMs: ATTEMPT_MS + holdMs };
+  /** Calls a replica once. @throws CommandError */
+  async call<Answer>(
+    path: string,
+    name: string,
+    input: unknown,
+    { holdMs, key }: AttemptOptions = {},
+  ): Promise<Answer> {
+    const attemptMs = Math.min(Math.max(ATTEMPT_MIN_MS, 2 * (this.#slowestMs.get(path) ?? 0)), ATTEMPT_MAX_MS);
+    const options = { timeoutMs: Math.ceil(attemptMs) + (holdMs ?? 0) };
+    const dueAtMs = this.core.now() + (holdMs ?? 0);
+    const window = holdMs === undefined ? this.#windows.get(path) : undefined;
     try {
-      const answer = inBackground(this.core, () => this.runtime.caller.call<Answer>(path, name, input, options));
-      return await this.#whileListed(path, answer, holdMs);
+      const sent = inBackground(this.core, () => this.runtime.caller.call<Answer>(path, name, input, options));
+      const answer = this.#whileListed(path, sent, holdMs ?? 0, key);
+      return await (window?.measure(input, answer) ?? answer);
     } catch (error) {
-      if (codeOf(error) !== "OVERLOADED") this.locator.doubt(path);
+      if (codeOf(error) === "OVERLOADED") throw error;
+      this.locator.doubt(path);
+      // The waiting requests look for their actors again, instead of trying a dead replica in turns.
+      if (mayPass(error)) window?.rejectWaiting(error);
       throw error;
+    } finally {
+      this.#took(path, this.core.now() - dueAtMs);
     }
   }
 
+  #took(path: string, tookMs: number): void {
+    const slowestMs = Math.max(tookMs, (this.#slowestMs.get(path) ?? 0) * SLOWEST_DECAY);
+    if (this.#slowestMs.size > SLOW_REPLICAS_MAX) this.#slowestMs.clear();
+    if (2 * slowestMs > ATTEMPT_MIN_MS) this.#slowestMs.set(path, slowestMs);
+    else this.#slowestMs.delete(path);
+  }
+
+  async #isListed(path: string, key: string | undefined): Promise<boolean> {
+    if (key === undefined) return (await this.locator.hosts()).includes(path);
+    return (await this.locator.find(key))?.path === path;
+  }
+
   /** A call to a dead replica would wait out its time, although the root may already know that the actors are gone. */
-  #whileListed<Answer>(path: string, answer: Promise<Answer>, holdMs: number): Promise<Answer> {
+  #whileListed<Answer>(path: string, answer: Promise<Answer>, holdMs: number, key?: string): Promise<Answer> {
     const { clock } = this.core.options;
+    const slowAtMs = clock.now() + ATTEMPT_MIN_MS;
     return new Promise((resolve, reject) => {
       let isSettled = false;
       const recheck = async (): Promise<void> => {
-        const hosts = await this.locator.hosts().catch(() => [path]);
-        if (!hosts.includes(path)) reject(new UnlistedError());
+        const isListed = await this.#isListed(path, clock.now() < slowAtMs ? undefined : key).catch(() => true);
+        if (!isListed) reject(new UnlistedError());
         else if (!isSettled) timer = clock.setTimeout(() => void recheck(), RECHECK_MS);
       };
       let timer = clock.setTimeout(() => void recheck(), holdMs + RECHECK_MS);
@@ -92,19 +132,10 @@ export class LiveClient {
   }
 
   /** Runs `request` once the replica has room for another one. */
-  async inTurn<Answer>(path: string, request: () => Promise<Answer>): Promise<Answer> {
-    const window = this.#windows.get(path) ?? { inFlight: 0, waiting: new Set() };
+  inTurn<Answer>(path: string, request: () => Promise<Answer>): Promise<Answer> {
+    const window = this.#windows.get(path) ?? new CallWindow(() => this.#windows.delete(path));
     this.#windows.set(path, window);
-    if (window.inFlight < IN_FLIGHT_MAX) window.inFlight++;
-    else await new Promise<void>((resolve) => window.waiting.add(resolve));
-    try {
-      return await request();
-    } finally {
-      const [next] = window.waiting;
-      if (next !== undefined) window.waiting.delete(next);
-      else if (--window.inFlight === 0) this.#windows.delete(path);
-      next?.();
-    }
+    return window.run(request);
   }
 
   pause(failures: number, signal = this.ended): Promise<void> {
@@ -122,17 +153,24 @@ export class LiveClient {
   }
 
   /** Repeats a read until it succeeds. @throws ActorError `ACTOR_UNAVAILABLE`, a final error, the signal's reason */
-  async read<Answer>(kind: string, options: LiveCallOptions, attempt: () => Promise<Answer>): Promise<Answer> {
+  async read<Answer>(
+    kind: string,
+    options: LiveCallOptions,
+    attempt: (signal: AbortSignal) => Promise<Answer>,
+  ): Promise<Answer> {
     let why = "the root or a replica has not answered";
     const timedOut = (reason: string): Error => liveError({ kind, id: null }, "ACTOR_UNAVAILABLE", reason);
     using deadline = this.deadline(options, timedOut, () => why);
     for (let failures = 0; ; failures++) {
       if (deadline.isOver) deadline.signal.throwIfAborted();
+      const over = new AbortController();
       try {
-        return await deadline.race(attempt());
+        return await deadline.race(attempt(over.signal));
       } catch (error) {
         if (deadline.isOver || !mayPass(error)) throw error;
         why = textOf(error);
+      } finally {
+        over.abort(null);
       }
       await this.pause(failures, deadline.signal);
     }

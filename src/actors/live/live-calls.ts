@@ -136,7 +136,7 @@ export class LiveCalls {
     const { kind, id } = queue;
     const request = (items: readonly SendItem[]): Promise<Result[] | null> => {
       const input: SendRequest = { kind, id, boot: route.boot, serial: route.serial, caller: core.boot, items };
-      return this.#client.call(route.path, SEND, input);
+      return this.#client.call(route.path, SEND, input, { key: queue.key });
     };
     const send = async (): Promise<boolean> => !isMine() || (await this.#send(queue, route, request, lastNumber));
     const isAnswered = route.path !== core.path && (await this.#client.inTurn(route.path, send));

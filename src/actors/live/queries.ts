@@ -38,9 +38,9 @@ export function countLive(
   options: LiveCallOptions = {},
 ): Promise<LiveKindCount[]> {
   const client = clientOf(endpoint);
-  return client.read(kind ?? "*", options, async () => {
+  return client.read(kind ?? "*", options, async (signal) => {
     const talliesAt = async (replica: string): Promise<ReplicaTally[]> => {
-      const tallies = await readAt<KindTally[]>(client, replica, { type: "count", kind, states, tags });
+      const tallies = await readAt<KindTally[]>(client, replica, { type: "count", kind, states, tags }, signal);
       return (tallies ?? []).map((tally) => ({ ...tally, replica }));
     };
     const all = (await Promise.all((await hostsOf(client)).map(talliesAt))).flat().filter(({ total }) => total > 0);
@@ -62,8 +62,8 @@ export function listLive(
 ): Promise<ListedLiveActor[]> {
   const client = clientOf(endpoint);
   const question: ListQuestion = { type: "list", kind, limit, after, states, tags };
-  return client.read(kind, options, async () => {
-    const lists = await Promise.all((await hostsOf(client)).map((path) => rowsAt(client, path, question)));
+  return client.read(kind, options, async (signal) => {
+    const lists = await Promise.all((await hostsOf(client)).map((path) => rowsAt(client, path, question, signal)));
     const rows = lists.flat().toSorted((a, b) => compareIds(a.id, b.id) || b.startedAtMs - a.startedAtMs);
     // An actor that is being replaced may be in two lists.
     return rows.filter((row, place) => row.id !== rows[place - 1]?.id).slice(0, limit);
@@ -77,11 +77,11 @@ export function describeLive(
   options: LiveCallOptions = {},
 ): Promise<LiveActorDetail | null> {
   const client = clientOf(endpoint);
-  return client.read(kind, options, async () => {
+  return client.read(kind, options, async (signal) => {
     const route = await client.locator.find(keyOf({ kind, id }));
     if (route === null) return null;
     const question = { type: "detail", kind, id, boot: "", after: 0, ...cursor } as const;
-    const detail = await readAt<MachineDetail>(client, route.path, question);
+    const detail = await readAt<MachineDetail>(client, route.path, question, signal);
     return detail && { ...detail, replica: route.path };
   });
 }
@@ -91,16 +91,29 @@ async function hostsOf({ locator, core }: LiveClient): Promise<string[]> {
   return [...new Set([...(await locator.hosts()), core.path])];
 }
 
-async function readAt<Answer>(client: LiveClient, path: string, question: ReadQuestion): Promise<Answer | null> {
-  if (path !== client.core.path) return await client.call<Answer | null>(path, READ_LIVE, question);
-  return (liveAnswers.get(client.core)?.read(question) ?? null) as Answer | null;
+/** A question is not sent if its signal aborts before its turn. */
+async function readAt<Answer>(
+  client: LiveClient,
+  path: string,
+  question: ReadQuestion,
+  signal: AbortSignal,
+): Promise<Answer | null> {
+  if (path === client.core.path) return (liveAnswers.get(client.core)?.read(question) ?? null) as Answer | null;
+  return await client.inTurn(path, async () =>
+    signal.aborted ? null : client.call<Answer | null>(path, READ_LIVE, question),
+  );
 }
 
-async function rowsAt(client: LiveClient, path: string, question: ListQuestion): Promise<ListedLiveActor[]> {
+async function rowsAt(
+  client: LiveClient,
+  path: string,
+  question: ListQuestion,
+  signal: AbortSignal,
+): Promise<ListedLiveActor[]> {
   const rows: ListedLiveActor[] = [];
   for (;;) {
     const rest = { ...question, after: rows.at(-1)?.id ?? question.after, limit: question.limit - rows.length };
-    const page = await readAt<ListPage>(client, path, rest);
+    const page = await readAt<ListPage>(client, path, rest, signal);
     for (const row of page?.rows ?? []) rows.push(row);
     if (page?.isCut !== true) return rows;
   }

@@ -68,7 +68,7 @@ export class WatchFeed {
   async #ask(request: PollRequest): Promise<readonly WatchedChange[] | "failed" | null> {
     const client = this.#client;
     try {
-      return await client.call(this.#path, POLL, request, request.waitMs);
+      return await client.call(this.#path, POLL, request, { holdMs: request.waitMs });
     } catch (error) {
       if (!mayPass(error)) return null;
       const hosts = await client.locator.hosts().catch(() => [this.#path]);
