@@ -1,4 +1,5 @@
 /** The transport and the storage that a replica runs on. */
+import type { LiveMemory } from "../actors/live/live-memory.js";
 import type { ActorState } from "../actors/state/state.js";
 import type { Log } from "../log/log.js";
 import type { TaskBacklog } from "../tasks/backlog/table.js";
@@ -29,6 +30,8 @@ export interface AppStorage {
   readonly isDown?: (error: unknown) => boolean;
   /** Returns why this process could not load more data than its open logs have, or null. */
   readonly whyFull?: () => string | null;
+  /** Counts live actors in the same limit. */
+  readonly liveMemory?: LiveMemory;
   /** Resolves if this replica may no longer use the storage. */
   readonly revoked?: Promise<Error>;
 }

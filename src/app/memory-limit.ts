@@ -1,6 +1,7 @@
 /**
  * Keeps an application's logs small enough to be loaded again. Their state is in memory, so the limit follows from the
  * heap and the memory of the process. Only new calls are rejected: accepted work goes on, and so does deleting.
+ * Live actors, their waiting messages and their rooms count in the same limit.
  */
 import type { Footprint } from "../../machines/log/footprint.js";
 import { RateLimit } from "../base/time/rate-limit.js";
@@ -11,6 +12,7 @@ interface Usage {
   /** Of the limit. The replica is full at 1. */
   readonly share: number;
   readonly remedy: string;
+  readonly isMostlyLive: boolean;
 }
 
 type Options = Pick<ResolvedAppOptions, "name" | "logger" | "clock" | "address">;
@@ -31,6 +33,7 @@ export class MemoryLimit {
   readonly #memory: Memory;
   readonly #options: Options;
   readonly #messages: RateLimit;
+  #liveBytes = 0;
 
   constructor(footprints: ReadonlySet<Footprint>, memory: Memory, options: Options) {
     this.#footprints = footprints;
@@ -39,18 +42,28 @@ export class MemoryLimit {
     this.#messages = new RateLimit(options.clock, WARNING_INTERVAL_MS);
   }
 
+  /** Counts memory of live actors. Negative bytes release it. */
+  add(bytes: number): void {
+    this.#liveBytes += bytes;
+  }
+
   /** Returns why a write must be rejected, or null. It also logs that the replica is full, or nearly full. */
-  whyFull(): string | null {
-    const { share, remedy } = this.#usage();
+  whyFull(shareMax = 1): string | null {
+    const { share, remedy, isMostlyLive } = this.#usage();
     if (share < WARNING_SHARE) return null;
     const percent = Math.floor(100 * share);
-    const advice =
-      this.#options.address.kind === "postgres"
-        ? `delete tasks or keys of the store, lower the limits in parts.services, or ${remedy}`
-        : `delete actors or tasks, shorten their retention, ${remedy}, or move to PostgreSQL`;
-    if (share >= 1) return this.#reportFull(percent, advice);
+    const advice = this.#advice(remedy, isMostlyLive);
+    if (share >= shareMax) return this.#reportFull(percent, advice);
     this.#warn(percent, advice);
     return null;
+  }
+
+  #advice(remedy: string, isMostlyLive: boolean): string {
+    if (isMostlyLive)
+      return `most of it is live actors, their rooms and their waiting messages: add replicas, or ${remedy}`;
+    return this.#options.address.kind === "postgres"
+      ? `delete tasks or keys of the store, lower the limits in parts.services, or ${remedy}`
+      : `delete actors or tasks, shorten their retention, ${remedy}, or move to PostgreSQL`;
   }
 
   #warn(percent: number, advice: string): void {
@@ -72,7 +85,7 @@ export class MemoryLimit {
   }
 
   #usage(): Usage {
-    let heapBytes = 0;
+    let heapBytes = this.#liveBytes;
     let contentBytes = 0;
     for (const footprint of this.#footprints) {
       heapBytes += footprint.heapBytes;
@@ -83,7 +96,8 @@ export class MemoryLimit {
     const ofHeap = (heapBytes + contentBytes) / heapMax;
     const copies = CONTENT_COPIES[this.#options.address.kind];
     const ofMemory = (heapBytes / HEAP_SHARE + copies * contentBytes) / this.#memory.totalBytes;
-    if (ofHeap > ofMemory) return { share: ofHeap, remedy: "raise --max-old-space-size" };
-    return { share: ofMemory, remedy: "give the process more memory" };
+    const isMostlyLive = 2 * this.#liveBytes > heapBytes + contentBytes;
+    if (ofHeap > ofMemory) return { share: ofHeap, remedy: "raise --max-old-space-size", isMostlyLive };
+    return { share: ofMemory, remedy: "give the process more memory", isMostlyLive };
   }
 }

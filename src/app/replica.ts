@@ -10,6 +10,7 @@ import { runtimeOf } from "../actors/cluster/directory-client.js";
 import { postTo } from "../actors/cluster/posts/post.js";
 import type { LiveActors } from "../actors/live/api.js";
 import { liveActors } from "../actors/live/live.js";
+import { limitLiveMemory } from "../actors/live/live-memory.js";
 import { outboxOf } from "../actors/live/outbox.js";
 import { unlessAborted } from "../base/async/abort.js";
 import { setLeaderHint } from "../log/leader-hints.js";
@@ -61,6 +62,7 @@ export class Replica implements App {
     this.node = createMember(options, storage);
     const keepsActorsInLog = options.address.kind === "folder" || options.address.kind === "jetstream";
     if (keepsActorsInLog) runtimeOf(this.node).core.whyFull = storage.whyFull ?? null;
+    if (storage.liveMemory !== undefined) limitLiveMemory(runtimeOf(this.node).core, storage.liveMemory);
     outboxOf(this.node);
     runtimeOf(this.node).useSingletons(singletonElections(this.node));
     const backlog = options.parts.services?.backlog ?? storage.backlog;

@@ -17,7 +17,7 @@ export async function openStorage(
 ): Promise<AppStorage> {
   const storage = await openSetUp(options, closers, signal);
   const limit = new MemoryLimit(measure(storage.log), memoryOfProcess(), options);
-  return { ...storage, whyFull: () => limit.whyFull() };
+  return { ...storage, whyFull: () => limit.whyFull(), liveMemory: limit };
 }
 
 async function openSetUp(options: ResolvedAppOptions, closers: Closers, signal: AbortSignal): Promise<AppStorage> {

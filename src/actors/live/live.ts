@@ -16,6 +16,7 @@ import { LiveActor, type LiveActorPort } from "./live-actor.js";
 import { type KindPort, LiveKindHandle } from "./live-actors-of.js";
 import { LiveCalls } from "./live-calls.js";
 import { checkLiveKind, type LiveKind } from "./live-kind.js";
+import { ADMISSION_SHARE, memoryOf } from "./live-memory.js";
 import { LiveWatches } from "./live-watches.js";
 import { LocalActors } from "./local-actors.js";
 import { readLocal } from "./local-reads.js";
@@ -32,6 +33,9 @@ import {
 import { outboxOf } from "./outbox.js";
 import { Registrar } from "./registrar.js";
 import { WatchSessions } from "./watch-sessions.js";
+
+/** A small machine with a timer, and its entry in the directory. */
+const ACTOR_BYTES = 8_192;
 
 const byNode = new WeakMap<Endpoint, LiveActors>();
 
@@ -97,6 +101,9 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     const { actorsMax } = kind.settings;
     if (earlier === undefined && this.#actors.sizeOf(kind.name) >= actorsMax)
       throw liveError(actor, "ACTOR_OVERLOADED", `${core.path} already runs ${actorsMax} of this kind (actorsMax)`);
+    const whyFull = earlier === undefined ? memoryOf(core).whyFull(ADMISSION_SHARE) : null;
+    if (whyFull !== null) throw liveError(actor, "ACTOR_OVERLOADED", whyFull);
+    memoryOf(core).add(ACTOR_BYTES);
     if (this.#starts++ === 0) this.#serve();
     this.#actors.set(actor);
     const registered = this.#registrar.started(actor);
@@ -109,6 +116,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
   }
 
   ended(actor: LiveActor): void {
+    memoryOf(this.core).add(-ACTOR_BYTES);
     this.#actors.delete(actor);
     this.#registrar.ended(actor);
   }

@@ -3,16 +3,22 @@ import { textOf, toError } from "../../base/mishaps.js";
 import type { Timer } from "../../base/time/clock.js";
 import { setLimit } from "../../base/time/manual-clock.js";
 import type { Endpoint } from "../../tree/node/node.js";
+import { encodePayload } from "../../tree/protocol/payload.js";
 import { actors } from "../cluster/actors.js";
 import { runtimeOf } from "../cluster/directory-client.js";
 import { bindMessenger, type Messenger, type OutgoingMessage } from "../kind/messenger.js";
 import { checkEvent, checkId } from "../shard/checks.js";
+import { memoryOf } from "./live-memory.js";
+import { liveError } from "./messages.js";
 
 /** As long as a durable actor's message is tried by default. */
 const DELIVERY = { timeoutMs: 86_400_000 };
 
 /** After this long without a delivery, the log says that messages wait, in milliseconds. */
 const STALL_MS = 30_000;
+
+/** What a waiting message takes beside its content. */
+const MESSAGE_BYTES = 3_072;
 
 const outboxes = new WeakMap<Endpoint, Outbox>();
 
@@ -38,14 +44,23 @@ class Outbox implements Messenger {
     checkId(id);
     checkEvent(kind, id, event);
     const { core } = runtimeOf(this.node);
+    const { type } = event;
     const lost = (error: unknown): void => {
-      const fields = { event: "live.messageLost", path: core.path, kind, id, type: event.type, err: toError(error) };
+      const fields = { event: "live.messageLost", path: core.path, kind, id, type, err: toError(error) };
       core.log.warn(fields, `a message of sendToActor was given up: ${textOf(error)}`);
     };
+    const memory = memoryOf(core);
+    const whyFull = memory.whyFull();
+    if (whyFull !== null) return lost(liveError({ kind, id }, "ACTOR_OVERLOADED", whyFull));
+    const bytes = MESSAGE_BYTES + encodedBytesOf([event, create?.input ?? null]);
     const sent = actors(this.node)
       .of(kind)
       .send(id, event, create ? { ...DELIVERY, create } : DELIVERY);
-    const settled: Promise<unknown> = sent.catch(lost).finally(() => this.#settled(settled));
+    const settled: Promise<unknown> = sent.catch(lost).finally(() => {
+      memory.add(-bytes);
+      this.#settled(settled);
+    });
+    memory.add(bytes);
     this.#inFlight.add(settled);
     const warn = (): void => {
       const fields = { event: "live.messagesWaiting", path: core.path, kind, messages: this.#inFlight.size };
@@ -64,5 +79,14 @@ class Outbox implements Messenger {
     this.#inFlight.delete(message);
     if (this.#warning !== null) this.node.clock.clearTimeout(this.#warning);
     this.#warning = null;
+  }
+}
+
+function encodedBytesOf(content: unknown): number {
+  try {
+    return encodePayload(content, "event").length;
+  } catch {
+    // The delivery rejects such a message, with the reason.
+    return 0;
   }
 }
