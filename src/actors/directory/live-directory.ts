@@ -108,16 +108,19 @@ class LiveDirectory implements ListedReplicaPort {
     }
   }
 
-  find({ keys, doubted }: LiveQuestion): LiveListing {
+  find({ keys, doubted, kinds }: LiveQuestion): LiveListing {
     this.#dropSilent();
     this.#callRoll();
     for (const path of doubted) this.#replicas.get(path)?.check();
     const replicas = [...this.#replicas.values()];
     const hosts = replicas.filter((replica) => replica.entries > 0);
     const isRebuilt = this.core.now() >= this.#incompleteUntilMs && replicas.every(({ isComplete }) => isComplete); // LD4
+    const hostsOf = (kind: string): string[] =>
+      hosts.filter((host) => host.entriesByKind.has(kind)).map(({ path }) => path);
     return {
       routes: keys.map((key) => routeTo(this.#entries.get(key))),
       hosts: hosts.map(({ path }) => path),
+      ...(kinds && { hostsOfKinds: kinds.map(hostsOf) }),
       unconfirmed: hosts.filter(({ isUnconfirmed }) => isUnconfirmed).map(({ path }) => path),
       isComplete: isRebuilt && this.core.options.transport.connected && this.#called.size === 0, // LD5
     };
@@ -244,16 +247,16 @@ class LiveDirectory implements ListedReplicaPort {
 
   #enter(key: string, entry: Entry): void {
     const earlier = this.#entries.get(key);
-    if (earlier !== undefined) earlier.replica.entries--;
+    earlier?.replica.countEntry(key, -1);
     this.#entries.set(key, entry);
-    entry.replica.entries++;
+    entry.replica.countEntry(key, 1);
     for (const replica of this.#replicas.values()) if (replica.awaited.delete(key)) replica.tellStarted(key);
   }
 
   #withdraw(key: string, replica: ListedReplica): void {
     if (this.#entries.get(key)?.replica !== replica) return;
     this.#entries.delete(key);
-    replica.entries--;
+    replica.countEntry(key, -1);
   }
 
   #remove(replica: ListedReplica): void {

@@ -69,6 +69,8 @@ export interface LiveQuestion {
   readonly keys: readonly string[];
   /** Replicas that have not answered the caller. */
   readonly doubted: readonly string[];
+  /** The kinds whose replicas the caller wants to know. */
+  readonly kinds?: readonly string[];
 }
 
 export interface LiveRoute {
@@ -84,6 +86,8 @@ export interface LiveListing {
   readonly hosts: readonly string[];
   /** Those of them that have yet to answer a notice. Routes to them must not be kept. */
   readonly unconfirmed: readonly string[];
+  /** The replicas that have each of the `kinds`. A root of 0.3.0 omits it. */
+  readonly hostsOfKinds?: readonly (readonly string[])[];
   /** While this is false, a null route and a missing host prove nothing. */
   readonly isComplete: boolean;
 }
@@ -141,7 +145,7 @@ export function toLiveReport(input: unknown): LiveReport {
 /** @throws InvalidInput */
 export function toLiveQuestion(input: unknown): LiveQuestion {
   const question = (input ?? {}) as LiveQuestion;
-  if (isTextList(question.keys) && isTextList(question.doubted)) return question;
+  if ([question.keys, question.doubted, question.kinds ?? []].every(isTextList)) return question;
   throw new InvalidInput("the input is not a question about live actors");
 }
 

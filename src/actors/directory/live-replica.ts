@@ -33,6 +33,8 @@ export class ListedReplica {
   readonly awaited = new Set<string>();
   /** How many entries of the directory are its own. */
   entries = 0;
+  /** The same for each kind of which it has any. */
+  readonly entriesByKind = new Map<string, number>();
   isComplete = false;
   reportNumber = 0;
   endNotices: Subscription | null = null;
@@ -54,6 +56,14 @@ export class ListedReplica {
 
   get isUnconfirmed(): boolean {
     return this.#notifying !== null;
+  }
+
+  countEntry(key: string, change: 1 | -1): void {
+    const kind = key.slice(0, key.indexOf("/"));
+    const count = (this.entriesByKind.get(kind) ?? 0) + change;
+    this.entries += change;
+    if (count === 0) this.entriesByKind.delete(kind);
+    else this.entriesByKind.set(kind, count);
   }
 
   tellReplaced(key: string, serial: number): void {

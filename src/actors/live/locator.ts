@@ -26,6 +26,8 @@ export class RebuildingError extends Error {
 
 interface Lookup {
   readonly key: string | null;
+  /** Narrows the listing's hosts to those with this kind. */
+  readonly kind: string | null;
   resolve(answer: readonly [listing: LiveListing, route: LiveRoute | null]): void;
   reject(error: unknown): void;
 }
@@ -74,9 +76,9 @@ export class Locator {
     return route;
   }
 
-  /** Resolves with the paths of the replicas that have live actors. @throws as `find` */
-  async hosts(): Promise<readonly string[]> {
-    const [listing] = await this.#lookUp(null);
+  /** Resolves with the paths of the replicas that have live actors, or that may have those of one kind. @throws as `find` */
+  async hosts(kind: string | null = null): Promise<readonly string[]> {
+    const [listing] = await this.#lookUp(null, kind);
     if (!listing.isComplete) throw new RebuildingError();
     return listing.hosts;
   }
@@ -90,10 +92,10 @@ export class Locator {
     this.#doubted.add(path);
   }
 
-  #lookUp(key: string | null): Promise<readonly [LiveListing, LiveRoute | null]> {
+  #lookUp(key: string | null, kind: string | null = null): Promise<readonly [LiveListing, LiveRoute | null]> {
     if (!this.#isAsking) this.#runtime.core.options.clock.defer(() => void this.#askAll());
     this.#isAsking = true;
-    return new Promise((resolve, reject) => this.#waiting.add({ key, resolve, reject }));
+    return new Promise((resolve, reject) => this.#waiting.add({ key, kind, resolve, reject }));
   }
 
   async #askAll(): Promise<void> {
@@ -106,7 +108,12 @@ export class Locator {
 
   async #ask(lookups: readonly Lookup[]): Promise<void> {
     const sentAtMs = this.#runtime.core.now();
-    const question = { keys: lookups.map(({ key }) => key ?? ""), doubted: [...this.#doubted] };
+    const kinds = [...new Set(lookups.flatMap(({ kind }) => kind ?? []))];
+    const question = {
+      keys: lookups.map(({ key }) => key ?? ""),
+      doubted: [...this.#doubted],
+      ...(kinds.length > 0 && { kinds }),
+    };
     this.#doubted.clear();
     const listing = await askRoot<LiveListing>(this.#runtime, FIND_LIVE, question);
     if (sentAtMs >= this.#keptSinceMs + KEEP_MS) {
@@ -117,7 +124,8 @@ export class Locator {
       const route = listing.routes[place] ?? null;
       const mayKeep = route !== null && listing.isComplete && !listing.unconfirmed.includes(route.path);
       if (mayKeep) this.#kept.set(lookup.key ?? "", route);
-      lookup.resolve([listing, route]);
+      const hosts = lookup.kind === null ? undefined : listing.hostsOfKinds?.[kinds.indexOf(lookup.kind)];
+      lookup.resolve([hosts === undefined ? listing : { ...listing, hosts }, route]);
     }
   }
 }

@@ -43,7 +43,9 @@ export function countLive(
       const tallies = await readAt<KindTally[]>(client, replica, { type: "count", kind, states, tags }, signal);
       return (tallies ?? []).map((tally) => ({ ...tally, replica }));
     };
-    const all = (await Promise.all((await hostsOf(client)).map(talliesAt))).flat().filter(({ total }) => total > 0);
+    const all = (await Promise.all((await hostsOf(client, kind)).map(talliesAt)))
+      .flat()
+      .filter(({ total }) => total > 0);
     const kinds = [...new Set(all.map((tally) => tally.kind))].toSorted();
     return kinds.map((name) =>
       sum(
@@ -63,7 +65,9 @@ export function listLive(
   const client = clientOf(endpoint);
   const question: ListQuestion = { type: "list", kind, limit, after, states, tags };
   return client.read(kind, options, async (signal) => {
-    const lists = await Promise.all((await hostsOf(client)).map((path) => rowsAt(client, path, question, signal)));
+    const lists = await Promise.all(
+      (await hostsOf(client, kind)).map((path) => rowsAt(client, path, question, signal)),
+    );
     const rows = lists.flat().toSorted((a, b) => compareIds(a.id, b.id) || b.startedAtMs - a.startedAtMs);
     // An actor that is being replaced may be in two lists.
     return rows.filter((row, place) => row.id !== rows[place - 1]?.id).slice(0, limit);
@@ -87,8 +91,8 @@ export function describeLive(
 }
 
 /** The caller's own node may have actors that the root does not know yet. */
-async function hostsOf({ locator, core }: LiveClient): Promise<string[]> {
-  return [...new Set([...(await locator.hosts()), core.path])];
+async function hostsOf({ locator, core }: LiveClient, kind: string | null): Promise<string[]> {
+  return [...new Set([...(await locator.hosts(kind)), core.path])];
 }
 
 /** A question is not sent if its signal aborts before its turn. */
