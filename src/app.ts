@@ -53,6 +53,7 @@ export type {
   ListedLiveActor,
   LiveActors,
   LiveActorsOf,
+  LiveAnswer,
   LiveCallOptions,
   LiveCount,
   LiveCountOptions,

@@ -12,6 +12,15 @@ export interface LiveView<
   readonly context: Context;
 }
 
+/** The result of `send`: the view after the event. */
+export interface LiveAnswer<
+  Machine extends AnyStateMachine = AnyStateMachine,
+  Context = ContextFrom<Machine>,
+> extends LiveView<Machine, Context> {
+  /** Whether a transition took the event. A repeated key gives the first answer. Absent if the actor's replica runs 0.3.0. */
+  readonly isHandled?: boolean;
+}
+
 /** Why a live actor has ended: it or its replica was stopped, it reached a final state, its id was started again, or it crashed. */
 export type LiveEnd = "stopped" | "done" | "replaced" | "failed";
 
@@ -28,7 +37,7 @@ export interface LiveHandle<
    *
    * @throws ActorError: `ACTOR_NOT_FOUND` once the actor has ended, `ACTOR_STEP_FAILED` if the event crashes it
    */
-  send(event: EventFromLogic<Machine>): Promise<LiveView<Machine, Context>>;
+  send(event: EventFromLogic<Machine>): Promise<LiveAnswer<Machine, Context>>;
   /** Stops the actor and its invocations. Does nothing if it has ended, so it never stops a successor. */
   stop(): Promise<void>;
 }
@@ -93,7 +102,7 @@ export interface LiveActorsOf<Machine extends AnyStateMachine = AnyStateMachine,
     ...input: undefined extends InputFrom<Machine> ? [input?: InputFrom<Machine>] : StartInput<InputFrom<Machine>>
   ): Promise<LiveHandle<Machine, Context>>;
   /** Applies an event at most once, after this replica's earlier events for the id. Resolves with the view after it. */
-  send(id: string, event: EventFromLogic<Machine>, options?: LiveSendOptions): Promise<LiveView<Machine, Context>>;
+  send(id: string, event: EventFromLogic<Machine>, options?: LiveSendOptions): Promise<LiveAnswer<Machine, Context>>;
   /** Resolves with the current view, or with null if no replica runs the id. */
   get(id: string, options?: LiveCallOptions): Promise<LiveView<Machine, Context> | null>;
   /**

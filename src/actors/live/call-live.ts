@@ -7,7 +7,7 @@ import { detailsOf } from "../../tree/statechart/invocation.js";
 import { requireHost } from "../../tree/statechart/logic.js";
 import type { InvocationAttempt } from "../kind/attempt.js";
 import { messengerOf } from "../kind/messenger.js";
-import type { LiveView } from "./api.js";
+import type { LiveAnswer } from "./api.js";
 import { checkLiveKind, type LiveKind } from "./live-kind.js";
 import { liveActors } from "./live.js";
 
@@ -30,7 +30,7 @@ export interface CallLiveInput<Machine extends AnyStateMachine = AnyStateMachine
  */
 export function callLive<Machine extends AnyStateMachine, Context>(
   kind: LiveKind<Machine, Context>,
-): PromiseActorLogic<LiveView<Machine, Context>, CallLiveInput<Machine>> {
+): PromiseActorLogic<LiveAnswer<Machine, Context>, CallLiveInput<Machine>> {
   checkLiveKind(kind);
   return fromPromise(async ({ input, self, system, signal }) => {
     known("input", record("input", input), ["id", "event", "timeoutMs"]);

@@ -25,9 +25,9 @@ import {
 } from "../../tree/statechart/plain-actor.js";
 import type { MachineView } from "../../tree/statechart/view.js";
 import { checkEvent, type Validated, validateEvent } from "../shard/checks.js";
-import type { LiveEnd, LiveView } from "./api.js";
+import type { LiveAnswer, LiveEnd, LiveView } from "./api.js";
 import type { LiveKind } from "./live-kind.js";
-import { liveError } from "./messages.js";
+import { BATCH_MAX, liveError } from "./messages.js";
 
 export interface LiveActorPort {
   readonly node: object;
@@ -90,7 +90,10 @@ export class LiveActor implements PlainActorOptions {
   #listeners: Set<LiveListener> | null = null;
   /** The id of each caller, followed by the number of its latest event. A map would take five times the memory. */
   #numbers: (string | number)[] | null = null;
-  #keys: Set<string> | null = null;
+  /** Whether a transition took the event of each key. */
+  #keys: Map<string, boolean> | null = null;
+  /** The latest events without a key that no transition took, so that a repetition gets the same answer. */
+  #unhandled: Set<string> | null = null;
   #restarts: Restarts | null = null;
   #ended: Promise<LiveEnd> | null = null;
   #resolveEnded: ((end: LiveEnd) => void) | null = null;
@@ -265,17 +268,19 @@ export class LiveActor implements PlainActorOptions {
     });
   }
 
-  #apply(event: Validated, identity: EventIdentity | null): MachineView {
+  #apply(event: Validated, identity: EventIdentity | null): LiveAnswer {
     if (typeof event === "string") throw liveError(this, "ACTOR_INVALID_EVENT", event);
     if (this.#running === null) throw this.#endedError();
-    if (identity !== null && this.#isRepeated(identity)) return this.view; // LA2
+    if (identity !== null && this.#isRepeated(identity)) return { ...this.view, isHandled: this.#wasHandled(identity) }; // LA2
+    let isHandled: boolean;
     this.#isBusy = true;
     try {
-      this.#running.deliver(event);
+      isHandled = this.#running.deliver(event);
     } finally {
       this.#isBusy = false;
     }
-    if (this.view.status !== "error") return this.view;
+    if (identity !== null) this.#remember(identity, isHandled);
+    if (this.view.status !== "error") return { ...this.view, isHandled };
     const reason = shortened(`it crashed on the event ${shortened(event.type, 100)}: ${textOf(this.#thrown)}`);
     const failure = toStoredError(this.#thrown);
     throw new ActorError({
@@ -294,11 +299,17 @@ export class LiveActor implements PlainActorOptions {
     if (at === 0) this.#numbers = numbers.slice(-2 * CALLERS_MAX).concat([caller, number]);
     else if (number <= (numbers[at] as number)) return true;
     else numbers[at] = number;
-    if (idempotencyKey === null) return false;
-    const keys = (this.#keys ??= new Set());
-    if (keys.has(idempotencyKey)) return true;
-    if (keys.add(idempotencyKey).size > KEYS_MAX) keys.delete(keys.values().next().value as string);
-    return false;
+    return idempotencyKey !== null && this.#keys?.has(idempotencyKey) === true;
+  }
+
+  #remember({ caller, number, idempotencyKey }: EventIdentity, isHandled: boolean): void {
+    if (idempotencyKey !== null) trim((this.#keys ??= new Map()).set(idempotencyKey, isHandled), KEYS_MAX);
+    else if (!isHandled) trim((this.#unhandled ??= new Set()).add(`${caller}.${number}`), BATCH_MAX);
+  }
+
+  #wasHandled({ caller, number, idempotencyKey }: EventIdentity): boolean {
+    if (idempotencyKey !== null) return this.#keys?.get(idempotencyKey) !== false;
+    return this.#unhandled?.has(`${caller}.${number}`) !== true;
   }
 
   #enqueue(event: AnyEventObject, identity: EventIdentity | null): Promise<MachineView> {
@@ -365,4 +376,8 @@ export class LiveActor implements PlainActorOptions {
   #endedError(): ActorError {
     return liveError(this, "ACTOR_NOT_FOUND", `this live actor has ended as "${this.end}"`);
   }
+}
+
+function trim(recent: Set<string> | Map<string, boolean>, sizeMax: number): void {
+  if (recent.size > sizeMax) recent.delete(recent.keys().next().value as string);
 }

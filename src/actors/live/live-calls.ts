@@ -14,6 +14,7 @@ import { roomBytesOf } from "./encoded-views.js";
 import type { LocalActors } from "./local-actors.js";
 import {
   type Address,
+  BATCH_MAX,
   failed,
   keyOf,
   liveError,
@@ -45,7 +46,6 @@ interface Queue extends Address {
   isLocal: boolean;
 }
 
-const BATCH_MAX = 128;
 const ITEM_BYTES = 96;
 
 export class LiveCalls {

@@ -38,6 +38,8 @@ export interface LiveKindSettings<Context = unknown> {
 export interface LiveKind<Machine extends AnyStateMachine = AnyStateMachine, Context = unknown> {
   readonly name: string;
   readonly machine: Machine;
+  /** Never set. Its type words the compiler's error for a live kind in the place of a durable one. */
+  readonly version?: ["this is a live kind, not a durable one: use app.live.of, callLive or sendToRoom"];
   readonly settings: LiveKindSettings<Context>;
 }
 

@@ -13,6 +13,9 @@ export const WATCH = "ft.live.watch";
 /** Takes a `PollRequest`. Returns the next `WatchedChange`s, or null if the session is not known. */
 export const POLL = "ft.live.poll";
 
+/** The most items of a `SendRequest`. */
+export const BATCH_MAX = 128;
+
 export interface Address {
   readonly kind: string;
   readonly id: string;

@@ -15,13 +15,13 @@ import {
   type AnyEventObject,
   type AnyMachineSnapshot,
   type AnyStateMachine,
-  type AnyTransitionDefinition,
   createActor,
   type InspectionEvent,
   type Snapshot,
   type StateValue,
   type Subscription,
 } from "xstate";
+import { hasEffect } from "./has-effect.js";
 import { textOf } from "../../base/mishaps.js";
 import { atStepTime } from "../../base/user-context.js";
 import { type Effect, Member, members, type Tree, updateEvent, wrapLogic } from "./durable-logic.js";
@@ -473,11 +473,6 @@ export class DurableActor implements Tree {
     if (reference.snapshot !== undefined) (this.#departed ??= new Set()).add(member);
     return reference;
   };
-}
-
-/** As in XState's `can`: a transition with neither a target nor an action forbids its event. */
-function hasEffect({ target, actions }: AnyTransitionDefinition): boolean {
-  return target !== undefined || actions.length > 0;
 }
 
 function hasFinishedParent({ parent }: Member): boolean {

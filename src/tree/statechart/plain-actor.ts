@@ -31,6 +31,7 @@ import type { Clock, Timer } from "../../base/time/clock.js";
 import { isManual, setDelay } from "../../base/time/manual-clock.js";
 import { abortPromise, isPromiseLogic, withAbortReason } from "./abort.js";
 import { isMachine } from "./describe.js";
+import { hasEffect } from "./has-effect.js";
 import { HeldStep, STOP, STOP_CHILD } from "./held-step.js";
 import { bindHost } from "./host.js";
 import { EndlessLoopError, LoopBounds, type LoopLimits } from "./loop-bounds.js";
@@ -150,6 +151,8 @@ export class PlainActor {
   /** The type of the event that XState is scheduling: its clock is given only a callback. */
   #scheduling = "";
   #reported: AnyMachineSnapshot | null = null;
+  /** Null while `deliver` waits for the first microstep of its event. */
+  #isHandled: boolean | null = false;
   #isOver = false;
   #isStopping = false;
   #ignoresResults = false;
@@ -197,9 +200,12 @@ export class PlainActor {
     return attempt.rejection;
   }
 
-  /** Processes the event as XState does, without a check. An endless loop is a crash. */
-  deliver(event: AnyEventObject): void {
+  /** Processes the event as XState does, without a check. An endless loop is a crash. Returns whether a transition took it. */
+  deliver(event: AnyEventObject): boolean {
+    this.#isHandled = null;
     if (!this.#isOver) this.#actor.send(event);
+    this.#isHandled ??= false;
+    return this.#isHandled;
   }
 
   /** Call this when a call of the stopping node has failed, which an invocation may have caught. */
@@ -239,6 +245,10 @@ export class PlainActor {
 
   #inspect(event: InspectionEvent): void {
     if (event.type === "@xstate.actor") this.#adopt(event.actorRef as AnyActor);
+    if (this.#isHandled === null && event.type === "@xstate.microstep" && event.actorRef === this.#actor) {
+      // oxlint-disable-next-line no-underscore-dangle -- XState's name
+      this.#isHandled = event._transitions.some(hasEffect);
+    }
     const loop = this.#bounds.observe(event);
     if (loop !== null) {
       // XState catches the error if the loop is in the first step of a new child.
