@@ -7,6 +7,7 @@ export { attemptOf } from "./actors/kind/attempt.js";
 export { sendToActor } from "./actors/kind/send-to-actor.js";
 export { callLive } from "./actors/live/call-live.js";
 export { liveKind } from "./actors/live/live-kind.js";
+export { sendToRoom } from "./actors/live/send-to-room.js";
 export { connectApp } from "./app/connect/connect-app.js";
 export { sharedApp } from "./app/shared-app.js";
 export { stopOnSignals } from "./app/signals.js";
@@ -50,6 +51,7 @@ export { eventTimeMs, stepTimeMs } from "./base/user-context.js";
 export { payload, workflow } from "./workflows/declarations/builder.js";
 export { stepType } from "./workflows/declarations/step-type.js";
 export type {
+  BroadcastOptions,
   ListedLiveActor,
   LiveActors,
   LiveActorsOf,
@@ -62,6 +64,10 @@ export type {
   LiveListOptions,
   LiveSendOptions,
   LiveView,
+  Room,
+  RoomChange,
+  RoomGapEvent,
+  RoomMember,
 } from "./actors/live/api.js";
 export type { CallLiveInput } from "./actors/live/call-live.js";
 export type { LiveKind, LiveKindOptions } from "./actors/live/live-kind.js";

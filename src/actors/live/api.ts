@@ -38,6 +38,15 @@ export interface LiveHandle<
    * @throws ActorError: `ACTOR_NOT_FOUND` once the actor has ended, `ACTOR_STEP_FAILED` if the event crashes it
    */
   send(event: EventFromLogic<Machine>): Promise<LiveAnswer<Machine, Context>>;
+  /**
+   * Makes the actor a member of a room of its kind, until it leaves or ends. Every replica sees `meta`, which takes at most
+   * 1,024 bytes. Joining again replaces it.
+   *
+   * @throws ActorError: `ACTOR_NOT_FOUND` once the actor has ended, `ACTOR_TOO_LARGE`, `ACTOR_OVERLOADED` beyond 100 rooms
+   */
+  join(room: string, meta?: unknown): Promise<void>;
+  /** Leaves a room. Does nothing if the actor is not in it, or has ended. */
+  leave(room: string): Promise<void>;
   /** Stops the actor and its invocations. Does nothing if it has ended, so it never stops a successor. */
   stop(): Promise<void>;
 }
@@ -120,6 +129,51 @@ export interface LiveActorsOf<Machine extends AnyStateMachine = AnyStateMachine,
   list(options?: LiveListOptions<Machine>): Promise<readonly ListedLiveActor<Machine>[]>;
   /** Counts the actors of all replicas. */
   count(options?: LiveCountOptions<Machine>): Promise<LiveCount>;
+  /** Returns a room of this kind. `Meta` is the type of what members pass to `join`; it is not checked. @throws InvalidOptionError */
+  room<Meta = unknown>(name: string): Room<Machine, Meta>;
+}
+
+/** A named group of live actors of one kind, in all replicas. Only a replica's first calls wait for other replicas. */
+export interface Room<Machine extends AnyStateMachine = AnyStateMachine, Meta = unknown> {
+  readonly name: string;
+  /**
+   * Sends an event to all members, at most once and after this replica's earlier broadcasts. It does not wait for them.
+   * A member that may have missed one gets the event `room.gap`.
+   *
+   * @throws ActorError for an event that `send` would reject, NodeEndedError once the replica stops
+   */
+  broadcast(event: EventFromLogic<Machine>, options?: BroadcastOptions): Promise<void>;
+  /** Resolves with all members, by id. This replica's changes show at once, and those of others shortly afterwards. */
+  members(): Promise<readonly RoomMember<Meta>[]>;
+  /** Yields all members as `joined`, and then the changes, at most ten times a second. Ends with the signal or the replica. */
+  watch(options?: Pick<WaitOptions, "signal">): AsyncIterableIterator<RoomChange<Meta>>;
+}
+
+/** The options of `broadcast`. */
+export interface BroadcastOptions {
+  /** The id of a member that does not get the event, such as its author. @default none */
+  readonly except?: string | undefined;
+}
+
+/** A live actor in a room. */
+export interface RoomMember<Meta = unknown> {
+  readonly id: string;
+  /** What the member has passed to `join`. Readers share it, so do not change it. */
+  readonly meta: Meta;
+}
+
+/** What a room's `watch` yields: its members, and the difference from the last yield. All are sorted by id. */
+export interface RoomChange<Meta = unknown> {
+  readonly members: readonly RoomMember<Meta>[];
+  /** New members, and those whose `meta` has changed. */
+  readonly joined: readonly RoomMember<Meta>[];
+  readonly left: readonly RoomMember<Meta>[];
+}
+
+/** The event that tells a member that it may have missed broadcasts. It bypasses the kind's schema. */
+export interface RoomGapEvent {
+  readonly type: "room.gap";
+  readonly room: string;
 }
 
 /** XState gives a machine that declares no input the type `{}`. */

@@ -1,4 +1,5 @@
 /** Encodes views for callers. Those in the actor's own replica get them this way too, so that a test shows what production does. */
+import { UnsupportedPayloadError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { encodeKept } from "../../tree/protocol/payload.js";
@@ -32,5 +33,25 @@ export function encodeView(actor: LiveActor, view: MachineView, bytesMax: number
   } catch (error) {
     const reason = `its view cannot be sent (${textOf(error)}); ${REMEDY}`;
     return failed(liveError(actor, "ACTOR_NOT_STORABLE", reason, "unknown"));
+  }
+}
+
+/** Encodes what a caller has passed. @throws ActorError */
+export function encodeArgument(
+  subject: { readonly kind: string; readonly id: string | null },
+  field: "event" | "meta",
+  value: unknown,
+  bytesMax: number,
+): Uint8Array {
+  try {
+    const bytes = encodeKept(value, field);
+    if (bytes.length <= bytesMax) return bytes;
+    throw liveError(
+      subject,
+      "ACTOR_TOO_LARGE",
+      `the ${field} takes ${bytes.length} bytes, and at most ${bytesMax} can be sent`,
+    );
+  } catch (error) {
+    throw error instanceof UnsupportedPayloadError ? liveError(subject, "ACTOR_NOT_STORABLE", error.message) : error;
   }
 }

@@ -94,6 +94,8 @@ export class LiveActor implements PlainActorOptions {
   #keys: Map<string, boolean> | null = null;
   /** The latest events without a key that no transition took, so that a repetition gets the same answer. */
   #unhandled: Set<string> | null = null;
+  /** The `room.gap` events that have yet to be applied, by room. */
+  #gaps: Map<unknown, AnyEventObject> | null = null;
   #restarts: Restarts | null = null;
   #ended: Promise<LiveEnd> | null = null;
   #resolveEnded: ((end: LiveEnd) => void) | null = null;
@@ -167,7 +169,47 @@ export class LiveActor implements PlainActorOptions {
   /** Returns the view after the event; a promise only if the event has to wait. @throws ActorError */
   send(event: unknown, identity: EventIdentity | null): MachineView | Promise<MachineView> {
     checkEvent(this.kind, this.id, event);
+    this.assertRunning();
+    if (this.#isQueueFull) {
+      const { queueMax } = this.definition.settings;
+      throw liveError(this, "ACTOR_OVERLOADED", `${queueMax} events already wait for it (queueMax); try again later`);
+    }
+    return this.#accept(event, identity);
+  }
+
+  /** @throws ActorError once the actor has ended */
+  assertRunning(): void {
     if (this.end !== null) throw this.#endedError();
+  }
+
+  receiveBroadcast(room: string, event: AnyEventObject, onError: (error: unknown) => void): void {
+    if (this.#isQueueFull) this.receiveGap(room);
+    else this.#acceptUnanswered(event, onError);
+  }
+
+  /** One gap for each room may wait beyond `queueMax`. */
+  receiveGap(room: string): void {
+    if (this.#gaps?.has(room) === true) return;
+    const gap = { type: "room.gap", room };
+    (this.#gaps ??= new Map()).set(room, gap);
+    // It fails only with a crash, which is logged, or with the actor's end.
+    this.#acceptUnanswered(gap, () => {});
+  }
+
+  get #isQueueFull(): boolean {
+    return this.#waiting !== null && this.#waiting.size >= this.definition.settings.queueMax;
+  }
+
+  #acceptUnanswered(event: AnyEventObject, onError: (error: unknown) => void): void {
+    try {
+      const view = this.#accept(event, null);
+      if (view instanceof Promise) view.catch(onError);
+    } catch (error) {
+      onError(error);
+    }
+  }
+
+  #accept(event: AnyEventObject, identity: EventIdentity | null): MachineView | Promise<MachineView> {
     if (this.#isBusy || this.#running === null || this.#waiting !== null) return this.#enqueue(event, identity); // LA1
     return this.#process(event, identity);
   }
@@ -245,6 +287,10 @@ export class LiveActor implements PlainActorOptions {
   }
 
   #process(event: AnyEventObject, identity: EventIdentity | null): MachineView | Promise<MachineView> {
+    if (this.#gaps?.get(event["room"]) === event) {
+      this.#gaps.delete(event["room"]);
+      return this.#apply(event, null);
+    }
     const validated = validateEvent(this.definition, event, this.clock);
     if (!(validated instanceof Promise)) return this.#apply(validated, identity);
     this.#isBusy = true;
@@ -313,10 +359,7 @@ export class LiveActor implements PlainActorOptions {
   }
 
   #enqueue(event: AnyEventObject, identity: EventIdentity | null): Promise<MachineView> {
-    const { queueMax } = this.definition.settings;
     const waiting = (this.#waiting ??= new Set());
-    if (waiting.size >= queueMax)
-      throw liveError(this, "ACTOR_OVERLOADED", `${queueMax} events already wait for it (queueMax); try again later`);
     // An action of the machine may be the sender. A turn of its own keeps a cycle of such events from blocking the process.
     if (waiting.size === 0) this.clock.defer(() => this.#drain());
     return new Promise((resolve, reject) => waiting.add({ event, identity, resolve, reject }));

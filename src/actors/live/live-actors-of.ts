@@ -1,12 +1,12 @@
 /** `app.live.of(kind)`: checks the arguments of each call, and passes it on. */
+import type { AnyStateMachine } from "xstate";
 import { whenAborted } from "../../base/async/abort.js";
 import { deadlineOf, type WaitOptions } from "../../base/async/deadline.js";
-import { InvalidOptionError, UnsupportedPayloadError } from "../../base/errors.js";
+import { InvalidOptionError } from "../../base/errors.js";
 import { EventStream } from "../../base/event-stream.js";
 import { abortSignal, known, list, positiveInteger, record } from "../../base/option-checks.js";
 import { asLongWait, type WaitSubject } from "../../base/user-context.js";
 import type { Endpoint } from "../../tree/node/node.js";
-import { encodeKept } from "../../tree/protocol/payload.js";
 import { describeMachine } from "../../tree/statechart/describe.js";
 import { activeStates, isStateValue, wantedStates } from "../../tree/statechart/view.js";
 import { text } from "../cluster/filters.js";
@@ -21,18 +21,18 @@ import type {
   LiveListOptions,
   LiveSendOptions,
   LiveView,
+  Room,
 } from "./api.js";
-import type { LiveClient } from "./client.js";
-import { bytesOf, roomBytesOf } from "./encoded-views.js";
+import { bytesOf, encodeArgument, roomBytesOf } from "./encoded-views.js";
 import type { LiveCalls } from "./live-calls.js";
 import type { LiveKind } from "./live-kind.js";
 import type { LiveWatches } from "./live-watches.js";
-import { type Address, type LiveFilter, liveError, notFound, type Result, viewIn } from "./messages.js";
+import { type Address, type LiveFilter, notFound, type Result, viewIn } from "./messages.js";
 import { countLive, listLive } from "./queries.js";
+import { RoomHandle, type RoomPort } from "./rooms/room-handle.js";
 
-export interface KindPort {
+export interface KindPort extends RoomPort {
   readonly node: Endpoint;
-  readonly client: LiveClient;
   readonly calls: LiveCalls;
   readonly watches: LiveWatches;
   start(kind: LiveKind, id: string, input: unknown): Promise<LiveHandle>;
@@ -64,7 +64,8 @@ export class LiveKindHandle implements LiveActorsOf {
     const address = this.#address(id, options, SEND);
     checkKey(options.idempotencyKey);
     checkEvent(this.kind, id, event);
-    const result = await this.#call(address, this.#encode(address, event), options);
+    const encoded = encodeArgument(address, "event", event, roomBytesOf(this.#port.client.core));
+    const result = await this.#call(address, encoded, options);
     if (result === null) throw notFound(address);
     return viewIn(result);
   }
@@ -144,6 +145,10 @@ export class LiveKindHandle implements LiveActorsOf {
     return { total: count?.total ?? 0, byState: count?.byState ?? {} };
   }
 
+  room<Meta>(name: string): Room<AnyStateMachine, Meta> {
+    return new RoomHandle(this.#port, this.#definition, name) as Room<AnyStateMachine, Meta>;
+  }
+
   #call(address: Address, event: Uint8Array | null, options: LiveSendOptions): Promise<Result | null> {
     const { queueMax } = this.#definition.settings;
     const { kind, id } = address;
@@ -161,21 +166,6 @@ export class LiveKindHandle implements LiveActorsOf {
     checkId(id);
     known("options", record("options", options), names);
     return { kind: this.kind, id };
-  }
-
-  #encode(address: Address, event: unknown): Uint8Array {
-    const bytesMax = roomBytesOf(this.#port.client.core);
-    try {
-      const bytes = encodeKept(event, "event");
-      if (bytes.length <= bytesMax) return bytes;
-      throw liveError(
-        address,
-        "ACTOR_TOO_LARGE",
-        `the event takes ${bytes.length} bytes, and at most ${bytesMax} can be sent`,
-      );
-    } catch (error) {
-      throw error instanceof UnsupportedPayloadError ? liveError(address, "ACTOR_NOT_STORABLE", error.message) : error;
-    }
   }
 
   #filterOf({ state, tags = [] }: LiveCountOptions): LiveFilter {

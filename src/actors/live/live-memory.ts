@@ -11,6 +11,9 @@ export interface LiveMemory {
 /** Starts and joins end at this share of the limit, so that the running actors can still send messages. */
 export const ADMISSION_SHARE = 0.9;
 
+/** A queue of broadcasts or changes may hold this much even in a full replica. */
+export const BACKLOG_MIN_BYTES = 1_048_576;
+
 /** A node outside an application has no limit. */
 const UNLIMITED: LiveMemory = { add: () => {}, whyFull: () => null };
 

@@ -11,7 +11,7 @@ import type { Endpoint } from "../../tree/node/node.js";
 import { answerItems } from "./answer-send.js";
 import type { LiveActors, LiveActorsOf, LiveEnd, LiveHandle, LiveView } from "./api.js";
 import { clientOf, type LiveClient } from "./client.js";
-import { roomBytesOf } from "./encoded-views.js";
+import { encodeArgument, roomBytesOf } from "./encoded-views.js";
 import { LiveActor, type LiveActorPort } from "./live-actor.js";
 import { type KindPort, LiveKindHandle } from "./live-actors-of.js";
 import { LiveCalls } from "./live-calls.js";
@@ -32,18 +32,30 @@ import {
 } from "./messages.js";
 import { outboxOf } from "./outbox.js";
 import { Registrar } from "./registrar.js";
+import { RoomHandle, roomKeyOf } from "./rooms/room-handle.js";
+import { Rooms, roomsEnded } from "./rooms/rooms.js";
 import { WatchSessions } from "./watch-sessions.js";
 
 /** A small machine with a timer, and its entry in the directory. */
 const ACTOR_BYTES = 8_192;
+const META_BYTES_MAX = 1_024;
 
-const byNode = new WeakMap<Endpoint, LiveActors>();
+const byNode = new WeakMap<Endpoint, LiveRuntime>();
 
 /**
  * Returns the live actors of a node's tree. A node that starts or watches actors must be a child of the root, or a member
  * of one of its pools: a new session with the parent is what tells it of a new root.
  */
 export function liveActors(node: Endpoint): LiveActors {
+  return liveRuntimeOf(node);
+}
+
+/** Returns a room of a kind that may be known only by its name. @throws InvalidOptionError */
+export function roomOf(node: Endpoint, kind: LiveKind | string, name: string): RoomHandle {
+  return new RoomHandle(liveRuntimeOf(node), kind, name);
+}
+
+function liveRuntimeOf(node: Endpoint): LiveRuntime {
   const made = byNode.get(node) ?? new LiveRuntime(node);
   byNode.set(node, made);
   return made;
@@ -55,10 +67,13 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
   readonly client: LiveClient;
   readonly calls: LiveCalls;
   readonly watches: LiveWatches;
+  /** Null until the first use, so that an application without rooms sends nothing for them. */
+  rooms: Rooms | null = null;
   readonly #actors: LocalActors;
   readonly #registrar: Registrar;
   readonly #sessions: WatchSessions;
   #starts = 0;
+  #isServing = false;
   #isStopping = false;
 
   constructor(node: Endpoint) {
@@ -83,6 +98,8 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     node.on("node.ended", () => {
       this.#registrar.close();
       this.#stopAll();
+      this.rooms?.close();
+      this.#sessions.close();
     });
   }
 
@@ -104,7 +121,8 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     const whyFull = earlier === undefined ? memoryOf(core).whyFull(ADMISSION_SHARE) : null;
     if (whyFull !== null) throw liveError(actor, "ACTOR_OVERLOADED", whyFull);
     memoryOf(core).add(ACTOR_BYTES);
-    if (this.#starts++ === 0) this.#serve();
+    this.#starts++;
+    this.#serve();
     this.#actors.set(actor);
     const registered = this.#registrar.started(actor);
     earlier?.stop("replaced");
@@ -112,16 +130,28 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     this.calls.started(actor);
     this.watches.started(actor);
     await registered;
-    return new Handle(actor);
+    return new Handle(this, actor);
   }
 
   ended(actor: LiveActor): void {
     memoryOf(this.core).add(-ACTOR_BYTES);
     this.#actors.delete(actor);
     this.#registrar.ended(actor);
+    this.rooms?.ended(actor);
+  }
+
+  needRooms(): Rooms {
+    const { core } = this;
+    if (this.rooms !== null && !core.isOver) return this.rooms;
+    if (this.#isStopping || core.isLeaving || core.isOver) throw roomsEnded(core);
+    this.#serve();
+    this.rooms = new Rooms(this.client, this.#sessions, this.#registrar);
+    return this.rooms;
   }
 
   #serve(): void {
+    if (this.#isServing) return;
+    this.#isServing = true;
     const { executor } = this.client.runtime.work;
     const handlers = new Map<string, PreparedHandler>();
     handlers.set(SEND, (input, invocation) => {
@@ -134,11 +164,14 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     });
     handlers.set(WATCH, (input) => {
       const request = checked(input) as WatchRequest;
+      if (request.follower !== undefined) return this.rooms?.feed.watch(request, request.follower) ?? false;
       return this.#sessions.watch(request, this.#actors.find(request));
     });
     handlers.set(POLL, (input, invocation) => {
       executor.park(invocation.id);
-      return this.#sessions.poll(checked(input) as PollRequest);
+      const request = checked(input) as PollRequest;
+      this.rooms?.polled(request.session);
+      return this.#sessions.poll(request);
     });
     executor.serve(handlers);
     offerDirectly(this.node, handlers.keys());
@@ -147,22 +180,26 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
 
   /** Comes first in a stop, while durable actors still take the last messages. */
   async #leave(): Promise<void> {
+    const fetched = this.rooms?.stop();
     this.#stopAll();
+    if (fetched !== undefined) await fetched;
+    this.#sessions.close();
     await Promise.all([this.#registrar.leave(), outboxOf(this.node).delivered()]);
   }
 
   #stopAll(): void {
     this.#isStopping = true;
     for (const actor of this.#actors.all().toReversed()) actor.stop("stopped");
-    this.#sessions.close();
   }
 }
 
 class Handle implements LiveHandle {
   readonly id: string;
   readonly #actor: LiveActor;
+  readonly #runtime: LiveRuntime;
 
-  constructor(actor: LiveActor) {
+  constructor(runtime: LiveRuntime, actor: LiveActor) {
+    this.#runtime = runtime;
     this.id = actor.id;
     this.#actor = actor;
   }
@@ -174,6 +211,19 @@ class Handle implements LiveHandle {
   async send(event: unknown): Promise<LiveView> {
     const view = this.#actor.send(event, null);
     return this.#actor.publicView(view instanceof Promise ? await view : view);
+  }
+
+  async join(room: string, meta?: unknown): Promise<void> {
+    const actor = this.#actor;
+    const key = roomKeyOf(actor.kind, room);
+    actor.assertRunning();
+    const encoded = encodeArgument(actor, "meta", meta, META_BYTES_MAX);
+    await this.#runtime.needRooms().join(actor, key, encoded);
+  }
+
+  async leave(room: string): Promise<void> {
+    const key = roomKeyOf(this.#actor.kind, room);
+    await this.#runtime.rooms?.leave(this.#actor, key);
   }
 
   async stop(): Promise<void> {

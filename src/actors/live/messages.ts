@@ -40,7 +40,18 @@ export interface SendRequest extends Target {
 
 export type Result = { readonly view: Uint8Array } | { readonly error: ActorErrorDetails };
 
-export interface WatchRequest extends Target {
+/** One process of a replica. */
+export interface Peer {
+  readonly path: string;
+  readonly boot: string;
+}
+
+export interface WatchTarget extends Target {
+  /** The caller, if it asks for the replica's feed of rooms instead of an actor. */
+  readonly follower?: Peer;
+}
+
+export interface WatchRequest extends WatchTarget {
   readonly session: string;
   readonly watcher: number;
   /** False ends the watch. */

@@ -40,6 +40,8 @@ export class Registrar {
   readonly #changedAwaited = new Set<string>();
   /** The starts that wait for their registration, the oldest first. */
   readonly #starting = new Map<LiveActor, () => void>();
+  /** Keys without an actor, each with the function to call when a root has registered it. */
+  readonly #reserved = new Map<string, () => void>();
   #startTimer: Timer | null = null;
   #registration: string | null = null;
   /** The keys that were here when the registration began, and that the root has yet to get. */
@@ -72,6 +74,12 @@ export class Registrar {
     this.#release(actor);
     this.#repeated.delete(keyOf(actor));
     this.#change(keyOf(actor), this.#changed);
+  }
+
+  /** Keeps a key without an actor in the directory, and calls back after each new registration of it. */
+  reserve(key: string, onRegistered: () => void): void {
+    this.#reserved.set(key, onRegistered);
+    this.#change(key, this.#changed);
   }
 
   /** Calls back once when the key may have an actor. Returns the function that ends the wait. */
@@ -175,13 +183,14 @@ export class Registrar {
     const awaitedKeys = takeFitting(this.#changedAwaited, (key) => key, roomBytes);
     const actors = keys.flatMap((key) => this.#actors.get(addressOf(key)) ?? []);
     const sentAtMs = Math.floor(core.now());
+    const reserved = keys.filter((key) => this.#reserved.has(key));
     const firsts = keys.filter((key) => this.#unreported.has(key));
     const report: LiveReport = {
       ...this.#header(),
       status: this.#unreported.size > firsts.length ? "partial" : "complete",
       rollCall: this.#changed.size === 0 ? this.#rollCall : null,
-      claims: actors.map((actor) => this.#claimOf(actor, sentAtMs)),
-      ended: keys.filter((key) => this.#actors.get(addressOf(key)) === undefined),
+      claims: [...actors.map((actor) => this.#claimOf(actor, sentAtMs)), ...reserved.map(reservedClaim)],
+      ended: keys.filter((key) => this.#actors.get(addressOf(key)) === undefined && !this.#reserved.has(key)),
       awaited: awaitedKeys.filter((key) => this.#awaited.has(key)),
       unawaited: awaitedKeys.filter((key) => !this.#awaited.has(key)),
     };
@@ -189,6 +198,7 @@ export class Registrar {
       const receipt = await askRoot<LiveReceipt>(this.#runtime, REPORT_LIVE, report, signal);
       for (const key of firsts) this.#unreported.delete(key);
       this.#accept(receipt, actors, sentAtMs);
+      if (receipt.registration !== null) for (const key of reserved) this.#reserved.get(key)?.();
     } catch (error) {
       for (const key of keys) this.#changed.add(key);
       for (const key of awaitedKeys) this.#changedAwaited.add(key);
@@ -220,6 +230,7 @@ export class Registrar {
     this.#changed.clear();
     this.#changedAwaited.clear();
     this.#repeated.clear();
+    for (const key of this.#reserved.keys()) this.#changed.add(key);
     for (const actor of this.#actors.all()) this.#changed.add(keyOf(actor));
     for (const key of this.#awaited.keys()) this.#changedAwaited.add(key);
     this.#unreported = new Set(this.#changed);
@@ -263,4 +274,9 @@ export class Registrar {
       this.#release(actor);
     }
   }
+}
+
+/** No other replica claims the key, so its times decide nothing. */
+function reservedClaim(key: string): LiveClaim {
+  return { key, serial: 0, wallMs: 0, startedAgoMs: 0, registeredAgoMs: null, repetition: null };
 }

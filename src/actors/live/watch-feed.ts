@@ -1,6 +1,6 @@
 /** The caller's side of a watch session: one long poll to a replica, for all actors that are watched there. */
 import { type LiveClient, mayPass } from "./client.js";
-import { POLL, type PollRequest, type Target, WATCH, type WatchedChange, type WatchRequest } from "./messages.js";
+import { POLL, type PollRequest, WATCH, type WatchedChange, type WatchRequest, type WatchTarget } from "./messages.js";
 
 /** Gets null if the session is lost. */
 export type FeedListener = (change: WatchedChange | null) => void;
@@ -25,7 +25,7 @@ export class WatchFeed {
   }
 
   /** Returns the function that ends the watch. If the actor is not there, the listener gets null or `onError` the reason. */
-  watch(target: Target, listener: FeedListener, onError: (error: unknown) => void): (hasEnded: boolean) => void {
+  watch(target: WatchTarget, listener: FeedListener, onError: (error: unknown) => void): (hasEnded: boolean) => void {
     const watcher = ++this.#watchers;
     const request = (isWanted: boolean): Promise<boolean> => {
       const input: WatchRequest = { ...target, session: this.#session, watcher, isWanted };

@@ -1,18 +1,27 @@
 /**
- * The changes of this replica's live actors that other replicas watch. A watching replica has one session and one long
+ * The changes of this replica's live actors and rooms that other replicas watch. A watching replica has one session and one long
  * poll here, however many actors it watches. Changes stay until a later poll confirms them.
  */
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { MachineView } from "../../tree/statechart/view.js";
 import { bytesOf, encodeView, roomBytesOf } from "./encoded-views.js";
 import type { LiveActor } from "./live-actor.js";
-import type { PollRequest, WatchedChange, WatchRequest } from "./messages.js";
+import { BACKLOG_MIN_BYTES, memoryOf } from "./live-memory.js";
+import type { PollRequest, Result, WatchedChange, WatchRequest } from "./messages.js";
 
 /** A session that falls further behind ends, and its watchers begin again with the current views. */
 const BUFFER_BYTES_MAX = 67_108_864;
 /** How long a session lasts without a poll, in milliseconds. */
 const SESSION_MS = 30_000;
 const ANSWER_CHANGES_MAX = 256;
+/** What a change takes on the heap beside its content. */
+const CHANGE_BYTES = 256;
+
+/** Adds a change to a watcher's session. Null says that the source has ended. */
+export type Emit = (result: Result | null, step?: number) => void;
+
+/** Emits the current state at once, and later changes until the returned function is called. */
+type Source = (emit: Emit) => () => void;
 
 interface Session {
   readonly id: string;
@@ -21,6 +30,8 @@ interface Session {
   readonly changes: Set<WatchedChange>;
   position: number;
   bytes: number;
+  /** How many of the bytes are first states. They are exempt from the limit, because a new session would need them again. */
+  initialBytes: number;
   wake: (() => void) | null;
   cancelExpiry: () => void;
 }
@@ -35,20 +46,39 @@ export class WatchSessions {
   }
 
   /** Begins with the current view. Returns whether the actor is watched now. */
-  watch({ session: id, watcher, isWanted }: WatchRequest, actor: LiveActor | undefined): boolean {
+  watch(request: WatchRequest, actor: LiveActor | undefined): boolean {
+    if (actor === undefined) return this.subscribe(request, null);
+    return this.subscribe(request, (emit) => {
+      const listener = (view: MachineView | null): void => {
+        if (view === null) this.#sessions.get(request.session)?.watchers.delete(request.watcher);
+        emit(view && encodeView(actor, view, roomBytesOf(this.#core)), actor.steps);
+      };
+      listener(actor.view);
+      return actor.listen(listener);
+    });
+  }
+
+  /** Returns whether the source is watched now. */
+  subscribe({ session: id, watcher, isWanted }: WatchRequest, source: Source | null): boolean {
     const known = this.#sessions.get(id);
     known?.watchers.get(watcher)?.();
     known?.watchers.delete(watcher);
-    if (!isWanted || actor === undefined) return false;
+    if (!isWanted || source === null) return false;
     const session = known ?? this.#open(id);
-    const listener = (view: MachineView | null): void => {
-      if (view === null) session.watchers.delete(watcher);
-      const result = view && encodeView(actor, view, roomBytesOf(this.#core));
-      this.#add(session, { position: ++session.position, watcher, step: actor.steps, result });
-    };
-    session.watchers.set(watcher, actor.listen(listener));
-    listener(actor.view);
+    let isInitial = true;
+    const forget = source((result, step = 0) => {
+      this.#add(session, { position: ++session.position, watcher, step, result });
+      if (isInitial) session.initialBytes += bytesOf(result);
+      else if (this.#isTooFarBehind(session)) this.#drop(session);
+    });
+    isInitial = false;
+    session.watchers.set(watcher, forget);
     return true;
+  }
+
+  end(id: string): void {
+    const session = this.#sessions.get(id);
+    if (session !== undefined) this.#drop(session);
   }
 
   async poll({ session: id, after, waitMs }: PollRequest): Promise<readonly WatchedChange[] | null> {
@@ -58,8 +88,7 @@ export class WatchSessions {
     session.wake?.();
     for (const change of session.changes) {
       if (change.position > after) break;
-      session.changes.delete(change);
-      session.bytes -= bytesOf(change.result);
+      this.#remove(session, change);
     }
     if (session.changes.size === 0 && this.#isClosing) return null;
     if (session.changes.size === 0) await this.#nextChange(session, waitMs);
@@ -86,6 +115,7 @@ export class WatchSessions {
       changes: new Set(),
       position: 0,
       bytes: 0,
+      initialBytes: 0,
       wake: null,
       cancelExpiry: () => {},
     };
@@ -102,14 +132,31 @@ export class WatchSessions {
   #drop(session: Session): void {
     session.cancelExpiry();
     for (const forget of session.watchers.values()) forget();
+    for (const change of session.changes) this.#remove(session, change);
     this.#sessions.delete(session.id);
+    session.wake?.();
   }
 
   #add(session: Session, change: WatchedChange): void {
     session.changes.add(change);
     session.bytes += bytesOf(change.result);
     session.wake?.();
-    if (session.bytes > BUFFER_BYTES_MAX) this.#drop(session);
+    memoryOf(this.#core).add(CHANGE_BYTES + bytesOf(change.result));
+  }
+
+  #remove(session: Session, change: WatchedChange): void {
+    const bytes = bytesOf(change.result);
+    session.changes.delete(change);
+    session.bytes -= bytes;
+    session.initialBytes = Math.max(0, session.initialBytes - bytes);
+    memoryOf(this.#core).add(-CHANGE_BYTES - bytes);
+  }
+
+  #isTooFarBehind({ bytes, initialBytes }: Session): boolean {
+    const behindBytes = bytes - initialBytes;
+    return (
+      behindBytes > BUFFER_BYTES_MAX || (behindBytes > BACKLOG_MIN_BYTES && memoryOf(this.#core).whyFull() !== null)
+    );
   }
 
   #nextChange(session: Session, waitMs: number): Promise<void> {

@@ -17,8 +17,8 @@ import { isStorableName, NAME_BYTES_MAX } from "../state/names.js";
 const NAME_RULE = `a string of 1 to ${NAME_BYTES_MAX} bytes without NUL`;
 
 /** @throws InvalidOptionError */
-export function checkId(id: unknown): asserts id is string {
-  if (!isStorableName(id)) throw new InvalidOptionError("id", id, NAME_RULE);
+export function checkId(id: unknown, option = "id"): asserts id is string {
+  if (!isStorableName(id)) throw new InvalidOptionError(option, id, NAME_RULE);
 }
 
 /** Accepts undefined. @throws InvalidOptionError */

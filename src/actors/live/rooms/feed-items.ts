@@ -1,0 +1,57 @@
+/** What a replica's feed tells the other replicas that use rooms. Each item is one change of a watch session. */
+import { decodePayload, encodeKept } from "../../../tree/protocol/payload.js";
+import type { Result } from "../messages.js";
+
+/** A replica with rooms is in the directory under this kind, with its path as the id. No user's kind has a dot. */
+export const ROOMS_KIND = "ft.rooms";
+
+export interface Membership {
+  /** The kind and the room's name, as `keyOf` joins them. */
+  readonly room: string;
+  readonly id: string;
+  readonly startedAtMs: number;
+  readonly meta: Uint8Array;
+}
+
+export interface Broadcast {
+  readonly type: "broadcast";
+  readonly room: string;
+  readonly event: Uint8Array;
+  readonly except: string | null;
+}
+
+/** A feed begins with pages of members and one `listed`. An orderly stop ends it as the end of an actor ends a watch. */
+export type FeedItem =
+  | { readonly type: "page"; readonly members: readonly Membership[] }
+  | { readonly type: "listed"; readonly hasBroadcast: boolean }
+  | { readonly type: "join"; readonly member: Membership }
+  | { readonly type: "leave"; readonly room: string; readonly id: string }
+  | Broadcast;
+
+const FIELD_NAMES_BYTES = 64;
+
+export function encodeItem(item: FeedItem): Result {
+  return { view: encodeKept(item, "item") };
+}
+
+export function decodeItem(bytes: Uint8Array): FeedItem {
+  return decodePayload(bytes, "item") as FeedItem;
+}
+
+export function membershipBytes({ room, id, meta }: Membership): number {
+  return FIELD_NAMES_BYTES + Buffer.byteLength(room) + Buffer.byteLength(id) + meta.length;
+}
+
+export function* pagesOf(all: Iterable<Membership>, pageBytes: number): Iterable<FeedItem> {
+  let members: Membership[] = [];
+  let bytes = 0;
+  for (const member of all) {
+    members.push(member);
+    bytes += membershipBytes(member);
+    if (bytes < pageBytes) continue;
+    yield { type: "page", members };
+    members = [];
+    bytes = 0;
+  }
+  if (members.length > 0) yield { type: "page", members };
+}

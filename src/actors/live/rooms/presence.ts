@@ -1,0 +1,93 @@
+/** Who is in which room, in all replicas. A change takes constant time; a room is sorted when it is read. */
+import { decodePayload } from "../../../tree/protocol/payload.js";
+import { compareIds } from "../../state/names.js";
+import type { RoomMember } from "../api.js";
+import type { LiveMemory } from "../live-memory.js";
+import { type Membership, membershipBytes } from "./feed-items.js";
+
+interface Entry {
+  /** The boot id of the member's replica. */
+  readonly boot: string;
+  readonly startedAtMs: number;
+  readonly member: RoomMember;
+  readonly bytes: number;
+}
+
+interface RoomTable {
+  /** By id, the newest start first. An id has several entries while it is being replaced. */
+  readonly entries: Map<string, readonly Entry[]>;
+  sorted: readonly RoomMember[] | null;
+}
+
+/** What a member takes beside its content. */
+const ENTRY_BYTES = 768;
+const NO_MEMBERS: readonly RoomMember[] = [];
+
+export class Presence {
+  readonly #memory: LiveMemory;
+  readonly #rooms = new Map<string, RoomTable>();
+  readonly #waiting = new Map<string, Set<() => void>>();
+
+  constructor(memory: LiveMemory) {
+    this.#memory = memory;
+  }
+
+  /** By id. Returns the same array until the room changes. */
+  members(room: string): readonly RoomMember[] {
+    const table = this.#rooms.get(room);
+    if (table === undefined) return NO_MEMBERS;
+    table.sorted ??= Array.from(table.entries.values(), ([newest]) => (newest as Entry).member).toSorted((a, b) =>
+      compareIds(a.id, b.id),
+    );
+    return table.sorted;
+  }
+
+  set(boot: string, membership: Membership): void {
+    const { room, id, startedAtMs } = membership;
+    // Binary values in the copy do not keep a whole message alive.
+    const member = Object.freeze({ id, meta: decodePayload(new Uint8Array(membership.meta), "meta") });
+    this.#update(boot, room, id, { boot, startedAtMs, member, bytes: ENTRY_BYTES + 2 * membershipBytes(membership) });
+  }
+
+  delete(boot: string, room: string, id: string): void {
+    this.#update(boot, room, id, null);
+  }
+
+  /** Replaces all members of one replica. */
+  replace(boot: string, members: readonly Membership[]): void {
+    for (const [room, table] of this.#rooms) {
+      for (const [id, entries] of table.entries)
+        if (entries.some((entry) => entry.boot === boot)) this.delete(boot, room, id);
+    }
+    for (const member of members) this.set(boot, member);
+  }
+
+  /** Calls back once, at the room's next change. Returns the function that ends the wait. */
+  onNextChange(room: string, callback: () => void): () => void {
+    const callbacks = this.#waiting.get(room) ?? new Set();
+    this.#waiting.set(room, callbacks.add(callback));
+    return () => {
+      callbacks.delete(callback);
+      if (this.#waiting.get(room)?.size === 0) this.#waiting.delete(room);
+    };
+  }
+
+  #update(boot: string, room: string, id: string, entry: Entry | null): void {
+    const table: RoomTable = this.#rooms.get(room) ?? { entries: new Map(), sorted: null };
+    const before = table.entries.get(id) ?? [];
+    const replaced = before.find((each) => each.boot === boot);
+    const after = before.filter((each) => each !== replaced).concat(entry ?? []);
+    this.#memory.add((entry?.bytes ?? 0) - (replaced?.bytes ?? 0));
+    table.sorted = null;
+    if (after.length === 0) table.entries.delete(id);
+    else table.entries.set(id, after.toSorted(newestFirst));
+    if (table.entries.size === 0) this.#rooms.delete(room);
+    else this.#rooms.set(room, table);
+    for (const callback of this.#waiting.get(room) ?? []) callback();
+    this.#waiting.delete(room);
+  }
+}
+
+function newestFirst(a: Entry, b: Entry): number {
+  return b.startedAtMs - a.startedAtMs || compareIds(a.boot, b.boot);
+}

@@ -1,0 +1,103 @@
+/** `app.live.of(kind).room(name)`: checks the arguments of each call, and passes it on. */
+import type { AnyEventObject } from "xstate";
+import { unlessAborted, whenAborted } from "../../../base/async/abort.js";
+import type { WaitOptions } from "../../../base/async/deadline.js";
+import { NodeEndedError } from "../../../base/errors.js";
+import { abortSignal, known, record } from "../../../base/option-checks.js";
+import { asLongWait } from "../../../base/user-context.js";
+import { decodePayload } from "../../../tree/protocol/payload.js";
+import { eventProblem } from "../../../tree/statechart/view.js";
+import { checkId, validateEvent } from "../../shard/checks.js";
+import type { BroadcastOptions, Room, RoomChange, RoomMember } from "../api.js";
+import type { LiveClient } from "../client.js";
+import { encodeArgument, roomBytesOf } from "../encoded-views.js";
+import type { LiveKind } from "../live-kind.js";
+import { keyOf, liveError } from "../messages.js";
+import { presenceChanges } from "./presence-watch.js";
+import type { Rooms } from "./rooms.js";
+
+export interface RoomPort {
+  readonly client: LiveClient;
+  /** @throws NodeEndedError */
+  needRooms(): Rooms;
+}
+
+/** @throws InvalidOptionError */
+export function roomKeyOf(kind: string, name: string): string {
+  checkId(name, "room");
+  return keyOf({ kind, id: name });
+}
+
+export class RoomHandle implements Room {
+  readonly name: string;
+  readonly #port: RoomPort;
+  readonly #kind: string;
+  /** Null if the kind has no schema, or is known only by its name. */
+  readonly #withSchema: LiveKind | null;
+  readonly #key: string;
+
+  constructor(port: RoomPort, kind: LiveKind | string, name: string) {
+    this.name = name;
+    this.#port = port;
+    this.#kind = typeof kind === "string" ? kind : kind.name;
+    this.#withSchema = typeof kind === "string" || kind.settings.events === undefined ? null : kind;
+    this.#key = roomKeyOf(this.#kind, name);
+  }
+
+  async broadcast(given: unknown, options: BroadcastOptions = {}): Promise<void> {
+    known("options", record("options", options), ["except"]);
+    if (options.except !== undefined) checkId(options.except, "except");
+    const { core } = this.#port.client;
+    const subject = { kind: this.#kind, id: null };
+    const problem = eventProblem(given);
+    if (problem !== null) throw liveError(subject, "ACTOR_INVALID_EVENT", problem);
+    const event = encodeArgument(subject, "event", given, roomBytesOf(core));
+    const validated =
+      this.#withSchema &&
+      validateEvent(this.#withSchema, decodePayload(event, "event") as AnyEventObject, core.options.clock);
+    await this.#port
+      .needRooms()
+      .broadcast({ type: "broadcast", room: this.#key, event, except: options.except ?? null }, validated);
+  }
+
+  async members(): Promise<readonly RoomMember[]> {
+    const rooms = this.#port.needRooms();
+    return await rooms.inOrder(() => [...rooms.presence.members(this.#key)]);
+  }
+
+  watch(options: Pick<WaitOptions, "signal"> = {}): AsyncIterableIterator<RoomChange> {
+    known("options", record("options", options), ["signal"]);
+    const { ended, core } = this.#port.client;
+    const signals = options.signal === undefined ? [ended] : [ended, abortSignal("signal", options.signal)];
+    const over = new AbortController();
+    const changes = this.#changes(signals, over);
+    return {
+      next: () => asLongWait(changes.next(), { clock: core.options.clock, what: "room", id: this.name }),
+      return: () => {
+        // A generator alone would wait for the room's next change.
+        over.abort();
+        return changes.return();
+      },
+      [Symbol.asyncIterator]() {
+        return this;
+      },
+    };
+  }
+
+  async *#changes(signals: readonly AbortSignal[], over: AbortController): AsyncGenerator<RoomChange, void> {
+    const { core } = this.#port.client;
+    const cleanups = signals.map((signal) => whenAborted(signal, () => over.abort()));
+    try {
+      const rooms = this.#port.needRooms();
+      const presence = await unlessAborted(
+        rooms.inOrder(() => rooms.presence),
+        over.signal,
+      );
+      yield* presenceChanges(presence, this.#key, core.options.clock, over.signal);
+    } catch (error) {
+      if (!over.signal.aborted && !(error instanceof NodeEndedError)) throw error;
+    } finally {
+      for (const cleanup of cleanups) cleanup();
+    }
+  }
+}

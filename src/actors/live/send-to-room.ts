@@ -1,0 +1,64 @@
+/** The action with which a machine broadcasts to a room. */
+import type {
+  ActionArgs,
+  ActionFunction,
+  AnyEventObject,
+  AnyStateMachine,
+  EventFromLogic,
+  EventObject,
+  MachineContext,
+  ParameterizedObject,
+} from "xstate";
+import { known, record } from "../../base/option-checks.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { requireHost } from "../../tree/statechart/logic.js";
+import { assertKindName } from "../kind/actor-kind.js";
+import { messengerOf } from "../kind/messenger.js";
+import { compute, type Computed } from "../kind/send-to-actor.js";
+import { checkLiveKind, type LiveKind } from "./live-kind.js";
+import { roomOf } from "./live.js";
+import { logLostBroadcast } from "./rooms/local-members.js";
+
+type EventFor<Kind> =
+  Kind extends LiveKind<infer Machine extends AnyStateMachine> ? EventFromLogic<Machine> : AnyEventObject;
+
+/**
+ * Returns an action that broadcasts an event to a room of a live kind, from a live, supervised or durable machine. It runs
+ * at most once, and in a durable actor after the commit. A failure is logged as `live.broadcastLost`.
+ *
+ * Give the kind by its name where it cannot be imported, as in the kind's own machine.
+ *
+ * @throws InvalidOptionError
+ */
+export function sendToRoom<
+  Context extends MachineContext,
+  Trigger extends AnyEventObject,
+  Params extends ParameterizedObject["params"] | undefined,
+  Event extends EventObject,
+  Kind extends LiveKind | string,
+  const Sent extends EventFor<Kind>,
+>(
+  kind: Kind,
+  room: Computed<string, ActionArgs<Context, Trigger, Event>, Params>,
+  event: Computed<Sent, ActionArgs<Context, Trigger, Event>, Params>,
+  options: { readonly except?: Computed<string | undefined, ActionArgs<Context, Trigger, Event>, Params> } = {},
+): ActionFunction<Context, Trigger, Event, Params, never, never, never, never, never> {
+  if (typeof kind === "string") assertKindName("kind", kind);
+  else checkLiveKind(kind);
+  known("options", record("options", options), ["except"]);
+  const broadcast = async (node: Endpoint, args: unknown, params: unknown): Promise<void> => {
+    const except = compute(options.except, args, params) as string | undefined;
+    await roomOf(node, kind, compute(room, args, params) as string).broadcast(compute(event, args, params), { except });
+  };
+  const action = (args: ActionArgs<Context, Trigger, Event>, params: Params): void => {
+    const host = requireHost(args.system);
+    const node = messengerOf(host)?.node ?? (host as Endpoint);
+    const core = coreOf(node);
+    broadcast(node, args, params).catch((error: unknown) => {
+      if (core !== undefined) logLostBroadcast(core, typeof kind === "string" ? kind : kind.name, error);
+    });
+  };
+  // A statechart shows an action by its name.
+  return Object.defineProperty(action, "name", { value: "sendToRoom" });
+}
