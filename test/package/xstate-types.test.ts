@@ -11,7 +11,7 @@ const PROGRAM = `
 import { createActor, createMachine, fromObservable, sendTo, setup, waitFor } from "xstate";
 import { useSelector } from ${JSON.stringify(join(ROOT, "node_modules/@xstate/react/dist/declarations/src/useSelector.js"))};
 import { actorKind, type ActorEvent } from ${JSON.stringify(join(ROOT, "dist/src/actors.js"))};
-import { type App, callLive, liveKind } from ${JSON.stringify(join(ROOT, "dist/src/app.js"))};
+import { type App, callLive, liveKind, sendToRoom } from ${JSON.stringify(join(ROOT, "dist/src/app.js"))};
 import { coordinationMachine } from ${JSON.stringify(join(ROOT, "dist/machines/index.js"))};
 
 const order = actorKind("order", createMachine({ types: {} as { events: { type: "pay" } } }));
@@ -42,6 +42,10 @@ await chargers.start("a");
 await chargers.send("a", { type: "unknown" });
 // @ts-expect-error
 await chargers.list({ state: "unknown" });
+// @ts-expect-error
+await chargers.room("hall").broadcast({ type: "unknown" });
+// @ts-expect-error
+sendToRoom(charger, "hall", { type: "unknown" });
 setup({ actors: { call: callLive(charger) } }).createMachine({
   // @ts-expect-error
   invoke: { src: "call", input: { id: "a", event: { type: "unknown" } } },

@@ -8,6 +8,8 @@ export const SLOW = [
   "test/actors/live/simulation/simulation.test.ts",
   "test/actors/simulation/simulation.test.ts",
   "test/actors/live/several-replicas.test.ts",
+  "test/actors/live/rooms.test.ts",
+  "test/postgres/narrow-link.test.ts",
   "test/app/{erasure,failover,memory-limit,singleton-processes}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/cli/{actor-backup,consensus,doctor*,folder-backup,serve,terminal,work-commands}.test.ts",

@@ -5,6 +5,7 @@ import { countLive, describeLive } from "../../../src/actors/live/queries.js";
 import { createNode } from "../../../src/index.js";
 import { Cluster, type ClusterOptions, range } from "../cluster/kit.js";
 import { charger, statesOf } from "./kit.js";
+import { member } from "./rooms-kit.js";
 
 async function startThree(options: ClusterOptions = {}) {
   const cluster = new Cluster({ isHosting: false, ...options });
@@ -166,4 +167,27 @@ it("lets a client count the kinds and read an actor", async () => {
     { kind: "charger", total: 2, byState: { charging: 1, idle: 1 }, byReplica: { "shop.a": 1, "shop.b": 1 } },
   ]);
   expect((await cluster.settle(describeLive(client, { kind: "charger", id: "y" })))?.current?.value).toBe("charging");
+});
+
+it("lists and counts without a dead replica that lacks the kind", async () => {
+  const { cluster, world, a, b, c } = await startThree();
+  await cluster.settle(Promise.all([a.start("x"), liveActors(world.node("b")).of(member).start("ada", [])]));
+  await (await cluster.settle(b.start("y"))).stop();
+  await world.run(100);
+  world.kill("b");
+  expect(await cluster.settle(Promise.all([c.list(), c.count()]), 100)).toMatchObject([[{ id: "x" }], { total: 1 }]);
+});
+
+it("says whether an event was handled, also for a repeated key", async () => {
+  const { cluster, a, b } = await startThree();
+  const here = await cluster.settle(a.start("x"));
+  const sends = ["k", "l", "k", "l"].map((idempotencyKey) => b.send("x", { type: "start" }, { idempotencyKey }));
+  expect((await cluster.settle(Promise.all(sends))).map(({ isHandled }) => isHandled)).toEqual([
+    true,
+    false,
+    true,
+    false,
+  ]);
+  expect((await here.send({ type: "start" })).isHandled).toBe(false);
+  expect((await here.send({ type: "unplug" })).isHandled).toBe(true);
 });

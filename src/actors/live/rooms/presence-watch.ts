@@ -8,6 +8,9 @@ import type { Presence } from "./presence.js";
 
 const INTERVAL_MS = 100;
 
+/** The latest difference from each list, which the watches of one room share. */
+const differences = new WeakMap<readonly RoomMember[], WeakRef<RoomChange>>();
+
 export async function* presenceChanges(
   presence: Presence,
   room: string,
@@ -17,13 +20,23 @@ export async function* presenceChanges(
   let last: readonly RoomMember[] | null = null;
   while (!signal.aborted) {
     const members = presence.members(room);
-    const change = difference(last ?? [], members);
+    const { joined, left } = sharedDifference(last ?? [], members);
+    if (last === null || joined.length + left.length > 0)
+      yield { members: [...members], joined: [...joined], left: [...left] };
     const nextAtMs = clock.now() + INTERVAL_MS;
-    if (last === null || change.joined.length + change.left.length > 0) yield change;
     last = members;
     if (presence.members(room) === last) await nextChange(presence, room, signal);
     if (clock.now() < nextAtMs) await sleep(clock, Math.ceil(nextAtMs - clock.now()), signal);
   }
+}
+
+function sharedDifference(before: readonly RoomMember[], members: readonly RoomMember[]): RoomChange {
+  const known = differences.get(before)?.deref();
+  if (known?.members === members) return known;
+  const change = difference(before, members);
+  // A strong reference would let a stalled reader keep every later list alive.
+  differences.set(before, new WeakRef(change));
+  return change;
 }
 
 function difference(before: readonly RoomMember[], members: readonly RoomMember[]): RoomChange {
@@ -34,7 +47,7 @@ function difference(before: readonly RoomMember[], members: readonly RoomMember[
     unmatched.delete(member.id);
     if (earlier !== member && !isDeepStrictEqual(earlier, member)) joined.push(member);
   }
-  return { members: [...members], joined, left: [...unmatched.values()] };
+  return { members, joined, left: [...unmatched.values()] };
 }
 
 async function nextChange(presence: Presence, room: string, signal: AbortSignal): Promise<void> {
