@@ -8,6 +8,8 @@ export interface TcpProxy extends AsyncDisposable {
   /** Like `pause`, but new connections work: the other host has died, and another one has taken its address. */
   freeze(): void;
   resume(): void;
+  /** Limits the rate towards the clients, which all connections share. The result counts their bytes from now on. */
+  narrow(bytesPerSecond: number): { readonly bytes: number };
   /** Breaks the present connections; new ones are accepted. */
   cut(): void;
   /** Breaks so many of the next connections when the client first says something: in the middle of a handshake. */
@@ -24,6 +26,9 @@ export async function startTcpProxy(firstTarget: number | string): Promise<TcpPr
   const silent = new Set<Socket>();
   let paused = false;
   let toCut = 0;
+  let bytesPerMs = Infinity;
+  let freeAtMs = 0;
+  let carried = { bytes: 0 };
   const server = createServer((client) => {
     if (toCut-- > 0) client.once("data", () => client.destroy());
     const upstream = typeof target === "string" ? connect(target) : connect(target, "127.0.0.1");
@@ -32,6 +37,13 @@ export async function startTcpProxy(firstTarget: number | string): Promise<TcpPr
       [upstream, client],
     ] as const)
       forward(from, to);
+    upstream.on("data", ({ length }) => {
+      carried.bytes += length;
+      freeAtMs = Math.max(freeAtMs, performance.now()) + length / bytesPerMs;
+      if (freeAtMs < performance.now() + 5) return;
+      upstream.pause();
+      setTimeout(() => upstream.resume(), freeAtMs - performance.now());
+    });
   });
 
   function forward(from: Socket, to: Socket): void {
@@ -79,6 +91,11 @@ export async function startTcpProxy(firstTarget: number | string): Promise<TcpPr
       paused = false;
       silent.clear();
       for (const socket of sockets) socket.resume();
+    },
+    narrow: (bytesPerSecond) => {
+      bytesPerMs = bytesPerSecond / 1_000;
+      carried = { bytes: 0 };
+      return carried;
     },
     cut: () => {
       for (const socket of sockets) socket.destroy();

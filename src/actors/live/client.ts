@@ -6,12 +6,12 @@ import { NodeEndedError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { delay } from "../../base/option-checks.js";
 import { onAbort } from "../../base/shared-listeners.js";
+import { CallWindow } from "../../tree/calls/call-window.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { inBackground, isTransient, runtimeOf } from "../cluster/directory-client.js";
 import type { LiveCallOptions } from "./api.js";
-import { CallWindow } from "./call-window.js";
 import { Locator, RebuildingError } from "./locator.js";
 import { liveError } from "./messages.js";
 
@@ -24,6 +24,8 @@ const SLOW_REPLICAS_MAX = 256;
 /** How often the root is asked about a replica that owes an answer. */
 const RECHECK_MS = 200;
 const PAUSE_MAX_MS = 250;
+/** A replica takes that many with its default `concurrency`, beside its other work. */
+const IN_FLIGHT_MAX = 256;
 
 interface AttemptOptions {
   /** How long the replica may hold a poll on purpose, in milliseconds. Polls pass by the window. */
@@ -133,7 +135,9 @@ export class LiveClient {
 
   /** Runs `request` once the replica has room for another one. */
   inTurn<Answer>(path: string, request: () => Promise<Answer>): Promise<Answer> {
-    const window = this.#windows.get(path) ?? new CallWindow(() => this.#windows.delete(path));
+    const window =
+      this.#windows.get(path) ??
+      new CallWindow(this.core.options.clock, IN_FLIGHT_MAX, () => this.#windows.delete(path));
     this.#windows.set(path, window);
     return window.run(request);
   }

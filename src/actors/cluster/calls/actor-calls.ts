@@ -4,13 +4,14 @@
  * AQ1. An actor has one request in flight. Calls that are made meanwhile travel together in the next, in their order.
  * AQ2. Every attempt of a call has the same idempotency key.
  * AQ3. An error says `notStarted` only if no attempt can have been committed.
- * AQ4. Waiting calls are bounded, and so are the requests in flight to each shard.
+ * AQ4. Waiting calls are bounded, and so are the requests in flight to each shard, and their bytes to each host.
  * AQ5. A call is not repeated because of the size of an answer. Large answers make the next requests shorter.
  */
 import { shardOf } from "../../../../machines/actors/placement.js";
 import type { WaitOptions } from "../../../base/async/deadline.js";
 import { ActorError, type ActorErrorDetails } from "../../../base/errors.js";
 import { propertyOf, textOf } from "../../../base/mishaps.js";
+import { CallWindow } from "../../../tree/calls/call-window.js";
 import type { NodeCore } from "../../../tree/node/core/core.js";
 import { decodePayload, encodePayload, payloadBytes } from "../../../tree/protocol/payload.js";
 import { onAbort } from "../../../base/shared-listeners.js";
@@ -28,6 +29,8 @@ interface Window {
   readonly waiting: Set<() => void>;
 }
 
+type BatchAttempt = Attempt<readonly ItemResult[]>;
+
 const ADDS_DATA: ReadonlySet<ActorOperation> = new Set(["create", "import", "send", "createAndSend"]);
 const BATCH_MAX = 128;
 /** What the answers to one request should take together. They may take more, because an actor can grow. */
@@ -42,6 +45,8 @@ export class ActorCalls implements PendingCallPort {
   /** By actor id, in the order of the calls. */
   readonly #queues = new Map<string, CallQueue>();
   readonly #windows = new Map<number, Window>();
+  /** By the path of each other host that has requests in flight. */
+  readonly #hostWindows = new Map<string, CallWindow>();
   #size = 0;
   /** The size of the latest answer that was measured. It stands in for that of an actor that has not answered yet. */
   #answerBytes = Infinity;
@@ -156,9 +161,13 @@ export class ActorCalls implements PendingCallPort {
       if (turn !== null) await turn;
       const messageBytes = this.core.maxBodyBytes();
       const fitting = Math.min(ANSWERS_BYTES, messageBytes / 2) / (answerBytes ?? this.#answerBytes); // AQ5
-      const batch = queue.nextBatch(Math.min(BATCH_MAX, Math.floor(fitting)), messageBytes);
+      let batch: readonly PendingCall[] = [];
+      const nextBatch = (): readonly PendingCall[] => {
+        batch = queue.nextBatch(Math.min(BATCH_MAX, Math.floor(fitting)), messageBytes);
+        return batch;
+      };
       try {
-        const attempt = batch.length === 0 ? null : await this.#attempt(shard, batch);
+        const attempt = await this.#attemptInTurn(shard, nextBatch);
         const pause = attempt && this.#settle(shard, batch, attempt);
         if (attempt !== null && "value" in attempt && !queue.isEmpty) answerBytes = this.#measure(attempt.value.at(-1));
         if (pause !== null) await pause;
@@ -216,12 +225,33 @@ export class ActorCalls implements PendingCallPort {
     next();
   }
 
-  #attempt(shard: number, batch: readonly PendingCall[]): Promise<Attempt<readonly ItemResult[]>> {
+  /** Takes the batch only when the link to the host has space, so a call that ends meanwhile is not sent. Null if none was. */
+  #attemptInTurn(shard: number, nextBatch: () => readonly PendingCall[]): Promise<BatchAttempt | null> {
+    const host = this.#router.ownerOf(shard);
+    if (host === null || host === this.core.path) return this.#attempt(shard, nextBatch(), null);
+    const window =
+      this.#hostWindows.get(host) ?? new CallWindow(this.#router.clock, Infinity, () => this.#hostWindows.delete(host));
+    this.#hostWindows.set(host, window);
+    // Calls to a shard that has moved or backs off must not take the places of other shards.
+    const isReady = (): boolean => this.#router.ownerOf(shard) === host && this.#router.pauseOf(shard) === null;
+    return window
+      .run(async () => (isReady() ? this.#attempt(shard, nextBatch(), window) : null))
+      .then((attempt) => attempt ?? this.#afterPause(shard)); // AQ4
+  }
+
+  async #afterPause(shard: number): Promise<null> {
+    await this.#router.pauseOf(shard);
+    return null;
+  }
+
+  #attempt(shard: number, batch: readonly PendingCall[], window: CallWindow | null): Promise<BatchAttempt | null> {
+    if (batch.length === 0) return Promise.resolve(null);
     const { id, operation } = batch[0] as PendingCall;
     const items = batch.map(({ key, data, meta }) => ({ key, data: payloadBytes(data), meta })); // AQ2
     const request: ActorRequest = { id, items, takesParts: true };
     for (const pending of batch) pending.isInFlight = true;
-    return attemptInParts(this.#router, shard, operation, request); // AQ5
+    const attempt: Promise<BatchAttempt> = attemptInParts(this.#router, shard, operation, request); // AQ5
+    return window?.measure(request, attempt) ?? attempt;
   }
 
   /** Ends the calls that were answered. Returns the pause before the others are repeated, if they need one. */
