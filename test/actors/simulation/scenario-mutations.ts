@@ -71,7 +71,7 @@ export const SCENARIO_BUGS: readonly Bug[] = [
     `${CLUSTER}/calls/actor-calls.ts`,
     "{ id, items, takesParts: true }",
     "{ id, items }",
-    { file: `${CLUSTER}/calls/actor-calls.ts`, find: "Math.min(batchMax, Math.floor(fitting))", replace: "batchMax" },
+    { file: `${CLUSTER}/calls/actor-calls.ts`, find: "Math.min(BATCH_MAX, Math.floor(fitting))", replace: "BATCH_MAX" },
   ],
   [
     "watch-skips",
