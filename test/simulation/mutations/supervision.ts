@@ -9,8 +9,8 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "machines/supervision/supervisor.ts",
-        find: "    this.#order.isHalted = true;\n    for (const child of this.#order.all()) {\n      child.cycling = false;\n",
-        replace: "    for (const child of this.#order.all()) {\n      child.cycling = false;\n",
+        find: "    this.#order.isHalted = true;\n    for (const child of this.#order.all()) {\n",
+        replace: "    for (const child of this.#order.all()) {\n",
       },
     ],
   },

@@ -55,7 +55,7 @@ export function withStarter(
     if (name in rest)
       throw new InvalidOptionError(`${option}.${name}`, name, "absent where machine is given", "but it is set");
   }
-  known(option, spec, "id" in spec ? ["id", "singleton", ...MACHINE_OPTIONS] : MACHINE_OPTIONS);
+  known(option, spec, "id" in spec ? ["id", ...MACHINE_OPTIONS, "singleton"] : MACHINE_OPTIONS);
   const start: InnerStarter = {
     start: () => Promise.reject(new InvalidOptionError("start", option, "called only by the child's parent")),
     within: (parent, link) =>
