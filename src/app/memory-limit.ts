@@ -5,6 +5,7 @@
  */
 import type { Footprint } from "../../machines/log/footprint.js";
 import { RateLimit } from "../base/time/rate-limit.js";
+import { HeapGuard } from "./heap-guard.js";
 import type { ResolvedAppOptions } from "./options.js";
 import type { Memory } from "./process-memory.js";
 
@@ -33,12 +34,14 @@ export class MemoryLimit {
   readonly #memory: Memory;
   readonly #options: Options;
   readonly #messages: RateLimit;
+  readonly #heap: HeapGuard;
   #liveBytes = 0;
 
   constructor(footprints: ReadonlySet<Footprint>, memory: Memory, options: Options) {
     this.#footprints = footprints;
     this.#memory = memory;
     this.#options = options;
+    this.#heap = new HeapGuard(memory.heapBytes);
     this.#messages = new RateLimit(options.clock, WARNING_INTERVAL_MS);
   }
 
@@ -47,8 +50,13 @@ export class MemoryLimit {
     this.#liveBytes += bytes;
   }
 
-  /** Returns why a write must be rejected, or null. It also logs that the replica is full, or nearly full. */
+  /**
+   * Returns why a write must be rejected, or null. It also logs that the replica is full, or nearly full.
+   * Starts and joins of live actors ask for a share below 1, and also need space in the real heap.
+   */
   whyFull(shareMax = 1): string | null {
+    if (shareMax < 1 && this.#heap.isFull(this.#liveBytes))
+      return this.#reportFull(100, "its heap has no space for more live actors: raise --max-old-space-size");
     const { share, remedy, isMostlyLive } = this.#usage();
     if (share < WARNING_SHARE) return null;
     const percent = Math.floor(100 * share);

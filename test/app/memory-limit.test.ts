@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createMachine } from "xstate";
 import { Footprint } from "../../machines/log/footprint.js";
-import { actorKind, type App, startApp } from "../../src/app.js";
+import { actorKind, type App, liveKind, startApp } from "../../src/app.js";
 import { MemoryLimit } from "../../src/app/memory-limit.js";
 import { resolveAppOptions } from "../../src/app/options.js";
 import { memoryOfProcess } from "../../src/app/process-memory.js";
@@ -57,6 +57,21 @@ it("warns, then rejects writes, opens again, and takes writes after a deletion",
   await scans.delete("s-1");
   await scans.create("another", image);
   expect((await scans.count()).total).toBe(stored - 1);
+});
+
+it("rejects live actors whose contexts fill the heap, and gives an ended actor's place to the next", async () => {
+  const usedBytes = v8.getHeapStatistics().used_heap_size;
+  limitHeap(2 * usedBytes + 64 * MIB);
+  await using app = await startApp({ name: "editor", storage: "memory", logger: recorder().logger });
+  const machine = createMachine({ context: () => ({ cells: Array.from({ length: MIB / 8 }, () => 0.5) }) });
+  const sheets = app.live.of(liveKind("sheet", machine));
+  const first = await sheets.start("first");
+  const fillHeap = async (): Promise<void> => {
+    for (let n = 0; n < (2 * usedBytes) / MIB + 128; n++) await sheets.start(`s-${n}`);
+  };
+  await expect(fillHeap()).rejects.toMatchObject({ code: "ACTOR_OVERLOADED" });
+  await first.stop();
+  await sheets.start("next");
 });
 
 it("rejects only new tasks on another storage, and takes them again after a deletion", async () => {
