@@ -44,3 +44,16 @@ it.concurrent.for(BURSTS)("a burst of calls to %s waits, and is not repeated", a
   // Base64 adds a third.
   expect(carried.bytes).toBeLessThan(1.8 * ids.length * text.length);
 });
+
+it.concurrent("a new root loads a log that takes longer than a statement's timeout", async ({ expect }) => {
+  await using server = await startPostgres(await findPostgres());
+  await using link = await startTcpProxy(`${server.folder}/.s.PGSQL.5432`);
+  const url = `postgresql://test@127.0.0.1:${link.port}/postgres`;
+  await using root = await startApp({ name: "shop", storage: server.connectionString, logger: quiet });
+  await Promise.all(Array.from({ length: 175 }, (_, n) => root.store.put(`id-${n}`, text)));
+  await root.stop();
+
+  link.narrow(1_000_000);
+  await using next = await startApp({ name: "shop", storage: url, logger: quiet });
+  expect(await next.store.get("id-174", WAIT)).toMatchObject({ value: text });
+});

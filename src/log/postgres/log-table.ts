@@ -24,7 +24,8 @@ export interface Page extends Head {
 }
 
 const PAGE_RECORDS_MAX = 1_000;
-const PAGE_BYTES = 4 * 1_048_576;
+/** A page travels as hex, and must cross a narrow link within a statement's timeout, or it is read again for ever. */
+const PAGE_BYTES = 524_288;
 const PRUNE_BYTES = 16 * 1_048_576;
 
 /** Waits for the disk and for synchronous standbys, whatever the database's default is. */
