@@ -87,7 +87,8 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     this.watches = new LiveWatches(this.client, this.#actors, this.#registrar);
     attachDirectories(node);
     liveAnswers.set(this.core, {
-      read: (question) => readLocal(this.core, this.#actors, question as ReadQuestion | null),
+      read: (question) =>
+        readLocal(this.core, this.#actors, this.rooms?.presence ?? null, question as ReadQuestion | null),
       notify: (notice) => {
         this.#registrar.notify(notice);
         return this.core.boot;

@@ -1,4 +1,4 @@
-/** Answers questions about the live actors of this replica: rows, counts, and one actor's statechart. */
+/** Answers questions about the live actors of this replica: rows, counts, one actor's statechart, and rooms. */
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { InvalidInput } from "../../tree/node/handlers/executor.js";
 import type { MachineDetail } from "../../tree/node/machine/operations.js";
@@ -14,22 +14,35 @@ import type { LocalActors } from "./local-actors.js";
 import {
   type ActorQuestion,
   type CountQuestion,
+  keyOf,
   type KindTally,
+  type LargestRooms,
   type ListPage,
   type ListQuestion,
   type LiveFilter,
+  type MembersPage,
+  type MembersQuestion,
   type ReadQuestion,
+  type RoomsQuestion,
   viewIn,
 } from "./messages.js";
+import type { Presence } from "./rooms/presence.js";
 
 const TIMERS_MAX = 100;
 const REVEALED_BYTES_MAX = 16_384;
 
-/** @throws InvalidInput */
-export function readLocal(core: NodeCore, actors: LocalActors, question: ReadQuestion | null): unknown {
+/** `presence` is null in a replica that does not use rooms. @throws InvalidInput */
+export function readLocal(
+  core: NodeCore,
+  actors: LocalActors,
+  presence: Presence | null,
+  question: ReadQuestion | null,
+): unknown {
   if (question?.type === "list") return listPage(core, actors, question);
   if (question?.type === "count") return tallies(actors, question);
   if (question?.type === "detail") return detail(core, actors, question);
+  if (question?.type === "rooms") return presence && largestRooms(core, presence, question);
+  if (question?.type === "members") return presence && membersPage(core, presence, question);
   throw new InvalidInput("the input is not a question about live actors");
 }
 
@@ -90,4 +103,29 @@ function detail(core: NodeCore, actors: LocalActors, question: ActorQuestion): M
     steps: [...steps, ...(current ? [current] : [])].filter(({ number }) => !isKnown || number > question.after),
     timers: fitting(actor.timers.slice(0, TIMERS_MAX), core.maxBodyBytes() / 8),
   };
+}
+
+function largestRooms(core: NodeCore, presence: Presence, { kind, limit }: RoomsQuestion): LargestRooms {
+  const all = [...presence.sizes(kind)].toSorted((a, b) => b.members - a.members || compareIds(a.room, b.room));
+  return { total: all.length, items: firstThatFit(core, all.slice(0, limit)) };
+}
+
+function membersPage(core: NodeCore, presence: Presence, { kind, room, after, limit }: MembersQuestion): MembersPage {
+  const revealsPayloads = core.options.revealPayloads;
+  const all = presence.members(keyOf({ kind, id: room }));
+  const rest = all.filter(({ id }) => compareIds(id, after) > 0);
+  const wanted = rest.slice(0, limit).map(({ id, meta }) => ({ id, meta: revealsPayloads ? meta : undefined }));
+  const items = firstThatFit(core, wanted);
+  const next = items.length < rest.length ? (items.at(-1)?.id ?? null) : null;
+  return { total: all.length, items, revealsPayloads, next };
+}
+
+/** Cuts the rows to one message. Unlike `fitting` it skips none, so the next page can begin after the last row. */
+function firstThatFit<Row>(core: NodeCore, rows: readonly Row[]): readonly Row[] {
+  let freeBytes = core.maxBodyBytes() / 2;
+  for (const [place, row] of rows.entries()) {
+    freeBytes -= encodePayload(row, "row").length;
+    if (freeBytes < 0 && place > 0) return rows.slice(0, place);
+  }
+  return rows;
 }

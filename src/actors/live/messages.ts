@@ -4,7 +4,7 @@ import type { LiveRoute } from "../directory/live-protocol.js";
 import type { DetailQuestion } from "../../tree/node/machine/operations.js";
 import { decodePayload } from "../../tree/protocol/payload.js";
 import { detailsOf } from "../cluster/results.js";
-import type { ListedLiveActor, LiveView } from "./api.js";
+import type { ListedLiveActor, LiveView, RoomMember } from "./api.js";
 
 /** Takes a `SendRequest`. Returns a `Result` for each of the first items, or null if the actor is not there. */
 export const SEND = "ft.live.send";
@@ -110,7 +110,41 @@ export interface ActorQuestion extends Address, DetailQuestion {
   readonly type: "detail";
 }
 
-export type ReadQuestion = ListQuestion | CountQuestion | ActorQuestion;
+export interface RoomsQuestion {
+  readonly type: "rooms";
+  readonly kind: string;
+  readonly limit: number;
+}
+
+export interface RoomSize {
+  readonly room: string;
+  readonly members: number;
+}
+
+export interface LargestRooms {
+  /** How many rooms of the kind have members. */
+  readonly total: number;
+  readonly items: readonly RoomSize[];
+}
+
+export interface MembersQuestion {
+  readonly type: "members";
+  readonly kind: string;
+  readonly room: string;
+  readonly after: string;
+  readonly limit: number;
+}
+
+export interface MembersPage {
+  readonly total: number;
+  /** They have a `meta` only if the answering replica reveals payloads. */
+  readonly items: readonly RoomMember[];
+  readonly revealsPayloads: boolean;
+  /** The `after` of the following page, or null. */
+  readonly next: string | null;
+}
+
+export type ReadQuestion = ListQuestion | CountQuestion | ActorQuestion | RoomsQuestion | MembersQuestion;
 
 /** The actor's name in the directory. A kind's name has no slash. */
 export function keyOf({ kind, id }: Address): string {

@@ -9,11 +9,16 @@ import {
   type Address,
   keyOf,
   type KindTally,
+  type LargestRooms,
   type ListPage,
   type ListQuestion,
   type LiveFilter,
+  type MembersPage,
+  type MembersQuestion,
   type ReadQuestion,
+  type RoomsQuestion,
 } from "./messages.js";
+import { ROOMS_KIND } from "./rooms/feed-items.js";
 
 export interface LiveKindCount extends LiveCount {
   readonly kind: string;
@@ -87,6 +92,45 @@ export function describeLive(
     const question = { type: "detail", kind, id, boot: "", after: 0, ...cursor } as const;
     const detail = await readAt<MachineDetail>(client, route.path, question, signal);
     return detail && { ...detail, replica: route.path };
+  });
+}
+
+/** Lists a kind's rooms, the largest first. @throws ActorError, WrongStateError */
+export async function listRooms(
+  endpoint: Endpoint,
+  query: Omit<RoomsQuestion, "type">,
+  options: LiveCallOptions,
+): Promise<LargestRooms> {
+  const rooms = await readPresence<LargestRooms>(clientOf(endpoint), { ...query, type: "rooms" }, options);
+  return rooms ?? { total: 0, items: [] };
+}
+
+/** Reads one page of a room's members, by id. @throws ActorError, WrongStateError */
+export async function listMembers(
+  endpoint: Endpoint,
+  query: Omit<MembersQuestion, "type">,
+  options: LiveCallOptions,
+): Promise<MembersPage> {
+  const page = await readPresence<MembersPage>(clientOf(endpoint), { ...query, type: "members" }, options);
+  return page ?? { total: 0, items: [], revealsPayloads: false, next: null };
+}
+
+/** Each replica that uses rooms has all presence, so one answer is enough. Resolves with null if none uses rooms. */
+function readPresence<Answer>(
+  client: LiveClient,
+  question: RoomsQuestion | MembersQuestion,
+  options: LiveCallOptions,
+): Promise<Answer | null> {
+  return client.read(question.kind, options, async (signal) => {
+    const own = await readAt<Answer>(client, client.core.path, question, signal);
+    if (own !== null) return own;
+    for (const path of await client.locator.hosts(ROOMS_KIND)) {
+      // A root of 0.3.0 also names replicas without rooms, and those of its release reject the question.
+      if ((await client.locator.find(keyOf({ kind: ROOMS_KIND, id: path }))) === null) continue;
+      const answer = await readAt<Answer>(client, path, question, signal);
+      if (answer !== null) return answer;
+    }
+    return null;
   });
 }
 

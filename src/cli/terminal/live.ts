@@ -1,6 +1,7 @@
 /** `fractal-tree live` */
 import { WrongStateError } from "../../base/errors.js";
 import type { Read } from "../../operations/observe/model.js";
+import { payloadText } from "../../operations/observe/words.js";
 import { parseArguments, TEXT } from "../usage.js";
 import { read, timeOf } from "./list-page.js";
 import { countText, machineLines } from "./machine-text.js";
@@ -8,20 +9,24 @@ import { type Columns, listOutputOf, printList, printRows, verbOf } from "./subc
 import { printLines, toJson } from "./text.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
-const USAGE = "usage: fractal-tree live kinds | list KIND | explain KIND ID";
+const USAGE = "usage: fractal-tree live kinds | list KIND | explain KIND ID | rooms KIND | members KIND ROOM";
 const HELP = `Shows the live actors of all replicas.
 
   kinds                the kinds that have actors now, with the number in each state
   list KIND            the actors and their replicas, sorted by id
   explain KIND ID      the actor's state, timers and recent events. Its context needs revealPayloads at the replica
+  rooms KIND           the 50 largest rooms
+  members KIND ROOM    the room's members, sorted by id. Their meta needs revealPayloads at the replicas
 
   --state STATE        with list: only actors in this state, such as charging or charging.fast
-  --limit N            how many to list. Default: 50`;
+  --limit N            with list and members: how many to list. Default: 50`;
 const OPTIONS = { ...VISIT_OPTIONS, state: TEXT, limit: TEXT } as const;
 const VERBS = {
   kinds: { words: [], flags: [] },
   list: { words: ["KIND"], flags: ["state", "limit"] },
   explain: { words: ["KIND", "ID"], flags: [] },
+  rooms: { words: ["KIND"], flags: [] },
+  members: { words: ["KIND", "ROOM"], flags: ["limit"] },
 };
 
 const KIND_COLUMNS: Columns<Read<"liveKinds">[number]> = {
@@ -38,6 +43,16 @@ const ACTOR_COLUMNS: Columns<Read<"liveActors">["items"][number]> = {
   STARTED: ({ startedAtMs }) => timeOf({ atMs: startedAtMs }),
 };
 
+const ROOM_COLUMNS: Columns<Read<"liveRooms">["items"][number]> = {
+  ROOM: ({ room }) => room,
+  MEMBERS: ({ members }) => members,
+};
+
+const MEMBER_COLUMNS: Columns<Read<"liveRoom">["items"][number]> = {
+  MEMBER: ({ id }) => id,
+  META: ({ meta }) => payloadText(meta),
+};
+
 export async function live(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 3 });
   if (flags.help === true) return printHelp(USAGE, HELP);
@@ -49,6 +64,13 @@ export async function live(args: readonly string[]): Promise<number> {
     if (verb === "list") {
       return printList(output, ACTOR_COLUMNS, async ({ limit }, last) => {
         const { items, next } = await read(here, "liveActors", { kind, state: flags.state, after: last?.id, limit });
+        return { items, hasMore: next !== null };
+      });
+    }
+    if (verb === "rooms") return printRows(flags, (await read(here, "liveRooms", { kind })).items, ROOM_COLUMNS);
+    if (verb === "members") {
+      return printList(output, MEMBER_COLUMNS, async ({ limit }, last) => {
+        const { items, next } = await read(here, "liveRoom", { kind, room: id, after: last?.id, limit });
         return { items, hasMore: next !== null };
       });
     }

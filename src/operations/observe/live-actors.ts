@@ -1,9 +1,17 @@
 /** Readings for live actors. They need no kind object: counts and charts come from the replicas that run the actors. */
-import { countLive, describeLive, listLive, type LiveKindCount } from "../../actors/live/queries.js";
+import {
+  countLive,
+  describeLive,
+  listLive,
+  listMembers,
+  listRooms,
+  type LiveKindCount,
+} from "../../actors/live/queries.js";
 import type { MachineChart } from "../../tree/statechart/describe.js";
 import { stateText } from "./charts.js";
 import { shownMachine } from "./machines.js";
 import { param, WINDOW } from "./params.js";
+import { payload } from "./payloads.js";
 import { reading, type Source } from "./source.js";
 
 const KIND = { kind: param.text };
@@ -41,6 +49,24 @@ export const LIVE_READINGS = {
     const detail = await describeLive(endpoint, { kind, id }, within);
     return detail && { kind, id, replica: detail.replica, ...shownMachine(detail) };
   }),
+
+  /** A kind's largest rooms, and how many rooms it has. */
+  liveRooms: reading({ ...KIND, limit: WINDOW.limit }, ({ endpoint, within, memo }, { kind, limit }) =>
+    memo.get(
+      ["live rooms", kind, limit],
+      () => listRooms(endpoint, { kind, limit }, within),
+      ({ total }) => total / ACTORS_PER_KEPT_MS,
+    ),
+  ),
+
+  /** One page of a room's members, by id. A `meta` needs `revealPayloads` at the replica that answers. */
+  liveRoom: reading(
+    { ...KIND, room: param.text, after: param.optional(param.text, ""), limit: WINDOW.limit },
+    async ({ endpoint, within }, query) => {
+      const page = await listMembers(endpoint, query, within);
+      return { ...page, items: page.items.map(({ id, meta }) => ({ id, meta: payload(meta) })) };
+    },
+  ),
 };
 
 function countsOf({ endpoint, within, memo }: Source, kind: string | null): Promise<LiveKindCount[]> {

@@ -1,6 +1,8 @@
 /** Live actors of two replicas on PostgreSQL, as operators see them: in a real browser, the terminal and the inspector. */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { createMachine } from "xstate";
+import { clientOf } from "../../../src/actors/live/client.js";
+import { ROOMS_KIND } from "../../../src/actors/live/rooms/feed-items.js";
 import { type App, type AppOptions, liveKind, startApp } from "../../../src/app.js";
 import { dashboard, type DashboardOptions } from "../../../src/dashboard.js";
 import { Inspection, type InspectionPlan } from "../../../src/operations/dashboard/inspector/inspection.js";
@@ -177,6 +179,52 @@ describe("live actors", () => {
     await here.stop();
     const { status } = await gets({ sessionId, snapshot: like({ status: "stopped" }) });
     expect(status).toContain("Live actors shown: 0");
+  });
+
+  test("the dashboard lists the largest rooms and their members, and meta is a payload", async () => {
+    const guest = liveKind("guest", createMachine({}));
+    const ids = [...ODD_IDS, ...Array.from({ length: 22 }, (_, place) => `g-${10 + place}`)];
+    for (const id of ids) {
+      const here = await revealing.live.of(guest).start(id);
+      await here.join(`a/${MARKUP}`, { name: "Ada", password: "hunter2" });
+      if (id === MARKUP) await here.join("%");
+    }
+    await show(discreet, { payloads: { hide: ["password"] } });
+    await stage.open("live-actors/guest");
+    await stage.sees(/2 in all[^]*onerror=alert\(1\)>\s+27\s+%\s+1/, "Largest rooms");
+    await stage.look("live-rooms");
+    await follow(`a/${MARKUP}`);
+    await stage.sees(/27 in all[^]*Ada[^]*\[hidden\]/, "Members");
+    expect(await stage.page.content()).not.toContain("hunter2");
+    expect(await stage.page.locator("main img").count()).toBe(0);
+    await stage.look("live-room");
+    await follow("Next page");
+    await expect.poll(() => stage.page.locator("td a").allTextContents()).toEqual(["g-30", "g-31"]);
+    await show(discreet);
+    await stage.open(`room/${encodeURIComponent(`a/${MARKUP}`)}?kind=guest`);
+    await stage.sees("withheld", "Members");
+    await stage.open("room/%25?kind=charger");
+    await stage.sees("This room has no members");
+    expect(await clientOf(discreet.node).locator.hosts(ROOMS_KIND)).toEqual([revealing.node.path]);
+    expect((await cli(["members", "guest", `a/${MARKUP}`])).stdout).toMatch(/g-31 +\{"name":"Ada"/);
+  });
+
+  test("the command shows rooms under a root of 0.3.0, and no meta without revealPayloads", async () => {
+    const previous = await loadRelease("14d962d3");
+    await using old = await previous.startApp({
+      name: "grid",
+      storage: postgres.connectionString,
+      schema: "mixed",
+      failoverMs: 60_000,
+    });
+    await old.live.of(previous.liveKind("charger", createMachine({}))).start("old");
+    await using app = await startApp(optionsOf("mixed"));
+    const here = await app.live.of(charger).start("new");
+    expect(JSON.parse((await cli(["rooms", "charger", "--json"], 0, "mixed")).stdout)).toEqual([]);
+    await here.join(ESCAPES, "secret");
+    const { stdout } = await cli(["rooms", "charger"], 0, "mixed");
+    expect(stdout).toMatch(/^ROOM +MEMBERS\n\P{Cc}+ 1\n$/u);
+    expect((await cli(["members", "charger", ESCAPES], 0, "mixed")).stdout).toMatch(/^MEMBER +META\nnew +-\n$/);
   });
 
   test("a replica of 0.2.0 does not hide the live actors of the others", async () => {

@@ -3,6 +3,7 @@ import { decodePayload } from "../../../tree/protocol/payload.js";
 import { compareIds } from "../../state/names.js";
 import type { RoomMember } from "../api.js";
 import type { LiveMemory } from "../live-memory.js";
+import { keyOf, type RoomSize } from "../messages.js";
 import { type Membership, membershipBytes } from "./feed-items.js";
 
 interface Entry {
@@ -40,6 +41,13 @@ export class Presence {
       compareIds(a.id, b.id),
     );
     return table.sorted;
+  }
+
+  /** The rooms of one kind that have members, unsorted. */
+  *sizes(kind: string): Iterable<RoomSize> {
+    const prefix = keyOf({ kind, id: "" });
+    for (const [key, { entries }] of this.#rooms)
+      if (key.startsWith(prefix)) yield { room: key.slice(prefix.length), members: entries.size };
   }
 
   set(boot: string, membership: Membership): void {

@@ -7,6 +7,7 @@ import { ActorsScreen } from "./screens/actors.js";
 import { AgreementScreen } from "./screens/agreement.js";
 import { IncidentsScreen } from "./screens/incidents.js";
 import { LiveActorScreen, LiveActorsScreen } from "./screens/live-actors.js";
+import { RoomScreen } from "./screens/live-rooms.js";
 import { MachineScreen } from "./screens/machine.js";
 import { MachinesScreen } from "./screens/machines.js";
 import { NodeScreen } from "./screens/node.js";
@@ -56,6 +57,7 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
   actor: { view: ActorScreen, under: "actors" },
   "live-actors": { view: LiveActorsScreen, under: "actors" },
   "live-actor": { view: LiveActorScreen, under: "actors" },
+  room: { view: RoomScreen, under: "actors" },
   history: { view: ActorHistoryScreen, under: "actors" },
 };
 

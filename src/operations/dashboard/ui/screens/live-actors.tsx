@@ -10,6 +10,7 @@ import { Loaded } from "../parts/reading.js";
 import { age, Chips, Name } from "../parts/services.js";
 import { href, route, type Route } from "../router.js";
 import { ActorsScreen } from "./actors.js";
+import { LargestRooms } from "./live-rooms.js";
 import { MachineDetails } from "./machine.js";
 
 type Listed = Read<"liveActors">["items"][number];
@@ -37,6 +38,7 @@ function Details({ of: { kind, chart, total, byState, byReplica } }: { of: Read<
   return (
     <>
       {chart && <MachineChartCard chart={chart} active={[...counts.keys()]} tone="active" counts={counts} />}
+      <LargestRooms kind={kind} />
       <Actors kind={kind} total={total} byState={counts} />
       <TableCard
         title="Replicas"
