@@ -37,6 +37,8 @@ export const METRICS = {
   "actor.timer.delay": timing("How long after their deadline durable timers fired.", "name"),
   "live.starts": counter("Starts of live actors, without restarts after a crash.", "name"),
   "live.ends": counter("Ends of live actors: stopped, done, replaced or failed.", "name", "reason"),
+  "live.broadcasts": counter("Broadcasts sent to rooms.", "name"),
+  "live.gaps": counter("Gaps in another replica's broadcasts, counted for each local room.", "name"),
   "live.steps": counter("Events and starts of live actors, by the machine's status afterwards.", "name", "status"),
   "schedule.ticks": counter("Ticks that started or were dropped. Ticks missed together count once.", "name", "outcome"),
   nodes: gauge("Nodes in this process.", "state"),

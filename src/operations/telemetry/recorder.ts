@@ -54,6 +54,8 @@ const SAMPLED: Readonly<Record<Sample["kind"], MetricName>> = {
   liveStart: "live.starts",
   liveStep: "live.steps",
   liveEnd: "live.ends",
+  liveBroadcast: "live.broadcasts",
+  liveGap: "live.gaps",
 };
 
 /** @throws InvalidOptionError */
@@ -98,9 +100,10 @@ export class Recorder implements Telemetry {
 
   readonly sample = ({ kind, name, path, detail, value }: Sample): void => {
     const [metric, node] = [SAMPLED[kind], this.#labelOf(path)];
-    // Prometheus would see no increase at a schedule's first drop, or a kind's first failure, if the series began with 1.
+    // Prometheus would see no increase at a schedule's first drop, or a kind's first failure or gap, if the series began with 1.
     if (kind === "scheduleTick") for (const drop of DROPS) this.#series.of(metric, [node, name, drop]).record(0);
     if (kind === "liveStart") for (const end of LIVE_ENDS) this.#series.of("live.ends", [node, name, end]).record(0);
+    if (kind === "liveStart") this.#series.of("live.gaps", [node, name]).record(0);
     const { type, labels } = METRICS[metric];
     const series = this.#series.of(metric, labels.length > 2 ? [node, name, detail] : [node, name]);
     series.record(type === "counter" ? value : value / 1_000);

@@ -45,6 +45,7 @@ test("live actors are counted by kind, state and end, and never by id", async ()
     'ends_total{,reason="failed"} 1',
     'ends_total{,reason="replaced"} 1',
     'ends_total{,reason="stopped"} 1',
+    "gaps_total{} 0",
     "starts_total{} 14",
     'states{,state="charging"} 1',
     'states{,state="charging.fast"} 1',
@@ -77,4 +78,21 @@ test("the option inspect receives each live actor's events", async () => {
   const plugged = seen.filter((each) => each.type === "@xstate.snapshot" && each.event.type === "plug");
   expect(plugged).toMatchObject([1, 2].map(() => ({ snapshot: { value: { charging: "fast" } } })));
   expect(new Set(plugged.map(({ actorRef }) => actorRef.sessionId)).size).toBe(2);
+});
+
+test("a broadcast counts at its sender, and a gap once for each room", async () => {
+  const metrics = prometheusMetrics();
+  const { world, a, b } = await measuredTree(metrics);
+  for (const [place, node] of [a, a, b].entries()) {
+    const here = await world.settle(liveActors(node).of(charger).start(`cp-${place}`));
+    await world.settle(here.join("secret"));
+  }
+  await world.settle(liveActors(a).of(charger).room("secret").broadcast({ type: "plug" }));
+  await world.run(100);
+  world.kill(b);
+  await world.run(60_000);
+  const text = await world.settle(metrics.text());
+  expect(text).not.toContain("secret");
+  expect(liveLines(text).filter((line) => line.startsWith("broadcasts"))).toEqual(["broadcasts_total{} 1"]);
+  expect(liveLines(text)).toContain("gaps_total{} 1");
 });

@@ -60,11 +60,13 @@ export class LocalMembers {
 
   /** Tells every member that it may have missed broadcasts of this replica. */
   reportGap(replica: string): void {
-    const { log, path } = this.#core;
+    const { log, path, options } = this.#core;
     if (this.#byRoom.size === 0) return;
     log.warn({ event: "live.roomGap", path, replica }, `broadcasts of ${replica} may be lost, so members get room.gap`);
     for (const [room, members] of this.#byRoom) {
-      for (const actor of members.keys()) actor.receiveGap(addressOf(room).id);
+      const { kind, id: name } = addressOf(room);
+      options.telemetry?.sample({ kind: "liveGap", name: kind, path, detail: "", value: 1 });
+      for (const actor of members.keys()) actor.receiveGap(name);
     }
   }
 }

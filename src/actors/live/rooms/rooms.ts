@@ -94,6 +94,8 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
       this.#countWaiting(-bytes);
       if (typeof outcome === "string") throw liveError(subject, "ACTOR_INVALID_EVENT", outcome);
       if (this.feed.hasEnded || this.core.isOver) throw roomsEnded(this.core);
+      const { options, path } = this.core;
+      options.telemetry?.sample({ kind: "liveBroadcast", name: subject.kind, path, detail: "", value: 1 });
       this.feed.publish(item);
       this.local.deliver(item);
     });

@@ -106,6 +106,8 @@ export interface Sample {
    * - `liveStart`: a live actor was started. A restart after a crash does not count.
    * - `liveStep`: a live actor's machine has started or processed an event. `detail` is its status afterwards.
    * - `liveEnd`: a live actor has ended. `detail` is the reason, such as `replaced`.
+   * - `liveBroadcast`: this replica has sent a broadcast to a room.
+   * - `liveGap`: the members of a room in this replica may have missed broadcasts of another replica.
    */
   readonly kind:
     | "machineStep"
@@ -116,7 +118,9 @@ export interface Sample {
     | "scheduleTick"
     | "liveStart"
     | "liveStep"
-    | "liveEnd";
+    | "liveEnd"
+    | "liveBroadcast"
+    | "liveGap";
   /** The `id` of a node's machine, the kind of an actor, or the name of a schedule. */
   readonly name: string;
   /** The node or client at which it happens. */
