@@ -1,4 +1,5 @@
 /** The content of the performance page: each benchmark's method in brief, and the rows that the page quotes. */
+import { PREVIOUS, PREVIOUS_VERSION } from "../app/previous.js";
 
 /** A label for readers, the `case` of a saved row, and the cases that it is compared with, by their labels. */
 export type Figure = readonly [label: string, row: string, others?: Readonly<Record<string, string>>];
@@ -133,6 +134,30 @@ export const TOPICS: readonly Topic[] = [
           ],
           ["Time to find 10,000 after a reconnect", "live actors, reconnects, until all are found"],
           ["Time to find 20,000 after a change of the root", "live actors, root change, until all are found"],
+          [
+            "CPU time of a broadcast to 25 sockets",
+            "rooms, broadcast, CPU",
+            { "socket.io": "socket.io, broadcast, CPU" },
+          ],
+          [
+            "The same with NATS",
+            "rooms on NATS, broadcast, CPU",
+            { "socket.io on Redis": "socket.io on Redis, broadcast, CPU" },
+          ],
+          ["Broadcasts, 100 in flight", "rooms, broadcasts, rate", { "socket.io": "socket.io, broadcasts, rate" }],
+          [
+            "The same with NATS",
+            "rooms on NATS, broadcasts, rate",
+            { "socket.io on Redis": "socket.io on Redis, broadcasts, rate" },
+          ],
+          [
+            "Broadcast delay while the root is killed, p99",
+            "rooms, delay during a kill, p99",
+            { "no kill": "rooms, delay without a kill, p99", "socket.io": "socket.io, delay during a kill, p99" },
+          ],
+          ["CPU time of 10,000 joins", "ten times as many, joins, CPU", { "1,000": "live actors, joins, CPU" }],
+          ["Statements without rooms", "no rooms, statements", { [PREVIOUS_VERSION]: `${PREVIOUS}, statements` }],
+          ["Messages without rooms", "no rooms, messages", { [PREVIOUS_VERSION]: `${PREVIOUS}, messages` }],
         ],
       },
       {

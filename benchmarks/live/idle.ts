@@ -1,11 +1,11 @@
 /** Two idle applications side by side, one of them with live actors. PostgreSQL counts their statements by role. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Postgres } from "../../test/support/postgres.js";
-import { queryOnce } from "../../test/support/postgres-replica.js";
 import type { Measure, Reading } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";
 import type { Replica } from "./replica.js";
 import { Replicas, type Stage } from "./replicas.js";
+import { type CountedRole, countedRole } from "./statements.js";
 
 export interface IdleTimes {
   readonly settleMs: number;
@@ -13,7 +13,7 @@ export interface IdleTimes {
 }
 
 interface Application {
-  readonly role: string;
+  readonly role: CountedRole;
   readonly root: Replica;
   readonly holder: Replica;
 }
@@ -24,14 +24,11 @@ export interface IdlePair extends AsyncDisposable {
 
 /** The time to settle counts from this call, so other parts can be measured meanwhile. */
 export async function startIdlePair(postgres: Postgres, stage: Stage, count: number): Promise<IdlePair> {
-  const replicasOf = (username: string): Replicas =>
-    new Replicas({ ...stage, storage: Object.assign(new URL(stage.storage), { username }).href });
-  const [emptyReplicas, fullReplicas] = [replicasOf("empty"), replicasOf("filled")];
-  await queryOnce(postgres, "create extension pg_stat_statements");
-  const [empty, full] = await Promise.all([
-    start(postgres, "empty", emptyReplicas),
-    start(postgres, "filled", fullReplicas),
-  ]);
+  const emptyRole = await countedRole(postgres);
+  const fullRole = await countedRole(postgres);
+  const emptyReplicas = new Replicas({ ...stage, storage: emptyRole.connectionString });
+  const fullReplicas = new Replicas({ ...stage, storage: fullRole.connectionString });
+  const [empty, full] = await Promise.all([start(emptyRole, emptyReplicas), start(fullRole, fullReplicas)]);
   await full.holder.start({ from: 0, count });
   const startedMs = performance.now();
 
@@ -39,7 +36,7 @@ export async function startIdlePair(postgres: Postgres, stage: Stage, count: num
     await sleep(Math.max(0, startedMs + settleMs - performance.now()));
     let ofFull: Reading[] = [];
     async function inOneWindow(): Promise<Reading[]> {
-      const both = await Promise.all([watch(postgres, empty, windowMs), watch(postgres, full, windowMs)]);
+      const both = await Promise.all([watch(empty, windowMs), watch(full, windowMs)]);
       ofFull = both[1];
       return both[0];
     }
@@ -51,16 +48,14 @@ export async function startIdlePair(postgres: Postgres, stage: Stage, count: num
   return { ...together(emptyReplicas, fullReplicas), measure: measureBoth };
 }
 
-async function start(postgres: Postgres, role: string, replicas: Replicas): Promise<Application> {
-  await queryOnce(postgres, `create role ${role} login superuser`);
-  await queryOnce(postgres, `alter role ${role} set pg_stat_statements.track = 'top'`);
+async function start(role: CountedRole, replicas: Replicas): Promise<Application> {
   return { role, root: await replicas.start("root"), holder: await replicas.start("holder") };
 }
 
-async function watch(postgres: Postgres, application: Application, windowMs: number): Promise<Reading[]> {
-  const before = await totalsOf(postgres, application);
+async function watch(application: Application, windowMs: number): Promise<Reading[]> {
+  const before = await totalsOf(application);
   await sleep(windowMs);
-  const after = await totalsOf(postgres, application);
+  const after = await totalsOf(application);
   const perSecond = (total: keyof Totals): number =>
     ((after[total] - before[total]) * 1_000) / (after.atMs - before.atMs);
   return [
@@ -72,12 +67,11 @@ async function watch(postgres: Postgres, application: Application, windowMs: num
 
 type Totals = Readonly<Record<"atMs" | "statements" | "holderMs" | "rootMs", number>>;
 
-async function totalsOf(postgres: Postgres, { role, root, holder }: Application): Promise<Totals> {
-  const query = `select coalesce(sum(calls), 0)::int as n from pg_stat_statements where userid = '${role}'::regrole`;
-  const [row] = await queryOnce<{ n: number }>(postgres, query);
+async function totalsOf({ role, root, holder }: Application): Promise<Totals> {
+  const statements = await role.statements();
   return {
     atMs: performance.now(),
-    statements: row?.n ?? 0,
+    statements,
     holderMs: await holder.cpuMs(),
     rootMs: await root.cpuMs(),
   };

@@ -1,7 +1,6 @@
 /** What it takes to find all actors again after they have reconnected to another replica, or the root has changed. */
 import type { Reading } from "../harness/bench.js";
-import type { Replica } from "./replica.js";
-import { Replicas, type Stage } from "./replicas.js";
+import { cpuMsOf, Replicas, type Stage } from "./replicas.js";
 
 export interface Move {
   readonly stage: Stage;
@@ -51,11 +50,6 @@ export async function measureRootChange({ stage, count, readsAll }: Move): Promi
   const read = readsAll ? half : Math.min(half, SAMPLE);
   await Promise.all([left.find({ from: half, count: read }, "right"), right.find({ from: 0, count: read }, "left")]);
   return readingsOf("root change", cpuMs, readsAll ? performance.now() - startedMs : null);
-}
-
-async function cpuMsOf(replicas: readonly Replica[]): Promise<number> {
-  const each = await Promise.all(replicas.map((replica) => replica.cpuMs()));
-  return each.reduce((sum, ms) => sum + ms, 0);
 }
 
 function readingsOf(move: string, cpuMs: number, foundMs: number | null): Reading[] {

@@ -1,4 +1,5 @@
 /** One replica, with the handles of its live actors in a map by id. */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { type LiveHandle, liveKind, startApp } from "fractal-tree/app";
 import { heapBytes } from "../harness/heap.js";
 import { BEAT, connection, cpuMs, type IdRange, idsIn, rateOf } from "./load.js";
@@ -6,6 +7,7 @@ import { BEAT, connection, cpuMs, type IdRange, idsIn, rateOf } from "./load.js"
 export interface ReplicaSettings {
   readonly name: string;
   readonly storage: string;
+  readonly nats: string | undefined;
   /** Its actors have this in their context. */
   readonly place: string;
 }
@@ -14,12 +16,26 @@ const GETS_IN_FLIGHT = 1_000;
 
 export type Replica = Awaited<ReturnType<typeof openReplica>>;
 
-export async function openReplica({ name, storage, place }: ReplicaSettings) {
-  const app = await startApp({ name, storage, ...(storage !== "memory" && { schema: name }) });
+export async function openReplica({ name, storage, nats, place }: ReplicaSettings) {
+  const app = await startApp({ name, storage, nats, ...(storage !== "memory" && { schema: name }) });
   const devices = app.live.of(liveKind("device", connection, { actorsMax: 10_000_000 }));
   const handles = new Map<string, LiveHandle<typeof connection>>();
 
+  async function untilMembers(room: string, count: number): Promise<void> {
+    for await (const { members } of devices.room(room).watch()) if (members.length === count) return;
+  }
+
   return {
+    untilMembers,
+    /** Each join has its own iteration of the event loop, as that of a new socket has. */
+    join: async (room: string, count: number): Promise<void> => {
+      const watched = untilMembers(room, count);
+      for (const id of idsIn({ from: 0, count })) {
+        await handles.get(id)?.join(room, { place });
+        await nextTurn();
+      }
+      await watched;
+    },
     heapBytes: async (): Promise<number> => heapBytes(),
     cpuMs: async (): Promise<number> => cpuMs(),
     isRoot: async (): Promise<boolean> => app.isRoot,

@@ -1,4 +1,5 @@
 /** The replicas of one application. */
+import { programOf, type Release } from "../app/previous.js";
 import { forkRemote, type Remote } from "../app/remote.js";
 import { together } from "../harness/child-process.js";
 import { openReplica, type Replica, type ReplicaSettings } from "./replica.js";
@@ -8,6 +9,8 @@ let applications = 0;
 
 export interface Stage {
   readonly storage: string;
+  readonly nats?: string;
+  readonly release?: Release;
   /** A smoke run keeps its replicas in this process, which is much cheaper. Otherwise each has its own. */
   readonly isSmoke: boolean;
 }
@@ -23,8 +26,9 @@ export class Replicas implements AsyncDisposable {
 
   /** The first replica is the root. */
   async start(place: string): Promise<Replica> {
-    const settings: ReplicaSettings = { name: this.#name, storage: this.#stage.storage, place };
-    const replica = await (this.#stage.isSmoke ? openHere(settings) : forkRemote<Replica>(PROGRAM, settings));
+    const { storage, nats, isSmoke, release = "startApp" } = this.#stage;
+    const settings: ReplicaSettings = { name: this.#name, storage, nats, place };
+    const replica = await (isSmoke ? openHere(settings) : forkRemote<Replica>(programOf(release, PROGRAM), settings));
     const isFirst = this.#started.push(replica) === 1;
     if ((await replica.isRoot()) !== isFirst) throw new Error("the first replica is not the root");
     return replica;
@@ -38,4 +42,9 @@ export class Replicas implements AsyncDisposable {
 async function openHere(settings: ReplicaSettings): Promise<Remote<Replica>> {
   const replica = await openReplica(settings);
   return { ...replica, [Symbol.asyncDispose]: replica.stop };
+}
+
+export async function cpuMsOf(replicas: readonly Pick<Replica, "cpuMs">[]): Promise<number> {
+  const each = await Promise.all(replicas.map((replica) => replica.cpuMs()));
+  return each.reduce((sum, ms) => sum + ms, 0);
 }

@@ -1,4 +1,4 @@
-/** socket.io with its PostgreSQL adapter as a peer. Its types are not there until it is installed. */
+/** socket.io with its PostgreSQL or Redis adapter as a peer. Its types are not there until it is installed. */
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -10,9 +10,20 @@ type Listener = (event: object, answer: (view: object) => void) => void;
 
 interface Io {
   readonly sockets: { readonly adapter: { serverCount(): Promise<number> } };
-  on(name: string, listener: Listener): void;
-  to(room: string): { timeout(ms: number): { emitWithAck(name: string, event: object): Promise<unknown[]> } };
+  on(name: "connection", listener: (socket: Socket) => void): void;
+  on(name: "event", listener: Listener): void;
+  to(room: string): {
+    emit(name: string, message: object): void;
+    timeout(ms: number): { emitWithAck(name: string, event: object): Promise<unknown[]> };
+  };
   serverSideEmitWithAck(name: string, event: object): Promise<unknown[]>;
+}
+
+interface Socket {
+  readonly handshake: { readonly query: { readonly room: string } };
+  join(room: string): void;
+  emit(name: string): void;
+  on(name: string, listener: Listener): void;
 }
 
 interface Client {
@@ -32,13 +43,9 @@ const ATTACHMENTS = "socket_io_attachments (id bigserial unique, created_at time
 
 /** The server and its clients answer every event with `view`. */
 export async function openSocketIo(connectionString: string, view: object): Promise<SocketIoServer> {
-  const { Server: IoServer } = requirePeer("socket.io") as { Server: new (http: Server, options: object) => Io };
-  const { createAdapter } = requirePeer("@socket.io/postgres-adapter") as { createAdapter: (pool: Pool) => unknown };
   const { io: openClient } = requirePeer("socket.io-client") as { io: (url: string, options: object) => Client };
-  const pool = new Pool({ connectionString });
-  await pool.query(`create table if not exists ${ATTACHMENTS}`);
   const http = createServer();
-  const io = new IoServer(http, { adapter: createAdapter(pool) });
+  const io = attach(http, await postgresAdapter(connectionString));
   await once(http.listen(0, "127.0.0.1"), "listening");
   const url = `http://127.0.0.1:${(http.address() as AddressInfo).port}`;
   const reply: Listener = (_, answer) => answer(view);
@@ -58,6 +65,37 @@ export async function openSocketIo(connectionString: string, view: object): Prom
     askClient: async (id, event) => expectOne(await io.to(id).timeout(10_000).emitWithAck("event", event)),
     askServer: async (event) => expectOne(await io.serverSideEmitWithAck("event", event)),
   };
+}
+
+/** Broadcasts each message of a socket to the room that its URL names. */
+export async function serveSocketIoChat(http: Server, connectionString: string, redisUrl?: string): Promise<void> {
+  const io = attach(http, redisUrl === undefined ? await postgresAdapter(connectionString) : redisAdapter(redisUrl));
+  io.on("connection", (socket) => {
+    const { room } = socket.handshake.query;
+    socket.join(room);
+    socket.on("say", (message) => io.to(room).emit("say", message));
+    socket.emit("joined");
+  });
+}
+
+function attach(http: Server, adapter: unknown): Io {
+  const { Server: IoServer } = requirePeer("socket.io") as { Server: new (http: Server, options: object) => Io };
+  return new IoServer(http, { adapter });
+}
+
+async function postgresAdapter(connectionString: string): Promise<unknown> {
+  const { createAdapter } = requirePeer("@socket.io/postgres-adapter") as { createAdapter: (pool: Pool) => unknown };
+  const pool = new Pool({ connectionString });
+  await pool.query(`create table if not exists ${ATTACHMENTS}`);
+  return createAdapter(pool);
+}
+
+function redisAdapter(url: string): unknown {
+  const { createAdapter } = requirePeer("@socket.io/redis-adapter") as {
+    createAdapter: (publisher: object, subscriber: object) => unknown;
+  };
+  const { Redis } = requirePeer("ioredis") as { Redis: new (url: string) => object };
+  return createAdapter(new Redis(url), new Redis(url));
 }
 
 function expectOne(answers: readonly unknown[]): void {

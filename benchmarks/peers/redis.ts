@@ -1,0 +1,18 @@
+/** A Redis server for the peers that need one. */
+import { foundOrUnpacked } from "../../test/support/debian-package.js";
+import { signalChild, spawnServer } from "../../test/support/nats-server.js";
+import { freePort } from "../../test/support/ports.js";
+
+export interface Redis extends AsyncDisposable {
+  readonly port: string;
+  readonly pid: number;
+}
+
+/** Does not wait for the server, because its clients try until it is there. */
+export async function startRedis(): Promise<Redis> {
+  const howTo = "redis-server was not found: install it, or give --no-peers";
+  const program = await foundOrUnpacked({ name: "redis-server", programs: ["usr/bin/redis-server"] }, howTo);
+  const port = String(await freePort());
+  const redis = spawnServer(program, ["--bind", "127.0.0.1", "--port", port, "--save", ""]);
+  return { port, pid: redis.pid ?? 0, [Symbol.asyncDispose]: () => signalChild(redis, "SIGKILL", true) };
+}
