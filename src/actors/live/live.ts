@@ -1,7 +1,8 @@
 /** The live actors of one node. It is made at the first use, and ties them to the node's life. */
 import type { AnyStateMachine } from "xstate";
+import { atMost } from "../../base/async/sleep.js";
 import { NodeEndedError } from "../../base/errors.js";
-import { onParentSession, onPrepareStop } from "../../tree/node/core/background-work.js";
+import { onLastAnswers, onParentSession, onPrepareStop } from "../../tree/node/core/background-work.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { offerDirectly } from "../../tree/node/direct/offers.js";
 import { attachDirectories } from "../directory/create-node.js";
@@ -32,12 +33,15 @@ import {
 } from "./messages.js";
 import { outboxOf } from "./outbox.js";
 import { Registrar } from "./registrar.js";
+import type { Broadcast } from "./rooms/feed-items.js";
+import { RELAY, Relay } from "./rooms/relay.js";
 import { RoomHandle, roomKeyOf } from "./rooms/room-handle.js";
 import { Rooms, roomsEnded } from "./rooms/rooms.js";
 import { WatchSessions } from "./watch-sessions.js";
 
 /** A small machine with a timer, and its entry in the directory. */
 const ACTOR_BYTES = 8_192;
+const RELAY_WAIT_MS = 2_000;
 const META_BYTES_MAX = 1_024;
 
 const byNode = new WeakMap<Endpoint, LiveRuntime>();
@@ -72,6 +76,9 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
   readonly #actors: LocalActors;
   readonly #registrar: Registrar;
   readonly #sessions: WatchSessions;
+  /** Resolves in a stop, when the followers have read this replica's feed. */
+  #fetched: Promise<void> | undefined;
+  #relay: Relay | null = null;
   #starts = 0;
   #isServing = false;
   #isStopping = false;
@@ -150,6 +157,28 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     return this.rooms;
   }
 
+  broadcaster(): Rooms | Relay {
+    const { core } = this;
+    const hasNoFeed = core.isLeaving || (this.rooms?.isEnding ?? this.#isStopping);
+    if (!hasNoFeed || core.isOver) return this.needRooms();
+    if (this.#relay !== null) return this.#relay;
+    const relay = new Relay(this.client, this.#fetched);
+    onLastAnswers(this.node, () => atMost(core.options.clock, RELAY_WAIT_MS, relay.settled));
+    this.#relay = relay;
+    return relay;
+  }
+
+  async #publishRelayed(items: readonly Broadcast[]): Promise<boolean> {
+    const { rooms } = this;
+    if (rooms === null || rooms.isEnding) {
+      // The sender turns to another replica, which must not overtake what this one has taken.
+      await this.#fetched;
+      return false;
+    }
+    await Promise.all(items.map((item) => rooms.broadcast(item, null)));
+    return true;
+  }
+
   #serve(): void {
     if (this.#isServing) return;
     this.#isServing = true;
@@ -174,6 +203,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
       this.rooms?.polled(request.session);
       return this.#sessions.poll(request);
     });
+    handlers.set(RELAY, (input) => this.#publishRelayed(checked(input) as Broadcast[]));
     executor.serve(handlers);
     offerDirectly(this.node, handlers.keys());
     outboxOf(this.node);
@@ -181,9 +211,9 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
 
   /** Comes first in a stop, while durable actors still take the last messages. */
   async #leave(): Promise<void> {
-    const fetched = this.rooms?.stop();
+    this.#fetched = this.rooms?.stop();
     this.#stopAll();
-    if (fetched !== undefined) await fetched;
+    if (this.#fetched !== undefined) await this.#fetched;
     this.#sessions.close();
     await Promise.all([this.#registrar.leave(), outboxOf(this.node).delivered()]);
   }

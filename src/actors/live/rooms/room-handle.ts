@@ -20,6 +20,8 @@ export interface RoomPort {
   readonly client: LiveClient;
   /** @throws NodeEndedError */
   needRooms(): Rooms;
+  /** @throws NodeEndedError */
+  broadcaster(): Pick<Rooms, "broadcast">;
 }
 
 /** @throws InvalidOptionError */
@@ -56,7 +58,7 @@ export class RoomHandle implements Room {
       this.#withSchema &&
       validateEvent(this.#withSchema, decodePayload(event, "event") as AnyEventObject, core.options.clock);
     await this.#port
-      .needRooms()
+      .broadcaster()
       .broadcast({ type: "broadcast", room: this.#key, event, except: options.except ?? null }, validated);
   }
 

@@ -38,6 +38,8 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
   readonly #peers: PeerFeeds = new PeerFeeds(this);
   /** Checks the wait of the start, and later that of the stop. */
   feedsChanged: () => void = ignore;
+  /** Whether a stop has queued the end of the feed. */
+  isEnding = false;
   #lastCall: Promise<unknown>;
   #isStopping = false;
   #calls = 0;
@@ -112,6 +114,7 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
     this.#isStopping = true;
     // Code that awaits the end of an actor may still broadcast.
     await this.#nextTurn();
+    this.isEnding = true;
     await this.inOrder(() => this.feed.end());
     await this.#until(() => !this.feed.hasFollowers, STOP_WAIT_MS);
     this.close();

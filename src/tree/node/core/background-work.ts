@@ -69,7 +69,7 @@ const lastAnswers = new WeakMap<NodeCore, Set<Drain>>();
 
 /**
  * Calls `answer` just before an orderly stop ends the calls that the endpoint serves as lost. The stop waits for the
- * result, so it must settle at once. Returns a function that unregisters.
+ * result, so it must settle soon. Returns a function that unregisters.
  */
 export function onLastAnswers(endpoint: object, answer: Drain): () => void {
   return register(lastAnswers, endpoint, answer);
