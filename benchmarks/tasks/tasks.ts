@@ -1,10 +1,9 @@
 /** The board on a JetStream log, in a process of its own: beside `request()`, BullMQ on Redis, and compare-and-set on JetStream KV. */
-import { foundOrUnpacked } from "../../test/support/debian-package.js";
-import { signalChild, spawnServer, startNatsServer } from "../../test/support/nats-server.js";
-import { freePort } from "../../test/support/ports.js";
+import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { forkProgram, type Program, together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";
+import { startRedis } from "../peers/redis.js";
 import type { Role } from "./tasks-process.js";
 
 const REQUEST = "request()";
@@ -119,10 +118,3 @@ async function stage({ length, operations, peers }: BenchOptions, measure: Measu
 }
 
 /** Its client tries until it is there. */
-async function startRedis(): Promise<AsyncDisposable & { readonly port: string }> {
-  const howTo = "redis-server was not found: install it, or give --no-peers";
-  const program = await foundOrUnpacked({ name: "redis-server", programs: ["usr/bin/redis-server"] }, howTo);
-  const port = String(await freePort());
-  const redis = spawnServer(program, ["--bind", "127.0.0.1", "--port", port, "--save", ""]);
-  return { port, [Symbol.asyncDispose]: () => signalChild(redis, "SIGKILL", true) };
-}
