@@ -18,6 +18,8 @@ import { PostgresTransport, postgresTransport } from "../tree/transport/postgres
 import type { Transport } from "../tree/transport/transport.js";
 import { postgresState } from "../workflows/state/postgres-state.js";
 import { schemaInUrl } from "../base/postgres/schema-name.js";
+import { reportSchemaTo } from "../base/postgres/schema-reports.js";
+import { SchemaLog } from "./schema-log.js";
 import { APP_LEDGER, type ClaimedSchema, claimSchema } from "./app-schema.js";
 import type { Closers } from "./closers.js";
 import { openNats } from "./nats.js";
@@ -32,6 +34,8 @@ import { untilReachable } from "./waiting.js";
 
 const STATEMENT_TIMEOUT_MS = 30_000;
 const READ_ONLY = "25006";
+/** The server has ended a transaction, such as a migration, during which this process stalled. */
+const IDLE_TIMEOUT = "25P03";
 
 export async function openPostgres(
   address: Address,
@@ -45,6 +49,8 @@ export async function openPostgres(
   const pool = address.pool ?? (await createPool(address.connectionString, POOL_SIZE));
   closers.add(address.pool === undefined ? { close: () => pool.end() } : keepConnection(pool));
   const shared = { pool, schema, autoMigrate };
+  const schemaLog = new SchemaLog(options);
+  using _ = reportSchemaTo(pool, schemaLog);
   const database = closers.add(new Database(shared, APP_LEDGER, STATEMENT_TIMEOUT_MS));
   const transport = await openTransport(address, { ...options, schema }, closers, signal);
   // The permissions of existing NATS users would deny the subject.
@@ -66,7 +72,11 @@ export async function openPostgres(
     await partsOf(backlog).open();
     return claimed;
   };
-  const { database: databaseName, isNew } = await untilReachable(prepare, isDown, options, signal);
+  const { database: databaseName, isNew } = await untilReachable(prepare, isDown, options, signal).catch(
+    (error: unknown) => {
+      throw schemaLog.explain(error);
+    },
+  );
   logStorage(options, `the schema ${schema} of the database ${databaseName}${atHost(urlOf(address))}`, isNew);
   if (urlSchema !== "public" && !claim.isExplicit) warnOfUrlSchema(options, urlSchema);
   const onWarning = (err: Error): void => logger.warn({ event: "app.logWarning", app: name, err }, err.message);
@@ -122,6 +132,7 @@ async function checkListenUrl(address: Address, connectionString: string): Promi
 
 /** A read-only database is a wrong address, and is not waited for. A stopped server has removed its Unix socket. */
 function isDown(error: unknown): boolean {
-  if (codeOf(propertyOf(error, "cause")) === READ_ONLY) return false;
-  return isOutage(error) || textOf(error).includes("connect ENOENT");
+  const code = codeOf(propertyOf(error, "cause"));
+  if (code === READ_ONLY) return false;
+  return code === IDLE_TIMEOUT || isOutage(error) || textOf(error).includes("connect ENOENT");
 }

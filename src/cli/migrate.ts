@@ -1,6 +1,7 @@
 /** `fractal-tree migrate`: creates or updates all tables of an application in PostgreSQL. */
 import { CachedStatements } from "../base/postgres/cached-statements.js";
 import { migrate, missingMigrations } from "../base/postgres/migrations.js";
+import { OptionalObjects } from "../base/postgres/optional-objects.js";
 import { quotedSchema } from "../base/postgres/schema-name.js";
 import type { SqlSession } from "../base/postgres/session.js";
 import { LEDGERS } from "./ledgers.js";
@@ -48,12 +49,24 @@ export async function migrateCommand(args: readonly string[]): Promise<number> {
 
 async function migrateAll(session: SqlSession, schema: string): Promise<MigratedPart[]> {
   const parts: MigratedPart[] = [];
+  let hasWaited = false;
+  const onBlocked = ({ message }: Error): void => {
+    if (!hasWaited) console.error(`waiting: ${message}`);
+    hasWaited = true;
+  };
   for (const [part, ledger] of Object.entries(LEDGERS)) {
     const applied = await missingMigrations(session, quotedSchema(schema), ledger);
-    if (applied > 0) await migrate(session, quotedSchema(schema), ledger);
+    if (applied > 0) await migrate(session, quotedSchema(schema), ledger, { onBlocked });
     await new CachedStatements(quotedSchema(schema), ledger.statements).create(session);
     parts.push({ part, version: ledger.migrations.length, applied });
   }
+  const objects = Object.values(LEDGERS).flatMap((ledger) => ledger.optional ?? []);
+  const optional = new OptionalObjects(quotedSchema(schema), objects);
+  const { isComplete, taken } = await optional.inspect(session);
+  for (const message of taken) console.error(`warning: ${message}`);
+  if (isComplete) return parts;
+  console.error("Replicas can start now. Building indexes, which waits for open transactions and dumps to end.");
+  await optional.complete(session, { onBlocked });
   return parts;
 }
 

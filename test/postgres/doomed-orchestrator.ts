@@ -24,7 +24,7 @@ function haltingPool(fatal: number, halted: () => void): SqlPool {
       halted();
       return never;
     };
-    return { query, release: () => client.release(), on: () => {}, off: () => {} };
+    return { query, release: () => client.release(), on: client.on.bind(client), off: client.off.bind(client) };
   };
   return { connect, end: () => never };
 }

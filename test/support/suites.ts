@@ -32,7 +32,7 @@ export const SLOW = [
   "test/package/{chunks,docstrings,site}.test.ts",
   "test/postgres/{actor-state,connect-app,evicted-tasks,going-back,inbox-sizes,live,log}.test.ts",
   "test/postgres/{mixed-releases,moves,record-writes,server-limit,settings,transport,workflows}.test.ts",
-  "test/postgres/tasks-in-sql.test.ts",
+  "test/postgres/{shared-database,tasks-in-sql}.test.ts",
   "test/schedules/schedules.test.ts",
   "test/simulation/clients/simulation.test.ts",
   "test/simulation/{determinism,rollouts,seeds-*}.test.ts",

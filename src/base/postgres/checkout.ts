@@ -83,8 +83,8 @@ export class Checkout implements SqlSession {
   }
 
   /** The same connection with another time limit for each statement. */
-  limitedTo(limitMs: number): SqlSession {
-    return { query: (text, values) => this.query(text, values, limitMs) };
+  limitedTo(limitMs: number): SqlSession & { readonly connection: SqlConnection } {
+    return { connection: this.connection, query: (text, values) => this.query(text, values, limitMs) };
   }
 
   /** Returns the connection to its pool, which closes it if it is broken or still owes an answer. */

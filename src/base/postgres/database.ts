@@ -6,8 +6,9 @@
  * PG3. A connection whose statement was given up is closed, also in a user's pool.
  * PG4. A statement that was given up does not go on waiting for a lock in the server.
  */
+import { setTimeout as pause } from "node:timers/promises";
 import { InvalidOptionError, StateManagerError } from "../errors.js";
-import { codeOf, propertyOf } from "../mishaps.js";
+import { codeOf, propertyOf, textOf } from "../mishaps.js";
 import { DELAY_MAX_MS, flag } from "../option-checks.js";
 import { unwrapSetting } from "../text-input.js";
 import { AbandonedStatements } from "./abandoned-statements.js";
@@ -15,12 +16,14 @@ import { type CachedStatement, CachedStatements } from "./cached-statements.js";
 import { Checkout } from "./checkout.js";
 import { ConnectionLimit, limitOf } from "./connection-limit.js";
 import { serverUrlsOf } from "./connection-url.js";
-import { secretsIn, toStateError } from "./errors.js";
+import { isLockTimeout, secretsIn, toStateError } from "./errors.js";
 import { FailoverPool } from "./failover-pool.js";
 import { heartbeatPoolOf } from "./kept-connection.js";
 import { type DatabaseIdentity, IDENTITY, identityOf, isSameIdentity } from "./identity.js";
 import { LongRead, type LongReadLimits } from "./long-read.js";
 import { type Ledger, migrate, missingMigrations } from "./migrations.js";
+import { OptionalObjects } from "./optional-objects.js";
+import { type SchemaReports, schemaReportsOf, warnOfIncompleteSchema } from "./schema-reports.js";
 import { quotedSchema, warnOfSchemaInUrl } from "./schema-name.js";
 import { queryJson, type SqlPool, type SqlSession } from "./session.js";
 import { type WorkPoll, workPollOf } from "./work-poll.js";
@@ -42,6 +45,10 @@ type Work<Result> = (session: Checkout) => Promise<Result>;
 
 const CONNECT_MS = 10_000;
 const SILENCE_MIN_MS = 30_000;
+/** Between two attempts to create the optional objects. */
+const COMPLETION_PAUSE_MS = 5_000;
+/** A build that fails this often is left to the next start. Attempts that a lock has blocked do not count. */
+const COMPLETION_FAILURES_MAX = 3;
 
 const ignore = (): void => {};
 
@@ -54,6 +61,9 @@ export class Database {
   readonly #options: DatabaseOptions;
   readonly #ledger: Ledger;
   readonly #cached: CachedStatements;
+  readonly #optional: OptionalObjects;
+  readonly #reports: SchemaReports | undefined;
+  readonly #closed = new AbortController();
   readonly #limit: ConnectionLimit;
   /** Long reads leave most connections to the commits. */
   readonly #longReads: ConnectionLimit;
@@ -79,6 +89,8 @@ export class Database {
     this.#options = { ...options, autoMigrate: flag("autoMigrate", autoMigrate) };
     this.#ledger = ledger;
     this.#cached = new CachedStatements(this.schema, ledger.statements);
+    this.#optional = new OptionalObjects(this.schema, ledger.optional);
+    this.#reports = schemaReportsOf(options.pool);
     this.poll = workPollOf(options.pool);
     this.#limit = limitOf(options.pool);
     this.#longReads = new ConnectionLimit(Math.ceil(this.#limit.max / 3));
@@ -126,7 +138,9 @@ export class Database {
   migrate(ledger: Ledger = this.#ledger): Promise<void> {
     return this.#limited(async (session) => {
       await this.#migrate(session, ledger);
-      if (ledger === this.#ledger) await this.#cached.create(session);
+      if (ledger !== this.#ledger) return;
+      await this.#cached.create(session);
+      await this.#optional.complete(session.limitedTo(DELAY_MAX_MS), { signal: this.#closed.signal });
     });
   }
 
@@ -179,7 +193,13 @@ export class Database {
     return this.#limited(work);
   }
 
+  /** As `use`, for work that no caller waits for. Its statements have no time limit, and `close` gives them up. */
+  inBackground(work: (session: SqlSession) => Promise<void>): Promise<void> {
+    return this.#limited((session) => work(session.limitedTo(DELAY_MAX_MS)), this.#closed.signal);
+  }
+
   async close(): Promise<void> {
+    this.#closed.abort();
     const end = (creation: Promise<SqlPool>): Promise<void> => creation.then((pool) => pool.end(), ignore);
     await (this.#closing ??= Promise.all(Object.values(this.#pools).map(end)).then(ignore));
   }
@@ -223,13 +243,44 @@ export class Database {
     )) as [[string, DatabaseIdentity]];
     this.#identity = identity;
     this.#isStrict = level !== "read committed";
+    const { isComplete, taken } = await this.#optional.inspect(session);
     this.#isOpen = true;
+    for (const message of taken) this.#warn(message);
+    if (!isComplete) void this.#complete();
   }
 
-  /** A user's pool is the way to migrate a table whose index takes longer to build than `silenceMs`. */
   #migrate(checkout: Checkout, ledger: Ledger): Promise<void> {
+    const reports = this.#reports;
     const limitMs = this.#options.pool === undefined ? Math.max(SILENCE_MIN_MS, this.silenceMs) : DELAY_MAX_MS;
-    return migrate(checkout, this.schema, ledger, checkout.limitedTo(limitMs));
+    return migrate(checkout.limitedTo(limitMs), this.schema, ledger, {
+      signal: this.#closed.signal,
+      ...(reports && { timeoutMs: Infinity, onBlocked: (error: Error) => reports.blocked(error) }),
+    });
+  }
+
+  /** Creates the optional objects. A build holds its connection for long, so it must not take the only one. */
+  async #complete(): Promise<void> {
+    const { signal } = this.#closed;
+    const problem = `the schema ${this.schema} lacks indexes or views of this release, so some queries are slower`;
+    if (this.#options.autoMigrate !== true || this.#limit.max < 2)
+      return this.#warn(`${problem}; run "fractal-tree migrate"`);
+    let hasWarned = false;
+    for (let failures = 0; failures < COMPLETION_FAILURES_MAX;) {
+      try {
+        return await this.inBackground((session) => this.#optional.complete(session, { timeoutMs: 0, signal }));
+      } catch (error) {
+        if (signal.aborted) return;
+        if (!hasWarned) this.#warn(`${problem}: ${textOf(error)}`);
+        hasWarned = true;
+        if (!isLockTimeout(error)) failures += 1;
+        await pause(COMPLETION_PAUSE_MS, undefined, { signal, ref: false }).catch(ignore);
+      }
+    }
+  }
+
+  #warn(message: string): void {
+    if (this.#reports === undefined) warnOfIncompleteSchema(message);
+    else this.#reports.incomplete(message);
   }
 
   async #run<Row>(checkout: Checkout, statement: Statement, values: unknown[]): Promise<Row[]> {

@@ -11,6 +11,11 @@ const REMEDIES: Readonly<Record<string, string>> = {
   "42501": "grant the privilege to this user, or call migrate() as a user who has it",
   "25006": "connect to the primary, not to a standby",
   "53300": "raise max_connections or the connection limit of the role or database, or use smaller pools",
+  "53100": "free disk space on the server",
+  "55P03": "end the transaction that holds the lock, or raise lock_timeout for this role",
+  "57014": "raise statement_timeout for this role, unless an operator has cancelled the statement",
+  "42P01": "check that the schema was not dropped, or restored in part",
+  "42703": "check that no table of yours in the schema has the name of one of fractal-tree's",
   ERR_INVALID_URL:
     "write the connection string as a URL, and percent-encode special characters in the password; a pool of your own takes only one host",
   ERR_MODULE_NOT_FOUND: "run npm install pg",

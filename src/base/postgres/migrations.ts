@@ -5,7 +5,10 @@
  * version that may still use the schema, and older processes then reject it.
  */
 import { StateManagerError } from "../errors.js";
+import { codeOf, textOf } from "../mishaps.js";
 import type { CachedStatement } from "./cached-statements.js";
+import { type OptionalObject, OptionalObjects } from "./optional-objects.js";
+import { type ChangeOptions, changeSchema } from "./schema-change.js";
 import { queryJson, type SqlSession } from "./session.js";
 
 export interface Migration {
@@ -22,6 +25,8 @@ export interface Ledger {
   readonly migrations: readonly Migration[];
   /** The statements that run as functions. They may change in any release. */
   readonly statements?: readonly CachedStatement[];
+  /** Every index on a table of an earlier migration belongs here, because that table may be large. */
+  readonly optional?: readonly OptionalObject[];
 }
 
 interface Server {
@@ -32,6 +37,8 @@ interface Server {
 }
 
 const SERVER_VERSION_MIN = 120_000;
+/** A relation, a function or a type exists already. */
+const DUPLICATES: ReadonlySet<string> = new Set(["42P07", "42723", "42710"]);
 
 /** Counts the migrations that the schema lacks. @throws StateManagerError if this process cannot use the database */
 export async function missingMigrations(session: SqlSession, s: string, ledger: Ledger): Promise<number> {
@@ -73,27 +80,47 @@ async function checkServer(session: SqlSession, s: string, { table }: Ledger): P
   );
 }
 
-/**
- * Applies the missing migrations in one transaction, one process at a time. `slow` is the same connection, with the time
- * limit for statements that build an index or wait for another process that does.
- */
-export async function migrate(
-  session: SqlSession,
-  s: string,
-  ledger: Ledger,
-  slow: SqlSession = session,
-): Promise<void> {
-  const { table, migrations } = ledger;
-  await session.query("begin isolation level read committed");
-  await slow.query("select pg_advisory_xact_lock(hashtext($1))", [`fractal-tree ${s}`]);
-  const missing = await missingMigrations(session, s, ledger);
-  if (missing === migrations.length) await createLedger(session, s, table);
+/** Applies the missing migrations in one transaction, with the optional objects that take no time. */
+export function migrate(session: SqlSession, s: string, ledger: Ledger, options: ChangeOptions = {}): Promise<void> {
+  return changeSchema(session, s, (transaction) => applyMissing(transaction, s, ledger), options);
+}
+
+async function applyMissing(session: SqlSession, s: string, ledger: Ledger): Promise<void> {
+  const { table, migrations, optional } = ledger;
+  const applied = migrations.length - (await missingMigrations(session, s, ledger));
+  if (applied === migrations.length) return;
+  const hasEmptyLedger = applied === 0 && (await checkServer(session, s, ledger)).hasLedger;
+  if (applied === 0) await createLedger(session, s, table);
   for (const [index, { name, oldestReader, sql }] of migrations.entries()) {
-    if (index < migrations.length - missing) continue;
-    await slow.query(sql(s));
+    if (index < applied) continue;
+    await session.query(sql(s)).catch((error: unknown) => {
+      if (!DUPLICATES.has(codeOf(error))) throw error;
+      throw hasEmptyLedger ? dataMissing(s, table, error) : nameTaken(s, error);
+    });
     await session.query(`insert into ${s}.${table} values ($1, $2, $3)`, [index + 1, name, oldestReader]);
   }
-  await session.query("commit");
+  await new OptionalObjects(s, optional).createMissing(session);
+}
+
+function dataMissing(s: string, table: string, cause: unknown): StateManagerError {
+  return new StateManagerError(
+    `the schema ${s} has fractal-tree's tables, but ${table} is empty, as after loading a schema-only dump`,
+    "load the data of the tables named *_migrations too, or leave fractal-tree's objects out of the dump",
+    cause,
+  );
+}
+
+function nameTaken(s: string, cause: unknown): StateManagerError {
+  return new StateManagerError(
+    `fractal-tree needs a name that is taken in the schema ${s}: ${textOf(cause)}`,
+    "rename that object, or give a new application a schema of its own",
+    cause,
+  );
+}
+
+/** Returns the names of the tables that the ledger's migrations create. */
+export function tablesOf({ migrations }: Ledger): readonly string[] {
+  return migrations.flatMap(({ sql }) => sql("s").match(/(?<=create table s\.)\w+/g) ?? []);
 }
 
 /** A user who was given a schema may lack the privilege to create one, which `if not exists` still requires. */

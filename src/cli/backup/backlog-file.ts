@@ -57,7 +57,7 @@ export async function withBacklog(
     await session.query("rollback to savepoint locked");
     const header = { format: 1, backup: info.checksum, flushed };
     const rows = await countRows(session, s, backlog);
-    const records = (await hasTable(session, `${s}.task_records`)) ? await countRows(session, s, ended) : 0;
+    const records = (await hasRecords(session, s)) ? await countRows(session, s, ended) : 0;
     await outside(async () => {
       await saveRows(session, s, backlog, { ...header, rows, records });
       if (records === 0) await rm(ended.path, { force: true });
@@ -81,6 +81,13 @@ async function lockPosition(session: SqlSession, s: string, log: string): Promis
   if (position === undefined && (await session.query(`select from ${s}.task_inbox limit 1`)).rows.length > 0) return 0;
   await session.query("rollback");
   return undefined;
+}
+
+/** In a schema of release 0.2.0, a table of that name is the user's, and lacks the trigger. */
+async function hasRecords(session: SqlSession, s: string): Promise<boolean> {
+  const statement = "select from pg_trigger where tgrelid = to_regclass($1) and tgfoid = to_regprocedure($2)";
+  const { rows } = await session.query(statement, [`${s}.task_records`, `${s}.task_records_count()`]);
+  return rows.length > 0;
 }
 
 async function hasTable(session: SqlSession, table: string): Promise<boolean> {

@@ -1,5 +1,5 @@
 /** Checks of the server and the tables of an application on PostgreSQL. They only read. */
-import { missingMigrations } from "../../base/postgres/migrations.js";
+import { missingMigrations, tablesOf } from "../../base/postgres/migrations.js";
 import { quotedSchema } from "../../base/postgres/schema-name.js";
 import { queryJson, type SqlSession } from "../../base/postgres/session.js";
 import { LEDGERS } from "../ledgers.js";
@@ -23,10 +23,10 @@ const SERVER = `select json_build_object(
   'connections', (select sum(numbackends) from pg_stat_database),
   'connectionsMax', current_setting('max_connections')::integer)::text as json`;
 
-/** Replicas only read the lists of migrations. */
+/** Replicas only read the lists of migrations. The schema may have tables of the user, too. */
 const DENIED_TABLES = `select to_json(relname)::text as json
   from pg_class c join pg_namespace n on n.oid = relnamespace
-  where nspname = $1 and relkind in ('r', 'p') and relname <> all($2) and not (
+  where nspname = $1 and relkind in ('r', 'p') and relname = any($2) and not (
     select bool_and(has_table_privilege(c.oid, privilege)) from unnest('{select,insert,update,delete}'::text[]) privilege)
   order by relname`;
 
@@ -85,8 +85,8 @@ export async function checkTables(session: SqlSession, schema: string): Promise<
 }
 
 async function checkPrivileges(session: SqlSession, schema: string): Promise<Finding> {
-  const ledgers = Object.values(LEDGERS).map(({ table }) => table);
-  const denied = await queryJson<string>(session, DENIED_TABLES, [schema, ledgers]);
+  const tables = Object.values(LEDGERS).flatMap(tablesOf);
+  const denied = await queryJson<string>(session, DENIED_TABLES, [schema, tables]);
   if (denied.length === 0) return judged("privileges", "this role may read and write the tables");
   const found = `this role lacks privileges on ${formatCounted(denied.length, "table")}: ${denied.slice(0, NAMED_MAX).join(", ")}`;
   const cure = `if replicas use it, grant select, insert, update, delete on all tables in schema ${schema} to it`;

@@ -1,23 +1,43 @@
 /**
- * The SQL functions that write the inbox. They are part of a migration, and `create_task` is a public interface.
+ * The SQL functions that write the inbox. `task_insert` is part of a migration, and `create_task` is a public interface.
  *
  * They run with their caller's privileges, of which they need only `insert` on the inbox. `create_task` writes a row of
  * format 2, which is JSON: the root adds the declared options of the type when it reads the row (`json-row.ts`).
  */
+import type { OptionalObject } from "../../base/postgres/optional-objects.js";
+import { optionChecks } from "./postgres-option-checks.js";
 
 /** A UUID of version 4. PostgreSQL 12 has no function for one, and `md5` is missing in FIPS mode. */
 const SEED = "convert_to(concat_ws(' ', random(), clock_timestamp(), pg_backend_pid(), txid_current()), 'UTF8')";
 const NEW_ID = `overlay(overlay(left(encode(sha256(${SEED}), 'hex'), 32) placing '4' from 13) placing '8' from 17)::uuid::text`;
 
-export function createTaskFunctions(s: string): string {
-  return [inboxInsert(s), inputCheck(s), conflictCheck(s), createTask(s)].join("\n");
-}
+const SIGNATURES = [
+  "task_require(boolean, text, text)",
+  "task_length(text)",
+  "task_check(text, jsonb, text)",
+  "task_check_input(jsonb)",
+  "task_check_conflicts(text, jsonb)",
+  "create_task(text, jsonb, jsonb)",
+];
+
+/** Any function of that name counts as taken, because an overload with defaults could make the user's calls ambiguous. */
+export const CREATE_TASK: OptionalObject = {
+  kind: "function",
+  name: "create_task",
+  state: (s) => `case num_nonnulls(${SIGNATURES.map((each) => `to_regprocedure('${s}.${each}')`).join()})
+    when ${SIGNATURES.length} then 'present'
+    when 0 then coalesce(
+      (select 'taken' from pg_proc where proname = 'create_task' and pronamespace = to_regnamespace('${s}') limit 1), 'missing')
+    else 'taken' end`,
+  sql: (s) => `${optionChecks(s)} ${inputCheck(s)} ${conflictCheck(s)} ${createTask(s)}
+    grant execute on function ${SIGNATURES.map((each) => `${s}.${each}`).join()} to public;`,
+};
 
 /**
  * `task_insert` returns null once it has inserted the row, or else the limit that the input exceeds. It raises no error
  * for that, so that a client's transaction stays usable. Until a root has published its limit, `assumed_max` applies.
  */
-function inboxInsert(s: string): string {
+export function inboxInsert(s: string): string {
   return `
     create function ${s}.task_bytes_max() returns integer language plpgsql stable
     security definer set search_path = pg_catalog, pg_temp as $body$

@@ -1,30 +1,24 @@
 /** The tables of the task backlog in PostgreSQL. */
 import type { Ledger } from "../../base/postgres/migrations.js";
-import { createTaskFunctions } from "./postgres-create-task.js";
+import { optionalIndex } from "../../base/postgres/optional-objects.js";
+import { CREATE_TASK, inboxInsert } from "./postgres-create-task.js";
 import { decoders } from "./postgres-decoders.js";
-import { optionChecks } from "./postgres-option-checks.js";
 import { BACKLOG_STATEMENTS } from "./postgres-table.js";
-import { tasksView } from "./postgres-view.js";
+import { dueTime, TASKS_VIEW } from "./postgres-view.js";
 
 /**
  * Every role may execute these, also where the default privileges say otherwise: the view and `create_task` call them,
  * and they give no access to a task.
  */
 const PUBLIC_FUNCTIONS = [
-  "task_text",
-  "task_date",
-  "task_json",
-  "task_value",
-  "task_parse",
-  "task_due_ms",
-  "task_require",
-  "task_length",
-  "task_check",
-  "task_check_input",
-  "task_check_conflicts",
-  "task_bytes_max",
-  "task_insert",
-  "create_task",
+  "task_text(bytea)",
+  "task_date(bytea)",
+  "task_json(bytea, integer)",
+  "task_value(jsonb)",
+  "task_parse(bytea)",
+  "task_due_ms(bytea, bigint)",
+  "task_bytes_max()",
+  "task_insert(integer, bytea, bytea, bytea, bytea, numeric, numeric, integer, integer)",
 ];
 
 /**
@@ -42,6 +36,18 @@ const PUBLIC_FUNCTIONS = [
 export const BACKLOG_LEDGER: Ledger = {
   table: "backlog_migrations",
   statements: BACKLOG_STATEMENTS,
+  optional: [
+    CREATE_TASK,
+    TASKS_VIEW,
+    optionalIndex("task_backlog_created", "task_backlog", () => "(created_ms, number)"),
+    optionalIndex("task_backlog_text", "task_backlog", (s) => `(${s}.task_text(id))`),
+    optionalIndex("task_records_text", "task_records", (s) => `(${s}.task_text(id))`),
+    optionalIndex(
+      "task_records_dead",
+      "task_records",
+      () => "(ended_ms, number) where state = 'dead' and is_given_up is not true",
+    ),
+  ],
   migrations: [
     {
       name: "backlog",
@@ -80,7 +86,7 @@ export const BACKLOG_LEDGER: Ledger = {
       name: "records",
       oldestReader: 1,
       // Release 0.2.0 inserts by position, so new columns come last and are optional. The locks are taken together,
-      // before an index is built, so that a running root's statements wait instead of causing a deadlock.
+      // so that a running root's statements wait instead of causing a deadlock.
       sql: (s) => `
         lock table ${s}.task_backlog_position, ${s}.task_backlog, ${s}.task_inbox;
         create table ${s}.task_records (
@@ -110,7 +116,6 @@ export const BACKLOG_LEDGER: Ledger = {
         ${countingTriggers(s)}
         alter table ${s}.task_backlog_position add recorded bigint not null default 0;
         alter table ${s}.task_backlog add type bytea, add due_ms bigint;
-        create index task_backlog_created on ${s}.task_backlog (created_ms, number);
         alter table ${s}.task_inbox add created_at timestamptz;
         alter table ${s}.task_inbox alter created_at set default clock_timestamp();`,
     },
@@ -127,18 +132,16 @@ export const BACKLOG_LEDGER: Ledger = {
           dead_ms bigint not null
         );
         ${decoders(s)}
-        ${tasksView(s)}
-        ${optionChecks(s)}
-        ${createTaskFunctions(s)}
+        ${dueTime(s)}
+        ${inboxInsert(s)}
+        analyze ${s}.task_inbox; -- else the planner assumes hundreds of rows in an unused inbox, and avoids joins by index
         grant execute on function ${PUBLIC_FUNCTIONS.map((name) => `${s}.${name}`).join(", ")} to public;`,
     },
     {
       name: "given-up records",
       oldestReader: 1,
       sql: (s) => `
-        alter table ${s}.task_records add is_given_up boolean;
-        create index task_records_dead on ${s}.task_records (ended_ms, number)
-          where state = 'dead' and is_given_up is not true;`,
+        alter table ${s}.task_records add is_given_up boolean;`,
     },
   ],
 };

@@ -1,11 +1,12 @@
 /**
- * The view `tasks`, which shows each task once: from the backlog, else from its record, else from the inbox. It is part
- * of a migration, and its columns are a public interface.
+ * The view `tasks`, which shows each task once: from the backlog, else from its record, else from the inbox. Its
+ * columns are a public interface.
  *
  * Its shape is made for the planner. The parts of the union have no `where`, and say in `is_shown` which rows count:
  * only then does a join with a user's table reach their indexes. Values are decoded outside the union, so only for the
  * rows that a query returns.
  */
+import type { OptionalObject } from "../../base/postgres/optional-objects.js";
 import { isKeptAt, wasKeptAtCall } from "./postgres-duplicates.js";
 
 const NOW_MS = "(select floor(extract(epoch from statement_timestamp()) * 1000)::bigint)";
@@ -16,14 +17,27 @@ const OUTCOME = { end: 0, failures: 1 } as const;
 const END = { message: 1, result: 3 } as const;
 const STAND = { attempts: 7 } as const;
 
-export function tasksView(s: string): string {
+export const TASKS_VIEW: OptionalObject = {
+  kind: "view",
+  name: "tasks",
+  state: (s) => `case
+    when ${viewCalls(s, "task_due_ms(bytea, bigint)")} then 'present'
+    when to_regclass('${s}.tasks') is null and to_regtype('${s}.tasks') is null then 'missing'
+    else 'taken' end`,
+  sql: tasksView,
+};
+
+/** The functions that the view calls tell it from a view of the user. */
+function viewCalls(s: string, signature: string): string {
+  return `exists (select from pg_rewrite r join pg_depend on classid = 'pg_rewrite'::regclass and objid = r.oid
+    where ev_class = to_regclass('${s}.tasks') and refobjid = to_regprocedure('${s}.${signature}'))`;
+}
+
+function tasksView(s: string): string {
   const terms = `(case when is_json then ${s}.task_parse(task)->'options' else ${s}.task_json(task, ${TASK.terms}) end)`;
   const end = `${s}.task_json(outcome, ${OUTCOME.end})`;
   const failure = `coalesce(${s}.task_json(outcome, ${OUTCOME.failures}), ${terms}->'retried'->'failures')->-1`;
   return `
-    ${dueTime(s)}
-    create index task_records_text on ${s}.task_records (${s}.task_text(id));
-    create index task_backlog_text on ${s}.task_backlog (${s}.task_text(id));
     create view ${s}.tasks as select
       id, type, state,
       coalesce(attempts, (${terms}->'retried'->'stand'->>${STAND.attempts})::integer, 0) as attempts,
@@ -40,12 +54,11 @@ export function tasksView(s: string): string {
       ${time("created_ms")} as created_at, ${time("due_ms")} as due_at,
       ${time("started_ms")} as started_at, ${time("ended_ms")} as ended_at
     from (${[...recordRows(s), backlogRows(s), inboxRows(s)].join(" union all ")}) stored
-    where is_shown;
-    analyze ${s}.task_inbox; -- else the planner assumes hundreds of rows in an unused inbox, and avoids joins by index`;
+    where is_shown;`;
 }
 
 /** For rows without the column `due_ms`: those of release 0.2.0, and of a rebuild. */
-function dueTime(s: string): string {
+export function dueTime(s: string): string {
   return `
     create function ${s}.task_due_ms(task bytea, created_ms bigint) returns bigint language plpgsql immutable cost 20 as $body$
     declare terms jsonb := ${s}.task_json(task, ${TASK.terms});

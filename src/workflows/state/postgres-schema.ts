@@ -1,5 +1,6 @@
 /** The tables and functions of workflows in PostgreSQL, as a list of migrations. */
 import type { Ledger } from "../../base/postgres/migrations.js";
+import { optionalIndex } from "../../base/postgres/optional-objects.js";
 
 /** Rows change often: room beside each for its next version, and a vacuum that comes early. */
 const HOT = "with (fillfactor = 60, autovacuum_vacuum_scale_factor = 0.05, autovacuum_vacuum_cost_limit = 1000)";
@@ -111,11 +112,6 @@ alter table ${s}.workflow_states
   add queue_ms bigint,
   add is_parked boolean not null default false,
   add is_unreported boolean not null default false;
-create index on ${s}.workflow_states (owner_2) where owner_2 is not null;
-create index on ${s}.workflow_states (coalesce(queue_ms, due_ms))
-  where owner is null and owner_2 is null and coalesce(queue_ms, due_ms) is not null;
-create index on ${s}.workflow_states using gin (waits_for) with (fastupdate = off) where is_parked;
-create index on ${s}.workflow_states (ended_ms) where is_unreported;
 alter table ${s}.workflow_definitions add deployed_at timestamptz not null default now();`;
 
 /** Replaces the first version's function, so that older processes maintain the new columns, too. */
@@ -231,8 +227,18 @@ begin
       order by ended_ms limit free_max) r));
 end $$;`;
 
+/** By the names that PostgreSQL has chosen for them in releases up to 0.3.0. */
+const QUEUE_INDEXES = {
+  workflow_states_owner_2_idx: "(owner_2) where owner_2 is not null",
+  workflow_states_coalesce_idx:
+    "(coalesce(queue_ms, due_ms)) where owner is null and owner_2 is null and coalesce(queue_ms, due_ms) is not null",
+  workflow_states_waits_for_idx1: "using gin (waits_for) with (fastupdate = off) where is_parked",
+  workflow_states_ended_ms_idx1: "(ended_ms) where is_unreported",
+};
+
 export const WORKFLOW_LEDGER: Ledger = {
   table: "workflow_migrations",
+  optional: Object.entries(QUEUE_INDEXES).map(([name, sql]) => optionalIndex(name, "workflow_states", () => sql)),
   migrations: [
     { name: "runs, steps and history", oldestReader: 1, sql: (s) => tables(s) + commit(s) },
     {

@@ -1,0 +1,113 @@
+/** Upgrades, dumps and SQL in a database that is in use, and has objects of its user. */
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { Client } from "pg";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { type App, type AppOptions, startApp } from "../../src/app.js";
+import { migrate } from "../../src/base/postgres/migrations.js";
+import { BACKLOG_LEDGER } from "../../src/tasks/backlog/postgres-schema.js";
+import { PATIENCE_MS } from "../support/patience.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+
+const PATIENT = { timeout: PATIENCE_MS };
+
+let server: Postgres;
+let client: Client;
+
+beforeAll(async () => {
+  server = await startPostgres(await findPostgres());
+  client = new Client(server.connectionString);
+  await client.connect();
+  return () => client.end().then(() => server[Symbol.asyncDispose]());
+});
+
+async function rows(text: string): Promise<Record<string, unknown>[]> {
+  return (await client.query(text)).rows as Record<string, unknown>[];
+}
+
+function start(schema: string, options: Partial<AppOptions> = {}, warnings: string[] = []): Promise<App> {
+  const logger = { debug() {}, info() {}, warn: (_: object, text: string) => void warnings.push(text), error() {} };
+  const storage = server.connectionString;
+  return startApp({ name: "shop", storage, schema, failoverMs: 30_000, shutdownTimeoutMs: 500, logger, ...options });
+}
+
+async function openTransaction(statement: string): Promise<Client> {
+  const session = new Client({ connectionString: server.connectionString, application_name: "nightly" });
+  await session.connect();
+  onTestFinished(() => session.end());
+  await session.query(`begin isolation level repeatable read; ${statement}`);
+  return session;
+}
+
+async function keep(schema: string, count: number): Promise<void> {
+  await rows(`insert into ${schema}.task_records
+    select convert_to('t' || n, 'UTF8'), null, 'mail', 'completed', n, 0, null, ms, ms, ms, ms, ''
+    from generate_series(1, ${count}) n, lateral (select ${Date.now()} - n * 1000 as ms) times`);
+}
+
+/** Replaces the schema by dumps of it, one for each list of arguments. */
+async function reload(schema: string, ...parts: readonly string[][]): Promise<void> {
+  const programs = await findPostgres();
+  const url = server.connectionString;
+  const dumps = parts.map((part) => execFileSync(join(programs, "pg_dump"), [...part, "-n", schema, url]));
+  await rows(`drop schema ${schema} cascade`);
+  for (const input of dumps) execFileSync(join(programs, "psql"), ["-qX", "-v", "ON_ERROR_STOP=1", url], { input });
+}
+
+test("a blocked migration lets writes pass, names the session, and goes on when that ends", async () => {
+  await migrate(client, '"old"', { table: BACKLOG_LEDGER.table, migrations: BACKLOG_LEDGER.migrations.slice(0, 1) });
+  const insert = "insert into old.task_inbox (id, task) values ('a', '')";
+  const nightly = await openTransaction(insert);
+  const blocked = /blocked by the session with pid \d+ .*application nightly.*locks task_inbox/;
+  const warnings: string[] = [];
+  const starting = start("old", {}, warnings);
+  await expect.poll(() => warnings.join(), PATIENT).toMatch(blocked);
+  await rows(insert);
+  await expect(start("old", { startTimeoutMs: 4_000 })).rejects.toThrow(blocked);
+  await nightly.query("commit");
+  await (await starting).stop();
+});
+
+test("a start does not wait for an index, and an interrupted build is repeated", async () => {
+  await (await start("large")).stop();
+  await keep("large", 5_000);
+  await rows("drop index large.task_records_text");
+  const dump = await openTransaction("select from large.task_records limit 1");
+  const index = () => rows("select indisvalid from pg_index where indexrelid = to_regclass('large.task_records_text')");
+  {
+    await using app = await start("large", { tasks: { mail: () => 1 } });
+    await expect.poll(index, PATIENT).toEqual([{ indisvalid: false }]);
+    await app.tasks.create({ type: "mail", id: "new" });
+    await expect.poll(() => rows("select from large.task_records where id = 'new'"), PATIENT).toHaveLength(1);
+  }
+  await rows("select pg_terminate_backend(pid) from pg_stat_progress_create_index");
+  await using _ = await start("large");
+  await dump.query("commit");
+  await expect.poll(index, PATIENT).toEqual([{ indisvalid: true }]);
+});
+
+test("the user's objects stay as they are, and the library's appear once their names are free", async () => {
+  await rows(`create schema own; create view own.tasks as select 'mine' as title;
+    create function own.create_task(title text) returns text language sql as 'select title';
+    create function own.task_text(id integer) returns integer language sql as 'select id';
+    revoke execute on all functions in schema own from public`);
+  const warnings: string[] = [];
+  await using app = await start("own", { tasks: { mail: () => 1 } }, warnings);
+  expect(await (await app.tasks.create({ type: "mail" })).result).toBe(1);
+  expect(warnings).toEqual([expect.stringContaining("function create_task"), expect.stringContaining("view tasks")]);
+  const mayExecute = "has_function_privilege('public', 'own.task_text(integer)', 'execute') as granted";
+  expect(await rows(`select own.create_task(title), ${mayExecute} from own.tasks`)).toEqual([
+    { create_task: "mine", granted: false },
+  ]);
+  await rows("drop view own.tasks");
+  await using _ = await start("own");
+  await expect.poll(() => rows("select type from own.tasks"), PATIENT).toEqual([{ type: "mail" }]);
+});
+
+test("a start names a table that is in its way, and a dump without data", async () => {
+  await rows("create schema clash; create table clash.task_counts ()");
+  await expect(start("clash")).rejects.toThrow(/"task_counts" already exists; rename/);
+  await (await start("bare")).stop();
+  await reload("bare", ["--schema-only"]);
+  await expect(start("bare")).rejects.toThrow("schema-only dump");
+});
