@@ -26,6 +26,7 @@ export type TaskRefusalCode =
   | "GIVEN_UP"
   | "STILL_AWAITED"
   | "UNREADABLE_TASK"
+  | "READ_TIMEOUT"
   | "NOT_ENDED";
 
 export interface TaskRefusal extends Refusal {

@@ -152,6 +152,8 @@ function ofFeeder(board: Board, request: unknown): TaskAnswer {
 }
 
 function answer(board: Board, request: TaskRequest): TaskOutcome {
+  const timeout = board.loaded?.timeout;
+  if (timeout !== undefined) return { refusal: { code: "READ_TIMEOUT", message: timeout, details: {} } };
   if (isTrendRequest(request)) return { type: "task.value", value: board.loaded?.trend ?? trendOf(board) };
   return (board.window === null ? null : answerWithBacklog(board, request)) ?? answerAtRoot(board, request);
 }

@@ -111,3 +111,12 @@ test("a start names a table that is in its way, and a dump without data", async 
   await reload("bare", ["--schema-only"]);
   await expect(start("bare")).rejects.toThrow("schema-only dump");
 });
+
+test("a list that exceeds statement_timeout rejects with that cause", async () => {
+  await using app = await start("slow", { storage: `${server.connectionString}&statement_timeout=2000` });
+  await app.tasks.list();
+  const blocker = await openTransaction("lock table slow.task_records");
+  const error = { reason: "READ_TIMEOUT", message: expect.stringContaining("raise statement_timeout") as string };
+  await expect(app.tasks.list()).rejects.toMatchObject(error);
+  await blocker.query("commit");
+});

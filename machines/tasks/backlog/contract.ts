@@ -247,6 +247,8 @@ export interface LoadedRows {
   /** The ended tasks that only the table of records has. */
   readonly counts?: readonly EndedCount[];
   readonly trend?: TaskTrend;
+  /** The message with which the database has cancelled the read. */
+  readonly timeout?: string;
 }
 
 export interface BacklogFacts extends Facts {

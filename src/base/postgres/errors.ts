@@ -68,6 +68,11 @@ export function isLockTimeout(error: unknown): boolean {
   return codeOf(error instanceof StateManagerError ? error.cause : error) === "55P03";
 }
 
+/** Whether the server has cancelled a statement, usually by `statement_timeout`. Takes the result of `toStateError`. */
+export function isCancelled(error: unknown): boolean {
+  return codeOf(propertyOf(error, "cause")) === "57014";
+}
+
 /** Whether the server or a pooler has rejected a login because of a connection limit. Takes an error of `pg`. */
 export function isTooManyConnections(error: unknown): boolean {
   return codeOf(error) === "53300" || POOLER_LIMIT.test(textOf(error));

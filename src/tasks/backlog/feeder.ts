@@ -29,7 +29,8 @@ import { SerialQueue } from "../../base/async/serial-queue.js";
 import { sleep } from "../../base/async/sleep.js";
 import type { Push } from "../../coordination/host/host-contract.js";
 import type { Decide } from "../../log/decisions.js";
-import { codeOf } from "../../base/mishaps.js";
+import { codeOf, textOf } from "../../base/mishaps.js";
+import { isCancelled } from "../../base/postgres/errors.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import { withTaskOfJson } from "./json-row.js";
 import { endedIn, evictedCounts, indexed, mergedLookup, type Need, readsAllEnded, rowsIn, shareOf } from "./needs.js";
@@ -170,13 +171,18 @@ export class Feeder {
     const called = first?.followsInbox === true && { calledMs: Math.floor(this.#port.clock.wallNow()) };
     const decideWith = async (loaded: LoadedRows): Promise<Result> =>
       await decide((decision) => (tables, facts) => decision(tables, { ...facts, ...called, loaded } as BacklogFacts));
-    const unavailable = (error: unknown): never => this.#unavailable(error);
+    const unavailable = (error: unknown): Promise<Result> => {
+      this.#report(error);
+      // The same read would exceed the limit again.
+      if (isOverview(request) && isCancelled(error)) return decideWith({ ...NO_ROWS, timeout: textOf(error) });
+      return Promise.reject(new BacklogUnavailableError());
+    };
     if (first === null) return this.#loadTrend().then(decideWith, unavailable);
     if (request.type === "task.list" || request.type === "task.latest")
       return this.#loadList(first, lookUp).then(decideWith, unavailable);
-    return new Promise((resolve, reject) => {
+    return new Promise((resolve) => {
       const use = (loaded: LoadedRows): void => resolve(decideWith(loaded));
-      this.#meet({ first, lookUp, use }).catch(unavailable).catch(reject);
+      this.#meet({ first, lookUp, use }).catch((error: unknown) => resolve(unavailable(error)));
     });
   }
 
@@ -229,11 +235,6 @@ export class Feeder {
       nowMs,
     );
     return { ...NO_ROWS, ...(trend && { trend }) };
-  }
-
-  #unavailable(error: unknown): never {
-    this.#report(error);
-    throw new BacklogUnavailableError();
   }
 
   async #load(needs: readonly Need[]): Promise<LoadedRows> {
@@ -433,6 +434,11 @@ function byPriority(rows: readonly StoredRow[]): readonly StoredRow[] {
 /** A short batch is not the inbox's end, because a read of large rows returns few. */
 function reaches(batch: readonly StoredRow[], number: number): boolean {
   return (batch.at(-1)?.number ?? number) >= number;
+}
+
+/** Whether the request only shows or counts many tasks. */
+function isOverview(request: TaskRequest): boolean {
+  return ["task.list", "task.latest", "task.stats", "queue.list"].includes(request.type) || isTrendRequest(request);
 }
 
 function isPassing(error: unknown): boolean {
