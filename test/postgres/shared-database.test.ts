@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { Client } from "pg";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
-import { type App, type AppOptions, startApp } from "../../src/app.js";
+import { type App, type AppOptions, operation, startApp, task } from "../../src/app.js";
 import { migrate } from "../../src/base/postgres/migrations.js";
 import { BACKLOG_LEDGER } from "../../src/tasks/backlog/postgres-schema.js";
 import { PATIENCE_MS } from "../support/patience.js";
@@ -119,4 +119,22 @@ test("a list that exceeds statement_timeout rejects with that cause", async () =
   const error = { reason: "READ_TIMEOUT", message: expect.stringContaining("raise statement_timeout") as string };
   await expect(app.tasks.list()).rejects.toMatchObject(error);
   await blocker.query("commit");
+});
+
+test("an import holds up neither stats() nor another key, and keeps the order of its own keys", async () => {
+  const ran: number[] = [];
+  const charge = task("charge", operation<number, void>(), { limit: { key: "account", max: 1 } });
+  await using app = await start("bulk", { tasks: charge.handler(({ input }) => void ran.push(input)) });
+  const letters = (from: number, to: number): string => `insert into bulk.task_inbox (format, id, type, task)
+    select 2, convert_to(n::text, 'UTF8'), 'letter', '{"type": "letter", "options": {"limit": {"key": "smtp", "max": 1}}}'
+    from generate_series(${from}, ${to}) n`;
+  await rows(`${letters(1, 2_000)}; select bulk.create_task('charge', '1'); ${letters(2_001, 4_000)};
+    select bulk.create_task('charge', '2'); ${letters(4_001, 60_000)}`);
+  await (
+    await app.tasks.create(charge, 3)
+  ).result;
+  expect(ran).toEqual([1, 2, 3]);
+  const { waiting, limited } = (await app.tasks.stats({ type: "letter" })).tasks;
+  expect(waiting + limited).toBe(60_000);
+  expect(await rows("select from bulk.task_inbox limit 1")).toHaveLength(1);
 });

@@ -24,7 +24,8 @@ const SWEEP_ROWS_MAX = 400;
 export function lookupOf(board: Board, request: TaskRequest, lease: string, isBehind: boolean): Lookup | null {
   const requests = request.type === "batch" ? request.requests.map(fullRequest) : [request];
   const creations = requests.map(wishesOf).filter((wishes) => wishes !== null);
-  const followsInbox = creations.some((wishes) => wishes.some((wish) => serialLimitOf(wish) !== undefined));
+  const serialKeys = creations.flat().flatMap((wish) => serialLimitOf(wish)?.key ?? []);
+  const followsInbox = serialKeys.length > 0;
   const lookup: Lookup = {
     ids: [],
     keys: [],
@@ -35,6 +36,7 @@ export function lookupOf(board: Board, request: TaskRequest, lease: string, isBe
     needsInbox: false,
     needsCounts: false,
     followsInbox,
+    serialKeys,
   };
   const ownIds = `${Number(lease).toString(36)}.`;
   for (const each of requests) addNeeds(board, each, ownIds, lookup);

@@ -229,6 +229,8 @@ export interface Lookup {
   needsCounts: boolean;
   /** The request creates a task of a sequence, which comes after all that were committed before it (TK14). */
   followsInbox: boolean;
+  /** The keys of those tasks' limits of 1. */
+  readonly serialKeys: readonly string[];
 }
 
 /** The rows that were read for one decision. */
@@ -244,7 +246,7 @@ export interface LoadedRows {
   readonly ended?: ReadonlyMap<string, DeadRow>;
   /** Their ids, by idempotency key. */
   readonly endedKeys?: ReadonlyMap<string, string>;
-  /** The ended tasks that only the table of records has. */
+  /** The ended tasks that only the table of records has, and the unread rows of an import. */
   readonly counts?: readonly EndedCount[];
   readonly trend?: TaskTrend;
   /** The message with which the database has cancelled the read. */
@@ -294,6 +296,11 @@ export interface FeederCalls {
       readonly deleted: readonly Tombstone[];
     };
     readonly answer: void;
+  };
+  /** Lists the types that declare a limit of 1 with one of these keys, or with any. */
+  readonly "backlog.serialTypes": {
+    readonly request: { readonly keys: readonly string[] | null };
+    readonly answer: readonly string[];
   };
   /** Lists all tasks in memory. */
   readonly "backlog.tasks": { readonly request: object; readonly answer: ChangedTasks };

@@ -2,7 +2,7 @@
 import type { Board } from "../board.js";
 import { lookupOf } from "./client-requests.js";
 import type { FeederRequest, Retention } from "./contract.js";
-import { admitAwaiting, awaitingInbox } from "./inbox-order.js";
+import { admitAwaiting, awaitingInbox, serialTypes } from "./inbox-order.js";
 import { admitRows, ingestRows, markWoken, wakeRows } from "./intake.js";
 import { matchingLanes } from "./lanes.js";
 import { isPending, markWritten, pendingOf, recount, reset } from "./outbox.js";
@@ -26,6 +26,8 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
       return isPending(board, request.deferred) || hasTombstones(board);
     case "backlog.pending":
       return { ...pendingOf(board), ...pendingRecords(board, request) };
+    case "backlog.serialTypes":
+      return serialTypes(board, request.keys);
     case "backlog.tasks":
       return allTasks(board);
     case "backlog.evict":

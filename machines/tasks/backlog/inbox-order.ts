@@ -9,7 +9,7 @@
 import { admit } from "../admission.js";
 import type { Board } from "../board.js";
 import type { TaskWish } from "../requests.js";
-import type { Task, TaskRow } from "../rows.js";
+import { isRate, type Task, type TaskRow } from "../rows.js";
 import { type Position, serialLimitOf } from "../sequences.js";
 import { SCHEDULES } from "./window.js";
 
@@ -83,4 +83,13 @@ export function admitAwaiting(board: Board, ids: readonly string[]): void {
     board.wake(board.alarmOf("due", id), null);
     admit(board, board.task(id));
   }
+}
+
+/** Returns the types that declare a limit of 1 with one of these keys. Null stands for any key. */
+export function serialTypes(board: Board, keys: readonly string[] | null): readonly string[] {
+  return Array.from(board.context.declared ?? [])
+    .filter(([, limits]) =>
+      limits.some((limit) => !isRate(limit) && limit.max === 1 && (keys?.includes(limit.key) ?? true)),
+    )
+    .map(([type]) => type);
 }

@@ -77,6 +77,10 @@ const PAUSE_PER_LANE_MS = 0.02;
 const ROWS_MAX = 500;
 /** How many batches of the inbox are read in their order before a row that a request names. */
 const INBOX_BATCHES_MAX = 20;
+/** More unread rows than this are an import, which only the requests that depend on its tasks wait for. */
+const IMPORT_ROWS_MIN = 5_000;
+/** How long a list or a count waits for an import. */
+const IMPORT_WAIT_MS = 500;
 
 const NO_ROWS: LoadedRows = { byId: new Map(), byKey: new Map(), pages: new Map(), heads: [] };
 
@@ -182,14 +186,17 @@ export class Feeder {
       return this.#loadList(first, lookUp).then(decideWith, unavailable);
     return new Promise((resolve) => {
       const use = (loaded: LoadedRows): void => resolve(decideWith(loaded));
-      this.#meet({ first, lookUp, use }).catch((error: unknown) => resolve(unavailable(error)));
+      this.#meet({ first, lookUp, use, isOverview: isOverview(request) }).catch((error: unknown) =>
+        resolve(unavailable(error)),
+      );
     });
   }
 
   async #meet(need: Need): Promise<void> {
-    if (need.first.needsInbox) await this.#followInbox("any");
-    else if (need.first.followsInbox) await this.#followInbox("serial");
-    await this.#needs.add(need);
+    let skipsImport = false;
+    if (need.first.needsInbox) skipsImport = !(await this.#followAll(need));
+    else if (need.first.followsInbox) await this.#followSequences(need.first.serialKeys);
+    await this.#needs.add({ ...need, skipsImport });
   }
 
   /** The queue is held until the decisions are made, but not until they count (BKF1). */
@@ -203,19 +210,47 @@ export class Feeder {
     return this.#requests.run(() => this.#serial.run(work)); // BKF3
   }
 
-  /** Reads the inbox as far as it has such rows now. Each batch takes its own turn, and holds up no request. */
-  async #followInbox(rows: "any" | "serial"): Promise<void> {
-    const last = await this.#port.table.lastInInbox(rows);
-    if (last === null) return;
-    for (let isRead = false; !isRead;) {
+  async #followAll(need: Need): Promise<boolean> {
+    const { clock, table } = this.#port;
+    const untilMs = need.isOverview ? clock.now() + IMPORT_WAIT_MS : Infinity;
+    return await this.#followInbox(await table.lastInInbox("any"), () => clock.now() >= untilMs);
+  }
+
+  /**
+   * A task that overtakes the rows of other keys moves their positions up to its own. So it overtakes only an import, and
+   * only while no delayed task of a sequence is due, which would then come before those rows (TK14).
+   */
+  async #followSequences(keys: readonly string[]): Promise<void> {
+    const mayOvertake = (): boolean => {
+      const { ids, wakeMs } = this.#machine.peek({ type: "backlog.due" });
+      return ids.length === 0 && wakeMs > this.#port.clock.wallNow();
+    };
+    if (await this.#followInbox(await this.#lastSerial(null), mayOvertake)) return;
+    await this.#followInbox(await this.#lastSerial(keys), () => false);
+  }
+
+  #lastSerial(keys: readonly string[] | null): Promise<number | null> {
+    const types = this.#machine.peek({ type: "backlog.serialTypes", keys });
+    return this.#port.table.lastInInbox({ keys, types });
+  }
+
+  /**
+   * Reads the inbox up to the row `last`. Each batch takes its own turn, and holds up no request. Returns false if it has
+   * left an import unread.
+   */
+  async #followInbox(last: number | null, maySkipImport: () => boolean): Promise<boolean> {
+    if (last === null) return true;
+    for (;;) {
       this.#closed.signal.throwIfAborted();
-      isRead = reaches(await this.#inTurn(() => this.#ingest()), last);
+      const batch = await this.#inTurn(() => this.#ingest());
+      if (reaches(batch, last)) return true;
+      if (!reaches(batch, last - IMPORT_ROWS_MIN) && maySkipImport()) return false;
     }
   }
 
   /** A page with a large offset takes long, and holds up no admission. */
   async #loadList(first: Lookup, lookUp: () => Lookup | null): Promise<LoadedRows> {
-    await this.#meet({ first, lookUp, use: () => {} });
+    await this.#meet({ first, lookUp, use: () => {}, isOverview: true });
     await this.#inTurn(() => this.#writer.drain("all"));
     const read = (): ReturnType<BacklogTable["readList"]> => this.#port.table.readList(lookUp()?.list as ListRead);
     const { newestLane } = this.#writer;
@@ -256,7 +291,7 @@ export class Feeder {
       const pages = new Map<string, readonly StoredRow[]>();
       for (const [name, read] of lookup.pages) pages.set(name, await table.readPage(read));
       const heads = lookup.heads.length === 0 ? [] : await table.readLanes(lookup.heads);
-      const counts = lookup.needsCounts ? await this.#countEvicted() : [];
+      const counts = lookup.needsCounts ? await this.#countOutsideLog(needs) : [];
       const endedPages = new Map<string, EndedPage>();
       for (const [name, read] of lookup.endedPages) endedPages.set(name, await table.readEnded(read));
       const paged = [...endedPages.values()].flatMap(({ records }) => endedIn(records));
@@ -264,9 +299,12 @@ export class Feeder {
     }
   }
 
-  async #countEvicted(): Promise<readonly EndedCount[]> {
+  async #countOutsideLog(needs: readonly Need[]): Promise<readonly EndedCount[]> {
     const inTable = await this.#port.table.countEnded();
-    return evictedCounts(inTable, this.#writer.cache.counts());
+    const evicted = evictedCounts(inTable, this.#writer.cache.counts());
+    if (!needs.some(({ skipsImport }) => skipsImport)) return evicted;
+    const unread = await this.#port.table.countUnread?.();
+    return [...evicted, ...(unread ?? [])];
   }
 
   async #find(ids: readonly string[], keys: readonly string[]): Promise<readonly Found[]> {
@@ -353,7 +391,7 @@ export class Feeder {
   async #beginInboxRead(beganMs: number): Promise<InboxRead | null> {
     const { ids, wakeMs } = this.#machine.peek({ type: "backlog.due" });
     if (ids.length === 0 && wakeMs > beganMs) return null;
-    return { beganMs, ids, last: await this.#port.table.lastInInbox("serial") };
+    return { beganMs, ids, last: await this.#lastSerial(null) };
   }
 
   /** Wakes the rows that are due before any of a sequence. */

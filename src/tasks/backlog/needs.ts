@@ -12,6 +12,10 @@ import type { Found } from "./table.js";
 export interface Need {
   /** What the request needed when it arrived. */
   readonly first: Lookup;
+  /** The request only shows or counts tasks, and so does not wait for an import. */
+  readonly isOverview: boolean;
+  /** The feeder has left rows in the inbox that were committed before the request. */
+  readonly skipsImport?: boolean;
   /** Returns what it needs now. */
   lookUp(): Lookup | null;
   use(loaded: LoadedRows): void;
@@ -26,7 +30,9 @@ export function shareOf({ first: { ids, keys, pages, endedPages, heads, needsCou
   return goesAlone ? 1 : Math.max(1, ids.length + keys.length) / NAMES_MAX;
 }
 
-export function mergedLookup(needs: readonly Need[]): Omit<Lookup, "list" | "needsInbox" | "followsInbox"> {
+export function mergedLookup(
+  needs: readonly Need[],
+): Omit<Lookup, "list" | "needsInbox" | "followsInbox" | "serialKeys"> {
   const lookups = needs.flatMap((need) => need.lookUp() ?? []);
   const heads = new Map(lookups.flatMap((each) => each.heads).map((read) => [read.lane, read]));
   return {

@@ -21,7 +21,15 @@ import { floorSql, type InboxAnswer, InboxPoll } from "../../base/postgres/inbox
 import { isJsonRow } from "./json-row.js";
 import { deleteDuplicates } from "./postgres-duplicates.js";
 import { readEnded, readList } from "./postgres-record-pages.js";
-import { countEnded, endedRecordOf, READ_COUNTS, type SelectedRecord, selectEnded } from "./postgres-record-reads.js";
+import {
+  countEnded,
+  endedRecordOf,
+  READ_COUNTS,
+  type SelectedRecord,
+  selectEnded,
+  textOf,
+} from "./postgres-record-reads.js";
+import { isSerialSql, serialValues } from "./postgres-serial-rows.js";
 import { READ_PERIODS, TrendReader } from "./postgres-trend.js";
 import { bigints, byteas, utf8 } from "./postgres-arrays.js";
 import { IS_AT, positionValues, PURGE, purgeValues, selectUnfinished, WRITE, writeValues } from "./postgres-writes.js";
@@ -35,6 +43,7 @@ import {
   type Purged,
   type QueueStatus,
   READ_BYTES_MAX,
+  type SerialRows,
   type TableChange,
   type TableStatus,
 } from "./table.js";
@@ -47,8 +56,6 @@ const IS_READABLE = "format <= 2";
 const ROW = "json_build_array(lane, number, encode(id, 'base64'), encode(task, 'base64'), inserted_ms)::text as json";
 const COLUMNS = "lane, number, id, task, null::bigint as inserted_ms";
 const INBOX_COLUMNS = `${INBOX}::bigint as lane, number, id, task, ${msOf("created_at")} as inserted_ms`;
-/** `max: 1` in MessagePack. Every row of format 1 with a limit of 1 has these bytes. */
-const SERIAL_BYTES = "decode('a36d617801', 'hex')";
 
 const FIND: Readonly<Record<FindScope, CachedStatement>> = { all: findIn("all"), backlog: findIn("backlog") };
 
@@ -237,13 +244,24 @@ export class PostgresTable implements BacklogTable {
     return this.#read(READ_INBOX, [limit, mark, number]);
   }
 
-  async lastInInbox(rows: "any" | "serial"): Promise<number | null> {
-    const filter =
-      rows === "any" ? IS_READABLE : `${IS_READABLE} and (format = 2 or position(${SERIAL_BYTES} in task) > 0)`;
+  async countUnread(): Promise<readonly EndedCount[]> {
+    const state = `case when due_ms > (select ${msOf("now()")}) then 'delayed' else 'waiting' end`;
+    const counts = await this.#database.rows<EndedCount>(
+      `select json_build_object('type', encode(coalesce(type, ''), 'base64'), 'state', state, 'count', count(*))::text as json
+       from (select type, ${state} as state from ${this.#s}.task_inbox where ${IS_READABLE}) unread group by type, state`,
+    );
+    return counts.map((each) => ({ ...each, type: textOf(each.type) }));
+  }
+
+  async lastInInbox(rows: "any" | SerialRows): Promise<number | null> {
+    const filter = rows === "any" ? IS_READABLE : `${IS_READABLE} and ${isSerialSql(this.#s)}`;
+    const values = rows === "any" ? [] : serialValues(rows);
     const scan = this.#inbox.peek(
       (floor) => `(select max(number) from ${this.#s}.task_inbox where ${filter} and number >= ${floor})`,
     );
-    const [[last]] = (await this.#database.rows(`select json_build_array(${scan})::text as json`)) as [[number | null]];
+    const [[last]] = (await this.#database.rows(`select json_build_array(${scan})::text as json`, values)) as [
+      [number | null],
+    ];
     return last;
   }
 

@@ -85,6 +85,14 @@ export interface QueueStatus {
   readonly endedMs: number;
 }
 
+/** The inbox's rows with a limit of 1. */
+export interface SerialRows {
+  /** The keys of that limit. Null stands for any. */
+  readonly keys: readonly string[] | null;
+  /** The types that declare such a limit, which their rows from SQL do not have yet. */
+  readonly types: readonly string[];
+}
+
 /** `backlog` leaves out the inbox. */
 export type FindScope = "all" | "backlog";
 
@@ -126,8 +134,10 @@ export interface BacklogTable {
   /** Returns the time on the clock that stamps the inbox's rows, in milliseconds since 1970. */
   now(): Promise<number>;
   readInbox(limit: number): Promise<readonly StoredRow[]>;
-  /** Returns the inbox's last number, or null. With `serial`, it may leave out the rows that have no limit of 1. */
-  lastInInbox(rows: "any" | "serial"): Promise<number | null>;
+  /** Returns the inbox's last number, or null. Given `SerialRows`, it may leave out other rows. */
+  lastInInbox(rows: "any" | SerialRows): Promise<number | null>;
+  /** Counts the inbox's rows as waiting or delayed tasks. A table that no SQL writes lacks it. */
+  countUnread?(): Promise<readonly EndedCount[]>;
 }
 
 /** How a client writes tasks in its user's transaction. */

@@ -88,7 +88,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "due-task-overtakes-inbox",
     bug: "a delayed task with a limit of 1 starts before the committed rows of the inbox",
     file: FEEDER,
-    find: 'last: await this.#port.table.lastInInbox("serial") }',
+    find: "last: await this.#lastSerial(null) }",
     replace: "last: null }",
   },
   {

@@ -175,7 +175,7 @@ export class SimulatedTable implements BacklogTable {
     return this.#read(() => this.inbox.slice(0, limit));
   }
 
-  lastInInbox(rows: "any" | "serial"): Promise<number | null> {
+  lastInInbox(rows: Parameters<BacklogTable["lastInInbox"]>[0]): Promise<number | null> {
     const counts = ({ task }: StoredRow): boolean => rows === "any" || serialLimitOf(task?.[1] ?? null) !== undefined;
     return this.#run(() => this.inbox.findLast(counts)?.number ?? null);
   }
