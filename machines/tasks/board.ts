@@ -16,7 +16,7 @@ import type { BacklogFacts, BacklogLimits, LoadedRows } from "./backlog/contract
 import { evictedTask } from "./backlog/loaded-records.js";
 import { Window } from "./backlog/window.js";
 import { Counters } from "./counters.js";
-import { type DeclaredLimits, withDeclaredLimits } from "./declared-limits.js";
+import { type Declare, type DeclaredLimits, withDeclaredLimits } from "./declared-limits.js";
 import type { TaskFailure } from "./descriptions.js";
 import type { Capabilities } from "./fitting.js";
 import { type NoteDetails, type NotedOperation, Notes } from "./notes.js";
@@ -69,6 +69,7 @@ export interface BoardContext {
   readonly limits: TasksLimits;
   /** Undefined outside an application. */
   readonly declared?: DeclaredLimits | undefined;
+  readonly declare?: Declare | undefined;
   /** Who asks: the client's lease and its node's path. */
   readonly asker: Pick<Proposal<unknown>, "lease" | "caller">;
 }

@@ -51,7 +51,7 @@ export type Origin = Pick<Task, "by" | "creator" | "createdMs">;
 export function createTask(board: Board, wish: TaskWish, avoids: string | null = null, origin?: Origin): TaskOutcome {
   const { by = board.asker.caller, creator = board.asker.lease } = origin ?? {};
   const createdMs = creationMsOf(board, wish, origin?.createdMs);
-  const terms = withPosition(board, termsOf(withPushTimeout(board, withDelay(wish, createdMs))), createdMs);
+  const terms = storedTermsOf(board, wish, createdMs);
   const task = toTask(wish.id, [wish.type, terms, by, creator, createdMs, null, wish.input]);
   const { id, idempotencyKey } = task;
   const known = board.has(id) ? id : idempotencyKey === null ? undefined : idOfKey(board, idempotencyKey);
@@ -83,6 +83,10 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
   else if (awaitsInbox) addDelayed(board, task, terms);
   else startTask(board, task, terms, avoids);
   return obstacle === null ? CREATED : { type: "task.created", obstacle: obstacle.message };
+}
+
+export function storedTermsOf(board: Board, wish: TaskWish, createdMs: number): TaskRow[1] {
+  return withPosition(board, termsOf(withPushTimeout(board, withDelay(wish, createdMs))), createdMs);
 }
 
 /** Puts a task into the root's tables, and offers it to the workers once it is due. */

@@ -5,11 +5,14 @@
  * the `max` and `perMs` that the replicas have published. The stored terms never change, so neither do a task's lane
  * and sequence, and an older root uses the stored values.
  */
-import type { RateLimit, TaskLimit } from "./requests.js";
+import type { RateLimit, TaskLimit, TaskWish } from "./requests.js";
 import { gateOf, type Task } from "./rows.js";
 
 /** The limits of the published declarations, by task type. */
 export type DeclaredLimits = ReadonlyMap<string, readonly (TaskLimit | RateLimit)[]>;
+
+/** Merges JSON options with a type's declaration. Returns a spec, or why there is none, or undefined without a declaration. */
+export type Declare = (type: string, options: string) => TaskWish | string | undefined;
 
 /** Returns the task with the limits that apply now. A limit whose key is no longer declared stays as it was stored. */
 export function withDeclaredLimits(task: Task, published: DeclaredLimits | undefined): Task {

@@ -36,6 +36,8 @@ type Terms = Partial<Omit<TaskTerms, "input">> & {
   readonly position?: SortKey;
   /** The row in the backlog waits for a retry: see `backlog/retries.ts`. Older roots ignore it. */
   readonly retried?: Retried;
+  /** The JSON options of `create_task`, while the type has no declaration: see `backlog/late-declarations.ts`. Older roots ignore it. */
+  readonly givenOptions?: string;
 };
 
 /** What has happened to a task before its retry, and the terms that it had until then. */

@@ -35,7 +35,7 @@ import { reportBlocker, reportWorkerBlocker } from "./blockers.js";
 import { Board, type TasksLimits, weigh } from "./board.js";
 import { sweep } from "./bulk.js";
 import { cancelTask, followTask, idOfKey, pinTask, redriveTask, resolveTask } from "./creation.js";
-import type { DeclaredLimits } from "./declared-limits.js";
+import type { Declare, DeclaredLimits } from "./declared-limits.js";
 import { deleteTask } from "./deletion.js";
 import { doubt, trust } from "./doubts.js";
 import { describeTask, describeWorker } from "./explaining.js";
@@ -97,6 +97,7 @@ export function tasksMachine(
   options: TasksOptions,
   backlog: BacklogLimits | undefined,
   declared?: DeclaredLimits,
+  declare?: Declare,
 ): TasksMachine {
   const reserveMax = Math.floor((options.tasksMax ?? DEFAULTS.tasksMax) / 10);
   const limits: TasksLimits = {
@@ -107,7 +108,7 @@ export function tasksMachine(
     ...options,
   };
   const byHost = (act: (board: Board, about: string) => void) => (tables: Tables, about: string, facts: Facts) => {
-    const board = new Board(tables, { facts, limits, asker: HOST, backlog, declared });
+    const board = new Board(tables, { facts, limits, asker: HOST, backlog, declared, declare });
     act(board, about);
     return concluded(board).effects;
   };
@@ -120,7 +121,7 @@ export function tasksMachine(
     // Version 1 had other rows: only a board that was never used is the same.
     canRead: (tables) => ["tasks", "workers", "trail"].every((table) => tables.size(table) === 0),
     decide: (tables, proposal, facts: BacklogFacts): Decision<TaskAnswer, TaskNotice> => {
-      const board = new Board(tables, { facts, limits, asker: proposal, backlog, declared });
+      const board = new Board(tables, { facts, limits, asker: proposal, backlog, declared, declare });
       const outcome = facts.isFeeder === true ? ofFeeder(board, proposal.request) : answer(board, proposal.request);
       if ("refusal" in outcome) return outcome;
       const decision = concluded(board).answering(outcome);

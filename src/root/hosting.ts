@@ -28,6 +28,7 @@ import { hostContractAt } from "../coordination/host/host-contract.js";
 import type { Machine } from "../coordination/host/host-decisions.js";
 import { checkLimits, type HostingOptions } from "./hosting-options.js";
 import { releaseOwnLease, setOwnHost } from "../coordination/host/own-host.js";
+import { declareBy } from "../tasks/backlog/json-row.js";
 import { type DeclaredDefaults, type RootLimits, RootSettings, type SettingsSource } from "./root-settings.js";
 
 /** Options of a root that hosts services. */
@@ -172,7 +173,12 @@ function builtInMachines(
     createBarriers(barriers),
     createElections(elections),
     createStore(store),
-    tasksMachine(tasks ?? {}, backlog && { ...partsOf(backlog).limits, ...backlogLimits }, declaredLimits),
+    tasksMachine(
+      tasks ?? {},
+      backlog && { ...partsOf(backlog).limits, ...backlogLimits },
+      declaredLimits,
+      declareBy(declared),
+    ),
     createWorkstreams(workstreams, logProcess),
     createSchedules(timetable, schedules),
   ] as readonly unknown[] as readonly Machine[];

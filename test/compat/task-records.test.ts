@@ -1,4 +1,5 @@
 /** A deploy and a rollback must run every task once, and forget none. Release 0.2.0 (ffb50437) knows no records. */
+import { Client } from "pg";
 import { afterAll, expect, test } from "vitest";
 import type { Tasks } from "../../src/services.js";
 import { stopPostgres, writeDump } from "./postgres-dumps.js";
@@ -66,4 +67,24 @@ test.for(RELEASES)("from %s, back and forth again, unfinished tasks run once, an
     });
   });
   expect(runs.toSorted()).toEqual(created.toSorted());
+});
+
+test("the previous release runs and counts the tasks from SQL that wait for a declaration", async () => {
+  await using data = await dataFolder();
+  await writeDump(data.path, async (database) => {
+    await withQueue(await loadRelease("current"), database, async (tasks) => {
+      await tasks.stats();
+      const client = new Client(database);
+      await client.connect();
+      for (const id of idsOf("mail")) await client.query("select fractal_tree.create_task('mail', null, $1)", [{ id }]);
+      await client.end();
+      expect(await tasks.stats()).toMatchObject({ backlog: 2 });
+    });
+    await withQueue(await loadRelease(PREVIOUS), database, async (tasks) => {
+      await tasks.work({ mail: ({ id }) => id });
+      for (const id of idsOf("mail")) expect(await tasks.result(id)).toBe(id);
+      const counts = Object.entries((await tasks.stats()).tasks).filter(([, count]) => count !== 0);
+      expect(counts).toEqual([["completed", 3]]);
+    });
+  });
 });

@@ -138,3 +138,32 @@ test("an import holds up neither stats() nor another key, and keeps the order of
   expect(waiting + limited).toBe(60_000);
   expect(await rows("select from bulk.task_inbox limit 1")).toHaveLength(1);
 });
+
+test("tasks from SQL get a declaration that is published later, in memory and in the backlog", async () => {
+  const parts = { backlog: { windowSize: 3 } };
+  await using previous = await start("early", { parts });
+  await rows(`select early.create_task(type, to_jsonb(n), jsonb_build_object('id', type || n))
+    from unnest('{payout,sync,merged}'::text[]) type, generate_series(1, 8) n order by n;
+    select early.create_task('payout', '0', '{"retry": {"maxAttempts": 2, "initialDelayMs": 0}, "limit": {"key": "k", "max": 1}}')`);
+  expect((await previous.tasks.stats()).tasks.waiting).toBe(25);
+  const payouts: number[] = [];
+  const syncs: number[] = [];
+  const signature = operation<number, void>();
+  const tasks = {
+    ...task("payout", signature, { retry: { maxAttempts: 1 } }).handler(({ input }) => {
+      payouts.push(input);
+      throw new Error("declined");
+    }),
+    ...task("sync", signature, { limit: { key: "crm", max: 1 } }).handler(async ({ input }) => {
+      syncs.push(input);
+      await rows("select");
+      syncs.push(input);
+    }),
+    ...task("merged", signature, { debounce: { key: "k", delayMs: 1 } }).handler(() => {}),
+  };
+  await using app = await start("early", { parts, tasks });
+  const ended = { completed: 8, dead: 17, waiting: 0, limited: 0, delayed: 0 };
+  await expect.poll(async () => (await app.tasks.stats()).tasks, PATIENT).toMatchObject(ended);
+  expect(payouts.toSorted((one, other) => one - other).join("")).toBe("0012345678");
+  expect(syncs.join("")).toBe("1122334455667788");
+});

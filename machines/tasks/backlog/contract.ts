@@ -302,6 +302,9 @@ export interface FeederCalls {
     readonly request: { readonly keys: readonly string[] | null };
     readonly answer: readonly string[];
   };
+  /** Whether `backlog.declare` has work: see `late-declarations.ts`. */
+  readonly "backlog.hasUndeclared": { readonly request: object; readonly answer: boolean };
+  readonly "backlog.declare": { readonly request: object; readonly answer: void };
   /** Lists all tasks in memory. */
   readonly "backlog.tasks": { readonly request: object; readonly answer: ChangedTasks };
   /** The table has the records of these ended tasks. The answer has those that stay in memory all the same. */

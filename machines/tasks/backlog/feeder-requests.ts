@@ -3,8 +3,9 @@ import type { Board } from "../board.js";
 import { lookupOf } from "./client-requests.js";
 import type { FeederRequest, Retention } from "./contract.js";
 import { admitAwaiting, awaitingInbox, serialTypes } from "./inbox-order.js";
-import { admitRows, ingestRows, markWoken, wakeRows } from "./intake.js";
+import { admitRows, bury, ingestRows, markWoken, wakeRows } from "./intake.js";
 import { matchingLanes } from "./lanes.js";
+import { declareTasks, undeclaredTasks } from "./late-declarations.js";
 import { isPending, markWritten, pendingOf, recount, reset } from "./outbox.js";
 import { planReads } from "./plan.js";
 import { evictTasks, pendingRecords } from "./record-copies.js";
@@ -28,6 +29,10 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
       return { ...pendingOf(board), ...pendingRecords(board, request) };
     case "backlog.serialTypes":
       return serialTypes(board, request.keys);
+    case "backlog.hasUndeclared":
+      return undeclaredTasks(board).next().done !== true;
+    case "backlog.declare":
+      return declareTasks(board, (id, row, reason) => bury(board, id, row, reason));
     case "backlog.tasks":
       return allTasks(board);
     case "backlog.evict":

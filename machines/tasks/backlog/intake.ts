@@ -4,17 +4,17 @@ import { type Board, weigh } from "../board.js";
 import { addTask, startTask } from "../creation.js";
 import { endTask } from "../ends.js";
 import { createLate } from "../late-arrivals.js";
-import type { TaskWish } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { Position } from "../sequences.js";
 import { INBOX, NO_CREATOR, NOT_CREATED, type Rejection, type StoredRow, type Taken } from "./contract.js";
 import { notAdmittedMessage, UNREADABLE } from "./dead-letters.js";
 import { placeNoneBefore } from "./inbox-order.js";
 import { laneAt, setLane } from "./lanes.js";
-import { dueLaneFor, dueMsOf, outboxRows, rowById, spill, take, untaken, wokenLaneFor } from "./outbox.js";
+import { declaredSpecOf, rowWithSpec } from "./late-declarations.js";
+import { dueLaneFor, dueMsOf, laneFor, outboxRows, rowById, spill, take, untaken, wokenLaneFor } from "./outbox.js";
 import { fitsInTurn, roomOf, windowOf } from "./room.js";
 import { advanceDelayed, positionOfRow, stalledGates } from "./stored-order.js";
-import { sharedTerms } from "./window.js";
+import { laneOf, sharedTerms } from "./window.js";
 
 /** The type of a dead letter whose row cannot be read, and has no lane that tells its type. */
 const UNKNOWN_TYPE = "unreadable";
@@ -25,7 +25,7 @@ type Handler = (stored: StoredRow, task: Task, row: TaskRow) => boolean;
 export function admitRows(board: Board, rows: readonly StoredRow[]): Taken {
   const lanes = new Set(rows.map(({ lane }) => lane));
   const awaited = new Set([...lanes].filter((lane) => stalledGates(board, lane).length > 0));
-  return eachRow(board, rows, (stored, task, row) => {
+  return eachDeclaredRow(board, rows, true, (stored, task, row) => {
     const lane = laneAt(board, stored.lane);
     const isOverflow = lane?.sort === "overflow";
     const sort = isOverflow ? dueLaneFor(board, task, row) : null;
@@ -49,7 +49,7 @@ export function admitRows(board: Board, rows: readonly StoredRow[]): Taken {
 
 /** Takes rows whose time has come: a delayed task joins its lane, and one that has waited too long expires at the root. */
 export function wakeRows(board: Board, rows: readonly StoredRow[]): Taken {
-  return eachRow(board, rows, (stored, task, row) => {
+  return eachDeclaredRow(board, rows, false, (stored, task, row) => {
     const isDelayed = laneAt(board, stored.lane)?.sort === "delayed";
     take(board, stored);
     const sort = isDelayed ? wokenLaneFor(board, task, row) : null;
@@ -93,13 +93,14 @@ export function ingestRows(board: Board, rows: readonly StoredRow[]): Taken {
     take(board, stored);
     const createdMs =
       task.createdMs === NOT_CREATED ? Math.min(stored.insertedMs ?? Infinity, board.nowMs) : task.createdMs;
-    const wish = { ...row[1], id, type, input } as TaskWish;
+    const wish = declaredSpecOf(board, id, row) ?? { ...row[1], id, type, input };
     const reject = (reason: string): boolean => {
       bury(board, id, [type, row[1], by, creator, createdMs, null, input], reason);
       rejections.push({ id, type, reason });
       return true;
     };
     if (stored.rejection !== undefined) return reject(stored.rejection);
+    if (typeof wish === "string") return reject(wish);
     const outcome = createLate(board, wish, { by, creator, createdMs });
     if ("refusal" in outcome) return reject(`${outcome.refusal.message} (${outcome.refusal.code})`);
     if (outcome.type === "task.known" && outcome.otherType !== undefined)
@@ -109,6 +110,29 @@ export function ingestRows(board: Board, rows: readonly StoredRow[]): Taken {
   for (const { id, task } of rows.slice(0, taken.count))
     if (task === null) rejections.push({ id, type: UNKNOWN_TYPE, reason: UNREADABLE });
   return { ...taken, conflicts, rejections };
+}
+
+/** As `eachRow`, with a declaration that is new to a row. If that row now belongs in another lane, it moves there. */
+function eachDeclaredRow(board: Board, rows: readonly StoredRow[], isInTurn: boolean, handle: Handler): Taken {
+  return eachRow(board, rows, (stored, before, storedRow) => {
+    const spec = declaredSpecOf(board, stored.id, storedRow);
+    if (spec === undefined) return handle(stored, before, storedRow);
+    const change = isInTurn ? { after: stored.number } : {};
+    if (typeof spec === "string") {
+      take(board, stored, change);
+      bury(board, stored.id, storedRow, spec);
+      return true;
+    }
+    const row = rowWithSpec(board, storedRow, spec);
+    const task = toTask(stored.id, row);
+    const isSameLane = laneOf(task.type, row[1]) === laneOf(task.type, storedRow[1]);
+    if (isSameLane && task.delayMs === before.delayMs) return handle(stored, task, row);
+    take(board, stored, change);
+    const sort = laneFor(board, task, row);
+    if (sort === null) restore(board, task, row);
+    else spill(board, sort, task, row);
+    return true;
+  });
 }
 
 /** `handle` returns false if the row's lane has no room. The lane's later rows then stay, too (BKL3). */
@@ -145,7 +169,10 @@ export function pullToStart(board: Board, id: string): void {
   if (stored === undefined) return;
   if (stored.task === null) return buryUnreadable(board, stored);
   take(board, stored);
-  restore(board, toTask(id, stored.task), stored.task);
+  const spec = declaredSpecOf(board, id, stored.task);
+  if (typeof spec === "string") return bury(board, id, stored.task, spec);
+  const row = spec === undefined ? stored.task : rowWithSpec(board, stored.task, spec);
+  restore(board, toTask(id, row), row);
 }
 
 /** Brings a row's task to the root without offering it to a worker. The caller ends it in the same decision. */

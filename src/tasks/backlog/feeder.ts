@@ -29,7 +29,7 @@ import { SerialQueue } from "../../base/async/serial-queue.js";
 import { sleep } from "../../base/async/sleep.js";
 import type { Push } from "../../coordination/host/host-contract.js";
 import type { Decide } from "../../log/decisions.js";
-import { codeOf, textOf } from "../../base/mishaps.js";
+import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
 import { isCancelled } from "../../base/postgres/errors.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import { withTaskOfJson } from "./json-row.js";
@@ -167,6 +167,8 @@ export class Feeder {
     decide: (withRows: <Value>(decision: Decide<Value>) => Decide<Value>) => Promise<Result>,
   ): Promise<Result> {
     if (!this.#isOpen) return Promise.reject(new BacklogUnavailableError());
+    if (registersWorker(request) && this.#machine.peek({ type: "backlog.hasUndeclared" }))
+      return this.#inTurn(() => this.#declareTasks()).then(() => this.withRows(request, lease, decide));
     const { tracker } = this.#writer;
     const lookUp = (): Lookup | null =>
       this.#machine.peek({ type: "backlog.lookup", request, lease, isBehind: tracker.isBehind });
@@ -190,6 +192,11 @@ export class Feeder {
         resolve(unavailable(error)),
       );
     });
+  }
+
+  async #declareTasks(): Promise<void> {
+    while (this.#machine.peek({ type: "backlog.hasUndeclared" }))
+      await this.#machine.decide({ type: "backlog.declare" });
   }
 
   async #meet(need: Need): Promise<void> {
@@ -477,6 +484,11 @@ function reaches(batch: readonly StoredRow[], number: number): boolean {
 /** Whether the request only shows or counts many tasks. */
 function isOverview(request: TaskRequest): boolean {
   return ["task.list", "task.latest", "task.stats", "queue.list"].includes(request.type) || isTrendRequest(request);
+}
+
+function registersWorker(request: TaskRequest): boolean {
+  const requests: readonly unknown[] = request.type === "batch" ? request.requests : [request];
+  return requests.some((each) => propertyOf(each, "type") === "worker.register");
 }
 
 function isPassing(error: unknown): boolean {

@@ -1,10 +1,12 @@
 /** Makes tasks of the inbox's rows of format 2, which `create_task` writes as JSON. */
 import { NO_CREATOR, NOT_CREATED, type StoredRow } from "../../../machines/tasks/backlog/contract.js";
 import { INVALID } from "../../../machines/tasks/backlog/dead-letters.js";
+import type { Declare } from "../../../machines/tasks/declared-limits.js";
+import type { TaskWish } from "../../../machines/tasks/requests.js";
 import { type TaskRow, termsOf } from "../../../machines/tasks/rows.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
-import { type Declaration, type DeclaredTaskOptions, specOf } from "../task-definition.js";
+import { type Declaration, type DeclaredTaskOptions, specOf, type TaskDefaults } from "../task-definition.js";
 import { taskName } from "../task-names.js";
 import { packValue } from "../task-values.js";
 
@@ -28,10 +30,23 @@ export function withTaskOfJson(stored: StoredRow, declared: (type: string) => De
   const task = parse(json);
   if (task === null) return row;
   try {
-    return { ...row, task: toRow(task, declared(task.type) ?? { name: task.type, defaults: {} }) };
+    return { ...row, task: toRow(task, declared(task.type)) };
   } catch (error) {
     return { ...row, task: rowOf(task.type, null, packOrDrop(task.input)), rejection: `${INVALID}: ${textOf(error)}` };
   }
+}
+
+/** Lets the task machine apply these declarations to the tasks that were read before them. */
+export function declareBy(declared: ReadonlyMap<string, TaskDefaults>): Declare {
+  return (type, options) => {
+    const defaults = declared.get(type);
+    if (defaults === undefined || Object.keys(defaults).length === 0) return undefined;
+    try {
+      return checkedSpec({ name: type, defaults }, undefined, JSON.parse(options) as DeclaredTaskOptions);
+    } catch (error) {
+      return `${INVALID}: ${textOf(error)}`;
+    }
+  };
 }
 
 function parse(json: string): JsonTask | null {
@@ -45,14 +60,20 @@ function parse(json: string): JsonTask | null {
 }
 
 /** @throws InvalidOptionError, UnsupportedPayloadError, OversizedError */
-function toRow({ type, input, options }: JsonTask, declaration: Declaration): TaskRow {
+function toRow({ type, input, options }: JsonTask, declaration: Declaration | undefined): TaskRow {
+  const spec = checkedSpec(declaration ?? { name: type, defaults: {} }, input, options);
+  if (declaration !== undefined) return rowOf(type, termsOf(spec), spec.input);
+  return rowOf(type, { ...termsOf(spec), givenOptions: JSON.stringify(options ?? {}) }, spec.input);
+}
+
+function checkedSpec(declaration: Declaration, input: unknown, options: DeclaredTaskOptions): TaskWish {
   const spec = specOf(declaration, input, options);
   for (const name of ["debounce", "replace"] as const) {
     if (spec[name] === undefined) continue;
     const rule = "left out of a type that create_task creates";
     throw new InvalidOptionError(name, spec[name], rule, "because the root must decide it at once");
   }
-  return rowOf(type, termsOf(spec), spec.input);
+  return spec;
 }
 
 function rowOf(type: string, terms: TaskRow[1], input: unknown): TaskRow {
