@@ -167,3 +167,16 @@ test("tasks from SQL get a declaration that is published later, in memory and in
   expect(payouts.toSorted((one, other) => one - other).join("")).toBe("0012345678");
   expect(syncs.join("")).toBe("1122334455667788");
 });
+
+test("counts are corrected once after the load of a dump, and retention deletes nothing early", async () => {
+  await (await start("moved")).stop();
+  await keep("moved", 50);
+  await reload("moved", ["--schema-only"], ["--data-only"]);
+  const markAfterStart = async (): Promise<unknown> => {
+    await using app = await start("moved", { parts: { services: { tasks: { endedMax: 60 } } } });
+    await expect.poll(async () => (await app.tasks.stats()).tasks.completed, PATIENT).toBe(50);
+    return await rows("select type from moved.task_counts where state = 'counted'");
+  };
+  expect(await markAfterStart()).toEqual(await markAfterStart());
+  expect(await rows("select from moved.task_records")).toHaveLength(50);
+});

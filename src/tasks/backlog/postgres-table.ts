@@ -30,6 +30,7 @@ import {
   textOf,
 } from "./postgres-record-reads.js";
 import { isSerialSql, serialValues } from "./postgres-serial-rows.js";
+import { isCountedSql, Recount } from "./postgres-recount.js";
 import { READ_PERIODS, TrendReader } from "./postgres-trend.js";
 import { bigints, byteas, utf8 } from "./postgres-arrays.js";
 import { IS_AT, positionValues, PURGE, purgeValues, selectUnfinished, WRITE, writeValues } from "./postgres-writes.js";
@@ -98,6 +99,7 @@ export class PostgresTable implements BacklogTable {
   readonly #database: Database;
   readonly #s: string;
   readonly #inbox: InboxPoll;
+  readonly #recount: Recount;
   readonly #trend: TrendReader;
   /** Only roots write the backlog, so `status` keeps its first wake time until a call that may come with a change. */
   #firstWake: { ms?: number | null } = {};
@@ -105,6 +107,7 @@ export class PostgresTable implements BacklogTable {
   constructor(database: Database) {
     this.#database = database;
     this.#s = database.schema;
+    this.#recount = new Recount(database);
     this.#trend = new TrendReader(database);
     this.#inbox = new InboxPoll(`${database.schema}.task_inbox`, "number", () => database.poll.stayActive());
   }
@@ -112,13 +115,16 @@ export class PostgresTable implements BacklogTable {
   async position(log: string): Promise<Position> {
     this.#mayHaveChanged();
     this.#inbox.forget();
-    const [[owner, flushed, recorded, generation]] = (await this.#database.rows(
+    const [[owner, flushed, recorded, generation, isCounted]] = (await this.#database.rows(
       `insert into ${this.#s}.task_backlog_position as p values (true, $1, 0)
        on conflict (is_only) do update set log = p.log
-       returning json_build_array(log, flushed, recorded, ${GENERATION})::text as json`,
+       returning json_build_array(log, flushed, recorded, ${GENERATION}, ${isCountedSql(this.#s)})::text as json`,
       [log],
-    )) as [[string, number, number, string]];
-    if (owner === log) return { flushed, recorded, generation };
+    )) as [[string, number, number, string, boolean]];
+    if (owner === log) {
+      await this.#recount.begin(isCounted);
+      return { flushed, recorded, generation };
+    }
     throw new InvalidOptionError(
       "schema",
       this.#s,
@@ -133,8 +139,10 @@ export class PostgresTable implements BacklogTable {
   }
 
   async purge(at: Position, purge: Purge): Promise<Purged | null> {
-    const [purged = null] = await this.#database.rows<Purged>(PURGE, purgeValues(at, purge));
-    return purged;
+    const countMax = this.#recount.check() ? purge.countMax : Number.MAX_SAFE_INTEGER;
+    const [purged = null] = await this.#database.rows<Purged>(PURGE, purgeValues(at, { ...purge, countMax }));
+    // A bound that has waited for the recount is applied by a later purge.
+    return purged === null || countMax === purge.countMax ? purged : { ...purged, isOverCount: true };
   }
 
   async unfinishedIds(): Promise<readonly string[]> {
@@ -197,6 +205,7 @@ export class PostgresTable implements BacklogTable {
   }
 
   countEnded(): Promise<readonly EndedCount[]> {
+    this.#recount.check();
     return countEnded(this.#database);
   }
 
