@@ -180,3 +180,22 @@ test("counts are corrected once after the load of a dump, and retention deletes 
   expect(await markAfterStart()).toEqual(await markAfterStart());
   expect(await rows("select from moved.task_records")).toHaveLength(50);
 });
+
+test("usual queries read few of the kept tasks, and are not compiled beside many unread ones", async () => {
+  await migrate(client, '"quick"', BACKLOG_LEDGER);
+  await keep("quick", 20_000);
+  await rows("analyze quick.task_records");
+  for (const query of [
+    "select * from quick.tasks order by created_at desc limit 50",
+    "select * from quick.tasks where state = 'completed' order by ended_at desc limit 50",
+    "select count(*) from quick.tasks where ended_at > now() - interval '1 minute'",
+    "select count(*) from quick.tasks where created_at > now() - interval '1 minute'",
+    "select id from quick.task_records where type = 'rare' order by created_ms, number limit 50",
+  ]) {
+    const plan = await rows(`explain (analyze, costs off) ${query}`);
+    expect(plan.flatMap(Object.values).join("\n")).not.toMatch(/(rows=|Filter: )\d{4}/);
+  }
+  await rows(`insert into quick.task_inbox (format, id, type, task)
+    select 2, convert_to(n::text, 'UTF8'), 'mail', '{}' from generate_series(1, 10000) n; analyze quick.task_inbox`);
+  expect(JSON.stringify(await rows("explain select * from quick.tasks where id = '7'"))).not.toContain("JIT");
+});

@@ -4,7 +4,7 @@ import { optionalIndex } from "../../base/postgres/optional-objects.js";
 import { CREATE_TASK, inboxInsert } from "./postgres-create-task.js";
 import { decoders } from "./postgres-decoders.js";
 import { BACKLOG_STATEMENTS } from "./postgres-table.js";
-import { dueTime, TASKS_VIEW } from "./postgres-view.js";
+import { dueTime, TASKS_VIEW, time } from "./postgres-view.js";
 
 /**
  * Every role may execute these, also where the default privileges say otherwise: the view and `create_task` call them,
@@ -47,6 +47,10 @@ export const BACKLOG_LEDGER: Ledger = {
       "task_records",
       () => "(ended_ms, number) where state = 'dead' and is_given_up is not true",
     ),
+    // Release 0.3.0 needs the indexes on the milliseconds, so these cannot replace them yet.
+    optionalIndex("task_records_created_at", "task_records", () => `(${time("created_ms")})`),
+    optionalIndex("task_records_ended_at", "task_records", () => `(${time("ended_ms")})`),
+    optionalIndex("task_records_type", "task_records", () => "(type, created_ms, number)"),
   ],
   migrations: [
     {

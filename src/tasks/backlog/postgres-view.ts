@@ -6,6 +6,7 @@
  * only then does a join with a user's table reach their indexes. Values are decoded outside the union, so only for the
  * rows that a query returns.
  */
+import { PLANNING } from "../../base/postgres/cached-statements.js";
 import type { OptionalObject } from "../../base/postgres/optional-objects.js";
 import { isKeptAt, wasKeptAtCall } from "./postgres-duplicates.js";
 
@@ -21,13 +22,21 @@ export const TASKS_VIEW: OptionalObject = {
   kind: "view",
   name: "tasks",
   state: (s) => `case
-    when ${viewCalls(s, "task_due_ms(bytea, bigint)")} then 'present'
+    when ${viewCalls(s, "task_inbox_row_is_new(bigint)")} then 'present'
+    when ${viewCalls(s, "task_due_ms(bytea, bigint)")} then 'missing'
     when to_regclass('${s}.tasks') is null and to_regtype('${s}.tasks') is null then 'missing'
     else 'taken' end`,
-  sql: tasksView,
+  // Replacing a view keeps its grants, but not the options that a user has set.
+  sql: (s) => `${newRowCheck(s)}
+    do $view$
+    declare options text := (select array_to_string(reloptions, ',') from pg_class where oid = to_regclass('${s}.tasks'));
+    begin
+      ${tasksView(s)}
+      if options is not null then execute 'alter view ${s}.tasks set (' || options || ')'; end if;
+    end $view$`,
 };
 
-/** The functions that the view calls tell it from a view of the user. */
+/** The functions that the view calls tell it from a view of the user, and from that of release 0.3.0. */
 function viewCalls(s: string, signature: string): string {
   return `exists (select from pg_rewrite r join pg_depend on classid = 'pg_rewrite'::regclass and objid = r.oid
     where ev_class = to_regclass('${s}.tasks') and refobjid = to_regprocedure('${s}.${signature}'))`;
@@ -38,7 +47,7 @@ function tasksView(s: string): string {
   const end = `${s}.task_json(outcome, ${OUTCOME.end})`;
   const failure = `coalesce(${s}.task_json(outcome, ${OUTCOME.failures}), ${terms}->'retried'->'failures')->-1`;
   return `
-    create view ${s}.tasks as select
+    create or replace view ${s}.tasks as select
       id, type, state,
       coalesce(attempts, (${terms}->'retried'->'stand'->>${STAND.attempts})::integer, 0) as attempts,
       coalesce((${terms}->>'priority')::integer, 0) as priority,
@@ -70,18 +79,19 @@ export function dueTime(s: string): string {
 
 /**
  * A delayed task becomes due without a root. It has its own part, so that other states are found by their index. A
- * task whose retention is over gives way to a new one with its id.
+ * task whose retention is over gives way to a new one with its id. `+ 0` keeps the planner from looking for the few
+ * delayed records in an index of all times.
  */
 function recordRows(s: string): readonly string[] {
   const isReplaced = `exists (select from ${s}.task_inbox i where i.id = r.id and not ${wasKeptAtCall(s)})`;
-  const rows = (state: string, condition: string): string => `
+  const rows = (state: string, condition: string, plus = ""): string => `
     select ${s}.task_text(r.id) as id, ${textOf(s, "r.type")} as type, ${state} as state, r.attempts,
-      r.created_ms, r.due_ms, r.started_ms, r.ended_ms, false as is_json, r.task, r.outcome,
+      r.created_ms ${plus} as created_ms, r.due_ms, r.started_ms, r.ended_ms ${plus} as ended_ms, false as is_json, r.task, r.outcome,
       ${condition} and not exists (select from ${s}.task_backlog b where b.id = r.id) as is_shown
     from ${s}.task_records r`;
   return [
     rows("r.state", `r.state <> 'delayed' and (${isKeptAt(s, NOW_MS)} or not ${isReplaced})`),
-    rows(`case when r.due_ms > ${NOW_MS} then 'delayed' else 'waiting' end`, "r.state = 'delayed'"),
+    rows(`case when r.due_ms > ${NOW_MS} then 'delayed' else 'waiting' end`, "r.state = 'delayed'", "+ 0"),
   ];
 }
 
@@ -105,16 +115,31 @@ function inboxRows(s: string): string {
   const rebuilt = `case when i.type is null then nullif(${s}.task_json(i.task, ${TASK.createdMs}), '0')::bigint end`;
   const created = `coalesce(${rebuilt}, floor(extract(epoch from i.created_at) * 1000)::bigint)`;
   const due = `coalesce(i.due_ms, ${s}.task_due_ms(i.task, ${created}))`;
+  return `
+    select ${textOf(s, "i.id")}, ${typeOf(s, "i")}, case when ${due} > ${NOW_MS} then 'delayed' else 'waiting' end, null::integer,
+      ${created}, ${due}, null::bigint, null::bigint, i.format = 2, i.task, null::bytea,
+      ${s}.task_inbox_row_is_new(i.number)
+    from ${s}.task_inbox i`;
+}
+
+/**
+ * Whether the id and key of an inbox's row are free. As subqueries of the view, the planner would charge these lookups
+ * to every unread row, and compile even a query for one id (JIT). It has its owner's privileges, as the view does.
+ */
+function newRowCheck(s: string): string {
   const isFree = (column: string): string => `
     not exists (select from ${s}.task_records r where r.${column} = i.${column} and ${wasKeptAtCall(s)})
     and not exists (select from ${s}.task_backlog b where b.${column} = i.${column})
     and not exists (select from ${s}.task_inbox e where e.${column} = i.${column} and e.number + 0 < i.number
       and not exists (select from ${s}.task_records r where r.${column} = e.${column} and ${wasKeptAtCall(s, "e")}))`;
   return `
-    select ${textOf(s, "i.id")}, ${typeOf(s, "i")}, case when ${due} > ${NOW_MS} then 'delayed' else 'waiting' end, null::integer,
-      ${created}, ${due}, null::bigint, null::bigint, i.format = 2, i.task, null::bytea,
-      ${isFree("id")} and (i.key is null or ${isFree("key")})
-    from ${s}.task_inbox i`;
+    create or replace function ${s}.task_inbox_row_is_new(inbox_number bigint) returns boolean language plpgsql stable cost 100
+    security definer set search_path = pg_catalog, pg_temp ${PLANNING} as $body$
+    begin
+      return (select ${isFree("id")} and (i.key is null or ${isFree("key")})
+        from ${s}.task_inbox i where i.number = inbox_number);
+    end $body$;
+    grant execute on function ${s}.task_inbox_row_is_new(bigint) to public;`;
 }
 
 function typeOf(s: string, row: string): string {
@@ -127,6 +152,7 @@ function textOf(s: string, column: string): string {
   return `case when ${hasNul} then ${s}.task_text(${column}) else convert_from(${column}, 'UTF8') collate "default" end`;
 }
 
-function time(column: string): string {
+/** An index serves a time of the view only if it has this expression. */
+export function time(column: string): string {
   return `to_timestamp(${column} / 1000::float8)`;
 }
