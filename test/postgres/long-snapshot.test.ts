@@ -63,11 +63,12 @@ it("the floor rises while transactions overlap, and never past a row that may st
   await writer.query("commit");
   expect([await poll(3), inbox.floor.number]).toEqual([2, 2]);
   await writer.query("insert into busy_inbox default values; delete from busy_inbox");
-  expect([await poll(5), inbox.floor.number]).toEqual([null, 2]);
+  expect([await poll(1), inbox.floor.number]).toEqual([null, 3]);
+  expect([await poll(5), inbox.floor.number]).toEqual([null, 3]);
   await other.query("commit");
   expect([await poll(5), inbox.floor.number]).toEqual([3, 3]);
   await writer.query("delete from busy_inbox");
-  expect([await poll(5), inbox.floor.number]).toEqual([null, 5]);
+  expect([await poll(1), inbox.floor.number]).toEqual([null, 5]);
   await writer.query("truncate busy_inbox restart identity; insert into busy_inbox default values");
   expect(await poll(1)).toBe(1);
 });

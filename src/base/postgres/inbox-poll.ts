@@ -35,7 +35,9 @@ export interface Floor {
 
 interface Knowledge {
   readonly floor: Floor;
-  /** The value of the sequence that the floor is to pass next. */
+  /** No transaction can commit another row up to this value, so each poll may raise the floor past it. */
+  readonly settled: number;
+  /** The value of the sequence that is to settle next. */
   readonly value: number;
   /** The transactions that may still commit rows up to `value`. Null until a poll has looked for them. */
   readonly writers: readonly string[] | null;
@@ -71,7 +73,7 @@ export class InboxPoll {
   /** `firstOf` returns the lowest number of the rows that wait. Each question needs a statement of its own. */
   ask<Found>(scan: Scan, firstOf: (found: Found) => number): InboxQuestion<Found> {
     const known = this.#known;
-    const needsWriters = known !== null && !isEmpty(known) && known.writers?.length !== 0;
+    const needsWriters = known !== null && known.value > known.settled;
     const writers = needsWriters ? this.#writersSql : "null";
     return {
       expression: `(select json_build_array(mark, ${this.#scanSql(scan)}, value, ${writers}) from ${this.#sequenceSql})`,
@@ -130,10 +132,15 @@ function isEmpty({ floor, value }: Knowledge): boolean {
 function nextKnowledge(known: Knowledge | null, answer: InboxAnswer<unknown>, first: number): Knowledge | null {
   const [mark, , value, writers] = answer;
   if (mark === null || value === null) return null;
-  if (mark !== known?.floor.mark || value < known.value) return { floor: { mark, number: 0 }, value, writers: null };
-  if (known.writers?.length === 0)
-    return { floor: { mark, number: Math.min(first, known.value + 1) }, value, writers: null };
-  if (writers === null) return { ...known, value };
+  if (mark !== known?.floor.mark || value < known.value)
+    return { floor: { mark, number: 0 }, settled: -1, value, writers: null };
+  const floor = { mark, number: Math.min(first, known.settled + 1) };
+  if (writers === null) return { ...known, floor, value };
+  // A statement reads the sequence before the locks, so these are all writers of its value.
+  if (writers.length === 0) return { floor, settled: value, value, writers: null };
   const earlier = known.writers ?? writers;
-  return { ...known, writers: writers.filter((each) => each === PREPARED || earlier.includes(each)) };
+  const remaining = writers.filter((each) => each === PREPARED || earlier.includes(each));
+  return remaining.length > 0
+    ? { ...known, floor, writers: remaining }
+    : { floor, settled: known.value, value, writers };
 }
