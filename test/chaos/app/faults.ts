@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Fleet, Victim } from "./fleet.js";
 import { type AppPlan, between, pick, type Random } from "./plan.js";
 import { Database, type Storage } from "./storage.js";
+import { upgradeBesideTransaction } from "./upgrade.js";
 
 export interface Target {
   readonly plan: AppPlan;
@@ -35,6 +36,7 @@ function sharedFaults(target: Target, database: Database): Faults {
   const crash = (): Promise<void> => database.crash(between(random, 0, plan.failoverMs));
   return {
     rollingDeploy: () => fleet.deploy(),
+    upgradeBesideTransaction: () => upgradeBesideTransaction(database.address, () => fleet.deploy()),
     rolledBackCanary: async () => {
       const canary = await fleet.add("worker");
       await sleep(between(random, 0, plan.failoverMs));

@@ -18,6 +18,7 @@ const ENDINGS: ReadonlySet<string> = new Set([
   "stopAll",
   "restartOne",
   "rollingDeploy",
+  "upgradeBesideTransaction",
   "rolledBackCanary",
 ]);
 
