@@ -1,10 +1,12 @@
 /** The task backlog in PostgreSQL: what a task costs, and what changes when millions wait. */
+import { PREVIOUS } from "../app/previous.js";
 import { startServer } from "../app/server.js";
 import type { Bench, BenchOptions, Goal, Measure } from "../harness/bench.js";
 import { median } from "../harness/rows.js";
 import { BATCHED, measureCost, UNBATCHED } from "./cost.js";
 import { LARGE, measureDepth, measureFairness, SMALL } from "./depth.js";
 import { FEW_KEPT, MANY_KEPT, measureKept } from "./kept.js";
+import { CURRENT, measureRecords, QUERIES } from "./records.js";
 import { FEW_RETRIES, MANY_RETRIES, measureRetries } from "./retries.js";
 import { Stage } from "./stage.js";
 
@@ -14,6 +16,7 @@ const COMMITS = { smoke: 1, short: 31, long: 201 };
 const PARTS: Readonly<Record<string, (stage: Stage, measure: Measure) => Promise<void>>> = {
   cost: measureCost,
   commit: measureCommit,
+  records: measureRecords,
   kept: measureKept,
   retries: measureRetries,
   depth: measureDepth,
@@ -32,7 +35,13 @@ export const backlog: Bench = {
   long: { runs: 5 },
   smokeOperations: 20,
   baseline: null,
-  comparedWith: { startApp: BATCHED, [LARGE]: SMALL, [MANY_KEPT]: FEW_KEPT, [MANY_RETRIES]: FEW_RETRIES },
+  comparedWith: {
+    startApp: BATCHED,
+    [CURRENT]: PREVIOUS,
+    [LARGE]: SMALL,
+    [MANY_KEPT]: FEW_KEPT,
+    [MANY_RETRIES]: FEW_RETRIES,
+  },
   parts: Object.keys(PARTS),
   goals: {
     "startApp, CPU per task": [times(1.5, BATCHED), times(0.25, UNBATCHED)],
@@ -43,6 +52,8 @@ export const backlog: Bench = {
     [`${MANY_KEPT}, heap`]: times(1.3, FEW_KEPT),
     [`${MANY_KEPT}, cold start`]: times(1.3, FEW_KEPT),
     [`${MANY_KEPT}, stats()`]: times(1.3, FEW_KEPT),
+    ...Object.fromEntries(QUERIES.map((query) => [`${MANY_KEPT}, ${query}`, times(2, FEW_KEPT)])),
+    [`${CURRENT}, CPU per task`]: times(1.05, PREVIOUS),
     [`${MANY_RETRIES}, delayed`]: atLeast(500_000),
     [`${MANY_RETRIES}, heap`]: times(1.3, FEW_RETRIES),
     "second tenant, tasks that start first, worst": atMost(100),
@@ -57,6 +68,7 @@ export const backlog: Bench = {
     "A failover lasts from kill -9 of the root until a standby has run three windows of tasks, which it can only do by reading the backlog.",
     "The second tenant's task is created while a worker with the default settings runs the large backlog. Both of its rows count from the call of create, and each sample has a new fair key.",
     "Few kept tasks are 10,000 that have run. Many are a million: 10,000 that have run, and copies of their records that SQL has written while the application was stopped. A cold start lasts from the start of a process until it has run a new task. That process then calls stats() 101 times to warm up and 101 times for the median, and its heap is measured last.",
+    "The lookup by id and the count of the last minute's 10,000 tasks use the view tasks. The rare type has 20 tasks, which list() reads.",
     "Few retries are 10,000 tasks that have failed once and wait an hour. Many are 500,000: 10,000 that have failed, and copies of one of their rows, which SQL writes into the inbox and the root moves to the backlog.",
     "Commits come at random times, and the wait counts from sending COMMIT.",
   ],

@@ -20,7 +20,7 @@ export async function measureKept(stage: Stage, measure: Measure): Promise<void>
 }
 
 /** Runs tasks, stops the application, and copies their records. The root counts no records, so it needs no notice. */
-async function keep(stage: Stage, name: string, copies: number): Promise<void> {
+export async function keep(stage: Stage, name: string, copies: number): Promise<void> {
   const count = Math.ceil(stage.tasks / 2);
   const records = `${name}.task_records`;
   {

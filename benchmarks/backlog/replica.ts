@@ -1,5 +1,5 @@
 /** One replica of `startApp`, and what the benchmark can ask of it. It has a worker only during a measurement. */
-import { randomUUID } from "node:crypto";
+import { randomBytes, randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { operation, startApp, task } from "fractal-tree/app";
 import { Client } from "pg";
@@ -39,6 +39,17 @@ const BATCH = 1_000;
 const POLL_MS = 50;
 /** Longer than the root's polls of the inbox are apart, so that commits fall anywhere between two. */
 const PAUSE_MAX_MS = 500;
+const WAL_BYTES = "pg_current_wal_insert_lsn() - '0/0'";
+
+async function medianMs(calls: number, call: () => Promise<unknown>): Promise<number> {
+  const times: number[] = [];
+  while (times.length < calls) {
+    const calledMs = performance.now();
+    await call();
+    times.push(performance.now() - calledMs);
+  }
+  return median(times);
+}
 
 function reportError(message: string): void {
   if (!message.endsWith(FAILURE)) console.error(message);
@@ -79,6 +90,8 @@ export async function openReplica({ name, storage, windowSize, keepsTasks = fals
       await sleep(POLL_MS);
     await client.query(`vacuum ${inbox}`);
   };
+  const numberOf = async (query: string): Promise<number> =>
+    Number((await client.query<{ value: string }>(`select (${query}) as value`)).rows[0]?.value);
   let stopped: Promise<unknown> | undefined;
 
   return {
@@ -86,15 +99,24 @@ export async function openReplica({ name, storage, windowSize, keepsTasks = fals
     heapBytes: async () => heapBytes(),
     waiting: async () => (await app.tasks.stats()).backlog ?? 0,
     count: async (state: "completed" | "delayed") => (await app.tasks.stats()).tasks[state],
-    /** Returns the median milliseconds of this many calls. */
-    timeStats: async (calls: number): Promise<number> => {
-      const times: number[] = [];
-      while (times.length < calls) {
-        const calledMs = performance.now();
-        await app.tasks.stats();
-        times.push(performance.now() - calledMs);
-      }
-      return median(times);
+    timeStats: (calls: number) => medianMs(calls, () => app.tasks.stats()),
+    timeList: (calls: number, type: string) => medianMs(calls, () => app.tasks.list({ type, limit: 50 })),
+    timeQuery: (calls: number, query: string) => medianMs(calls, () => client.query(query)),
+    lastEndMs: () => numberOf(`select max(ended_ms) from ${name}.task_records where state = 'completed'`),
+    /** Runs tasks with inputs that do not compress, 20 at a time, from a checkpoint on. Returns the bytes for each. */
+    walPerTask: async (count: number, inputBytes: number): Promise<number> => {
+      await using _ = await app.tasks.work({ sized: () => {} });
+      const run = async (): Promise<unknown> => {
+        const input = randomBytes(inputBytes * 0.75).toString("base64");
+        return await (
+          await app.tasks.create({ type: "sized", input })
+        ).result;
+      };
+      await client.query("checkpoint");
+      const before = await numberOf(WAL_BYTES);
+      for (let rest = count; rest > 0; rest -= 20) await Promise.all(Array.from({ length: Math.min(rest, 20) }, run));
+      await app.tasks.stats(); // writes the last records
+      return ((await numberOf(WAL_BYTES)) - before) / count;
     },
     enqueue: (count: number): Promise<void> => enqueue(count),
     /** Creates tasks and fails their first attempts. */

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Postgres } from "../../test/support/postgres.js";
 import { queryOnce } from "../../test/support/postgres-replica.js";
+import { programOf, type Release } from "../app/previous.js";
 import { forkRemote, PATIENCE_MS, type Remote } from "../app/remote.js";
 import type { BenchOptions } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";
@@ -34,9 +35,13 @@ export class Stage implements AsyncDisposable {
   }
 
   /** A smoke run keeps the replica in this process, which is much cheaper, and stops it instead of killing it. */
-  async startReplica(name: string, more: Pick<ReplicaSettings, "keepsTasks"> = {}): Promise<Remote<Replica>> {
+  async startReplica(
+    name: string,
+    more: Pick<ReplicaSettings, "keepsTasks"> = {},
+    release: Release = "startApp",
+  ): Promise<Remote<Replica>> {
     const settings = { name, storage: this.postgres.connectionString, windowSize: this.windowSize, ...more };
-    if (!this.isSmoke) return await forkRemote<Replica>(PROGRAM, settings);
+    if (!this.isSmoke) return await forkRemote<Replica>(programOf(release, PROGRAM), settings);
     const replica = await openReplica(settings);
     return { ...replica, [Symbol.asyncDispose]: replica.stop };
   }
