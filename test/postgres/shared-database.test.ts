@@ -139,6 +139,19 @@ test("an import holds up neither stats() nor another key, and keeps the order of
   expect(await rows("select from bulk.task_inbox limit 1")).toHaveLength(1);
 });
 
+test("a task of another key does not put an import's delayed task before its earlier ones", async () => {
+  const ran: number[] = [];
+  const charge = task("charge", operation<number, void>(), { limit: { key: "account", max: 1 } });
+  await using app = await start("timed", { tasks: charge.handler(({ input }) => void ran.push(input)) });
+  await rows(`insert into timed.task_inbox (format, id, type, task)
+    select 2, convert_to(n::text, 'UTF8'), 'letter', '{"type": "letter"}' from generate_series(1, 12000) n;
+    select timed.create_task('charge', to_jsonb(n)) from generate_series(1, 3) n;
+    select timed.create_task('charge', '4', '{"delayMs": 1}'); select pg_sleep(0.05)`);
+  await app.tasks.create({ type: "other", limit: { key: "other", max: 1 } });
+  await expect.poll(() => ran).toHaveLength(4);
+  expect(ran).toEqual([1, 2, 3, 4]);
+});
+
 test("tasks from SQL get a declaration that is published later, in memory and in the backlog", async () => {
   const parts = { backlog: { windowSize: 3 } };
   await using previous = await start("early", { parts });

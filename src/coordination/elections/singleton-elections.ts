@@ -5,7 +5,7 @@ import type { SingletonElections } from "../../tree/node/owned-children/singleto
 import { electionsOf } from "./elections.js";
 
 /** An election's name is this prefix and the child's id. */
-export const SINGLETON_PREFIX = "ft.singleton.";
+const SINGLETON_PREFIX = "ft.singleton.";
 
 export function singletonElections(replica: Endpoint): SingletonElections {
   // The newest replica follows, so a rolling deploy does not hand a singleton from one old replica to the next.

@@ -225,7 +225,7 @@ export class Feeder {
 
   /**
    * A task that overtakes the rows of other keys moves their positions up to its own. So it overtakes only an import, and
-   * only while no delayed task of a sequence is due, which would then come before those rows (TK14).
+   * only while no delayed task of a sequence is due, here or in the inbox, which would then come before those rows (TK14).
    */
   async #followSequences(keys: readonly string[]): Promise<void> {
     const mayOvertake = (): boolean => {
@@ -233,12 +233,13 @@ export class Feeder {
       return ids.length === 0 && wakeMs > this.#port.clock.wallNow();
     };
     if (await this.#followInbox(await this.#lastSerial(null), mayOvertake)) return;
-    await this.#followInbox(await this.#lastSerial(keys), () => false);
+    const hasDueRow = (await this.#lastSerial(null, Math.ceil(this.#port.clock.wallNow()))) !== null;
+    await this.#followInbox(await this.#lastSerial(hasDueRow ? null : keys), () => false);
   }
 
-  #lastSerial(keys: readonly string[] | null): Promise<number | null> {
+  #lastSerial(keys: readonly string[] | null, dueByMs?: number): Promise<number | null> {
     const types = this.#machine.peek({ type: "backlog.serialTypes", keys });
-    return this.#port.table.lastInInbox({ keys, types });
+    return this.#port.table.lastInInbox({ keys, types, dueByMs });
   }
 
   /**

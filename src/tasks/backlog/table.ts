@@ -91,6 +91,8 @@ export interface SerialRows {
   readonly keys: readonly string[] | null;
   /** The types that declare such a limit, which their rows from SQL do not have yet. */
   readonly types: readonly string[];
+  /** If set, only the delayed rows that are due at this time count. */
+  readonly dueByMs?: number | undefined;
 }
 
 /** `backlog` leaves out the inbox. */
