@@ -13,15 +13,24 @@ export class WatchFeed {
   readonly #session: string;
   readonly #onClosed: () => void;
   readonly #listeners = new Map<number, FeedListener>();
+  #holdMs: number;
   #watchers = 0;
   #isPolling = false;
   #isClosed = false;
 
-  constructor(client: LiveClient, path: string, session: string, onClosed: () => void) {
+  /** The replica holds a poll for `firstHoldMs` at first, and four times as long after each empty answer. */
+  constructor(
+    client: LiveClient,
+    path: string,
+    session: string,
+    onClosed: () => void,
+    firstHoldMs: number = POLL_MAX_MS,
+  ) {
     this.#client = client;
     this.#path = path;
     this.#session = session;
     this.#onClosed = onClosed;
+    this.#holdMs = firstHoldMs;
   }
 
   /** Returns the function that ends the watch. If the actor is not there, the listener gets null or `onError` the reason. */
@@ -48,7 +57,7 @@ export class WatchFeed {
     for (let after = 0, failures = 0; this.#listeners.size > 0 && !client.ended.aborted;) {
       // A replica that has died is to be noticed before the root gives it up.
       const waitMs =
-        failures > 0 ? 0 : Math.min(POLL_MAX_MS, Math.ceil(client.core.options.failureDetector.deadMs / 2));
+        failures > 0 ? 0 : Math.min(this.#holdMs, Math.ceil(client.core.options.failureDetector.deadMs / 2));
       const changes = await this.#ask({ session: this.#session, after, waitMs });
       if (changes === null) break;
       if (changes === "failed") {
@@ -56,6 +65,7 @@ export class WatchFeed {
         continue;
       }
       failures = 0;
+      if (changes.length === 0) this.#holdMs = Math.min(4 * this.#holdMs, POLL_MAX_MS);
       after = changes.at(-1)?.position ?? after;
       for (const change of changes) this.#listeners.get(change.watcher)?.(change);
       // A reader gets a turn between two answers, so that a burst does not overflow its buffer.

@@ -4,6 +4,7 @@
  */
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { MachineView } from "../../tree/statechart/view.js";
+import { AnswerLimit } from "./answer-limit.js";
 import { bytesOf, encodeView, roomBytesOf } from "./encoded-views.js";
 import type { LiveActor } from "./live-actor.js";
 import { BACKLOG_MIN_BYTES, memoryOf } from "./live-memory.js";
@@ -28,6 +29,7 @@ interface Session {
   /** The function that ends each watcher. */
   readonly watchers: Map<number, () => void>;
   readonly changes: Set<WatchedChange>;
+  readonly answerLimit: AnswerLimit;
   position: number;
   bytes: number;
   /** How many of the bytes are first states. They are exempt from the limit, because a new session would need them again. */
@@ -85,6 +87,7 @@ export class WatchSessions {
     const session = this.#sessions.get(id);
     if (session === undefined || after > session.position) return null;
     this.#keep(session);
+    session.answerLimit.polled(this.#core.now());
     session.wake?.();
     for (const change of session.changes) {
       if (change.position > after) break;
@@ -93,12 +96,14 @@ export class WatchSessions {
     if (session.changes.size === 0 && this.#isClosing) return null;
     if (session.changes.size === 0) await this.#nextChange(session, waitMs);
     const changes: WatchedChange[] = [];
-    let roomBytes = roomBytesOf(this.#core);
+    const bytesMax = Math.min(session.answerLimit.bytes, roomBytesOf(this.#core));
+    let bytes = 0;
     for (const change of session.changes) {
-      if (roomBytes <= 0 || changes.length === ANSWER_CHANGES_MAX) break;
-      roomBytes -= bytesOf(change.result);
+      if (bytes >= bytesMax || changes.length === ANSWER_CHANGES_MAX) break;
+      bytes += bytesOf(change.result);
       changes.push(change);
     }
+    session.answerLimit.answered(bytes, this.#core.now());
     return changes;
   }
 
@@ -113,6 +118,7 @@ export class WatchSessions {
       id,
       watchers: new Map(),
       changes: new Set(),
+      answerLimit: new AnswerLimit(),
       position: 0,
       bytes: 0,
       initialBytes: 0,

@@ -29,6 +29,8 @@ interface Followed extends Peer {
 }
 
 const STOPPED_MAX = 256;
+/** The first polls pass through the root, and would stall with it. Short ones soon make way for the direct route. */
+const FIRST_HOLD_MS = 200;
 
 export class PeerFeeds {
   readonly #port: PeerFeedsPort;
@@ -117,7 +119,7 @@ export class PeerFeeds {
   #read(peer: Followed): Promise<"stopped" | "lost"> {
     const { client } = this.#port;
     const { path, boot } = client.core;
-    const feed = new WatchFeed(client, peer.path, `${boot}.rooms.${++this.#sessions}`, () => {});
+    const feed = new WatchFeed(client, peer.path, `${boot}.rooms.${++this.#sessions}`, () => {}, FIRST_HOLD_MS);
     const target = { kind: ROOMS_KIND, id: peer.path, boot: peer.boot, serial: 0, follower: { path, boot } };
     return new Promise((resolve) => {
       const end = (outcome: "stopped" | "lost"): void => {
