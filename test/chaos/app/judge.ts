@@ -15,6 +15,7 @@ import { liveActors } from "./rules/live-actors.js";
 import { nobodyWaitsForNothing } from "./rules/nobody-waits.js";
 import { nothingLost } from "./rules/nothing-lost.js";
 import { repeatedForAReason } from "./rules/repeated-for-a-reason.js";
+import { rooms } from "./rules/rooms.js";
 import { singleton } from "./rules/singleton.js";
 
 /** In the order of the promises' numbers. */
@@ -31,6 +32,7 @@ const RULES: readonly (readonly [title: string, rule: Rule])[] = [
   ["Live actors keep their promises", liveActors],
   ["Handlers that ignore their signal do limited harm", hungHandlers],
   ["A singleton runs once", singleton],
+  ["Rooms keep their promises", rooms],
 ];
 
 export interface Verdict {

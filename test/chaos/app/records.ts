@@ -167,12 +167,20 @@ type LiveEvent =
       readonly error?: { readonly code: string; readonly outcome: string };
     };
 
+/** Each guest has an id of its own, and joins the one room once. */
+type RoomEvent =
+  | { readonly type: "roomJoined" | "roomLeaving" | "roomLeft" | "roomGap"; readonly guest: string }
+  /** `broadcast` has resolved. A replica numbers its broadcasts in the order of the calls. */
+  | { readonly type: "roomBroadcast"; readonly number: number; readonly calledMs: number }
+  | { readonly type: "roomReceived"; readonly guest: string; readonly from: string; readonly number: number }
+  | { readonly type: "roomRead"; readonly guests: readonly string[]; readonly calledMs: number };
+
 type SingletonEvent =
   | { readonly type: "singletonDeclared" }
   /** `generation` tells the runs on one replica apart. */
   | { readonly type: "singletonWrote"; readonly generation: number; readonly token: number };
 
-export type AppEvent = DriverEvent | CallerEvent | HostEvent | LiveEvent | SingletonEvent;
+export type AppEvent = DriverEvent | CallerEvent | HostEvent | LiveEvent | RoomEvent | SingletonEvent;
 export type AppRecord = Journaled<AppEvent>;
 export type RecordOf<Type extends AppEvent["type"]> = AppRecord & { readonly type: Type };
 

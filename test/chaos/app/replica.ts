@@ -13,6 +13,7 @@ import type { AppPlan, Release } from "./plan.js";
 import { startPurchaseLoad } from "./purchase-load.js";
 import { purchaseKind } from "./purchase.js";
 import type { Action, AppEvent } from "./records.js";
+import { startRoomLoad } from "./room-load.js";
 import { readStored } from "./stored.js";
 import { createBlocking, startTaskLoad } from "./task-load.js";
 
@@ -75,6 +76,7 @@ const COMMANDS = {
     startPurchaseLoad(caller);
     // The option --library may name a release without live actors.
     if ("live" in app) startLiveLoad(caller, id);
+    startRoomLoad(caller, id);
     void caller.every(LOOK_MS, () => lookAtSettings(caller));
   },
   stopLoad: () => caller.stop(),
