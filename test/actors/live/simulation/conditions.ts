@@ -25,7 +25,12 @@ export class Conditions {
   }
 
   isCalm(fromMs: number, toMs: number): boolean {
-    return !this.#faults.some(([fault, settledMs]) => fault.fromMs <= toMs && fromMs < settledMs);
+    return this.faultsIn(fromMs, toMs).length === 0;
+  }
+
+  /** Returns the faults that may have had effects in that time. */
+  faultsIn(fromMs: number, toMs: number): Fault[] {
+    return this.#faults.flatMap(([fault, settledMs]) => (fault.fromMs <= toMs && fromMs < settledMs ? fault : []));
   }
 
   /** Whether it ran and could reach the others. A change of the root or an outage of the storage does not count. */

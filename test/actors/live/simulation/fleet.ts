@@ -5,9 +5,10 @@ import { Closers } from "../../../../src/app/closers.js";
 import { resolveAppOptions, type ResolvedAppOptions } from "../../../../src/app/options.js";
 import { Replica } from "../../../../src/app/replica.js";
 import { timeoutsOf } from "../../../../src/app/timeouts.js";
-import type { Logger } from "../../../../src/index.js";
+import type { Logger, Transport } from "../../../../src/index.js";
 import type { SimulatedHost } from "../../../../src/testing/world/simulated-host.js";
 import type { SimulatedWorld } from "../../../../src/testing/world/simulated-world.js";
+import { slowLink } from "../../../coordination/simulation/slow-link.js";
 import { type Connection, simulatedLog } from "../../../log/simulation/simulated-log.js";
 import { SimulatedServer } from "../../../log/simulation/simulated-server.js";
 import type { Dice } from "../../../simulation/routes/setup.js";
@@ -37,6 +38,7 @@ export class Fleet {
   /** Shared by all replicas, so a cut is an outage of the storage. */
   readonly storage: Connection = { cutUntilMs: 0 };
   onServing: (member: Member) => void = ignore;
+  onKilled: (member: Member) => void = ignore;
   readonly #stage: Stage;
   readonly #server: SimulatedServer;
   readonly #actors = memoryActors();
@@ -53,11 +55,12 @@ export class Fleet {
 
   add(): void {
     const { world, dice, history, kinds } = this.#stage;
-    const { failoverMs, hasDurable } = history.setup;
+    const { failoverMs, hasDurable, linkBytesPerMs } = history.setup;
     const name = `r${this.all.length + 1}`;
     const wallSkewMs = dice.pick(SKEWS_MS);
     const host = world.network.host(name, { wallSkewMs });
-    const { clock, random, transport } = host;
+    const { clock, random } = host;
+    const transport = linkBytesPerMs === undefined ? host.transport : narrowLink(host, linkBytesPerMs);
     const given = { name: "sim", storage: "memory", failoverMs, clock, shutdownTimeoutMs: failoverMs };
     const parts = { node: { random }, root: { random } };
     const actors = hasDurable ? [kinds.desk] : [];
@@ -77,6 +80,7 @@ export class Fleet {
     const { history } = this.#stage;
     member.state = "ending";
     member.host.kill();
+    this.onKilled(member);
     for (const start of history.starts) if (start.replica === member.name) history.ended(start, "killed");
   }
 
@@ -111,4 +115,13 @@ export class Fleet {
     };
     return { debug: ignore, info, warn: log, error: log };
   }
+}
+
+function narrowLink({ transport, clock }: SimulatedHost, bytesPerMs: number): Transport {
+  return {
+    ...slowLink(transport, clock, bytesPerMs),
+    get connected() {
+      return transport.connected;
+    },
+  };
 }

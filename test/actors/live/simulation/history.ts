@@ -2,7 +2,7 @@
 import type { LiveEnd } from "../../../../src/app.js";
 import type { BrokenRule } from "../../../simulation/seed-worker.js";
 
-/** In the order of the seven promises. They are explained in docs/internals/simulation.md. */
+/** The seven promises in their order, and those of rooms. They are explained in docs/internals/simulation.md. */
 export type Invariant =
   | "newest-wins"
   | "found"
@@ -11,6 +11,13 @@ export type Invariant =
   | "at-most-once"
   | "contained-crash"
   | "messages"
+  | "room-order"
+  | "room-reach"
+  | "room-gap"
+  | "room-members"
+  | "room-presence"
+  | "room-watch"
+  | "room-calls"
   | "no-uncaught";
 
 export interface Setup {
@@ -18,6 +25,8 @@ export interface Setup {
   readonly restart: "temporary" | "transient";
   readonly ids: readonly string[];
   readonly hasDurable: boolean;
+  /** The bandwidth of each replica in each direction. Unlimited if absent. */
+  readonly linkBytesPerMs?: number;
 }
 
 /** One start of an id. A time is infinite if it never came. */
@@ -76,7 +85,7 @@ export interface Watch {
 }
 
 export interface Fault {
-  readonly kind: "kill" | "stop" | "pause" | "disconnect" | "isolate" | "hold" | "cut" | "loss" | "outage";
+  readonly kind: "kill" | "stop" | "pause" | "disconnect" | "isolate" | "hold" | "cut" | "loss" | "outage" | "burst";
   /** The replicas that it freezes, ends, or keeps from reaching others. */
   readonly replicas: readonly string[];
   readonly fromMs: number;

@@ -1,6 +1,5 @@
 /** One seed of the simulation of live actors: work under faults, the recovery from them, and the verdict. */
 import type { ActorsOf } from "../../../../src/actors.js";
-import { seededRandom } from "../../../../src/testing/world/prng.js";
 import { SimulatedWorld } from "../../../../src/testing/world/simulated-world.js";
 import { Dice } from "../../../simulation/routes/setup.js";
 import type { SeedReport } from "../../../simulation/seed-worker.js";
@@ -9,6 +8,7 @@ import { Faults } from "./faults.js";
 import { Fleet, type Member, type Stage } from "./fleet.js";
 import { History, type Setup } from "./history.js";
 import { DESK, kindsOf } from "./machines.js";
+import { isFullSize, playSeed, until } from "./play.js";
 import { Rules } from "./rules.js";
 import { Workload } from "./workload.js";
 
@@ -16,7 +16,6 @@ const IDS = ["a", "b", "Köln/CP 7.a", "d"];
 /** `length` is the time in which faults begin, as a multiple of `failoverMs`. */
 const FULL = { acts: 80, length: 5, faults: [1, 1, 2, 3, 5] };
 const SMALL = { acts: 20, length: 1, faults: [1, 1, 2] };
-const PATIENCE_MS = 120_000;
 
 export class LiveRun {
   readonly history: History;
@@ -39,20 +38,8 @@ export class LiveRun {
     this.#fleet = new Fleet(this.#stage);
   }
 
-  /** Runs must not overlap in a process, because a replica has no option for the randomness of all its parts. */
-  async run(): Promise<SeedReport> {
-    const { history } = this;
-    const { random } = Math;
-    Math.random = seededRandom(this.#seed);
-    try {
-      await this.#play();
-    } finally {
-      Math.random = random;
-    }
-    const { broken, calls, faults } = history;
-    const handovers = faults.filter(({ kind }) => kind === "kill" || kind === "stop").length;
-    const counts = { steps: this.#stage.world.clock.steps, nodes: this.#fleet.all.length, calls: calls.length };
-    return { seed: this.#seed, broken, handovers, recoveryMs: 0, ...counts };
+  run(): Promise<SeedReport> {
+    return playSeed(this.#seed, this.#stage, this.#fleet, () => this.#play());
   }
 
   async #play(): Promise<void> {
@@ -60,7 +47,7 @@ export class LiveRun {
     const fleet = this.#fleet;
     const workload = new Workload(this.#stage, fleet);
     const faults = new Faults(this.#stage, fleet);
-    const size = this.#seed <= 100 || this.#seed % 25 === 0 ? FULL : SMALL;
+    const size = isFullSize(this.#seed) ? FULL : SMALL;
     const forMs = size.length * history.setup.failoverMs;
     const sometime = (act: () => void): void => void world.clock.setTimeout(act, dice.random() * forMs);
     const strike = (): void => {
@@ -74,13 +61,13 @@ export class LiveRun {
       workload.watch(member).catch((error: unknown) => history.breaks("found", `a watch failed: ${String(error)}`));
     };
     for (let left = 3; left > 0; left--) fleet.add();
-    await this.#until("the replicas serve", () => fleet.serving.length === 3);
+    await until(this.#stage, "the replicas serve", () => fleet.serving.length === 3);
     if (history.setup.hasDurable) await this.#settle("the desk exists", this.#anyActors().create(DESK));
     for (let left = size.acts; left > 0; left--) sometime(() => workload.act());
     for (let left = dice.pick(size.faults); left > 0; left--) sometime(strike);
     if (dice.chance(0.3)) sometime(() => faults.jumpClock());
     await world.run(forMs);
-    await this.#until("the faults are over", () => history.faults.every(({ toMs }) => toMs < Infinity));
+    await until(this.#stage, "the faults are over", () => history.faults.every(({ toMs }) => toMs < Infinity));
     await world.run(Math.max(1_000, new Conditions(history).settledMs - history.now()));
     workload.callAll("get");
     await world.run(3_100);
@@ -114,11 +101,6 @@ export class LiveRun {
       .catch((error: unknown) => this.history.breaks("messages", `it is not so that ${what}: ${String(error)}`))
       .finally(() => (isDone = true))
       .catch(() => {});
-    await this.#until(what, () => isDone);
-  }
-
-  async #until(what: string, condition: () => boolean): Promise<void> {
-    if (await this.#stage.world.until(condition, { withinMs: PATIENCE_MS })) return;
-    this.history.breaks("outage", `it is never so that ${what}`);
+    await until(this.#stage, what, () => isDone);
   }
 }

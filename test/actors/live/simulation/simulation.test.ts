@@ -4,9 +4,14 @@ import { expect, it } from "vitest";
 import { applyEdit } from "../../../simulation/mutations/mutation.js";
 import { LiveRun } from "./live-run.js";
 import { LIVE_MUTATIONS } from "./mutations.js";
+import { RoomRun } from "./rooms/room-run.js";
 
 it.each([1, 2, 3, 4, 5, 6])("keeps the promises with seed %i", async (seed) => {
   expect((await new LiveRun(seed).run()).broken).toEqual([]);
+});
+
+it.each([2, 3, 7, 10])("keeps the promises of rooms with seed %i", async (seed) => {
+  expect((await new RoomRun(seed).run()).broken).toEqual([]);
 });
 
 it("reports a killed replica's actor as gone without waiting for a call to that replica", async () => {
@@ -29,8 +34,8 @@ it("applies no event whose timeout fires in the same turn as a start", async () 
   expect((await new LiveRun(21_661).run()).broken).toEqual([]);
 });
 
-it("replays a seed exactly", async () => {
-  const [first, second] = [new LiveRun(9), new LiveRun(9)];
+it.each([LiveRun, RoomRun])("replays a seed exactly (%#)", async (Run) => {
+  const [first, second] = [new Run(9), new Run(9)];
   expect(await first.run()).toEqual(await second.run());
   expect(first.history.journal).toEqual(second.history.journal);
 });
