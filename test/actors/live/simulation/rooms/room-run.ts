@@ -90,7 +90,7 @@ export class RoomRun {
     const { serving } = this.#fleet;
     if (linkBytesPerMs === undefined || serving.length < 2) return;
     const sender = dice.pick(serving);
-    const forMs = dice.pick([1_000, 4_000]);
+    const forMs = dice.pick([1_000, 8_000]);
     const fromMs = history.now();
     // A frozen sender would begin later.
     if (!new Conditions(history).runs(sender.name, fromMs, fromMs)) return;
