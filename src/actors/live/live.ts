@@ -159,7 +159,9 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
 
   broadcaster(): Rooms | Relay {
     const { core } = this;
-    const hasNoFeed = core.isLeaving || (this.rooms?.isEnding ?? this.#isStopping);
+    // A drained replica takes no polls either. Its own members get the broadcast back from the relaying replica.
+    const isDrained = this.client.runtime.work.isDraining && this.rooms?.hasPeers !== false;
+    const hasNoFeed = isDrained || core.isLeaving || (this.rooms?.isEnding ?? this.#isStopping);
     if (!hasNoFeed || core.isOver) return this.needRooms();
     if (this.#relay !== null) return this.#relay;
     const relay = new Relay(this.client, this.#fetched);

@@ -1,4 +1,5 @@
 /** The caller's side of a watch session: one long poll to a replica, for all actors that are watched there. */
+import { codeOf } from "../../base/mishaps.js";
 import { type LiveClient, mayPass } from "./client.js";
 import { POLL, type PollRequest, WATCH, type WatchedChange, type WatchRequest, type WatchTarget } from "./messages.js";
 
@@ -80,7 +81,8 @@ export class WatchFeed {
     try {
       return await client.call(this.#path, POLL, request, { holdMs: request.waitMs });
     } catch (error) {
-      if (!mayPass(error)) return null;
+      // A drain is final, so the rest of the session cannot be fetched.
+      if (!mayPass(error) || codeOf(error) === "DRAINING") return null;
       const hosts = await client.locator.hosts().catch(() => [this.#path]);
       return hosts.includes(this.#path) ? "failed" : null;
     }

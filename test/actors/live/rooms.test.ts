@@ -41,6 +41,15 @@ describe("broadcasts", () => {
     expect([ada.heard, bob.heard]).toEqual([[], range(100)]);
   });
 
+  it("arrive from a drained replica, with a gap for what its feed still held", async () => {
+    const { cluster, world, ada, bob, lobby } = await startLobby();
+    await cluster.settle(world.node("a").drain());
+    await world.run(10_000);
+    await cluster.settle(lobby("a").broadcast(say(1)));
+    await world.run(10_000);
+    expect([ada.heard, bob.heard]).toEqual([[1], ["gap in lobby", 1]]);
+  });
+
   it("arrive without a gap from a new replica that stops at once", async () => {
     const { cluster, world, ada, lobby } = await startLobby();
     for (const n of range(600)) void lobby("c").broadcast(say(n));

@@ -47,6 +47,10 @@ export class PeerFeeds {
     this.#port = port;
   }
 
+  get size(): number {
+    return this.#followed.size;
+  }
+
   /** Whether this replica has the members of all others, and all of them follow it. */
   get isConnected(): boolean {
     const isMutual = ({ pages, boot }: Followed): boolean => pages === null && this.#port.feed.isFollowedBy(boot);

@@ -55,6 +55,10 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
     registrar.reserve(keyOf({ kind: ROOMS_KIND, id: this.core.path }), () => void this.#peers.search());
   }
 
+  get hasPeers(): boolean {
+    return this.#peers.size > 0;
+  }
+
   /** Runs a call after all earlier ones (RMS1). */
   inOrder<Value>(call: () => Value | Promise<Value>): Promise<Value> {
     const result = this.#lastCall.then(call);
