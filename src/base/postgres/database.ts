@@ -227,7 +227,7 @@ export class Database {
     if (missing > 0 && this.#options.autoMigrate !== true)
       throw new StateManagerError(
         `the schema ${this.schema} is ${missing} migrations behind`,
-        'run "fractal-tree migrate" or call migrate() of postgresState, postgresActors or postgresLog once, or leave autoMigrate on; if the tables should be there, check the names of database and schema',
+        'run "fractal-tree migrate" or call migrate() of postgresState, postgresActors or postgresLog once, or leave autoMigrate on; if the tables should be there, check the names of database and schema, and that no schema-only dump was loaded',
       );
     if (missing > 0) await this.#migrate(session, ledger);
   }
