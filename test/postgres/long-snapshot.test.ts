@@ -73,6 +73,21 @@ it("the floor rises while transactions overlap, and never past a row that may st
   expect(await poll(1)).toBe(1);
 });
 
+it("the end of a transaction that only deletes does not raise the floor past a later, open one", async () => {
+  const { writer, poll } = await inboxNamed("swept_inbox");
+  const sweeper = await connect();
+  await writer.query("begin; insert into swept_inbox default values");
+  await poll(3);
+  await writer.query("commit");
+  await sweeper.query("begin; delete from swept_inbox");
+  await poll(1);
+  await sweeper.query("commit");
+  await writer.query("begin; insert into swept_inbox default values");
+  expect(await poll(5)).toBeNull();
+  await writer.query("commit");
+  expect(await poll(1)).toBe(2);
+});
+
 it("a role that may not read the sequence finds rows too", async () => {
   const { reader, writer, poll } = await inboxNamed("guarded_inbox");
   await writer.query("create role reader; grant select on guarded_inbox to reader");

@@ -135,7 +135,7 @@ function nextKnowledge(known: Knowledge | null, answer: InboxAnswer<unknown>, fi
   if (mark !== known?.floor.mark || value < known.value)
     return { floor: { mark, number: 0 }, settled: -1, value, writers: null };
   const floor = { mark, number: Math.min(first, known.settled + 1) };
-  if (writers === null) return { ...known, floor, value };
+  if (writers === null) return { ...known, floor, value, writers: null };
   // A statement reads the sequence before the locks, so these are all writers of its value.
   if (writers.length === 0) return { floor, settled: value, value, writers: null };
   const earlier = known.writers ?? writers;
