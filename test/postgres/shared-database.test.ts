@@ -5,6 +5,7 @@ import { Client } from "pg";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { type App, type AppOptions, operation, startApp, task } from "../../src/app.js";
 import { migrate } from "../../src/base/postgres/migrations.js";
+import { Observer } from "../../src/operations/observe/observer.js";
 import { BACKLOG_LEDGER } from "../../src/tasks/backlog/postgres-schema.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
@@ -104,6 +105,13 @@ test("the user's objects stay as they are, and the library's appear once their n
   await expect.poll(() => rows("select type from own.tasks"), PATIENT).toEqual([{ type: "mail" }]);
 });
 
+test("a helper of create_task does not take over the calls of the user's function", async () => {
+  await rows(`create schema timing;
+    create function timing.task_length(id integer) returns integer language sql as 'select 90'`);
+  await migrate(client, '"timing"', BACKLOG_LEDGER);
+  expect((await client.query("select timing.task_length($1) as minutes", [7])).rows).toEqual([{ minutes: 90 }]);
+});
+
 test("a start names a table that is in its way, and a dump without data", async () => {
   await rows("create schema clash; create table clash.task_counts ()");
   await expect(start("clash")).rejects.toThrow(/"task_counts" already exists; rename/);
@@ -118,6 +126,7 @@ test("a list that exceeds statement_timeout rejects with that cause", async () =
   const blocker = await openTransaction("lock table slow.task_records");
   const error = { reason: "READ_TIMEOUT", message: expect.stringContaining("raise statement_timeout") as string };
   await expect(app.tasks.list()).rejects.toMatchObject(error);
+  await expect(new Observer(app.node, { timeoutMs: 100 }).read("tasks", {})).rejects.toThrow("slow or blocked query");
   await blocker.query("commit");
 });
 

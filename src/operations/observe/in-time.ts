@@ -37,5 +37,7 @@ export function watchProgress(source: Source): ProgressWatch {
 
 export function whyLate({ endpoint, root }: Source): string {
   const isCutOff = (endpoint as Partial<Client>).connected === false;
-  return isCutOff ? `the root ${root} cannot be reached` : `is the root ${root} running, and can it reach its log?`;
+  return isCutOff
+    ? `the root ${root} cannot be reached`
+    : `is the root ${root} running, and can it reach its log? If so, look for a slow or blocked query`;
 }

@@ -19,15 +19,16 @@ const SIGNATURES = [
   "task_check_conflicts(text, jsonb)",
   "create_task(text, jsonb, jsonb)",
 ];
+const NAMES = SIGNATURES.map((each) => `'${each.slice(0, each.indexOf("("))}'`).join();
 
-/** Any function of that name counts as taken, because an overload with defaults could make the user's calls ambiguous. */
+/** Any function with one of these names counts as taken: an overload could get the user's calls, or make them ambiguous. */
 export const CREATE_TASK: OptionalObject = {
   kind: "function",
   name: "create_task",
   state: (s) => `case num_nonnulls(${SIGNATURES.map((each) => `to_regprocedure('${s}.${each}')`).join()})
     when ${SIGNATURES.length} then 'present'
     when 0 then coalesce(
-      (select 'taken' from pg_proc where proname = 'create_task' and pronamespace = to_regnamespace('${s}') limit 1), 'missing')
+      (select 'taken' from pg_proc where proname in (${NAMES}) and pronamespace = to_regnamespace('${s}') limit 1), 'missing')
     else 'taken' end`,
   sql: (s) => `${optionChecks(s)} ${inputCheck(s)} ${conflictCheck(s)} ${createTask(s)}
     grant execute on function ${SIGNATURES.map((each) => `${s}.${each}`).join()} to public;`,
