@@ -4,7 +4,7 @@
  *
  * Its shape is made for the planner. The parts of the union have no `where`, and say in `is_shown` which rows count:
  * only then does a join with a user's table reach their indexes. Values are decoded outside the union, so only for the
- * rows that a query returns.
+ * rows that a query returns. The indexed times are computed inside it, or PostgreSQL 12 fails to plan a sort by them.
  */
 import { PLANNING } from "../../base/postgres/cached-statements.js";
 import type { OptionalObject } from "../../base/postgres/optional-objects.js";
@@ -60,8 +60,8 @@ function tasksView(s: string): string {
         when state = 'completed' then null
         when ended_ms is null or (state = 'dead' and ${failure}->'atMs' = to_jsonb(ended_ms)) then ${failure}->>'message'
         else ${end}->>${END.message} end as error,
-      ${time("created_ms")} as created_at, ${time("due_ms")} as due_at,
-      ${time("started_ms")} as started_at, ${time("ended_ms")} as ended_at
+      created_at, ${time("due_ms")} as due_at,
+      ${time("started_ms")} as started_at, ended_at
     from (${[...recordRows(s), backlogRows(s), inboxRows(s)].join(" union all ")}) stored
     where is_shown;`;
 }
@@ -86,7 +86,8 @@ function recordRows(s: string): readonly string[] {
   const isReplaced = `exists (select from ${s}.task_inbox i where i.id = r.id and not ${wasKeptAtCall(s)})`;
   const rows = (state: string, condition: string, plus = ""): string => `
     select ${s}.task_text(r.id) as id, ${textOf(s, "r.type")} as type, ${state} as state, r.attempts,
-      r.created_ms ${plus} as created_ms, r.due_ms, r.started_ms, r.ended_ms ${plus} as ended_ms, false as is_json, r.task, r.outcome,
+      ${time(`(r.created_ms ${plus})`)} as created_at, r.due_ms, r.started_ms, r.ended_ms,
+      ${time(`(r.ended_ms ${plus})`)} as ended_at, false as is_json, r.task, r.outcome,
       ${condition} and not exists (select from ${s}.task_backlog b where b.id = r.id) as is_shown
     from ${s}.task_records r`;
   return [
@@ -103,7 +104,7 @@ function backlogRows(s: string): string {
     else 'waiting' end`;
   return `
     select ${s}.task_text(b.id), ${typeOf(s, "b")}, ${state}, null::integer,
-      b.created_ms, ${due}, null::bigint, null::bigint, false, b.task, null::bytea, true
+      ${time("b.created_ms")}, ${due}, null::bigint, null::bigint, null::timestamptz, false, b.task, null::bytea, true
     from ${s}.task_backlog b`;
 }
 
@@ -117,7 +118,7 @@ function inboxRows(s: string): string {
   const due = `coalesce(i.due_ms, ${s}.task_due_ms(i.task, ${created}))`;
   return `
     select ${textOf(s, "i.id")}, ${typeOf(s, "i")}, case when ${due} > ${NOW_MS} then 'delayed' else 'waiting' end, null::integer,
-      ${created}, ${due}, null::bigint, null::bigint, i.format = 2, i.task, null::bytea,
+      ${time(created)}, ${due}, null::bigint, null::bigint, null::timestamptz, i.format = 2, i.task, null::bytea,
       ${s}.task_inbox_row_is_new(i.number)
     from ${s}.task_inbox i`;
 }
