@@ -6,23 +6,22 @@ import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Coverage, drive } from "../tree/node/paths/drive.js";
 import type { Style, Timing } from "../tree/node/paths/family.js";
-import { type ModelPath, pathsCovering } from "../tree/node/paths/model.js";
+import { pathsCovering } from "../tree/node/paths/model.js";
+import { driveSlowStarts } from "../tree/node/paths/slow-starts.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { natsStage } from "./nats-stage.js";
 
-/** Small. Where it was too small for a busy machine, the path is played again with the next longer one. */
-const TIMING = {
-  heartbeat: { minMs: 50, maxMs: 100 },
-  failureDetector: { pauseMs: 200, deadMs: 800 },
-  initTimeoutMs: 3_000,
-  recoveryTimeoutMs: 3_000,
-  cleanupTimeoutMs: 3_000,
-  retryMs: 3_000,
-  patienceMs: 5_000,
-  settleMs: 50,
-} satisfies Timing;
-
-const LONGER = [1, 3, 10];
+/** Long enough for a busy machine. */
+const TIMING: Timing = {
+  heartbeat: { minMs: 200, maxMs: 400 },
+  failureDetector: { pauseMs: 800, deadMs: 3_200 },
+  initTimeoutMs: 12_000,
+  recoveryTimeoutMs: 12_000,
+  cleanupTimeoutMs: 12_000,
+  retryMs: 12_000,
+  patienceMs: 20_000,
+  settleMs: 200,
+};
 
 const STYLE: Style = { loss: "silence", failure: "report" };
 
@@ -42,24 +41,6 @@ afterAll(async () => {
   await server.stop();
 });
 
-async function playPatiently(path: ModelPath, name: string, coverage: Coverage): Promise<void> {
-  for (const [round, factor] of LONGER.entries()) {
-    const stage = natsStage(connection, `${name}-${round}`);
-    try {
-      return await drive(path, { stage, timing: scaled(factor), style: STYLE, coverage });
-    } catch (error) {
-      if (round === LONGER.length - 1) throw error;
-    }
-  }
-}
-
-function scaled(factor: number): Timing {
-  const { heartbeat, failureDetector, ...times } = TIMING;
-  const longer = <Times extends object>(given: Times) =>
-    Object.fromEntries(Object.entries(given).map(([name, ms]) => [name, factor * ms])) as Times;
-  return { ...longer(times), heartbeat: longer(heartbeat), failureDetector: longer(failureDetector) };
-}
-
 it("real nodes over NATS follow the coordination machine along the shortest paths", async () => {
   const coverage = new Coverage();
   const waiting = [...PATHS.entries()];
@@ -67,12 +48,16 @@ it("real nodes over NATS follow the coordination machine along the shortest path
   const playOn = async (): Promise<void> => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       const [index, path] = next;
-      await playPatiently(path, `path-${index}`, coverage).catch((error: unknown) => {
+      const stage = natsStage(connection, `path-${index}`);
+      await drive(path, { stage, timing: TIMING, style: STYLE, coverage }).catch((error: unknown) => {
         failures.push(String(error));
       });
     }
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, playOn));
+  const slowStarts = (["DEGRADED", "FAILED"] as const).map((outcome) =>
+    driveSlowStarts(natsStage(connection, `slow-${outcome}`), coverage, outcome),
+  );
+  await Promise.all([...slowStarts, ...Array.from({ length: AT_ONCE }, playOn)]);
   console.log(`over NATS: ${coverage.summary}`);
   expect(failures).toEqual([]);
   expect(coverage.missing).toEqual([]);

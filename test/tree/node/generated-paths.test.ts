@@ -6,6 +6,7 @@ import { describe, expect, it } from "vitest";
 import { Coverage, drive } from "./paths/drive.js";
 import type { Style, Timing } from "./paths/family.js";
 import { CHILD_IDS, pathsByEvents, pathsCovering, simplePaths } from "./paths/model.js";
+import { driveSlowStarts } from "./paths/slow-starts.js";
 import { simulatedStage } from "./paths/stage.js";
 
 const TIMING: Timing = {
@@ -49,6 +50,12 @@ describe("a real node follows the coordination machine", () => {
       await drive(path, { stage, timing: TIMING, style, coverage });
     }
     expect(coverage.paths).toBe(before + plays.length);
+  });
+
+  it.each(["DEGRADED", "FAILED"] as const)("through slow starts to %s", async (outcome) => {
+    const before = coverage.edges.size;
+    await driveSlowStarts(simulatedStage(0, []), coverage, outcome);
+    expect(coverage.edges.size).toBeGreaterThan(before);
   });
 
   it("which cover every state and transition", () => {
