@@ -15,6 +15,8 @@ export class WatchFeed {
   readonly #onClosed: () => void;
   readonly #listeners = new Map<number, FeedListener>();
   #holdMs: number;
+  /** Since when polls are rejected as `DRAINING`; null after an answer. */
+  #drainingSinceMs: number | null = null;
   #watchers = 0;
   #isPolling = false;
   #isClosed = false;
@@ -66,6 +68,7 @@ export class WatchFeed {
         continue;
       }
       failures = 0;
+      this.#drainingSinceMs = null;
       if (changes.length === 0) this.#holdMs = Math.min(4 * this.#holdMs, POLL_MAX_MS);
       after = changes.at(-1)?.position ?? after;
       for (const change of changes) this.#listeners.get(change.watcher)?.(change);
@@ -81,11 +84,18 @@ export class WatchFeed {
     try {
       return await client.call(this.#path, POLL, request, { holdMs: request.waitMs });
     } catch (error) {
-      // A drain is final, so the rest of the session cannot be fetched.
-      if (!mayPass(error) || codeOf(error) === "DRAINING") return null;
+      if (!mayPass(error) || this.#isDrained(error)) return null;
       const hosts = await client.locator.hosts().catch(() => [this.#path]);
       return hosts.includes(this.#path) ? "failed" : null;
     }
+  }
+
+  /** A drained replica never answers again. A stopping root on the way rejects a poll alike, but only briefly. */
+  #isDrained(error: unknown): boolean {
+    if (codeOf(error) !== "DRAINING") return false;
+    const { core } = this.#client;
+    this.#drainingSinceMs ??= core.now();
+    return core.now() - this.#drainingSinceMs >= core.options.failureDetector.deadMs;
   }
 
   #close(): void {

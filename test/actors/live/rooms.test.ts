@@ -44,7 +44,7 @@ describe("broadcasts", () => {
   it("arrive from a drained replica, with a gap for what its feed still held", async () => {
     const { cluster, world, ada, bob, lobby } = await startLobby();
     await cluster.settle(world.node("a").drain());
-    await world.run(10_000);
+    await world.run(20_000);
     await cluster.settle(lobby("a").broadcast(say(1)));
     await world.run(10_000);
     expect([ada.heard, bob.heard]).toEqual([[1], ["gap in lobby", 1]]);
