@@ -121,9 +121,10 @@ export async function startAround(
   const root = role === "root" ? await fleet.fork() : null;
   const others = await fleet.startMany(replicas - 1);
   const victim = root ?? (await fleet.fork());
-  await Promise.all(others.map((replica) => startCalls(stage, replica, FAULT_LOAD)));
+  // The task only prefers the victim, so it must come before the load fills its slots.
   await victim.startEndlessTask();
   await untilEndlessTaskRuns([victim]);
+  await Promise.all(others.map((replica) => startCalls(stage, replica, FAULT_LOAD)));
   await sleep(2 * calmMs);
   assert.equal((await victim.status()).isRoot, role === "root", `the victim is not the ${role}`);
   return { victim, others };

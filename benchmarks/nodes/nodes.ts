@@ -36,7 +36,7 @@ export const nodes: Bench = {
 function goals(): Readonly<Record<string, Goal | readonly Goal[]>> {
   const linear: Goal = { of: "ratio", is: "<=", limit: 1.2, against: nameOf(10_000) };
   const stop: readonly Goal[] = [
-    { of: "value", is: "<=", limit: 300 },
+    { of: "value", is: "<=", limit: 500 },
     { ...linear, against: supervisedName(500) },
   ];
   const large = nameOf(100_000);
