@@ -55,8 +55,8 @@ export interface SequenceSender {
 
 const RETRANSMIT_MIN_MS = 200;
 const RETRANSMIT_MAX_MS = 5_000;
-/** The slowest link that retransmissions allow for: one session's share of a narrow link that a dozen use. */
-const RETRANSMIT_BYTES_PER_MS = 20;
+/** The slowest link that retransmissions allow for. */
+const RETRANSMIT_BYTES_PER_MS = 50;
 /** The pause for a peer that speaks is that much shorter: half a second at most. */
 const HEARD_DIVISOR = 10;
 /** Messages that are sent again at once while a gap is being filled. */
