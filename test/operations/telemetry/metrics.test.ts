@@ -34,6 +34,7 @@ async function busyTree(telemetry: Telemetry) {
   await openDoors(tree);
   const lamp = liveKind("lamp", createMachine({ initial: "on", states: { on: {} } }));
   await world.settle(liveActors(a).of(lamp).start("hall"));
+  await world.settle(liveActors(a).of(lamp).room("upstairs").broadcast({ type: "dim" }));
   await world.settle(tasks(a).work({ hang: () => new Promise(() => {}) }));
   await world.settle(tasks(shop).create({ type: "hang", timeoutMs: 10, retry: { maxAttempts: 1 } }));
   await world.run(5_100);
