@@ -130,7 +130,9 @@ export class Hooks {
 
   async #close({ name, hook }: NamedHook): Promise<void> {
     const abort = new AbortController();
-    const remedy = "if the hook needs more time, raise the timeout of the stop";
+    const remedy = isWithinDeposedSingleton(this.#core.path)
+      ? "the singleton has lost its lease, so its hooks are not awaited"
+      : "if the hook needs more time, raise the timeout of the stop";
     const lastCall = new AbortController();
     lastCalls.set(abort.signal, lastCall.signal);
     const forget = this.#giveUpAfterShare(lastCall, (shareMs) =>
