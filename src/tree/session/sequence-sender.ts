@@ -5,7 +5,8 @@
  * further gap, twice as many as before: the gap may be all of a large frame, and is filled in a few round trips. The backoff
  * is for a peer that is silent: once it is heard, it gets what it lacks within half a second.
  *
- * A large message is repeated no sooner than a slow link would need to carry it.
+ * A large message is repeated no sooner than a slow link would need to carry it, nor before twice the time that the
+ * previous large message took: several sessions may share the link, and their copies would fill it.
  *
  * Example: messages 1 to 7 leave in one frame, which is lost. After 200 ms number 1 is sent again. The peer acknowledges 1, so 2
  * and 3 follow at once; it acknowledges 3, and 4 to 7 follow. Had the peer stayed silent, number 1 would have come again after
@@ -55,8 +56,10 @@ export interface SequenceSender {
 
 const RETRANSMIT_MIN_MS = 200;
 const RETRANSMIT_MAX_MS = 5_000;
-/** The slowest link that retransmissions allow for. */
+/** The speed of a slow link. */
 const RETRANSMIT_BYTES_PER_MS = 50;
+/** A larger message outlasts the shortest pause on such a link. */
+const LARGE_BYTES = RETRANSMIT_MIN_MS * RETRANSMIT_BYTES_PER_MS;
 /** The pause for a peer that speaks is that much shorter: half a second at most. */
 const HEARD_DIVISOR = 10;
 /** Messages that are sent again at once while a gap is being filled. */
@@ -78,6 +81,10 @@ export class RetransmittingSender implements SequenceSender {
   #recoverUntil = 0;
   /** While recovering: messages that are sent again at once. */
   #recoverCount = 1;
+  /** Since when the oldest message has waited for its acknowledgement; null unless it is large. */
+  #largeSinceMs: number | null = null;
+  /** How long the previous large message waited. */
+  #largeWaitedMs = 0;
 
   constructor(port: SequenceSenderPort) {
     this.#port = port;
@@ -111,12 +118,16 @@ export class RetransmittingSender implements SequenceSender {
   written(_lastSeq: number, nowMs: number): void {
     if (this.#writtenAtMs !== null || this.#unacked.size === 0) return;
     this.#writtenAtMs = nowMs;
-    this.#pauseMs = Math.max(this.#delayMs, this.#transferMs);
+    const transferMs = this.#transferMs;
+    if (transferMs > 0) this.#largeSinceMs ??= nowMs;
+    this.#pauseMs = Math.max(this.#delayMs, transferMs);
     this.#port.wakeAt(nowMs + this.#pauseMs);
   }
 
   acknowledge(seq: number): void {
     if (!this.#unacked.acknowledge(seq)) return this.heard();
+    if (this.#largeSinceMs !== null) this.#largeWaitedMs = this.#port.clock.now() - this.#largeSinceMs;
+    this.#largeSinceMs = null;
     this.#timeouts = 0;
     this.#writtenAtMs = null;
     if (this.#unacked.size > 0) this.#goOn(seq);
@@ -135,10 +146,12 @@ export class RetransmittingSender implements SequenceSender {
     return exponentialDelayMs(RETRANSMIT_MIN_MS, RETRANSMIT_MAX_MS, this.#timeouts);
   }
 
-  /** How long the oldest message may still be in transit on a slow link. Copies sent sooner would only queue behind it. */
+  /** How long the oldest message may be in transit; 0 unless it is large. Earlier copies would only queue behind it. */
   get #transferMs(): number {
     const { oldest } = this.#unacked;
-    return oldest === null ? 0 : Math.min(RETRANSMIT_MAX_MS, estimateBytes(oldest) / RETRANSMIT_BYTES_PER_MS);
+    const bytes = oldest === null ? 0 : estimateBytes(oldest);
+    if (bytes <= LARGE_BYTES) return 0;
+    return Math.min(RETRANSMIT_MAX_MS, Math.max(bytes / RETRANSMIT_BYTES_PER_MS, 2 * this.#largeWaitedMs));
   }
 
   /** A partial acknowledgement names the next gap. */
@@ -151,6 +164,7 @@ export class RetransmittingSender implements SequenceSender {
   reconnected(): void {
     if (this.#unacked.size === 0) return;
     this.#timeouts = 0;
+    this.#largeSinceMs = null;
     this.#recover();
   }
 

@@ -6,11 +6,11 @@ import { slowLink } from "../../coordination/simulation/slow-link.js";
 import { Cluster, range } from "../cluster/kit.js";
 import { enter, member, say } from "./rooms-kit.js";
 
-/** Four replicas with one member each, which enter one after another. */
-async function startLobby(bytesPerMs: number) {
+/** Replicas with one member each, which enter one after another. */
+async function startLobby(bytesPerMs: number, count = 4) {
   const cluster = new Cluster({ isHosting: false });
   const replicas = [];
-  for (const name of ["a", "b", "c", "d"]) {
+  for (const name of range(count).map((n) => `r${n}`)) {
     const node = cluster.world.process(name, (here) =>
       createNode({ path: `shop.${name}`, ...here, transport: slowLink(here.transport, here.clock, bytesPerMs) }),
     );
@@ -31,6 +31,15 @@ it("delivers a burst at nearly the speed of a narrow link", async () => {
   for (const n of range(100)) void replicas[0]?.lobby.broadcast(say(String(n).padEnd(10_000)));
   await world.run(14_000);
   for (const { heard } of replicas) expect(heard.map(Number)).toEqual(range(100));
+});
+
+// Each session allowed for the whole link, so together they filled it with copies.
+it.each([5, 8])("delivers a burst to %i replicas that share a narrow link", async (followers) => {
+  const { world, replicas } = await startLobby(250, followers + 1);
+  for (const n of range(40)) void replicas[0]?.lobby.broadcast(say(String(n).padEnd(20_000)));
+  const transferMs = (followers * 40 * 20_000) / 250;
+  await world.run(1.3 * transferMs);
+  for (const { heard } of replicas) expect(heard.map(Number)).toEqual(range(40));
 });
 
 // A poll that began before its direct route was ready stayed on the way through the root for five seconds.
