@@ -72,6 +72,12 @@ it("accepts more than tasksMax, keeps few at the root, and hands the rest to the
   await eventually(async () => expect(await count("many.task_backlog")).toBe(0));
 });
 
+it("keeps a burst of 3,000 tasks out of the backlog by default", async () => {
+  await using app = await start({ parts: { backlog: {} } });
+  await createMany(app, { type: "mail" }, 3_010);
+  expect((await app.tasks.stats()).backlog).toBe(10);
+});
+
 it("bounds the window in bytes", async () => {
   await using app = await start({ parts: { backlog: { windowBytes: 100_000 } } });
   const created = await createMany(app, { type: "mail", input: "x".repeat(60_000) }, 10);

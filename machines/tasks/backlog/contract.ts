@@ -287,6 +287,8 @@ export interface FeederCalls {
   readonly "backlog.open": { readonly request: object; readonly answer: void };
   /** `deferred` of the receipts can wait. */
   readonly "backlog.isPending": { readonly request: { readonly deferred: number }; readonly answer: boolean };
+  /** Whether a write is pending, or due tasks wait for the feeder. */
+  readonly "backlog.hasWork": { readonly request: { readonly deferred: number }; readonly answer: boolean };
   readonly "backlog.pending": { readonly request: RecordsRequest; readonly answer: Pending };
   /** The table has the outbox up to `flushed`, and no longer has the rows of the receipts or the tombstones' records. */
   readonly "backlog.written": {

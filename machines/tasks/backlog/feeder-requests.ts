@@ -4,7 +4,7 @@ import { lookupOf } from "./client-requests.js";
 import type { FeederRequest, Retention } from "./contract.js";
 import { admitAwaiting, awaitingInbox, serialTypes } from "./inbox-order.js";
 import { admitRows, bury, ingestRows, markWoken, wakeRows } from "./intake.js";
-import { matchingLanes } from "./lanes.js";
+import { hasDueRows, matchingLanes } from "./lanes.js";
 import { declareTasks, undeclaredTasks } from "./late-declarations.js";
 import { isPending, markWritten, pendingOf, recount, reset } from "./outbox.js";
 import { planReads } from "./plan.js";
@@ -25,6 +25,8 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
       return matchingLanes(board, { state: "limited" }).map(({ number }) => number);
     case "backlog.isPending":
       return isPending(board, request.deferred) || hasTombstones(board);
+    case "backlog.hasWork":
+      return isPending(board, request.deferred) || hasTombstones(board) || hasDueTasks(board);
     case "backlog.pending":
       return { ...pendingOf(board), ...pendingRecords(board, request) };
     case "backlog.serialTypes":
@@ -64,6 +66,10 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
       pruneOverflow(board);
       return recountWindow(board);
   }
+}
+
+function hasDueTasks(board: Board): boolean {
+  return hasDueRows(board) || awaitingInbox(board).length > 0 || (firstDelayedMs(board) ?? Infinity) <= board.nowMs;
 }
 
 function retentionOf({ limits }: Board): Record<"dead" | "other", Retention> {

@@ -50,6 +50,11 @@ export function allLanes(board: Board): readonly Lane[] {
   return Array.from(board.entries(LANES), ([, lane]) => lane as Lane);
 }
 
+export function hasDueRows(board: Board): boolean {
+  for (const [, lane] of board.entries(LANES)) if ((lane as Lane).sort !== "delayed") return true;
+  return false;
+}
+
 /** Each group gets one lane with keys even beyond `keysMax`, because those of other groups may never empty (BKL4). */
 export function mayOpenLane(board: Board, type: string, terms: TaskRow[1]): boolean {
   const { keysMax } = windowOf(board).limits;

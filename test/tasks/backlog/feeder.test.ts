@@ -1,9 +1,10 @@
 /** The feeder shares its table between the admission of tasks and the requests of clients. */
-import { expect, it, vi } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { NO_CREATOR, NOT_CREATED } from "../../../machines/tasks/backlog/contract.js";
 import type { SweepRest, TaskNotice, TaskWish } from "../../../machines/tasks/requests.js";
 import { termsOf } from "../../../machines/tasks/rows.js";
 import { sleep } from "../../../src/base/async/sleep.js";
+import { TableWriter } from "../../../src/tasks/backlog/table-writer.js";
 import { seededRandom, SimulatedClock } from "../../../src/testing/index.js";
 import { Roots } from "./simulation/roots.js";
 import { SimulatedTable } from "./simulation/simulated-table.js";
@@ -73,6 +74,31 @@ it("serves a crowd of requests with a few reads of the table", async () => {
   await clock.runUntil(() => isAnswered, { withinMs: 60_000 });
   expect(find.mock.calls.flatMap(([ids]) => ids)).toHaveLength(500);
   expect(find.mock.calls.length).toBeLessThan(10);
+});
+
+it("sleeps through tasks that never reach the backlog, and still writes their records in time", async () => {
+  const clock = new SimulatedClock();
+  const random = seededRandom(1);
+  const table = new SimulatedTable(clock, random);
+  table.isCalm = true;
+  vi.spyOn(table, "nextPoll").mockImplementation((signal) => sleep(clock, 60_000, signal));
+  const rounds = vi.spyOn(TableWriter.prototype, "keepUp");
+  onTestFinished(() => rounds.mockRestore());
+  const roots = new Roots({ clock, random, table, told: () => {}, breaks: (what) => expect.fail(what) });
+  const play = async (): Promise<void> => {
+    await roots.begin();
+    const worker = { worker: "w", types: ["mail"], capabilities: {}, slots: 30, isPulling: false };
+    await roots.send({ type: "worker.register", ...worker });
+    await sleep(clock, 100);
+    rounds.mockClear();
+    for (let n = 0; n < 30; n++) {
+      await roots.send({ type: "task.create", task: { id: `t${n}`, type: "mail" } });
+      await sleep(clock, 20);
+    }
+  };
+  void play();
+  expect(await clock.runUntil(() => table.records.size > 0, { withinMs: 1_200 })).toBe(true);
+  expect(rounds.mock.calls.length).toBeLessThan(5);
 });
 
 const limit = { key: "account", max: 1 };
