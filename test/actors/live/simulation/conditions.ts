@@ -16,6 +16,7 @@ export class Conditions {
       let afterMs = failoverMs + RECOVERY_MS;
       if (isAlone && fault.kind === "kill") afterMs = failoverMs;
       if (isAlone && fault.kind === "stop" && !fault.hitsRoot) afterMs = 0;
+      if (fault.kind === "burst") afterMs += interruptedMs(fault, faults);
       this.#faults.push([fault, fault.toMs + afterMs]);
     }
   }
@@ -58,6 +59,14 @@ export class Conditions {
       return isTotal && fault.replicas.includes(replica) && fault.fromMs < fromMs && toMs < fault.toMs;
     });
   }
+}
+
+/** A burst drains only while the network and the replicas work. */
+function interruptedMs(burst: Fault, faults: readonly Fault[]): number {
+  return faults
+    .filter(({ kind }) => kind === "pause" || UNREACHABLE.has(kind))
+    .filter((fault) => isNear(burst, fault, 0))
+    .reduce((sum, { fromMs, toMs }) => sum + toMs - Math.max(fromMs, burst.fromMs), 0);
 }
 
 function isNear(one: Fault, other: Fault, withinMs: number): boolean {

@@ -148,6 +148,15 @@ const PAIRS: readonly (readonly [excuse: string, Invariant, story: (isBroken: bo
         .broadcast(400, 2_000),
   ],
   [
+    "the time for which a burst was interrupted",
+    "room-reach",
+    (isBroken) =>
+      calm()
+        .fault("burst", "", 5_000, 15_000)
+        .fault("hold", "r2", 6_000, 9_000)
+        .broadcast(5_000, isBroken ? 24_200 : 23_900),
+  ],
+  [
     "a delay by a burst",
     "room-reach",
     (isBroken) =>
