@@ -57,38 +57,40 @@ export interface PassingCall {
 export type Inspect = ((event: InspectionEvent) => void) | Observer<InspectionEvent>;
 
 export interface NodeOptions {
-  /** Where the node stands: `shop` is a root, `shop.orders` a child of it. */
+  /** The node's place in the tree: `shop` is a root, and `shop.orders` is its child. */
   readonly path: string;
   /** Carries the node's messages, such as `memoryTransport()` or the result of `connectNats`. */
   readonly transport: Transport;
   /**
-   * Children declared in advance, in the order in which they are started; READY waits for them. Those with a `start` are
-   * supervised, the others are started by somebody else. Further ones may join, see `acceptJoining`. @default []
+   * The declared children, in starting order. The node waits for them before it is ready. It supervises those with a
+   * `start`; the others are started elsewhere.
+   * @default []
    */
   readonly children?: readonly ChildSpec[];
   /** How children with a `start` are supervised. @default one_for_one, at most 3 restarts of one child in 30 s */
   readonly supervision?: SupervisionOptions;
   /** Whether children that are not listed may join by announcing themselves. @default true */
   readonly acceptJoining?: boolean;
-  /** Most children, listed and joined. Joined ones that are gone make room for others. @default 10_000 */
+  /** The most children, declared and joined. A joined child that is gone makes room for a new one. @default 10_000 */
   readonly childrenMax?: number;
   /**
    * How long a joined child that vanished without a graceful leave counts as missing, in milliseconds. Then it is
    * forgotten, and joins as a new child if it comes back. @default 300_000
    */
   readonly forgetJoinedAfterMs?: number;
-  /** Most clients that a root has at one time; 0 refuses all. @default 10_000 */
+  /** The most clients that a root has at one time. 0 rejects all. @default 10_000 */
   readonly clientsMax?: number;
-  /** Which release of your program this is, up to 64 characters: `tree` shows it. @default "" */
+  /** Your program's version, which `tree` shows. At most 64 characters. @default "" */
   readonly version?: string;
   /** Handlers of commands by name. @default {} */
   readonly commands?: Commands;
-  /** Handlers of requests that nodes below ask upward, by name. @default {} */
+  /** Handlers of requests from the nodes below, by name. @default {} */
   readonly requests?: Commands;
   /**
-   * Whether a call of another branch may pass this node, to itself or to a node below it, and one from below to another branch.
-   * Calls of ancestors, and requests of nodes, are not asked for; a root is asked for all that a client calls or requests.
-   * A rule that throws lets nothing pass. @default everything may pass
+   * Decides whether a call between two branches may enter or leave this node's subtree. It does not apply to calls from
+   * ancestors or to nodes' requests. A root's rule also applies to every call and request of a client. A rule that
+   * throws rejects the call.
+   * @default everything may pass
    */
   readonly authorize?: (call: PassingCall) => boolean;
   /**
@@ -98,9 +100,15 @@ export interface NodeOptions {
   readonly authorizeCacheMs?: number;
   /** Most callers that have a direct session with this node; further ones call it through the tree. @default 10_000 */
   readonly directSessionsMax?: number;
-  /** Tells deployments apart that share a tree name by accident: nodes of another tree id are ignored. @default the transport's tree */
+  /**
+   * Separates deployments that share a tree name by accident: nodes with another id are ignored.
+   * @default the transport's tree
+   */
   readonly treeId?: string;
-  /** When missing children degrade or fail the node; joined ones degrade it at most. @default { degraded: { count: 1 }, failed: { fraction: 1 } } */
+  /**
+   * How many missing children make the node DEGRADED or FAILED. Joined children never make it FAILED.
+   * @default { degraded: { count: 1 }, failed: { fraction: 1 } }
+   */
   readonly thresholds?: { readonly degraded?: Threshold; readonly failed?: Threshold };
   /**
    * Longest stay in CONNECTING, milliseconds. Unless it is set, the node does not fail while a supervised child is within its
@@ -111,48 +119,60 @@ export interface NodeOptions {
   readonly recoveryTimeoutMs?: number | null;
   /** Longest stay in FAILED, milliseconds. @default 5_000 */
   readonly cleanupTimeoutMs?: number;
-  /** Deadline of commands and requests that give none, milliseconds. @default 30_000 */
+  /** The default `timeoutMs` of commands and requests, in milliseconds. @default 30_000 */
   readonly commandTimeoutMs?: number;
-  /** Calls that one call may lead to, each made through the context of the one before; more are taken for a loop. @default 32 */
+  /**
+   * The longest chain of calls, each made through the context of the previous one. A longer chain is rejected as a
+   * loop.
+   * @default 32
+   */
   readonly hopsMax?: number;
   /**
-   * Deadline of `stop` and `shutdownTree` when none is given, and of accepted work when a node FAILED and ends, milliseconds.
+   * The default time limit of `stop` and `shutdownTree`, in milliseconds. It also limits accepted work when a FAILED
+   * node ends.
    * @default 10_000
    */
   readonly shutdownTimeoutMs?: number;
   /** Delays between attempts to coordinate again after FAILED. @default { baseMs: 200, maxMs: 30_000 } */
   readonly backoff?: Partial<BackoffOptions>;
   /**
-   * How soon silence means death; give all nodes of a tree the same. "patient": after 10 s, and stalls of 6 s are forgiven. "fast":
-   * within 3 s, and stalls of 1 s are forgiven. It sets the defaults of `heartbeat` and `failureDetector`. @default "patient"
+   * How soon a silent node is declared dead: "patient" takes 10 s and tolerates stalls of 6 s; "fast" takes up to 3 s
+   * and tolerates 1 s. It sets the defaults of `heartbeat` and `failureDetector`. Use the same in all nodes.
+   * @default "patient"
    */
   readonly detection?: "patient" | "fast";
   /**
-   * Bounds of the adaptive heartbeat interval. Between nodes that share the memory transport of one thread it is 60 × `maxMs`
-   * while there is nothing to tell. @default { minMs: 500, maxMs: 2_000 }
+   * The bounds of the adaptive heartbeat interval. Idle nodes that share a memory transport in one thread use 60 ×
+   * `maxMs`.
+   * @default { minMs: 500, maxMs: 2_000 }
    */
   readonly heartbeat?: Partial<HeartbeatOptions>;
-  /** When silence is suspect, and when it is death. @default { pauseMs: 1_000, deadMs: 10_000 } */
+  /** When a silent node is suspected, and when it is declared dead. @default { pauseMs: 1_000, deadMs: 10_000 } */
   readonly failureDetector?: Partial<DetectorOptions>;
   /**
-   * How long a child's older process may go on when a newer one has taken its path, milliseconds: it finishes what it began,
-   * gets nothing new, and leaves. 0 ends it at once: for handlers that use `context.epoch` as fencing token. @default 30_000
+   * How long a child's old process may finish its calls after a new process has taken its path, in milliseconds. Use 0
+   * if handlers use `context.epoch` as a fencing token.
+   * @default 30_000
    */
   readonly handoverMs?: number;
   /** After FAILED: try again after a backoff, or end. A child that its parent starts always ends. @default "recover" */
   readonly onFailed?: FailurePolicy;
   /** What happens to accepted work while there is no parent. @default "continue" */
   readonly onOrphaned?: OrphanPolicy;
-  /** Handlers that run at once, commands and requests each. @default 256 */
+  /** How many command handlers run at once. Request handlers have the same limit. @default 256 */
   readonly concurrency?: number;
-  /** Calls that wait for a handler; beyond that they are answered "overloaded". @default 1_024 */
+  /** How many calls may wait for a handler. Further calls are rejected as overloaded. @default 1_024 */
   readonly queueMax?: number;
   /**
-   * Calls to one child (or to the parent) that wait for it or for its credit. Behind them wait as many idempotent ones, and as
-   * many for each target that it refused and that are sent again; what is beyond is refused at once. @default 4_096
+   * How many calls may wait to be sent to one child or to the parent. As many idempotent calls may wait behind them,
+   * and as many retries for each target that has rejected calls. Further calls are rejected at once.
+   * @default 4_096
    */
   readonly linkQueueMax?: number;
-  /** Outcomes kept to answer duplicates, at most; at least the latest half of them is kept. @default 10_000 */
+  /**
+   * The most outcomes of calls that are kept to answer duplicates. At least the latest half is kept.
+   * @default 10_000
+   */
   readonly outcomesMax?: number;
   /** Bytes of results kept to answer duplicates, as for `outcomesMax`. @default 16_777_216 */
   readonly outcomesMaxBytes?: number;
@@ -164,8 +184,9 @@ export interface NodeOptions {
   /** Where a root takes its epoch from. @default the wall clock, raised above any epoch that its children have seen */
   readonly epochStore?: EpochStore;
   /**
-   * Structured logs with stable event names; a pino child fits. Errors of handlers, starts and listeners come with their
-   * stack, as `err`. One that throws is told of in a warning of the process, and harms nobody. @default silent
+   * Receives structured log lines; a pino logger fits. Errors of your code come with their stack, as `err`. A logger
+   * that throws causes only a process warning.
+   * @default silent
    */
   readonly logger?: Logger;
   /**
