@@ -1,4 +1,5 @@
 /** What workers say about their claims. */
+import { spokenDuration } from "../state/spoken-duration.js";
 import type { Board, Worker } from "./board.js";
 import { assign, refill } from "./claims.js";
 import { closeClaim, endTask, failAttempt, releaseClaim, revoke } from "./ends.js";
@@ -105,7 +106,7 @@ function progress(board: Board, { task, worker }: Claim, value: unknown): TaskOu
 /** Its handler is to end; until it has, others with its key wait (TK4). */
 function timeOut(board: Board, claim: Claim): void {
   const task = board.task(claim.task);
-  const message = `it took longer than ${task.runMs} ms`;
+  const message = `it took longer than ${spokenDuration(task.runMs ?? 0)}`;
   revoke(board, board.stand(task.id), message);
   blame(board, claim.worker);
   failAttempt(board, task, { error: { message, code: "TIMED_OUT" }, isFinal: false });

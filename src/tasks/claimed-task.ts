@@ -1,4 +1,5 @@
 /** One attempt at a task, at the worker that has it. */
+import { spokenDuration } from "../../machines/state/spoken-duration.js";
 import { graceMsOf } from "../../machines/state/grace-period.js";
 import type { Assignment, RequestOf } from "../../machines/tasks/requests.js";
 import { waitOptionsOf } from "../base/async/deadline.js";
@@ -307,7 +308,9 @@ export class Claim implements ClaimedTask {
 
   #limitTime(runMs: number, afterMs: number): void {
     const expire = (): void =>
-      this.#closing !== null ? this.#limitTime(runMs, CLOSING_MS) : this.#timeOut(`it took longer than ${runMs} ms`);
+      this.#closing !== null
+        ? this.#limitTime(runMs, CLOSING_MS)
+        : this.#timeOut(`it took longer than ${spokenDuration(runMs)}`);
     this.#timeout = setLimit(this.#port.crew.board.clock, expire, afterMs);
   }
 

@@ -80,8 +80,7 @@ async function withdraw(node: Endpoint, id: string, reason: string): Promise<voi
 }
 
 function taskFailed({ assignment: { stepId, step } }: Attempt, error: TaskFailedError): AttemptOutcome {
-  // A timeout that a root before 0.3.0 has stored may have no code.
-  const isTimeout = error.failure?.code === "TIMED_OUT" || /took longer than \d+ ms/.test(error.message);
+  const isTimeout = error.failure?.code === "TIMED_OUT";
   if (error.state === "dead" && step.timeoutMs !== undefined && isTimeout) return timedOut(stepId, step.timeoutMs);
   const why = error.state === "cancelled" ? error.message : "";
   const [reason, loss] = [why.split(NO_WORKER)[1], why.split(WORKER_LOST)[1]];
