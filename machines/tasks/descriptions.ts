@@ -167,6 +167,17 @@ export interface TasksHealth {
   readonly oldRates: readonly OldRate[];
   /** The bounds that have lately deleted ended tasks before their time. Absent if none has, and with a backlog. */
   readonly retentionCuts?: readonly RetentionCut[];
+  /** The types of the tasks that have failed three times or more and are still retried. Absent if there are none. */
+  readonly retrying?: readonly RetryingTasks[];
+}
+
+export interface RetryingTasks {
+  readonly type: string;
+  /** How many tasks of the type keep failing, among the latest 1,000 of all types. */
+  readonly count: number;
+  /** The task that has failed most often. */
+  readonly id: string;
+  readonly attempts: number;
 }
 
 export interface RetentionCut {

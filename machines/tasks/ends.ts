@@ -13,6 +13,7 @@ import { beginWindow } from "./rate-limits.js";
 import { INLINE_BYTES_MAX, type RequestOf, type TaskEnd } from "./requests.js";
 import { countUnfinished } from "./reserve.js";
 import { keepEnd } from "./retention.js";
+import { forgetRetrying, rememberRetrying } from "./retrying.js";
 import { forgetRevoked, handlerWaitMs, rememberRevoked } from "./revoked-claims.js";
 import type { Claim, Stand, Task } from "./rows.js";
 
@@ -37,6 +38,7 @@ export function endTask(board: Board, id: string, { state, message, by = null, r
   board.note(EVENTS[state], id, stand.worker, message === "" ? undefined : { message });
   if (stand.state === "running") stopRunning(board, task, stand);
   else stopWaiting(board, task, stand);
+  forgetRetrying(board, id, stand);
   endLatest(board, task, state !== "completed");
   const whole: TaskEnd = { type: "task.ended", id, state, round: stand.round, message, by, result };
   const end = shortEnd(board, whole);
@@ -121,6 +123,7 @@ export function failAttempt(board: Board, task: Task, { error, isFinal }: Failur
   if (cancelIfReplaced(board, task)) return;
   const delayMs = backoffOf(task, board.stand(id), error);
   const dueMs = board.nowMs + delayMs;
+  rememberRetrying(board, task, attempts, dueMs);
   const waitMs = handlerWaitMs(board, task); // TK18
   const mustSpill = delayMs > 0 && delayMs >= waitMs && mustSpillRetry(board, task, dueMs);
   takeBack(board, task, { avoids: null });

@@ -9,6 +9,7 @@ import { countAt } from "./limit-lines.js";
 import { throttledTable } from "./rate-limits.js";
 import type { RateLimit } from "./requests.js";
 import { recentCuts } from "./retention-cuts.js";
+import { findRetrying } from "./retrying.js";
 
 /** Allowances that return `perMs` after their tasks started. */
 interface Window {
@@ -33,6 +34,7 @@ export function healthOf(board: Board): TasksHealth {
   const behindKeysMax = countBehindKeysMax(board, reachable);
   const behindMemory = findBehindMemory(board, reachable);
   const retentionCuts = recentCuts(board);
+  const retrying = findRetrying(board);
   return {
     unfinished: board.tasks.size - board.ends.size,
     tasksMax: board.limits.tasksMax,
@@ -40,6 +42,7 @@ export function healthOf(board: Board): TasksHealth {
     ...(behindKeysMax > 0 && { behindKeysMax }),
     ...(behindMemory !== null && { behindMemory }),
     ...(retentionCuts.length > 0 && { retentionCuts }),
+    ...(retrying.length > 0 && { retrying }),
     behindOldRate: oldRates.reduce((sum, { waiting }) => sum + waiting, 0),
     oldRates: oldRates.toSorted((one, other) => other.waiting - one.waiting).slice(0, OLD_RATES_MAX),
   };

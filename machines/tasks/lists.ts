@@ -59,29 +59,34 @@ export function firstOfEachGroup(queues: readonly QueueCount[]): Map<string, Que
 /** First those that nobody can run, then the longest. */
 export function listQueues(board: Board, request: RequestOf<"queue.list">, queues = countQueues(board)): TaskAnswer {
   const listed = queues.filter(({ waiting, limited }) => waiting > 0 || (limited > 0 && request.includeLimited));
+  if (request.oldestOfEachType) {
+    const oldest = oldestOfEachType(listed.map(describeQueue));
+    return { type: "queue.listed", ...pageOf(oldest, request, (queue) => queue) };
+  }
   const sorted = listed.toSorted(
     (one, other) =>
       Number(other.isUnrunnable) - Number(one.isUnrunnable) ||
       other.waiting - one.waiting ||
       other.limited - one.limited,
   );
-  const page = pageOf(sorted, request, (queue): TaskQueue => {
-    const { waiting, limited, isUnrunnable } = queue;
-    const { id: next, type, needs, priority, sinceMs, explanation } = queue.describeFirst();
-    const counts = { waiting, ...(limited > 0 && { limited }) };
-    return {
-      type,
-      needs,
-      priority,
-      next,
-      sinceMs,
-      isPaused: board.isPaused(type),
-      explanation,
-      ...counts,
-      isUnrunnable,
-    };
-  });
-  return { type: "queue.listed", ...page };
+  return { type: "queue.listed", ...pageOf(sorted, request, describeQueue) };
+}
+
+function describeQueue(queue: QueueCount): TaskQueue {
+  const { waiting, limited, isUnrunnable } = queue;
+  const { id: next, type, needs, priority, sinceMs, explanation, isPaused = false } = queue.describeFirst();
+  const counts = { waiting, ...(limited > 0 && { limited }) };
+  return { type, needs, priority, next, sinceMs, isPaused, explanation, ...counts, isUnrunnable };
+}
+
+/** Returns the queue of each type whose first task has waited longest, oldest first. Omits unrunnable tasks. */
+export function oldestOfEachType(queues: readonly TaskQueue[]): readonly TaskQueue[] {
+  const runnable = queues.filter(({ isUnrunnable, waiting }) => !isUnrunnable || waiting === 0);
+  const byType = new Map<string, TaskQueue>();
+  for (const queue of runnable.toSorted((one, other) => one.sinceMs - other.sinceMs)) {
+    if (!byType.has(queue.type)) byType.set(queue.type, queue);
+  }
+  return [...byType.values()];
 }
 
 export function listBlockers(board: Board, request: PageWish): TaskAnswer {

@@ -1,5 +1,6 @@
 /** Lists, read a page at a time, and bulk operations, decided a record at a time. */
 import type { TaskQueue, TaskSummary } from "../../machines/tasks/descriptions.js";
+import { oldestOfEachType } from "../../machines/tasks/lists.js";
 import type { Page, PageWish, RequestOf, SweepRest, TaskFilter } from "../../machines/tasks/requests.js";
 import { TASK_STATES, type TaskState } from "../../machines/tasks/task.js";
 import { propertyOf } from "../base/mishaps.js";
@@ -98,6 +99,20 @@ export async function listQueues(
   return await collect(board, { offset, limit }, within, (page, until) =>
     board.ask<"queue.listed">({ type: "queue.list", ...which, ...page }, until),
   );
+}
+
+/** A queue is slow once its first task has waited for longer. */
+const WAIT_MAX_MS = 60_000;
+const SLOW_QUEUES_MAX = 1_000;
+
+/** Lists the slowest queue of each type that has a slow one, the slowest first. */
+export async function listSlowQueues(board: RemoteBoard, nowMs: number): Promise<readonly TaskQueue[]> {
+  const which = { includeLimited: true, oldestOfEachType: true } as const;
+  const queues = await collect(board, { limit: SLOW_QUEUES_MAX }, undefined, (page, until) =>
+    board.ask<"queue.listed">({ type: "queue.list", ...which, ...page }, until),
+  );
+  // A root of 0.3.0 ignores `oldestOfEachType`.
+  return oldestOfEachType(queues).filter(({ sinceMs }) => nowMs - sinceMs > WAIT_MAX_MS);
 }
 
 export async function collect<Item>(

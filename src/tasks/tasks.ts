@@ -45,6 +45,7 @@ import {
   collect,
   type ListOptions,
   listQueues,
+  listSlowQueues,
   listTasks,
   listUnhandled,
   type QueueListOptions,
@@ -106,6 +107,10 @@ export function setWorkDefaults(node: Endpoint, defaults: WorkDefaults): void {
 /** Lists dead tasks that need an operator: those whose failure no actor or workflow step has taken. */
 export function unhandledTasks(node: Endpoint, limit: number): Promise<readonly TaskSummary[]> {
   return serviceOf(node).listUnhandled(limit);
+}
+
+export function slowQueues(node: Endpoint): Promise<readonly TaskQueue[]> {
+  return serviceOf(node).listSlowQueues(node.clock.wallNow());
 }
 
 export function heldTasksOf(node: Endpoint): HeldTasks {
@@ -296,6 +301,10 @@ class TasksOfNode implements Tasks {
       Promise.all([this.#board.read(id, "input", until), this.#board.read(id, "result", until)]),
     );
     return { input, result };
+  }
+
+  listSlowQueues(nowMs: number): Promise<readonly TaskQueue[]> {
+    return listSlowQueues(this.#board, nowMs);
   }
 
   listUnhandled(limit: number): Promise<readonly TaskSummary[]> {

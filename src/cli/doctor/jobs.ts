@@ -3,14 +3,20 @@ import type { ScheduleTrouble } from "../../../machines/schedules/requests.js";
 import { isNearlyFull } from "../../../machines/tasks/health.js";
 import type { Endpoint } from "../../index.js";
 import { schedulesHealth, tasksHealth } from "../../coordination/client/job-health.js";
+import { describeRetrying } from "../../operations/observe/words.js";
 import { formatCount, formatCounted } from "../format.js";
 import { type Finding, judged } from "./finding.js";
+
+const RETRYING_MAX = 10;
+const RETRYING_CURE = 'see why with "fractal-tree explain task ID", then fix the cause or cancel the task';
 
 /** Returns only warnings, so nothing for a healthy queue. */
 export async function checkTaskLimits(client: Endpoint): Promise<readonly Finding[]> {
   const health = await tasksHealth(client);
   const { unfinished, tasksMax, behindOldRate, oldRates, behindKeysMax = 0, stranded = 0, behindMemory } = health;
+  const retrying = health.retrying?.slice(0, RETRYING_MAX) ?? [];
   return [
+    ...retrying.map((each) => judged("tasks", describeRetrying(each), [true, "warn", RETRYING_CURE])),
     judged("tasks", `${formatCount(unfinished)} of at most ${formatCount(tasksMax)} tasks are unfinished`, [
       isNearlyFull(health),
       "warn",

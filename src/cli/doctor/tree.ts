@@ -3,7 +3,7 @@ import { withDeadline } from "../../base/async/deadline.js";
 import { type ClientOptions, createClient, type Endpoint, type TreeRow } from "../../index.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { singletonsRunningNowhere } from "../../operations/observe/words.js";
-import { tasks, unhandledTasks } from "../../tasks/tasks.js";
+import { slowQueues, tasks, unhandledTasks } from "../../tasks/tasks.js";
 import { realClock } from "../../base/time/real-clock.js";
 import { storeState } from "../../workflows/state/store-state.js";
 import { formatCounted } from "../format.js";
@@ -18,7 +18,6 @@ import { checkSettings } from "./settings.js";
 
 const DEAD_MAX = 200;
 const NAMED_MAX = 10;
-const WAIT_MAX_MS = 60_000;
 const SINGLETON_CURE = 'see why with "fractal-tree tree", fix the cause, then restart it on one replica';
 
 interface TreeCheck extends Pick<RoutesCheck, "timeoutMs" | "deniedSubjects"> {
@@ -77,14 +76,17 @@ async function checkServices(client: Endpoint, timeoutMs: number): Promise<reado
 }
 
 async function checkTasks(client: Endpoint): Promise<readonly Finding[]> {
-  const { workers, unrunnable, longestWaitMs, backlog = 0, tasks: counts } = await tasks(client).stats();
+  const { workers, unrunnable, backlog = 0, tasks: counts } = await tasks(client).stats();
+  const slow = (await slowQueues(client))
+    .slice(0, NAMED_MAX)
+    .map(({ type, explanation }) => `${type} (${explanation})`);
   const limited = counts.limited === 0 ? "" : `${counts.limited} limited, `;
   const stored = backlog === 0 ? "" : `, ${backlog} in the backlog`;
   const services = judged(
     "services",
     `the host answers; ${formatCounted(workers, "worker")}; tasks: ${counts.waiting} waiting, ${limited}${unrunnable} unrunnable, ${counts.dead} dead${stored}`,
     [unrunnable > 0, "warn", "start a worker with the handlers and capabilities that these tasks need"],
-    [longestWaitMs > WAIT_MAX_MS, "warn", "a task has waited for more than a minute: add workers or slots"],
+    [slow.length > 0, "warn", `a task has waited for more than a minute: check ${slow.join(", ")}`],
   );
   const dead = counts.dead === 0 ? [] : await unhandledTasks(client, DEAD_MAX);
   if (dead.length === 0) return [services];

@@ -8,13 +8,13 @@ import { AGREEMENT_READINGS } from "./agreement.js";
 import { inTime } from "./in-time.js";
 import { LIMIT_MAX } from "./params.js";
 import { reading, type Source } from "./source.js";
-import { keptUnhandledTasks, TASK_READINGS } from "./tasks.js";
+import { keptSlowQueues, keptTasksHealth, keptUnhandledTasks, TASK_READINGS } from "./tasks.js";
 import { keptUnhandledRuns } from "./unhandled-runs.js";
-import { counted } from "./words.js";
+import { counted, describeRetrying } from "./words.js";
 
 export interface Concern {
   /** `unknown`: the part could not be checked. */
-  readonly state: "failed" | "blocked" | "paused" | "slow" | "unknown";
+  readonly state: "failed" | "blocked" | "paused" | "retrying" | "slow" | "unknown";
   readonly text: string;
   /** The dashboard's screen on which the operator acts. */
   readonly link: readonly [screen: string, id?: string, query?: Readonly<Record<string, string>>];
@@ -25,9 +25,7 @@ type RunFilter = { readonly status: "paused" } | { readonly waitsFor: string };
 const WINDOW = { offset: 0, limit: LIMIT_MAX };
 /** Dead letters cannot be dismissed, so only recent ones count. */
 const DEAD_LETTER_MS = 86_400_000;
-/** A queue is slow once its first task has waited for longer. */
-const WAIT_MAX_MS = 60_000;
-const SLOW_TYPES_MAX = 5;
+const TYPES_MAX = 5;
 
 const CHECKS = [
   { part: "storage", screen: "agreement", check: checkStorage },
@@ -83,20 +81,25 @@ async function checkTasks(source: Source): Promise<Concern[]> {
     ...(length < LIMIT_MAX ? dead : dead.map(atLeast)),
     ...ifAny(unrunnable, "unrunnable task", "blocked", ["tasks", "", { show: "unrunnable" }]),
     ...ifAny(total ?? 0, "paused task type", "paused", ["tasks", "", { show: "paused" }]),
+    ...(await checkRetries(source)),
     ...(tasks.waiting + tasks.limited === 0 ? [] : await checkQueues(source)),
   ];
 }
 
+async function checkRetries(source: Source): Promise<Concern[]> {
+  const { retrying = [] } = await keptTasksHealth(source);
+  const named = retrying
+    .slice(0, TYPES_MAX)
+    .map((each): Concern => ({ state: "retrying", text: describeRetrying(each), link: ["task", each.id] }));
+  const more = retrying.length - named.length;
+  return [...named, ...ifAny(more, "more failing task type", "retrying", ["tasks", "", { state: "delayed" }])];
+}
+
 /** Names each type's longest wait and its cause. Paused and unrunnable tasks have entries of their own. */
 async function checkQueues(source: Source): Promise<Concern[]> {
-  const { items } = await TASK_READINGS.queues.read(source, { type: undefined, show: undefined, ...WINDOW });
+  const slowest = (await keptSlowQueues(source)).filter(({ isPaused }) => !isPaused);
   const nowMs = source.endpoint.clock.wallNow();
-  const slow = items
-    .filter(({ isPaused, isUnrunnable, waiting }) => !isPaused && !(isUnrunnable && waiting > 0))
-    .filter(({ sinceMs }) => nowMs - sinceMs > WAIT_MAX_MS)
-    .toSorted((one, other) => one.sinceMs - other.sinceMs);
-  const slowest = slow.filter((queue) => queue === slow.find(({ type }) => type === queue.type));
-  const named = slowest.slice(0, SLOW_TYPES_MAX).map(({ type, sinceMs, explanation }): Concern => {
+  const named = slowest.slice(0, TYPES_MAX).map(({ type, sinceMs, explanation }): Concern => {
     const text = `Tasks of type ${type} have waited for ${spokenDuration(nowMs - sinceMs)}: ${explanation}`;
     return { state: "slow", text, link: ["tasks", "", { type }] };
   });

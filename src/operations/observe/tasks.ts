@@ -1,10 +1,11 @@
 /** The board of tasks. */
-import type { TasksStats, TaskSummary } from "../../../machines/tasks/descriptions.js";
+import type { TaskQueue, TasksHealth, TasksStats, TaskSummary } from "../../../machines/tasks/descriptions.js";
 import { describeNeed, type Needs } from "../../../machines/tasks/fitting.js";
 import { TASK_STATES } from "../../../machines/tasks/task.js";
 import { WrongStateError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
-import { tasks, unhandledTasks } from "../../tasks/tasks.js";
+import { tasksHealth } from "../../coordination/client/job-health.js";
+import { slowQueues, tasks, unhandledTasks } from "../../tasks/tasks.js";
 import { mapped, type Range, readWindow, windowOf } from "./lists.js";
 import { LIMIT_MAX, param, present, WINDOW } from "./params.js";
 import { payload, shownError, stepOf } from "./payloads.js";
@@ -163,6 +164,20 @@ export function keptUnhandledTasks({ endpoint, memo }: Source): Promise<readonly
     () => unhandledTasks(endpoint, LIMIT_MAX),
     ({ length }) => length * UNHANDLED_KEPT_MS,
   );
+}
+
+export function keptSlowQueues(source: Source): Promise<readonly TaskQueue[]> {
+  return keptByLimited(source, "slow queues", () => slowQueues(source.endpoint));
+}
+
+export function keptTasksHealth(source: Source): Promise<TasksHealth> {
+  return keptByLimited(source, "tasks' health", () => tasksHealth(source.endpoint));
+}
+
+/** For an answer for which the root looks at each limited task. */
+async function keptByLimited<Value>(source: Source, name: string, read: () => Promise<Value>): Promise<Value> {
+  const stats = await statsOf(source);
+  return source.memo.get([name], read, () => Math.min(stats.tasks.limited, countVisited(stats)) / TASKS_PER_MS);
 }
 
 function cannotCancel(id: string, state: string): Error {

@@ -1,4 +1,5 @@
 /** Words that the dashboard and the terminal share. It runs in browsers, too. */
+import type { RetryingTasks } from "../../../machines/tasks/descriptions.js";
 import type { ScheduleTiming } from "../../../machines/schedules/requests.js";
 import type { NodeHold } from "../../tree/node/handlers/hold.js";
 import type { TreeRow } from "../../tree/node/view/tree-view.js";
@@ -152,4 +153,9 @@ export function payloadText(payload: Payload | null): string {
 /** Without the zeros that make epochs comparable as texts. */
 export function epochText(dotted: string): string {
   return dotted.replaceAll(/\b0+(?=\d)/g, "");
+}
+
+export function describeRetrying({ type, count, id, attempts }: RetryingTasks): string {
+  const others = count === 1 ? "" : `, like ${counted(count - 1, "other task")} of this type`;
+  return `Task ${id} of type ${type} has failed ${attempts} times and keeps retrying${others}`;
 }

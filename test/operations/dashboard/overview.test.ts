@@ -111,6 +111,36 @@ test("on a folder, the causes are within three clicks, and counts equal their li
   await stage.look("widest-table");
 });
 
+test("the chart of failures is red only while a dead task needs attention", async () => {
+  await using app = await startWebShop("memory");
+  await placeOrder(app, "o-1", "card");
+  await using _ = await show(app);
+  const redCharts = () => stage.page.locator(".bar-chart.bad").count();
+  await stage.sees("Nothing needs attention");
+  await stage.sees(/Failed \(dead\)\s+1\s+all handled/, "Tasks");
+  await stage.page.getByRole("slider", { name: "Failed (dead)" }).waitFor();
+  expect(await redCharts()).toBe(0);
+  await stage.look("overview-handled");
+
+  await placeOrder(app, "o-2", "label");
+  await stage.sees("1 dead task", "Needs attention");
+  await expect.poll(redCharts).toBe(1);
+});
+
+test("a task that keeps retrying leads to its failures", async () => {
+  await using app = await startWebShop("memory");
+  let attempts = 0;
+  const fax = () => {
+    attempts += 1;
+    throw Object.assign(new Error("the line is busy"), { retryAfterMs: attempts < 3 ? 0 : 3_600_000 });
+  };
+  await using _worker = await app.tasks.work({ fax });
+  await app.tasks.create({ id: "fax-1", type: "fax", retry: { maxAttempts: 25 } });
+  await using _ = await show(app);
+  await click("Task fax-1 of type fax has failed 3 times and keeps retrying");
+  await stage.sees("the line is busy", "Failures");
+});
+
 test("counts do not wait for the charts, and it is not calm while it cannot look for crashes", async () => {
   await using app = await startWebShop("memory");
   await stage.page.route(/read=taskTrend/, () => {});

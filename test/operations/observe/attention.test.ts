@@ -153,6 +153,35 @@ test("a queue whose first task has waited for over a minute is named with its ca
   expect(await concernsOf(app)).toEqual([]);
 });
 
+test("an old, short queue is found among many longer ones", async () => {
+  const types = Array.from({ length: 1_001 }, (_, each) => `type-${each}`);
+  await using app = await testApp({ name: "shop", logger: recorder().logger, tasks: { mail: () => {} } });
+  const mail = { type: "mail", rateLimit: { key: "smtp", max: 1, perMs: DAY_MS } };
+  await Promise.all([app.tasks.create(mail), app.tasks.create(mail)]);
+  await app.pass(120_000);
+  await Promise.all([...types, ...types].map((type) => app.tasks.create({ type })));
+  expect(await concernsOf(app)).toContainEqual(expect.stringContaining("slow: Tasks of type mail have waited"));
+});
+
+test("tasks need attention from their third failure until they end", async () => {
+  let isDown = true;
+  const tasks = { mail: () => (isDown ? Promise.reject(new Error(SECRET)) : null) };
+  await using app = await testApp({ name: "shop", logger: recorder().logger, tasks });
+  const retry = { maxAttempts: 25, initialDelayMs: 10_000, maxDelayMs: 10_000, jitter: 0 };
+  for (const id of ["a", "b"]) await app.tasks.create({ id, type: "mail", retry });
+  await app.pass(15_000);
+  expect(await concernsOf(app)).toEqual([]);
+  await app.pass(10_000);
+  expect(await concernsOf(app)).toEqual([
+    "retrying: Task a of type mail has failed 3 times and keeps retrying, like 1 other task of this type",
+  ]);
+  await app.tasks.cancel("a");
+  expect(await concernsOf(app)).toEqual(["retrying: Task b of type mail has failed 3 times and keeps retrying"]);
+  isDown = false;
+  await app.pass(10_000);
+  expect(await concernsOf(app)).toEqual([]);
+});
+
 test("five slow task types are named, and paused or unrunnable ones are not named again", async () => {
   const types = Array.from({ length: 7 }, (_, each) => `type-${each}`);
   const tasks = Object.fromEntries([...types, "held"].map((type) => [type, () => {}]));

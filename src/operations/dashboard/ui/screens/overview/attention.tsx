@@ -10,7 +10,14 @@ import { whyStale } from "../../stream.js";
 import { type Entry, flatten, tree } from "../../tree.js";
 import { useOverviewReading } from "./pace.js";
 
-const TONES = { failed: "bad", blocked: "bad", paused: "warning", slow: "warning", unknown: "warning" } as const;
+const TONES = {
+  failed: "bad",
+  blocked: "bad",
+  paused: "warning",
+  retrying: "warning",
+  slow: "warning",
+  unknown: "warning",
+} as const;
 /** A child that has failed so often within this time is crashing, even if it runs at present. */
 const CRASHES = { min: 2, withinMs: 300_000 };
 const CHILDREN_MAX = 5;

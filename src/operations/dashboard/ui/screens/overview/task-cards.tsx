@@ -31,7 +31,7 @@ export function TaskTrends() {
   return (
     <Card title="Tasks" tools={tools}>
       <Ended label="Completed" state="completed" tone="good" of={trend.value?.completed} total={tasks?.completed} />
-      <Ended label="Failed (dead)" state="dead" tone="bad" of={trend.value?.dead} total={tasks?.dead} />
+      <Failed of={trend.value?.dead} total={tasks?.dead} />
       <Loaded live={trend}>{({ waits }) => <Waits of={waits} />}</Loaded>
     </Card>
   );
@@ -45,13 +45,22 @@ interface EndedProps {
   readonly of: Series | undefined;
   /** As the list counts them. The chart may be a few seconds behind. */
   readonly total: number | undefined;
+  readonly remark?: string | undefined;
 }
 
-function Ended({ label, state, tone, of, total }: EndedProps) {
+/** The chart is red only while a dead task needs attention: an actor or a workflow step may have taken the failure. */
+function Failed({ of, total }: Pick<EndedProps, "of" | "total">) {
+  const unhandled = useOverviewReading("tasks", { show: "unhandled", limit: 1 }).value?.total;
+  const remark = Boolean(total) && unhandled === 0 ? "all handled" : undefined;
+  return <Ended label="Failed (dead)" state="dead" tone={unhandled ? "bad" : "plain"} {...{ of, total, remark }} />;
+}
+
+function Ended({ label, state, tone, of, total, remark }: EndedProps) {
   return (
     <div class="trend">
       <a href={href("tasks", "", { state })}>
         {label} <b>{total === undefined ? "–" : count(total)}</b>
+        {remark}
       </a>
       {of && <BarChart label={`${label}, over time`} tone={tone} {...of} format={count} isSum />}
     </div>
