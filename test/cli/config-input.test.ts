@@ -105,9 +105,19 @@ describe("a config file", () => {
   it.each([
     ["node: { path: depot }", "node.path is ignored"],
     ["log: { engine: memory, replicas: 3 }", "log.replicas is ignored"],
-    ["log:\n  pools: {}", "the root would not start: FILE, line 2: log.pools must be"],
+    ["log: { engine: raft }", "a variable must complete the log's settings where the root runs: .*dir"],
   ])("gets a warning for %j", async (content, warning) => {
     expect(await check(content)).toMatch(new RegExp(`warning: ${warning}.*\n.* valid, with warnings`));
+  });
+
+  it.each([
+    ["log:\n  pools: {}", "FILE, line 2: log.pools must be"],
+    ["log: { replicas: 0 }", "replicas must be"],
+    ["log: { engine: raft, dir: data, preset: moon }", "preset must be"],
+  ])("is rejected if the root would not start with %j", async (content, message) => {
+    const output = await check(content);
+    expect(output).toContain(message);
+    expect(output).not.toContain("are valid");
   });
 
   it.each(["[]", "{ a: 1 }"])("is rejected if aliases multiply %s", async (leaf) => {

@@ -78,8 +78,10 @@ export async function serve(args: readonly string[]): Promise<number> {
     const warnings = [...ignoredSettings(prepared.config)];
     const engineError = engineErrorOf(prepared.config.log);
     // A check may run where the engine's variables, such as the Raft folder, are not set.
-    if (engineError !== null && flags.check !== true) throw engineError;
-    if (engineError !== null) warnings.push(`the root would not start: ${file.explain(engineError)}`);
+    const isLeftToVariables = flags.check === true && engineError?.value === undefined;
+    if (engineError !== null && !isLeftToVariables) throw engineError;
+    if (engineError !== null)
+      warnings.push(`a variable must complete the log's settings where the root runs: ${file.explain(engineError)}`);
     warnings.forEach(warn);
     if (flags.check === true) console.log(verdictOn(prepared.path, [...file.warnings, ...warnings], flags));
     else await run(prepared, signal);
