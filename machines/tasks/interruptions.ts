@@ -4,8 +4,8 @@
  * If the process itself has replaced the lease, the claims wait a moment for its `task.resume`, which moves them to the
  * new lease. If the lease has expired, the tasks go on at once, and each counts a crash that `task.resume` takes back.
  *
- * `interrupted` has a row for each task that has lost a claim in this way. `doubted` marks a replaced lease while it has
- * claims: an older root drops that row too, when the lease's alarm rings.
+ * `interrupted` has a row for each task that has lost a claim in this way. `doubted` marks a replaced or restarted lease
+ * while it has claims: an older root drops that row too, when the lease's alarm rings.
  */
 import type { Board } from "./board.js";
 import { setLoad } from "./crew.js";
@@ -16,6 +16,7 @@ import type { Claim } from "./rows.js";
 /** How long the claims of a replaced lease wait for `task.resume`, in milliseconds. Older workers never send it. */
 const RESUME_MS = 5_000;
 const REPLACED = "replaced";
+const RESTARTED = "restarted";
 
 interface Interrupted {
   /** With `round`, tells the task from an earlier one with its id, and from itself before a redrive. */
@@ -25,6 +26,8 @@ interface Interrupted {
   readonly firstToken: number;
   /** The leases whose end counts as a crash of the task. */
   readonly leases: readonly string[];
+  /** The latest interruption was a restart of an application on a folder. */
+  readonly isRestart?: boolean;
 }
 
 /** The end of this lease counts as no crash. */
@@ -41,13 +44,26 @@ export function isReplaced(board: Board, lease: string): boolean {
   return board.get("doubted", lease) === REPLACED;
 }
 
+export function markRestarted(board: Board, lease: string): void {
+  board.set("doubted", lease, RESTARTED);
+}
+
+/**
+ * Whether an interrupted task still runs beside others. A file watcher's kill looks like a crash, so after a restart on a
+ * folder only the last run that `interruptionsMax` allows is isolated. That is enough for a culprit to die alone (TK10).
+ */
+export function isIsolationPostponed(board: Board, id: string): boolean {
+  return interruptedOf(board, id)?.isRestart === true && board.stand(id).interruptions < board.limits.interruptionsMax;
+}
+
 /** Call it before the claim is interrupted. A claim that is an offer counts no crash. */
 export function recordInterruption(board: Board, { task, lease, token, isVoid, isOffer }: Claim): void {
   if (isVoid) return;
   const { createdMs } = board.task(task);
   const { round } = board.stand(task);
   const row = interruptedOf(board, task) ?? { createdMs, round, firstToken: token, leases: [] };
-  board.set("interrupted", task, isOffer ? row : { ...row, leases: [...row.leases, lease] });
+  const isRestart = board.get("doubted", lease) === RESTARTED;
+  board.set("interrupted", task, isOffer ? row : { ...row, leases: [...row.leases, lease], isRestart });
 }
 
 /** Returns the lowest token of an attempt that a worker may adopt for this task, if any was interrupted. */

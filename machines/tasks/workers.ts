@@ -1,10 +1,11 @@
 /** Workers come, change, ask and go. */
+import type { RestartFacts } from "../state/restart-facts.js";
 import type { Board, Worker } from "./board.js";
 import { fill, refill } from "./claims.js";
 import { joinKind, leaveKind, setLoad } from "./crew.js";
 import { interruptClaim } from "./ends.js";
 import type { Capabilities } from "./fitting.js";
-import { awaitResume, isReplaced, markAlive, recordInterruption } from "./interruptions.js";
+import { awaitResume, isReplaced, markAlive, markRestarted, recordInterruption } from "./interruptions.js";
 import { avoidedFor } from "./queues.js";
 import type { WorkerWish } from "./requests.js";
 import { forgetWatcher } from "./holds.js";
@@ -85,6 +86,7 @@ export function endLease(board: Board, lease: string): void {
   forgetWatcher(board, lease);
   const hasClaims = board.tableOf("claims", lease).size > 0;
   if (hasClaims && board.context.facts.isLeaseReturned === true) markAlive(board, lease); // TK19
+  if (hasClaims && (board.context.facts as RestartFacts).isRestart === true) markRestarted(board, lease);
   for (const [id] of board.entries(`of ${lease}`)) {
     if (board.isFull) return board.wake(`left ${lease}`, 0);
     unregister(board, board.worker(id) as Worker);

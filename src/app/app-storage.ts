@@ -2,6 +2,7 @@
 import type { LiveMemory } from "../actors/live/live-memory.js";
 import type { ActorState } from "../actors/state/state.js";
 import type { Log } from "../log/log.js";
+import type { FolderLockKind } from "../root/restart.js";
 import type { TaskBacklog } from "../tasks/backlog/table.js";
 import type { Endpoint } from "../tree/node/node.js";
 import type { Transport } from "../tree/transport/transport.js";
@@ -14,6 +15,8 @@ export interface AppStorage {
   readonly log: Log;
   /** Only on PostgreSQL. */
   readonly backlog?: TaskBacklog;
+  /** Only on a folder. */
+  readonly folderLock?: FolderLockKind;
   /** Undefined for the memory of the host. */
   readonly actors: ActorState | undefined;
   /** Undefined for the root's store. */

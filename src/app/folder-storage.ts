@@ -2,7 +2,10 @@
 import { resolve } from "node:path";
 import { logActors } from "../actors/state/log/log-actors.js";
 import { DELAY_MAX_MS } from "../base/option-checks.js";
-import { raftLog } from "../log/raft/raft-log.js";
+import { resolveRaftOptions } from "../log/raft/options.js";
+import { raftLogOf } from "../log/raft/raft-log.js";
+import { RaftMember } from "../log/raft/raft-member.js";
+import { Folder } from "../log/raft/storage/folder.js";
 import type { Transport } from "../tree/transport/transport.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
@@ -21,7 +24,11 @@ export async function openFolder(
 ): Promise<AppStorage> {
   const { name, logger } = options;
   const onWarning = (err: Error): void => logger.warn({ event: "app.folderWarning", app: name, err }, err.message);
-  const log = closers.add(raftLog({ dir, transport, silenceMs: SILENCE_MS, onWarning }));
+  const raftOptions = { ...resolveRaftOptions({ dir, transport, silenceMs: SILENCE_MS, onWarning }), app: name };
+  const folder = new Folder(raftOptions, transport);
+  // Handlers still run after the log has failed, and the next process takes a free lock as proof that they have ended.
+  closers.add(folder.retainLock());
+  const log = closers.add(raftLogOf(new RaftMember(raftOptions, folder)));
   // The signal ends the wait after `startTimeoutMs`.
   await log.ready({ signal, timeoutMs: DELAY_MAX_MS });
   const { logs } = await log.status();
@@ -30,5 +37,12 @@ export async function openFolder(
   const revoked = new Promise<Error>((revoke) => {
     void log.ended.then((error) => error.reason === "closed" || revoke(error));
   });
-  return { transport, log, actors, workflows: undefined, revoked };
+  return {
+    transport,
+    log,
+    actors,
+    workflows: undefined,
+    revoked,
+    folderLock: folder.hasStrongLock ? "strong" : "weak",
+  };
 }

@@ -14,7 +14,7 @@ import { RootCandidate } from "./root-candidate.js";
 import type { AppStorage } from "./app-storage.js";
 import { timeoutsOf } from "./timeouts.js";
 
-type Parts = Pick<AppStorage, "transport" | "log" | "backlog" | "whyFull">;
+type Parts = Pick<AppStorage, "transport" | "log" | "backlog" | "whyFull" | "folderLock">;
 
 export function createMember(options: ResolvedAppOptions, { transport }: Parts): Node {
   const { path, shutdownTimeoutMs, parts, clock } = options;
@@ -30,7 +30,7 @@ export function createMember(options: ResolvedAppOptions, { transport }: Parts):
 
 export function createRoot(
   options: ResolvedAppOptions,
-  { transport, log, backlog, whyFull }: Parts,
+  { transport, log, backlog, whyFull, folderLock }: Parts,
   replica: HostingReplica | null = null,
   onSurety?: (isSure: boolean) => void,
   settings?: SettingsSource,
@@ -43,7 +43,7 @@ export function createRoot(
     services.onSurety?.(isSure);
   };
   const hostingOptions = { leaseMs, ...(backlog && { backlog }), ...services, onSurety: notify };
-  const hosted = hostingIn(replica, log, hostingOptions, settings, whyFull);
+  const hosted = hostingIn(replica, log, hostingOptions, settings, { whyFull, folderLock });
   return createNode({ ...sharedOptions(options), ...root, path: options.name, transport, children, ...hosted });
 }
 

@@ -506,8 +506,14 @@ export class RaftMemberError extends FractalTreeError {
     | "tooNew"
     | "bug";
 
-  constructor(member: string, reason: RaftMemberError["reason"], why: string, cause?: unknown) {
-    super("RAFT_MEMBER_ENDED", `Raft member ${member} has ended: ${why}`, { cause });
+  constructor(
+    member: string,
+    reason: RaftMemberError["reason"],
+    why: string,
+    cause?: unknown,
+    summary: string = `Raft member ${member} has ended`,
+  ) {
+    super("RAFT_MEMBER_ENDED", `${summary}: ${why}`, { cause });
     this.member = member;
     this.reason = reason;
   }

@@ -25,11 +25,28 @@ export function processIdentity(): string {
 /** True only with proof. A process on another machine or in another container never counts as exited. */
 export function hasExited(identity: string): boolean {
   const here = ownIdentity();
-  const other = orEmpty(() => JSON.parse(identity) as Identity | null) || null;
+  const other = parse(identity);
   if (other?.host !== here.host || other.machine !== here.machine) return false;
   if (other.boot !== here.boot) return here.machine !== "" && here.boot !== "" && other.boot !== "";
   if (other.pidNamespace !== here.pidNamespace || (process.platform === "linux" && here.pidNamespace === ""))
     return false;
+  return isGone(other);
+}
+
+/** True if the process runs on this machine and in this container. Outside Linux, a later process with its id counts too. */
+export function isRunningHere(identity: string): boolean {
+  const here = ownIdentity();
+  const other = parse(identity);
+  if (other?.boot !== here.boot || other.pidNamespace !== here.pidNamespace) return false;
+  // A laptop's host name can change with its network, so it decides only where there is no boot id.
+  return (here.boot !== "" || other.host === here.host) && !isGone(other);
+}
+
+function parse(identity: string): Identity | null {
+  return orEmpty(() => JSON.parse(identity) as Identity | null) || null;
+}
+
+function isGone(other: Identity): boolean {
   if (!exists(other.pid)) return true;
   const { state, started } = statusOf(other.pid);
   return state === "Z" || (started !== "" && other.started !== "" && started !== other.started);

@@ -6,6 +6,7 @@
  * HS2. It decides that a lease has ended only while it is sure, and never for a silence in which it could hear nobody.
  * HS4. Among replicas, a worker that may have died gets no new task until it answers: after half a lease of silence, and
  *      after a root was replaced without having resigned. It keeps its tasks until its lease ends.
+ * HS5. After a restart on a folder, the leases of the earlier process end at once. Other inherited workers are suspected.
  */
 import { hostname } from "node:os";
 import { LeaseBook } from "../../machines/log/lease-book.js";
@@ -60,6 +61,7 @@ import { ReadAnswers } from "./read-answers.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { NodeCore } from "../tree/node/core/core.js";
 import { expectReplicas } from "../tree/node/core/expected-replicas.js";
+import { type FolderLockKind, Restart } from "./restart.js";
 import type { RootSettings } from "./root-settings.js";
 import { ScheduleReports } from "./schedule-reports.js";
 import { StorePushes } from "../coordination/host/store-pushes.js";
@@ -78,6 +80,8 @@ export interface HostPort {
   readonly settings?: RootSettings | undefined;
   /** Returns why the root's memory has no room for a client's new task, or null. */
   readonly whyFull?: (() => string | null) | undefined;
+  /** For the root of an application on a folder. */
+  readonly folderLock?: FolderLockKind | undefined;
 }
 
 /** How many times as long as `leaseMs` a lease may become for a client that gets its answers late. */
@@ -101,6 +105,7 @@ export class Host {
   readonly #feeder: Feeder | null;
   readonly #answers: ReadAnswers;
   readonly #leases: LeaseBook;
+  readonly #restart: Restart | null;
   readonly #look: Alarm;
   readonly #alarms: MachineAlarms<ServiceAlarm>;
   readonly #forget: (() => void)[] = [];
@@ -114,6 +119,7 @@ export class Host {
     const { node } = port;
     this.#port = port;
     this.#leases = new LeaseBook(node.clock.now());
+    this.#restart = port.folderLock === undefined ? null : new Restart(node, port.folderLock);
     this.#answers = new ReadAnswers(port.term.number);
     this.#decisions = new HostDecisions(port.machines);
     this.#messenger = new Messenger(node, () => this.#isOpen);
@@ -140,6 +146,7 @@ export class Host {
     const estate = await this.#alarms.begin(this.#firstDecision, alarmsOf);
     const lengths = new Map(estate.leases.map(([name, { leaseMs }]) => [name, leaseMs]));
     this.#leases.inherit(lengths, estate.silence, node.clock.now());
+    this.#restart?.inherit(estate.leases);
     for (const lease of this.#heardEarly ?? []) this.#leases.hear(lease, node.clock.now());
     this.#heardEarly = null;
     for (const [name, { path }] of estate.leases) this.#messenger.add(name, path);
@@ -158,8 +165,10 @@ export class Host {
       }),
     );
     const isSuspicious = this.#port.isAmongReplicas && followsSilence(term);
-    const suspects = isSuspicious ? estate.leases : [];
-    await Promise.all([opening, ...suspects.map(([lease]) => this.#suspectWorkers(lease))]); // HS4
+    const suspects = estate.leases.filter(([lease]) => isSuspicious || this.#restart?.isInherited(lease) === true);
+    const suspecting = suspects.map(([lease]) => this.#suspectWorkers(lease)); // HS4
+    for (const [lease] of suspects) if (this.#restart?.isGone(lease) === true) this.#expire(lease); // HS5
+    await Promise.all([opening, ...suspecting]);
   }
 
   /** If it throws, the host answers no request while its node stops. */
@@ -316,7 +325,8 @@ export class Host {
 
   async #open({ boot, attempt, wantedMs }: Opening, path: string | null): Promise<Opened | Gone> {
     const leaseMs = this.#lengthFor(wantedMs);
-    const open = this.#decisions.open({ boot, attempt, path, leaseMs });
+    const lease = { boot, attempt, path, leaseMs };
+    const open = this.#decisions.open(this.#restart?.mark(lease) ?? lease);
     const result = await this.#decide((tables, facts) => {
       const decided = open(tables, facts);
       // A repeated opening is a request of its lease. It must count before the next look logs that lease as silent.
@@ -432,7 +442,7 @@ export class Host {
   }
 
   #expire(lease: string): void {
-    this.#end(this.#decisions.expire(lease)).catch((error: unknown) => {
+    this.#end(this.#decisions.expire(lease, this.#restart?.isInherited(lease))).catch((error: unknown) => {
       if (codeOf(error) !== "LOG_BUSY") return unlessOver(error);
       this.#port.node.clock.setTimeout(() => this.#expire(lease), BUSY_MS);
     });

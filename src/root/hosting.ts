@@ -74,7 +74,7 @@ export function hostingIn(
   on: Log | Term,
   options: HostingOptions,
   source?: SettingsSource,
-  whyFull?: HostPort["whyFull"],
+  { whyFull, folderLock }: Pick<HostPort, "whyFull" | "folderLock"> = {},
 ): Hosting {
   known("options", options, [
     "leaseMs",
@@ -111,6 +111,7 @@ export function hostingIn(
       ignoreBacklog,
       settings,
       whyFull,
+      folderLock,
       isAmongReplicas: replica !== null,
     });
     setOwnHost(node, host.handlers);

@@ -19,7 +19,10 @@ it("writes that a folder cannot take are rejected with the folder's error", asyn
     ];
     return await Promise.all(writes.map((write) => write().then(() => "written", String)));
   };
-  const expected = Array.from({ length: 4 }, () => expect.stringContaining(`${dir} lacks`) as unknown);
+  const expected = Array.from(
+    { length: 4 },
+    () => expect.stringContaining(`shop cannot use its folder: ${dir} was deleted`) as unknown,
+  );
   expect(await writeAll()).toEqual(expected);
   expect(await app.ended).toBe("failed");
   expect(await writeAll()).toEqual(expected);

@@ -20,6 +20,7 @@ import {
 import { logSilence, resetSilence, type Succession, takeOverSilence } from "../../../machines/leases/silence-tables.js";
 import type { Silence } from "../../../machines/log/lease-book.js";
 import type { AlarmChange, Change, Facts, LogMachine, Notice, Tables } from "../../../machines/state/log-machine.js";
+import type { RestartFacts } from "../../../machines/state/restart-facts.js";
 import { STORE_HOST, type StoreAnswer, type StoreWatch } from "../../../machines/store/requests.js";
 import type { Decide, Decided } from "../../log/decisions.js";
 import { ownerOf, stepsByName } from "../../log/linked-steps.js";
@@ -195,9 +196,12 @@ export class HostDecisions {
     };
   }
 
-  /** A client was silent for too long. */
-  expire(lease: string): Decide<With<null>> {
-    return (tables, facts) => this.#end(tables, lease, facts);
+  /** A client was silent for too long, or has certainly ended. */
+  expire(lease: string, isRestart = false): Decide<With<null>> {
+    return (tables, facts) => {
+      const known: RestartFacts = { ...facts, isRestart };
+      return this.#end(tables, lease, known);
+    };
   }
 
   /** A node gives its lease back. */

@@ -2,6 +2,7 @@
 import { open, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { randomId } from "../../base/time/clock.js";
+import { retryWhileBlocked } from "./blocked-file.js";
 
 /** Writes and syncs a temporary file, then renames it. A symbolic link is followed, and a replaced file keeps its owner. */
 export async function writeAtomically(
@@ -22,7 +23,7 @@ export async function writeAtomically(
     } finally {
       await file.close();
     }
-    await rename(draft, target);
+    await retryWhileBlocked(() => rename(draft, target));
   } catch (error) {
     await rm(draft, { force: true });
     throw error;

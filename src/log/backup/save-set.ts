@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { randomId } from "../../base/time/clock.js";
 import { syncFolder, writeAtomically } from "./atomic-file.js";
+import { retryWhileBlocked } from "./blocked-file.js";
 import { assertReplaceable, type BackupFileOptions } from "./file.js";
 import { type BackupInfo, withSet } from "./format.js";
 import { readPieces } from "./pieces.js";
@@ -28,7 +29,7 @@ export async function saveSet(
   try {
     const members = await recordMembership(index, await takeAll(draftOf), draftOf);
     for (const { log } of members) assertReplaceable(fileOf(log), overwrite);
-    for (const { log } of members) await rename(draftOf(log), fileOf(log));
+    for (const { log } of members) await retryWhileBlocked(() => rename(draftOf(log), fileOf(log)));
     await syncFolder(dir);
     return members.map((info) => ({ file: fileOf(info.log), ...info }));
   } finally {

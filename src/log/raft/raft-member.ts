@@ -200,7 +200,7 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
   }
 
   checkpointFailed(error: Error): void {
-    this.room.warn(`a second copy cannot be written (${error.message})`, error.cause);
+    this.room.warn(`a second copy cannot be written or renamed (${error.message})`, error.cause);
     if (this.#isRunning) this.#erasure.retry();
   }
 

@@ -12,6 +12,9 @@ type Tell = (boots: readonly string[]) => void;
 /** Elsewhere nobody is to be told. */
 const isStarted = hasStarterMark();
 
+/** The boot ids of the nodes in the running threads that this thread has started. */
+export const threadBoots: Set<string> = new Set();
+
 let tell: Tell | null = null;
 let untold: string[] = [];
 

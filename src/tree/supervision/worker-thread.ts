@@ -2,7 +2,7 @@
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { codeOf, textOf } from "../../base/mishaps.js";
-import { noteBoots } from "./boots.js";
+import { noteBoots, threadBoots } from "./boots.js";
 import { cloneable, environment, known, optionsOf, strings } from "./program-options.js";
 import { programUrl } from "./program-url.js";
 import { type RawExit, type SeparateChild, startSeparate } from "./separate-child.js";
@@ -53,14 +53,22 @@ export function workerThread(url: URL | string, options: WorkerThreadOptions = {
     start: async (context) => {
       context.signal.throwIfAborted();
       const worker = new Worker(moduleUrl, { ...given, env: environment("env", env), workerData: THREAD_MARK });
-      return startSeparate(asSeparate(worker), telling(context), { program, data, outlivesParent: false });
+      return startSeparate(asSeparate(worker), telling(context, worker), { program, data, outlivesParent: false });
     },
   };
 }
 
 /** The nodes of a thread end with this process, too, whose starter is told of them. */
-function telling(context: StartContext): StartContext {
+function telling(context: StartContext, worker: Worker): StartContext {
+  const own: string[] = [];
+  worker.once("exit", () => {
+    for (const boot of own) threadBoots.delete(boot);
+  });
   const booted = (boots: readonly string[]): void => {
+    for (const boot of boots) {
+      own.push(boot);
+      threadBoots.add(boot);
+    }
     noteBoots(boots);
     context.booted(boots);
   };

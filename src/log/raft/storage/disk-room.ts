@@ -3,6 +3,7 @@
  * would end the member. It waits instead, and a warning says so.
  */
 import type { Clock } from "../../../base/time/clock.js";
+import { isBlocked } from "../../backup/blocked-file.js";
 import type { Whose } from "../failures.js";
 import type { Disk } from "./disk.js";
 
@@ -37,7 +38,10 @@ export class DiskRoom {
     const { clock, dir, onWarning } = this.#port.options;
     if (clock.now() - this.#warnedAtMs < WARNING_MS) return;
     this.#warnedAtMs = clock.now();
-    const message = `the erasure of deleted data and the compaction of ${dir} are postponed: ${reason}; writes go on, but free some space soon`;
+    const remedy = isBlocked(cause)
+      ? "check the folder's permissions, and exclude it from virus scanners and programs that keep its files open"
+      : "free some space soon";
+    const message = `the erasure of deleted data and the compaction of ${dir} are postponed: ${reason}; writes go on, but ${remedy}`;
     onWarning(new Error(message, { cause }));
   }
 }

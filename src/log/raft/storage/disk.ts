@@ -8,7 +8,7 @@ export interface ReadableFile {
   read(offset: number, length: number): Promise<Buffer>;
 }
 
-/** The new file of a `replace` could not be written. The old one is intact, and takes further writes. */
+/** The new file of a `replace` could not be written or renamed. The old one is intact, and takes further writes. */
 export class DraftError extends Error {
   constructor(cause: unknown) {
     super(textOf(cause), { cause });

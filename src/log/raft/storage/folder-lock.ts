@@ -1,60 +1,116 @@
 /**
- * One process at a time in a folder. Node has no `flock`; a listening socket is the other thing that the system takes away with
- * its process, however that ends, and keeps while it is stopped. Each comer listens on one of its own, then tries those of
- * others: of two that come together at least one sees the other.
+ * Lets one process at a time use a folder. Node has no `flock`, but the system also removes a listening socket with its
+ * process, however that ends, and keeps it while the process is stopped. Each process creates a lock of its own and then
+ * checks those of others, so of two that start together at least one sees the other.
+ *
+ * A folder that cannot hold a socket gets a lock file, which names its process. That is weaker, because a process in
+ * another container or system cannot be checked. Its file is deleted, so that a crash needs no cleanup, and a holder
+ * must stop writing once its file is gone.
  */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { readdir, realpath, rm, symlink } from "node:fs/promises";
-import { connect, createServer } from "node:net";
-import { tmpdir } from "node:os";
+import type { Dirent } from "node:fs";
+import { readdir, readFile, realpath, rm, writeFile } from "node:fs/promises";
+import { connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { codeOf } from "../../../base/mishaps.js";
+import { decodeText } from "../../../base/text-input.js";
 import { randomId } from "../../../base/time/clock.js";
+import { retryWhileBlocked } from "../../backup/blocked-file.js";
+import { isRunningHere, processIdentity } from "../../process-identity.js";
+import { failures, type Whose } from "../failures.js";
+import { shortPathTo } from "./short-path.js";
 
-export type Unlock = () => Promise<void>;
-
-const LOCK = /^lock-[0-9a-z]{8}$/;
-
-/** The path of a socket has 103 bytes at most; a longer folder is reached through a link. */
-const FOLDER_BYTES_MAX = 88;
-
-/** Null if somebody else has it. `dir` is absolute. */
-export async function lockFolder(dir: string): Promise<Unlock | null> {
-  if (process.platform === "win32") return lockByPipe(dir);
-  if (Buffer.byteLength(dir) <= FOLDER_BYTES_MAX) return lockBySocket({ dir, way: dir });
-  const way = join(tmpdir(), `ft-${randomId(Math.random, 8)}`);
-  await symlink(dir, way);
-  return lockBySocket({ dir, way }).finally(() => rm(way));
+export interface FolderLock {
+  /** The path of the lock file, or null for a socket or a pipe. */
+  readonly file: string | null;
+  release(): Promise<void>;
 }
 
-async function lockBySocket({ dir, way }: { readonly dir: string; readonly way: string }): Promise<Unlock | null> {
+const SOCKET = /^lock-[0-9a-z]{8}$/;
+/** It holds JSON, but nodemon restarts at every new file that ends in `.json`. */
+const LOCK_FILE = /^lock-[0-9a-z]{8}\.owner$/;
+
+/** How file systems reject a socket. If the cause is a missing permission, the lock file fails too. */
+const NO_SOCKETS: ReadonlySet<string> = new Set(["ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL", "EPERM", "EACCES"]);
+
+/** `whose.dir` is absolute. @throws RaftMemberError if the folder is in use */
+export async function lockFolder(whose: Whose): Promise<FolderLock> {
+  const { dir } = whose;
+  const isWindows = process.platform === "win32";
   const own = `lock-${randomId(Math.random, 8)}`;
-  const stop = await listen(join(way, own));
-  const unlock = (): Promise<void> => stop().then(() => rm(join(dir, own), { force: true }));
-  for (const name of await readdir(dir)) {
-    if (name === own || !LOCK.test(name)) continue;
-    if (await isListening(join(way, name))) return unlock().then(() => null);
-    await rm(join(dir, name), { force: true });
-  }
-  return unlock;
-}
-
-async function lockByPipe(dir: string): Promise<Unlock | null> {
-  const name = createHash("sha256").update(await realpath(dir));
+  await using short = isWindows ? null : await shortPathTo(dir);
+  const socketLock = short === null ? null : await lockBySocket(dir, short.path, own);
+  const lock = isWindows ? await lockByPipe(whose) : (socketLock ?? (await lockByFile(join(dir, `${own}.owner`))));
   try {
-    return await listen(`\\\\.\\pipe\\fractal-tree-${name.digest("hex")}`);
+    for (const entry of await readdir(dir, { withFileTypes: true })) {
+      if (entry.name.startsWith(own)) continue;
+      if (LOCK_FILE.test(entry.name)) await removeStaleFile(whose, join(dir, entry.name));
+      if (SOCKET.test(entry.name) && !isWindows) await removeStaleSocket(whose, entry, short?.path);
+    }
+    return lock;
   } catch (error) {
-    if (codeOf(error) === "EADDRINUSE") return null;
+    await lock.release();
     throw error;
   }
 }
 
-async function listen(path: string): Promise<Unlock> {
+/** Returns null if the folder cannot hold a socket. */
+async function lockBySocket(dir: string, shortDir: string, name: string): Promise<FolderLock | null> {
+  try {
+    const server = await listen(join(shortDir, name));
+    const release = async (): Promise<void> => {
+      server.close();
+      await remove(join(dir, name));
+    };
+    return { file: null, release };
+  } catch (error) {
+    if (NO_SOCKETS.has(codeOf(error))) return null;
+    throw error;
+  }
+}
+
+async function lockByPipe(whose: Whose): Promise<FolderLock> {
+  const name = createHash("sha256").update(await realpath(whose.dir));
+  try {
+    const server = await listen(`\\\\.\\pipe\\fractal-tree-${name.digest("hex")}`);
+    return { file: null, release: async () => void server.close() };
+  } catch (error) {
+    throw codeOf(error) === "EADDRINUSE" ? failures.inUse(whose) : error;
+  }
+}
+
+async function lockByFile(file: string): Promise<FolderLock> {
+  await writeFile(file, `${processIdentity()}\n`, { flag: "wx" });
+  return { file, release: () => remove(file) };
+}
+
+/** An incomplete file is stale too: if its process still writes it, that process has yet to check for our lock. */
+async function removeStaleFile(whose: Whose, file: string): Promise<void> {
+  const content = await readFile(file).catch((error: Error) =>
+    codeOf(error) === "ENOENT" ? "" : Promise.reject(error),
+  );
+  if (isRunningHere(decodeText(content))) throw failures.inUse(whose, file);
+  await remove(file);
+}
+
+/** A socket that no short path reaches may be in use. A copy of a folder may have a plain file in its place. */
+async function removeStaleSocket(whose: Whose, entry: Dirent, shortDir: string | undefined): Promise<void> {
+  const path = join(whose.dir, entry.name);
+  if (entry.isFile()) return remove(path);
+  if (shortDir === undefined) throw failures.inUse(whose, path);
+  if (await isListening(join(shortDir, entry.name))) throw failures.inUse(whose);
+  await remove(path);
+}
+
+function remove(path: string): Promise<void> {
+  return retryWhileBlocked(() => rm(path, { force: true }));
+}
+
+async function listen(path: string): Promise<Server> {
   const server = createServer((socket) => socket.destroy());
   await once(server.listen({ path, exclusive: true }), "listening");
-  server.unref();
-  return async () => void server.close();
+  return server.unref();
 }
 
 async function isListening(path: string): Promise<boolean> {

@@ -6,13 +6,14 @@ import { constants, existsSync, fstatSync, statfsSync } from "node:fs";
 import { type FileHandle, mkdir, open, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { syncFolder, writeAtomically } from "../../backup/atomic-file.js";
+import { isBlocked, retryWhileBlocked } from "../../backup/blocked-file.js";
 import { PIECE_BYTES } from "../../backup/pieces.js";
 import { codeOf } from "../../../base/mishaps.js";
 import type { Names } from "../../../tree/protocol/subjects.js";
 import { decodeText } from "../../../base/text-input.js";
 import { failures, type Whose } from "../failures.js";
 import { type Disk, DraftError, type ReadableFile } from "./disk.js";
-import { lockFolder, type Unlock } from "./folder-lock.js";
+import { type FolderLock, lockFolder } from "./folder-lock.js";
 import { readableFile } from "./readable-file.js";
 import { isBlank, recover } from "./wal-format.js";
 
@@ -22,24 +23,49 @@ const GROWTH_BYTES = 262_144;
 /** One trip to the thread pool instead of two. Elsewhere the flag does not empty the drive's cache. */
 const SYNC_FLAG = process.platform === "linux" ? constants.O_DSYNC : 0;
 
+/** How long writes wait for a blocked checkpoint before it is postponed. A scanner opens every new file for a moment. */
+const BLOCKED_CHECKPOINT_MS = 250;
+
+export interface FolderOwner extends Whose {
+  readonly onWarning?: (warning: Error) => void;
+}
+
 export class Folder implements Disk {
-  readonly #whose: Whose;
+  readonly #whose: FolderOwner;
   readonly #path: string;
   readonly #draft: string;
   readonly #restoring: string;
   readonly #tree: string | null;
-  #unlock: Unlock | null = null;
+  #lock: FolderLock | null = null;
+  #isLockRetained = false;
   #file: FileHandle | null = null;
+  #isClosed = false;
   #end = 0;
   #size = 0;
 
   /** A member without a transport belongs to no tree. */
-  constructor(whose: Whose, names: Names | null = null) {
+  constructor(whose: FolderOwner, names: Names | null = null) {
     this.#tree = names === null ? null : `${names.namespace}/${names.tree}`;
     this.#whose = whose;
     this.#path = join(whose.dir, "wal");
     this.#draft = join(whose.dir, "wal.new");
     this.#restoring = join(whose.dir, "wal.restoring");
+  }
+
+  /** Whether the system holds the lock, which proves that an earlier holder of such a lock is gone. */
+  get hasStrongLock(): boolean {
+    return this.#lock?.file === null;
+  }
+
+  /** Keeps the folder locked after `close`, until the returned handle is closed. */
+  retainLock(): { close(): Promise<void> } {
+    this.#isLockRetained = true;
+    return {
+      close: async () => {
+        this.#isLockRetained = false;
+        if (this.#isClosed) await this.#lock?.release();
+      },
+    };
   }
 
   async open(): Promise<ReadableFile | null> {
@@ -55,9 +81,9 @@ export class Folder implements Disk {
   async openForRestore(): Promise<ReadableFile | null> {
     const { dir } = this.#whose;
     await makeFolder(dir);
-    this.#unlock = await lockFolder(dir);
-    if (this.#unlock === null) throw failures.inUse(this.#whose);
-    await rm(this.#draft, { force: true });
+    this.#lock = await lockFolder(this.#whose);
+    if (!this.hasStrongLock) this.#whose.onWarning?.(weakLockWarning(dir));
+    await this.#removeDraft();
     this.#file = await unlessMissing(open(this.#path, "r"));
     return this.#file === null ? null : readableFile(this.#file);
   }
@@ -69,7 +95,9 @@ export class Folder implements Disk {
   }
 
   async finishRestore(parts: Iterable<Uint8Array>): Promise<void> {
-    await this.#adopt(this.#restoring, await writeDraft(this.#restoring, parts));
+    const length = await writeDraft(this.#restoring, parts);
+    await this.#renameToWal(this.#restoring);
+    await this.keep(length);
   }
 
   /** A folder without the mark, as earlier releases wrote it, belongs to the first tree that opens it. */
@@ -82,30 +110,44 @@ export class Folder implements Disk {
   }
 
   async keep(length: number): Promise<void> {
+    this.#assertLocked();
     await this.#file?.close();
-    this.#file = await open(this.#path, constants.O_WRONLY | SYNC_FLAG);
+    this.#file = await this.#openForWriting();
     await this.#file.truncate(length);
     await Promise.all([this.#file.sync(), syncFolder(this.#whose.dir)]);
     this.#end = this.#size = length;
   }
 
   async append(bytes: Uint8Array): Promise<void> {
+    this.#assertLocked();
     const file = this.#file as FileHandle;
     const isGrowing = this.#end + bytes.length > this.#size && bytes.length < GROWTH_BYTES / 4;
     const end = await writeAt(file, isGrowing ? Buffer.concat([bytes], GROWTH_BYTES) : bytes, this.#end);
     if (SYNC_FLAG === 0) await file.datasync();
     // A deleted file takes writes as long as it is open, and keeps none.
     if (fstatSync(file.fd).nlink === 0) throw failures.lostDisk(this.#whose);
+    // A process that has taken the folder during the write may not have read it.
+    this.#assertLocked();
     this.#size = Math.max(this.#size, end);
     this.#end += bytes.length;
   }
 
   async replace(parts: Iterable<Uint8Array>): Promise<void> {
+    this.#assertLocked();
     const length = await writeDraft(this.#draft, parts).catch(async (error: unknown) => {
-      await rm(this.#draft, { force: true }).catch(() => {});
+      await this.#removeDraft();
       throw new DraftError(error);
     });
-    await this.#adopt(this.#draft, length);
+    const canPostpone = this.#end > 0;
+    try {
+      await this.#renameToWal(this.#draft, canPostpone ? BLOCKED_CHECKPOINT_MS : undefined);
+    } catch (error) {
+      if (!canPostpone || !isBlocked(error)) throw error;
+      this.#file = await this.#openForWriting();
+      await this.#removeDraft();
+      throw new DraftError(error);
+    }
+    await this.keep(length);
   }
 
   /** Some file systems report no size. */
@@ -118,19 +160,43 @@ export class Folder implements Disk {
     }
   }
 
-  async #adopt(draftPath: string, length: number): Promise<void> {
+  async #renameToWal(draftPath: string, timeoutMs?: number): Promise<void> {
     await this.#file?.close();
-    await rename(draftPath, this.#path);
-    await this.keep(length);
+    await retryWhileBlocked(() => {
+      this.#assertLocked();
+      return rename(draftPath, this.#path);
+    }, timeoutMs);
+  }
+
+  #openForWriting(): Promise<FileHandle> {
+    return retryWhileBlocked(() => open(this.#path, constants.O_WRONLY | SYNC_FLAG));
+  }
+
+  /** A draft that cannot be removed is overwritten by the next one. */
+  async #removeDraft(): Promise<void> {
+    await rm(this.#draft, { force: true }).catch(() => {});
+  }
+
+  #assertLocked(): void {
+    const file = this.#lock?.file ?? null;
+    if (file === null || existsSync(file)) return;
+    throw existsSync(this.#path) ? failures.lostLock(this.#whose) : failures.lostDisk(this.#whose);
   }
 
   async close(): Promise<void> {
     try {
       await this.#file?.close();
     } finally {
-      await this.#unlock?.();
+      this.#isClosed = true;
+      if (!this.#isLockRetained) await this.#lock?.release();
     }
   }
+}
+
+function weakLockWarning(dir: string): Error {
+  return new Error(
+    `${dir} cannot hold a socket, so it has a weaker lock, which cannot see a process in another container, on another machine, or on the other side of WSL; two processes in one folder can damage its data, so start only one, or move the folder to a short path on this system's own disk`,
+  );
 }
 
 function unlessMissing<Result>(access: Promise<Result>): Promise<Result | null> {

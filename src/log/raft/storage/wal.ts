@@ -2,7 +2,7 @@
  * The write-ahead log of all groups of a member. Whatever comes while the disk is busy goes with the next sync: group commit.
  *
  * RA16. After a write has failed nothing more is written or promised: nobody knows what the file holds. A checkpoint
- *       that could not be written has not touched the file, and is only postponed.
+ *       that could not be written or renamed has not touched the file, and is only postponed.
  */
 import { areSame } from "../../../../machines/raft/configuration.js";
 import type { Write } from "../../../../machines/raft/messages.js";

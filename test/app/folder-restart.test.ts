@@ -1,0 +1,61 @@
+/** An application on a folder is killed and started again. A wait for one of its leases would outlast the test. */
+import { once } from "node:events";
+import { type App, startApp } from "fractal-tree/app";
+import { beforeEach, expect, it } from "vitest";
+import { scratchFolder } from "../log/raft/folders.js";
+import { eventually } from "../support/eventually.js";
+import { runProgram } from "../tree/supervision/processes.js";
+
+const EVERYTHING = ["task", "step", "actor", "singleton", "lock", "election", "scheduled task", "scheduled run"];
+const logger = { debug() {}, info() {}, warn() {}, error() {} };
+let storage: string;
+
+beforeEach(() => {
+  const folder = scratchFolder();
+  storage = `file:${folder.path}`;
+  return () => folder[Symbol.dispose]();
+});
+
+async function killWhenBusy(...flags: readonly string[]): Promise<void> {
+  const { child, output } = runProgram("busy-shop.mjs", storage, ...flags);
+  await eventually(() => expect(output().split("\n")).toEqual(expect.arrayContaining(EVERYTHING)));
+  child.kill("SIGKILL");
+  await once(child, "exit");
+}
+
+function restart(): Promise<App> {
+  return startApp({ name: "shop", storage, logger, failoverMs: 600_000, tasks: { mail: () => "sent" } });
+}
+
+async function isHeld(app: App, lock: string): Promise<boolean> {
+  return (await app.locks.tryAcquire(lock)) === null;
+}
+
+async function sendMail(app: App): Promise<unknown> {
+  return (await app.tasks.create({ type: "mail" })).result;
+}
+
+it("continues all that the killed process held, and counts the interruptions", async () => {
+  await killWhenBusy();
+  await killWhenBusy();
+  await using app = await restart();
+  expect(await app.tasks.get("long")).toMatchObject({ interruptions: 2 });
+});
+
+it("frees the lock of a thread, and keeps that of a child process, which gets no new task", async () => {
+  await killWhenBusy("children");
+  await using app = await restart();
+  expect(await isHeld(app, "thread")).toBe(false);
+  expect(await isHeld(app, "process")).toBe(true);
+  expect(await sendMail(app)).toBe("sent");
+});
+
+it.skipIf(process.platform === "win32")(
+  "keeps the locks of a process that had no Unix socket, which gets no new task",
+  async () => {
+    await killWhenBusy("weak");
+    await using app = await restart();
+    expect(await isHeld(app, "till")).toBe(true);
+    expect(await sendMail(app)).toBe("sent");
+  },
+);

@@ -1,0 +1,143 @@
+/** A folder among other programs and on odd drives. The files are real; only the system's rejections are imitated. */
+import fs, { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
+import { Server } from "node:net";
+import { join } from "node:path";
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import { type App, startApp } from "../../src/app.js";
+import { DraftError } from "../../src/log/raft/storage/disk.js";
+import { Folder } from "../../src/log/raft/storage/folder.js";
+import { scratchFolder } from "../log/raft/folders.js";
+import { recorder } from "./shop.js";
+
+let dir: string;
+let log: ReturnType<typeof recorder>;
+
+beforeEach(() => {
+  const folder = scratchFolder();
+  dir = folder.path;
+  log = recorder();
+  return () => {
+    vi.unstubAllEnvs().restoreAllMocks();
+    syncBuiltinESMExports();
+    folder[Symbol.dispose]();
+  };
+});
+
+const start = (): Promise<App> =>
+  startApp({ name: "shop", storage: `file:${dir}`, logger: log.logger, shutdownTimeoutMs: 500 });
+const systemError = (code: string): Error => Object.assign(new Error(code), { code });
+const lockPaths = (): string[] =>
+  readdirSync(dir)
+    .filter((name) => name.startsWith("lock-"))
+    .map((name) => join(dir, name));
+
+function blockRenames(code: string, isBlocked: () => boolean): void {
+  const { rename } = fs.promises;
+  vi.spyOn(fs.promises, "rename").mockImplementation((from, to) =>
+    isBlocked() ? Promise.reject(systemError(code)) : rename(from, to),
+  );
+  syncBuiltinESMExports();
+}
+
+function rejectSockets(): void {
+  vi.spyOn(Server.prototype, "listen").mockImplementation(() => {
+    throw systemError("ENOTSUP");
+  });
+}
+
+it.each(["EPERM", "EACCES", "EBUSY"])("postpones a checkpoint at %s, and goes on with the old file", async (code) => {
+  const folder = new Folder({ dir, member: "main" });
+  await folder.open();
+  await folder.replace([Buffer.from("one ")]);
+  blockRenames(code, () => true);
+  await expect(folder.replace([Buffer.from("checkpoint")])).rejects.toThrow(DraftError);
+  await folder.append(Buffer.from("two"));
+  await folder.close();
+  expect(readdirSync(dir)).toEqual(["wal"]);
+  expect(readFileSync(join(dir, "wal"), "latin1")).toMatch(/^one two/);
+});
+
+it("starts although a scanner opens each new file", async () => {
+  let renames = 0;
+  blockRenames("EBUSY", () => renames++ % 2 === 0);
+  await using _ = await start();
+  expect(renames).toBe(4);
+  expect(log.warnings).toEqual([]);
+});
+
+it("advises a restore for a damaged folder, and names no member", async () => {
+  writeFileSync(join(dir, "wal"), "not a log");
+  await expect(start()).rejects.toThrow(/^shop cannot use its folder: (?!.*member).* is damaged .*restore a backup/);
+});
+
+describe.skipIf(process.platform === "win32")("where the lock is a Unix socket", () => {
+  it("keeps a failed folder locked until the application has stopped", async () => {
+    await using app = await startApp({
+      name: "shop",
+      storage: `file:${dir}`,
+      logger: log.logger,
+      shutdownTimeoutMs: 2_000,
+    });
+    let second: Promise<unknown> | undefined;
+    app.node.onStop("second start", async () => {
+      second = start().catch(String);
+      await second;
+    });
+    rmSync(join(dir, "wal"));
+    await expect(app.store.put("key", 1)).rejects.toThrow("was deleted");
+    await app.ended;
+    expect(await second).toContain("is in use");
+    expect(lockPaths()).toEqual([]);
+  });
+
+  it.runIf(process.platform === "linux")("reaches a long path through /proc without a temporary folder", async () => {
+    vi.stubEnv("TMPDIR", join(dir, "missing"));
+    dir = join(dir, "long".repeat(40));
+    await using _ = await start();
+    expect(log.warnings).toEqual([]);
+    await expect(start()).rejects.toThrow("is in use");
+    vi.unstubAllEnvs();
+    await expect(start()).rejects.toThrow("is in use");
+  });
+
+  it("falls back to a lock file, with a warning, which excludes both kinds of lock", async () => {
+    rejectSockets();
+    const app = await start();
+    expect(log.warnings).toMatchObject([
+      { event: "app.folderWarning", message: expect.stringContaining("cannot see") as string },
+    ]);
+    await expect(start()).rejects.toThrow(`if no other process runs, delete ${lockPaths().join()}`);
+    vi.restoreAllMocks();
+    await expect(start()).rejects.toThrow("is in use");
+    await app.stop();
+    expect(lockPaths()).toEqual([]);
+  });
+
+  it("respects a socket although it can create none", async () => {
+    await using _ = await start();
+    rejectSockets();
+    await expect(start()).rejects.toThrow("is in use");
+  });
+
+  it.each(["", "null", '{"host":'])("removes the incomplete lock file %j", async (content) => {
+    writeFileSync(join(dir, "lock-00000000.owner"), content);
+    await (await start()).stop();
+    expect(lockPaths()).toEqual([]);
+  });
+
+  it("stops writing when a process in another container has taken the folder", async () => {
+    rejectSockets();
+    const first = new Folder({ dir, member: "main" });
+    await first.open();
+    await first.replace([Buffer.from("one")]);
+    const [file = ""] = lockPaths();
+    writeFileSync(file, readFileSync(file, "utf8").replace('"pidNamespace":"', "$&other"));
+    const second = new Folder({ dir, member: "main" });
+    await second.open();
+    await expect(first.append(Buffer.from("two"))).rejects.toMatchObject({ reason: "folderInUse" });
+    await expect(first.replace([Buffer.from("two")])).rejects.toMatchObject({ reason: "folderInUse" });
+    await Promise.all([first.close(), second.close()]);
+    expect(readFileSync(join(dir, "wal"), "utf8")).toBe("one");
+  });
+});
