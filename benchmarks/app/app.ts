@@ -10,6 +10,7 @@ import { releasesOf, type Stage } from "./fleet.js";
 import { measureIdle } from "./idle.js";
 import { measureImport } from "./import-cost.js";
 import { PREVIOUS, PREVIOUS_VERSION } from "./previous.js";
+import { measureRestart } from "./restart.js";
 import { measureRivals } from "./rivals.js";
 import { startServer } from "./server.js";
 import { measureAlias, measureHandover, measureIdleSingletons, measureTakeover } from "./singletons.js";
@@ -97,6 +98,7 @@ const PARTS: Readonly<Record<string, Part>> = {
     ...releasesOf(stage).map((release) => guarded(release, () => measureStart({ ...stage, release }, "PostgreSQL"))),
     guarded("bare Node", () => measureBareStart(stage)),
   ]),
+  restart: once((stage) => [guarded("folder", () => measureRestart(stage))]),
   year: once((stage) => [guarded("testApp", () => measureYear(stage))]),
   enqueue: once((stage) => [
     guarded("connectApp", () => measureFirstEnqueue(stage, "connectApp")),
@@ -165,6 +167,7 @@ export const app: Bench = {
     "20 singletons, idle, statements against none": atMost(1.1),
     "startApp, import, CPU": atMostTimes(9, "bare Node"),
     "startApp, first answer, beyond bare Node": NO_HIGHER,
+    "folder, first task, kill against stop": atMost(1.3),
     ...limitsOf(["testApp"], { "a year of 10 subscriptions": 5 }),
     "connectApp, first enqueue, CPU": { of: "ratio", is: "<=", limit: 1.5 },
     ...limitsOf(["connectApp"], { "first enqueue, connections": 1, "first enqueue, statements": 4 }),
