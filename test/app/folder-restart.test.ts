@@ -28,7 +28,8 @@ function restart(): Promise<App> {
 }
 
 async function isHeld(app: App, lock: string): Promise<boolean> {
-  return (await app.locks.tryAcquire(lock)) === null;
+  await using held = await app.locks.tryAcquire(lock);
+  return held === null;
 }
 
 async function sendMail(app: App): Promise<unknown> {

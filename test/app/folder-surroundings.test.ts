@@ -58,6 +58,17 @@ it.each(["EPERM", "EACCES", "EBUSY"])("postpones a checkpoint at %s, and goes on
   expect(readFileSync(join(dir, "wal"), "latin1")).toMatch(/^one two/);
 });
 
+it("reports a folder that is deleted during a checkpoint as lost", async () => {
+  const folder = new Folder({ dir, member: "main" });
+  function* deleting(): Iterable<Uint8Array> {
+    yield Buffer.from("one");
+    rmSync(dir, { recursive: true });
+  }
+  await folder.open();
+  await expect(folder.replace(deleting())).rejects.toMatchObject({ reason: "diskLost" });
+  await folder.close();
+});
+
 it("starts although a scanner opens each new file", async () => {
   let renames = 0;
   blockRenames("EBUSY", () => renames++ % 2 === 0);

@@ -142,6 +142,7 @@ export class Folder implements Disk {
     try {
       await this.#renameToWal(this.#draft, canPostpone ? BLOCKED_CHECKPOINT_MS : undefined);
     } catch (error) {
+      if (codeOf(error) === "ENOENT") throw failures.lostDisk(this.#whose);
       if (!canPostpone || !isBlocked(error)) throw error;
       this.#file = await this.#openForWriting();
       await this.#removeDraft();
