@@ -43,7 +43,7 @@ if (flags.includes("children")) {
   for (const [id, starter] of Object.entries({ thread: workerThread, process: childProcess })) {
     await app.node.startChild({
       id,
-      start: starter(new URL("lock-holder.mjs", import.meta.url)),
+      start: starter(new URL("lock-holder.mjs", import.meta.url), { env: { NODE_NO_WARNINGS: "1" } }),
       startTimeoutMs: 60_000,
     });
     await app.node.call(`${app.node.path}.${id}`, "hold");
