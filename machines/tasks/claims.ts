@@ -2,7 +2,7 @@
 import { exponentialDelayMs } from "../state/exponential-delay.js";
 import { type Board, weigh, type Worker } from "./board.js";
 import { type Demand, findIdle, roomOf, setLoad } from "./crew.js";
-import { firstTokenOf } from "./interruptions.js";
+import { firstTokenOf, isIsolationPostponed } from "./interruptions.js";
 import { ownerOf } from "./owners.js";
 import { dequeue, enqueue, findQueue, nextFairTask, nextTask, openQueue, queueFor } from "./queues.js";
 import { awaitStart } from "./rate-limits.js";
@@ -75,7 +75,8 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
   const token = board.token();
   const isOffer = interruptions > 0; // TK5
   // A caller of claim(id) has chosen the task, and the time to run it.
-  const aloneMs = answered > 0 ? aloneMsOf(board, interruptions) : undefined;
+  const mayRunAlone = isOffer && answered > 0 && !isIsolationPostponed(board, id);
+  const aloneMs = mayRunAlone ? aloneMsOf(board, interruptions) : undefined;
   const taken = aloneMs === undefined ? cost : owner.slots + (owner.prefetch ?? 0);
   const waitedMs = queuedMs(stand, board.nowMs);
   if (queue !== null) dequeue(board, id, queue);

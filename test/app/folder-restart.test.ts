@@ -43,6 +43,23 @@ it("continues all that the killed process held, and counts the interruptions", a
   expect(await app.tasks.get("long")).toMatchObject({ interruptions: 2 });
 });
 
+it.each([
+  { interruptionsMax: 5, isAlone: false },
+  { interruptionsMax: 2, isAlone: true },
+])("isolates a task after two kills only if that is its limit: %j", async ({ interruptionsMax, isAlone }) => {
+  await killWhenBusy();
+  await killWhenBusy();
+  let finish: (() => void) | undefined;
+  const tasks = { long: () => new Promise<void>((resolve) => (finish = resolve)), mail: () => "sent" };
+  const parts = { services: { tasks: { interruptionsMax } } };
+  await using app = await startApp({ name: "shop", storage, logger, failoverMs: 600_000, tasks, parts });
+  await eventually(() => expect(finish).toBeDefined());
+  const { id } = await app.tasks.create({ type: "mail" });
+  const mail = await app.tasks.get(id);
+  finish?.();
+  expect(mail?.state === "waiting").toBe(isAlone);
+});
+
 it("frees the lock of a thread, and keeps that of a child process, which gets no new task", async () => {
   await killWhenBusy("children");
   await using app = await restart();
