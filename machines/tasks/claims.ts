@@ -30,9 +30,10 @@ export function place(board: Board, task: Task): void {
 
 /** A retry prefers another idle worker to the one at which it failed, but does not wait for one. */
 function findWorker(board: Board, { id, prefers }: Task, demand: Demand): Worker | null {
-  const { attempts, worker: avoids } = board.stand(id);
+  const { attempts, token, worker: avoids } = board.stand(id);
   const other = attempts > 0 && demand.avoids === null ? findIdle(board, { ...demand, avoids }, prefers) : null;
-  return other ?? findIdle(board, demand, prefers);
+  // After a first assignment, the asker may be the worker that has just given the task back.
+  return other ?? findIdle(board, demand, prefers, token === null);
 }
 
 /**

@@ -2,6 +2,14 @@
 import { describe, expect, it } from "vitest";
 import { TaskBoard } from "./kit.js";
 
+/** Creates and completes a task, and returns the worker that got it. */
+function runAlone(board: TaskBoard, id: string, creator: string): string {
+  board.create(id, {}, creator);
+  const { worker, token } = board.view.stand(id);
+  board.complete(worker ?? "", token ?? 0);
+  return worker ?? "";
+}
+
 describe("capabilities", () => {
   it("what a task needs is required: a value, one of several, a range, or none of them", () => {
     const board = new TaskBoard();
@@ -65,6 +73,44 @@ describe("room", () => {
     for (const worker of ["a", "b", "c"]) board.register(worker, { slots: 4 });
     for (let place = 0; place < 6; place += 1) board.create(`${place}`);
     expect(["a", "b", "c"].map((worker) => board.given(worker).length)).toEqual([2, 2, 2]);
+  });
+
+  it("workers with different capabilities take turns at single tasks", () => {
+    const board = new TaskBoard();
+    for (const worker of ["a", "b", "c"]) board.register(worker, { slots: 4, capabilities: { [worker]: true } });
+    expect(["1", "2", "3", "4", "5", "6"].map((id) => runAlone(board, id, "producer")).join("")).toBe("abcabc");
+  });
+
+  it("the creator's worker goes first while it is idle", () => {
+    const board = new TaskBoard();
+    for (const worker of ["a", "b", "c"]) board.register(worker, { slots: 4 });
+    expect(["c", "c", "b", "a"].map((creator, id) => runAlone(board, `${id}`, creator)).join("")).toBe("ccba");
+  });
+
+  it.each([false, true])("a busy creator leaves no worker idle (different capabilities: %s)", (areDifferent) => {
+    const board = new TaskBoard();
+    for (const worker of ["a", "b", "c"])
+      board.register(worker, { slots: 4, capabilities: areDifferent ? { [worker]: true } : {} });
+    board.create("long at a", {}, "a");
+    board.create("long at b", {}, "b");
+    expect(["1", "2", "3"].map((id) => runAlone(board, id, "a")).join("")).toBe("ccc");
+  });
+
+  it("among many equal workers, the creator's gets the first task and then waits for its turn", () => {
+    const board = new TaskBoard();
+    const workers = [...Array.from({ length: 30 }, (_, place) => `a${place}`), "node.n"];
+    for (const worker of workers) board.register(worker, { slots: 4 });
+    for (const id of workers.keys()) board.create(`${id}`, {}, "n");
+    expect(board.see("0")).toBe("running node.n");
+    expect(board.workers.map(({ load }) => load.used)).toEqual(workers.map(() => 1));
+  });
+
+  it("workers get tasks in proportion to their slots", () => {
+    const board = new TaskBoard();
+    board.register("a", { slots: 12 });
+    board.register("b", { slots: 4 });
+    for (let place = 0; place < 8; place += 1) board.create(`${place}`);
+    expect(["a", "b"].map((worker) => board.given(worker).length)).toEqual([6, 2]);
   });
 
   it("a worker that pulls is given as many as it asks for", () => {
