@@ -3,7 +3,7 @@ import { DraftTable, type Writes } from "./draft-table.js";
 import type { AlarmChange, Change, Effects, Notice, Tables } from "./log-machine.js";
 
 export class Draft<Told> implements Tables {
-  protected readonly writes: Writes = { count: 0, characters: 0 };
+  protected readonly writes: Writes = { count: 0, rows: 0, characters: 0 };
   readonly #tables: Tables;
   readonly #drafts = new Map<string, DraftTable>();
   readonly #notices: Notice<Told>[] = [];

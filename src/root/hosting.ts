@@ -31,6 +31,21 @@ import { releaseOwnLease, setOwnHost } from "../coordination/host/own-host.js";
 import { declareBy } from "../tasks/backlog/json-row.js";
 import { type DeclaredDefaults, type RootLimits, RootSettings, type SettingsSource } from "./root-settings.js";
 
+const HOSTING_OPTIONS: readonly (keyof HostingOptions)[] = [
+  "leaseMs",
+  "locks",
+  "barriers",
+  "elections",
+  "store",
+  "tasks",
+  "backlog",
+  "ignoreBacklog",
+  "workstreams",
+  "schedules",
+  "machines",
+  "onSurety",
+];
+
 /** Options of a root that hosts services. */
 export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtension, "extend">>;
 
@@ -76,24 +91,13 @@ export function hostingIn(
   source?: SettingsSource,
   { whyFull, folderLock }: Pick<HostPort, "whyFull" | "folderLock"> = {},
 ): Hosting {
-  known("options", options, [
-    "leaseMs",
-    "locks",
-    "barriers",
-    "elections",
-    "store",
-    "tasks",
-    "backlog",
-    "ignoreBacklog",
-    "workstreams",
-    "schedules",
-    "machines",
-    "onSurety",
-  ]);
+  known("options", options, HOSTING_OPTIONS);
   if (!("decide" in record("log", on))) withMethods("log", on, ["open"]);
   checkLimits(options);
   const leaseMs = delay("leaseMs", options.leaseMs ?? on.leaseMs);
-  const { machines, settings } = machinesOf(options, processOfLog(on), source);
+  let messageBytes = 0;
+  const facts: RootFacts = { logProcess: processOfLog(on), messageBytes: () => messageBytes };
+  const { machines, settings } = machinesOf(options, facts, source);
   const onSurety = callable("onSurety", options.onSurety ?? (() => {}));
   const backlog = options.backlog === undefined ? undefined : partsOf(options.backlog);
   const ignoreBacklog = flag("ignoreBacklog", options.ignoreBacklog ?? false);
@@ -101,6 +105,7 @@ export function hostingIn(
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
     const election = "open" in on ? elect(node.path, { log: on, ...candidacyOf(node, replica) }) : null;
     term = election === null ? (on as Term) : await standBy(election, replica, signal);
+    messageBytes = coreOf(node)?.maxBodyBytes() ?? 0;
     const host = new Host({
       node,
       term,
@@ -147,14 +152,20 @@ function candidacyOf(node: Node, replica: HostingReplica | null): Omit<ElectOpti
   return { clock: node.clock, random, ...(replica && { id: replica.id }) };
 }
 
+/** What the built-in machines need to know about the root's log and transport. */
+interface RootFacts {
+  readonly logProcess: string | undefined;
+  readonly messageBytes: () => number;
+}
+
 /** @throws InvalidOptionError */
 function machinesOf(
   options: HostingOptions,
-  logProcess: string | undefined,
+  facts: RootFacts,
   source: SettingsSource | undefined,
 ): Pick<HostPort, "machines" | "settings"> {
   const build = (limits: RootLimits, declared: DeclaredDefaults): readonly Machine[] =>
-    builtInMachines({ ...options, ...limits.services }, limits.backlog, declared, logProcess);
+    builtInMachines({ ...options, ...limits.services }, limits.backlog, declared, facts);
   const builtIn = build({ services: {}, backlog: {} }, new Map());
   const settings = source && new RootSettings(source, builtIn, build);
   const recorder = source === undefined ? [] : [createSettings(source.pool) as unknown as Machine];
@@ -166,7 +177,7 @@ function builtInMachines(
   { locks, barriers, elections, store, tasks, workstreams, schedules, backlog }: HostingOptions,
   backlogLimits: RootLimits["backlog"],
   declared: DeclaredDefaults,
-  logProcess: string | undefined,
+  { logProcess, messageBytes }: RootFacts,
 ): readonly Machine[] {
   const declaredLimits = new Map(Array.from(declared, ([type, defaults]) => [type, limitsIn(type, defaults)]));
   return [
@@ -174,12 +185,11 @@ function builtInMachines(
     createBarriers(barriers),
     createElections(elections),
     createStore(store),
-    tasksMachine(
-      tasks ?? {},
-      backlog && { ...partsOf(backlog).limits, ...backlogLimits },
-      declaredLimits,
-      declareBy(declared),
-    ),
+    tasksMachine(tasks ?? {}, backlog && { ...partsOf(backlog).limits, ...backlogLimits }, {
+      declared: declaredLimits,
+      declare: declareBy(declared),
+      messageBytes,
+    }),
     createWorkstreams(workstreams, logProcess),
     createSchedules(timetable, schedules),
   ] as readonly unknown[] as readonly Machine[];

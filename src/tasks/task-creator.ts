@@ -59,6 +59,7 @@ export class TaskCreator {
         if (answer.otherType !== undefined) return this.#conflict(answer.id, answer.otherType, wish.type);
         return { ...(await this.#follow(answer.id)), isNew: wish.id === "" && answer.id === task.id, obstacle };
       }
+      if (follower.mayGetFormerEnd) line.keepEndsInOrder();
       this.#followed.confirm(follower, line, 0);
       return { id: task.id, isNew: true, obstacle, result: this.#followed.handOut(follower) };
     }
