@@ -3,15 +3,15 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { type Bench, type Length, takeReadings } from "./harness/bench.js";
+import { type Bench, type Length, type TakenReading, takeReadings } from "./harness/bench.js";
 import { BENCHES } from "./benches.js";
 import { type Environment, nodeWarning, readEnvironment, REFERENCE_NODE, toHeader } from "./harness/environment.js";
-import type { Result } from "./harness/result.js";
+import { type Result, withOtherParts } from "./harness/result.js";
 import { readResults, saveResult, writeReport } from "./harness/results.js";
-import { missing, type Row, toRows } from "./harness/rows.js";
+import { missing, toRows } from "./harness/rows.js";
 import { toTable } from "./harness/table.js";
 
-const USAGE = `Usage: npm run bench -- NAME [--long | --smoke] [--json] [--save] [--runs N] [--operations N] [--minutes N] [--no-peers] [--part NAME]
+const USAGE = `Usage: npm run bench -- NAME [--long | --smoke] [--json] [--save] [--runs N] [--operations N] [--minutes N] [--no-peers] [--part NAME,…]
        npm run bench -- all      measures and saves every benchmark; with --smoke, saves nothing
        npm run bench -- report   regenerates docs/reference/performance.md and the charts from the saved results
 
@@ -25,7 +25,7 @@ A benchmark takes about a minute by default. The reference is Node ${REFERENCE_N
   --operations    how much one measurement does: less is faster and noisier
   --minutes       the duration of a measurement that goes by time
   --no-peers      leaves out the other products, which would have to be installed
-  --part          measures one part of a benchmark that has parts; with --save, updates the result of the same commit
+  --part          measures only these parts of a benchmark; with --save, the other parts keep their saved figures
 
 NATS_SERVER selects the nats-server program. test/support/nats-server-current.sh prints the path of a current one.`;
 
@@ -56,36 +56,24 @@ async function measureOne(bench: Bench, options: Arguments): Promise<void> {
   const warning = nodeWarning(process.versions.node);
   if (warning !== null) tell(`warning: ${warning}`);
   const environment = await readEnvironment();
-  checkPart(bench, options.part);
-  const earlier = options.save && options.part !== undefined ? await savedRows(bench, environment) : [];
+  const parts = options.part?.split(",") ?? [undefined];
+  for (const part of parts) checkPart(bench, part);
   const startedAtMs = performance.now();
-  const taken = await takeReadings(bench, { ...options, tell });
+  const taken: TakenReading[] = [];
+  for (const part of parts) taken.push(...(await takeReadings(bench, { ...options, part, tell })));
   const tookSeconds = Math.round((performance.now() - startedAtMs) / 1_000);
   const rows = toRows(bench, taken);
   if (options.part === undefined) for (const label of missing(bench, rows)) tell(`not measured: ${label}`);
   tell(`took ${tookSeconds} s`);
   console.log(options.json ? JSON.stringify(rows) : toPage(bench, environment, toTable(rows)));
-  if (options.save)
-    await save(bench, {
-      environment,
-      length: options.length,
-      options: optionArgs(options).join(" "),
-      tookSeconds,
-      rows: [...earlier.filter((old) => !rows.some((row) => row.case === old.case)), ...rows],
-    });
+  if (!options.save) return;
+  const measured = { environment, length: options.length, options: optionArgs(options).join(" "), tookSeconds, rows };
+  await save(bench, measured, options.part !== undefined);
 }
 
 function checkPart({ name, parts = [] }: Bench, part: string | undefined): void {
   if (part === undefined || parts.includes(part)) return;
   throw new UsageError(parts.length === 0 ? `${name} has no parts` : `--part must be one of ${parts.join(", ")}`);
-}
-
-/** The rows that the result of one part joins. A result names one commit and one set-up, so these must be the same. */
-async function savedRows({ name }: Bench, environment: Environment): Promise<readonly Row[]> {
-  const originOf = ({ commit, machine, versions }: Environment): string => [commit, machine, versions[0]].join(", ");
-  const [saved] = await readResults([name]);
-  if (saved === undefined || originOf(saved.environment) === originOf(environment)) return saved?.rows ?? [];
-  throw new UsageError(`the saved result is from ${originOf(saved.environment)}: measure all parts to replace it`);
 }
 
 function toPage({ name, question }: Bench, environment: Environment, table: string): string {
@@ -94,8 +82,14 @@ function toPage({ name, question }: Bench, environment: Environment, table: stri
 
 type Measured = Pick<Result, "environment" | "length" | "options" | "tookSeconds" | "rows">;
 
-async function save({ name, question, chart, notes = [] }: Bench, measured: Measured): Promise<void> {
-  await saveResult({ name, question, chart, notes, ...measured });
+async function save(
+  { name, question, chart, notes = [] }: Bench,
+  measured: Measured,
+  isPartial: boolean,
+): Promise<void> {
+  const result: Result = { name, question, chart, notes, ...measured };
+  const [saved] = isPartial ? await readResults([name]) : [];
+  await saveResult(saved === undefined ? result : withOtherParts(result, saved));
   await report();
 }
 
@@ -175,8 +169,10 @@ function positive(option: string, given: string | undefined): number | null {
 }
 
 /** What changes the figures, as it is written on the command line. */
-function optionArgs({ runs, operations, minutes, peers }: Omit<Arguments, "json">): readonly string[] {
-  const options = Object.entries({ runs, operations, minutes }).filter(([, value]) => value !== null);
+function optionArgs({ part, runs, operations, minutes, peers }: Omit<Arguments, "json">): readonly string[] {
+  const options = Object.entries({ part: part ?? null, runs, operations, minutes }).filter(
+    ([, value]) => value !== null,
+  );
   return [...options.flatMap(([name, value]) => [`--${name}`, `${value}`]), ...(peers ? [] : ["--no-peers"])];
 }
 

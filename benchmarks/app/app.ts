@@ -2,7 +2,7 @@
 import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { compiledFolder } from "../harness/child-process.js";
-import { measureCommit } from "./commit.js";
+import { measureCommit, measureHeap } from "./backlog.js";
 import { measureDeploy, measureKill, measureStall } from "./disruptions.js";
 import { guarded, reportFailure } from "./failures.js";
 import { measureFirstEnqueue } from "./first-enqueue.js";
@@ -15,7 +15,7 @@ import { measureRivals } from "./rivals.js";
 import { startServer } from "./server.js";
 import { measureAlias, measureHandover, measureIdleSingletons, measureTakeover } from "./singletons.js";
 import { measureBareStart, measureStart } from "./start.js";
-import { measureSingleTask, measureTaskCost, UNBATCHED } from "./task-cost.js";
+import { measureSingleTask, measureStatements, measureTaskCost, UNBATCHED } from "./task-cost.js";
 import { measureBytes, measureRoundTrips } from "./traffic.js";
 import { measureTransport } from "./transports.js";
 import { measureYear } from "./year.js";
@@ -69,6 +69,7 @@ const PARTS: Readonly<Record<string, Part>> = {
   peers: measureRivals,
   tasks: measureTaskCost,
   single: measureSingleTask,
+  statements: measureStatements,
   bytes: once((stage) => [3, 16].map((count) => guarded(`${count} replicas`, () => measureBytes(stage, count)))),
   trips: sideBySide(measureRoundTrips),
   commit: sideBySide(measureCommit),
@@ -104,14 +105,17 @@ const PARTS: Readonly<Record<string, Part>> = {
     guarded("connectApp", () => measureFirstEnqueue(stage, "connectApp")),
     ...(stage.peers ? [guarded("pg-boss", () => measureFirstEnqueue(stage, "pg-boss"))] : []),
   ]),
+  // Last, so that the vacuum of its tables disturbs no other part.
+  heap: sideBySide(measureHeap),
 };
 
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 const times = (limit: number, against: string): Goal => ({ of: "ratio", is: ">=", limit, against });
 const atMostTimes = (limit: number, against: string): Goal => ({ of: "ratio", is: "<=", limit, against });
 const ofPrevious = (limit: number): Goal => ({ of: "ratio", is: ">=", limit });
+const atMostOfPrevious = (limit: number): Goal => ({ of: "ratio", is: "<=", limit });
 /** No higher than the same reading of the previous release. */
-const NO_HIGHER: Goal = { of: "ratio", is: "<=", limit: 1 };
+const NO_HIGHER: Goal = atMostOfPrevious(1);
 
 function limitsOf(variants: readonly string[], limits: Readonly<Record<string, number>>): Record<string, Goal> {
   const entries = Object.entries(limits);
@@ -123,9 +127,9 @@ function limitsOf(variants: readonly string[], limits: Readonly<Record<string, n
 export const app: Bench = {
   name: "app",
   question: "What do replicas of startApp achieve on PostgreSQL alone, and when do they need NATS?",
-  runs: 3,
+  runs: 5,
   warmUps: 1,
-  long: { runs: 3 },
+  long: { runs: 5 },
   smokeOperations: 2,
   baseline: null,
   comparedWith: {
@@ -138,15 +142,16 @@ export const app: Bench = {
   parts: Object.keys(PARTS),
   goals: {
     "startApp, workflow steps": [times(6.2, "DBOS"), ofPrevious(1)],
-    "startApp, tasks in bulk": [times(0.7, "pg-boss"), ofPrevious(0.85)],
-    "startApp, tasks in bulk with ids": ofPrevious(0.85),
-    "startApp, one task at a time, CPU per task": atMostTimes(1.4, UNBATCHED),
-    "startApp, 50 ms tasks in 10 slots, CPU per task": atMostTimes(1, UNBATCHED),
+    "startApp, tasks in bulk": [times(0.6, "pg-boss"), ofPrevious(1.5)],
+    "startApp, tasks in bulk with ids": ofPrevious(1),
+    "startApp, one task at a time, CPU per task": [atMostTimes(1.4, UNBATCHED), atMostOfPrevious(0.85)],
+    "startApp, 50 ms tasks in 10 slots, CPU per task": [atMostTimes(1, UNBATCHED), NO_HIGHER],
     "startApp, 50 ms tasks in 100 slots, CPU per task": atMostTimes(0.4, UNBATCHED),
-    "startApp, 10 kB inputs, CPU per task": atMostTimes(3.5, "pg-boss"),
+    "startApp, 10 kB inputs, CPU per task": [atMostTimes(3.5, "pg-boss"), atMostOfPrevious(0.6)],
     "16 replicas, 10 kB task, bytes from the database": { of: "ratio", is: "<=", limit: 1.3 },
     "startApp, input of 2 kB, create to handler": atMost(4),
-    "startApp, commit to handler, p50": atMost(110),
+    "startApp, commit to handler, p50": [atMost(110), NO_HIGHER],
+    "startApp, a million waiting tasks, heap": NO_HIGHER,
     "PostgreSQL, 2 replicas, actor events": { of: "ratio", is: ">=", limit: 0.6 },
     ...limitsOf(SET_UPS, { "deploy, failed calls": 0, "deploy, longest wait": 0.5 }),
     "root killed, events resume": [atMost(5.2), NO_HIGHER],
@@ -183,8 +188,11 @@ export const app: Bench = {
   notes: [
     "Each replica is a process that hosts actors, task handlers and workflows, and makes its share of the calls. The variant NATS also stores in PostgreSQL. PostgreSQL has its default settings, fsync included, except for max_connections: ten busy replicas can open more than 100.",
     "Workflow runs have ten empty steps in a row, and 100 are in flight. DBOS runs them directly, without a queue. For tasks in bulk, two processes each enqueue 10,000 empty tasks in batches of 1,000 while they work, and the time ends when the last completion is stored. With ids, the caller gives each task a random UUID, which the root must look up.",
+    "A replica calls create for each task, up to 1,000 at once. A peer gets these jobs in one call. Its variant per job gets one call for each (send or addJob), has the same workers, and runs at most 2,000 jobs in a measurement. pg-boss keeps finished jobs, as a replica does, and Graphile Worker deletes them.",
+    "A relay counts the statements per task, and the bytes in both directions, during one load after a warm-up and for a second afterwards. The counts include idle work, and the polls that find the end of the load.",
+    "For the heap, SQL writes a million tasks into the inbox of one replica without workers, which moves them to the backlog.",
     "For tasks in bulk, a replica has 100 slots and a prefetch of 400. pg-boss has two workers in each process, with batches of 1,000, notifications and burst mode. Graphile Worker has a concurrency of 24, a local queue of 500 and batched completions.",
-    "CPU per task is that of two processes, which both enqueue and work, and of a PostgreSQL server that nothing else uses. Each variant runs alone, for a warm-up and three measurements. One task at a time means an empty task every 50 ms, so its figure includes the idle work in between; its warm-up is 4,000 single tasks in quick succession. The other loads are enqueued at once: 500 tasks for 10 slots in each process, 2,000 for 100 slots, and 1,000 with 10 kB of random text.",
+    "CPU per task is that of two processes, which both enqueue and work, and of a PostgreSQL server that nothing else uses. Each variant runs alone, for a warm-up and five measurements. One task at a time means an empty task every 50 ms, so its figure includes the idle work in between; its warm-up is 4,000 single tasks in quick succession. The other loads are enqueued at once: 500 tasks for 10 slots in each process, 2,000 for 100 slots, 1,000 with 10 kB of random text, and 10,000 in bulk.",
     "For CPU per task, Graphile Worker has no batching, which is its default, a concurrency equal to our slots, and a pool of 25. For 10 kB inputs, our replicas and pg-boss have the settings of tasks in bulk. All other rows use the defaults of startApp.",
     `The variant ${PREVIOUS} is release ${PREVIOUS_VERSION}, built from the repository's history and run by the same programs. The CPU time of the import counts from the start of the process. Commits come at random times, up to 500 ms after the last task, and the wait counts from sending COMMIT.`,
     "For the bytes from the database, the replicas take turns to create a task with 10 kB of random text every 50 ms, and all of them have its handler. A relay counts all that the server sends during 300 tasks, after a warm-up of 150.",

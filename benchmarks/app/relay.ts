@@ -10,6 +10,7 @@ export class Relay implements AsyncDisposable {
   connections = 0;
   statements = 0;
   bytesFromServer = 0;
+  bytesToServer = 0;
   /** Only raise it, or later bytes would overtake earlier ones. */
   roundTripMs = 0;
   readonly #server = createServer((client) => this.#accept(client));
@@ -41,6 +42,7 @@ export class Relay implements AsyncDisposable {
     this.#forward(client.setNoDelay(), server);
     this.#forward(server, client);
     this.#countStatements(client);
+    client.on("data", (bytes: Buffer) => (this.bytesToServer += bytes.length));
     server.on("data", (bytes: Buffer) => (this.bytesFromServer += bytes.length));
   }
 

@@ -5,7 +5,15 @@ import { Fleet, type Stage } from "./fleet.js";
 import { Peers, type PeerSettings } from "./peers.js";
 import { PREVIOUS, type Release } from "./previous.js";
 import type { Replica } from "./replica.js";
-import { CHAIN, type RunsJobs, type RunsWorkflows, totalRate, TUNED_WORKER } from "./throughput.js";
+import {
+  CHAIN,
+  PER_JOB_TASKS_MAX,
+  perJob,
+  type RunsJobs,
+  type RunsWorkflows,
+  totalRate,
+  TUNED_WORKER,
+} from "./throughput.js";
 
 const RUNS_IN_FLIGHT_EACH = 50;
 const STEPS_MS = 2_000;
@@ -16,19 +24,19 @@ export async function measureRivals(stage: Stage, measure: Measure): Promise<voi
   await using previous = new Fleet({ ...stage, release: PREVIOUS }, "PostgreSQL", { worker: TUNED_WORKER });
   const subjects = subjectsOf(stage, "startApp", await fleet.startMany(stage.isSmoke ? 1 : 2));
   await using peers = new Peers(stage);
-  const addPeer = async (peer: PeerSettings["peer"], load: typeof steps | typeof tasks): Promise<void> => {
+  const addPeer = async (peer: PeerSettings["peer"]): Promise<void> => {
     try {
       const pair = await peers.startPair({ peer });
-      subjects.push(guarded(peer, () => load(stage, pair)));
+      subjects.push(...(peer === "DBOS" ? [guarded(peer, () => steps(stage, pair))] : bothWays(stage, peer, pair)));
     } catch (error) {
       reportFailure(peer, error);
     }
   };
   if (stage.peers) {
     subjects.push(...subjectsOf(stage, PREVIOUS, await previous.startMany(2)));
-    await addPeer("DBOS", steps);
-    await addPeer("pg-boss", tasks);
-    await addPeer("Graphile Worker", tasks);
+    await addPeer("DBOS");
+    await addPeer("pg-boss");
+    await addPeer("Graphile Worker");
   }
   await measure(subjects);
 }
@@ -39,6 +47,19 @@ function subjectsOf(stage: Stage, release: Release, pair: readonly Replica[]): S
     guarded(release, () => steps(stage, pair)),
     guarded(release, () => tasks(stage, pair)),
     guarded(release, () => tasks(stage, withIds, "tasks in bulk with ids")),
+  ];
+}
+
+/** The same processes serve both variants, because a second pair would share their queue. */
+function bothWays(stage: Stage, peer: string, pair: readonly RunsJobs[]): Subject[] {
+  const calledPerJob = pair.map((each) => ({
+    ...each,
+    enqueue: (count: number) => each.enqueue(count, { isPerJob: true }),
+  }));
+  const operations = stage.operations ?? PER_JOB_TASKS_MAX / pair.length;
+  return [
+    guarded(peer, () => tasks(stage, pair)),
+    guarded(perJob(peer), () => tasks({ ...stage, operations }, calledPerJob)),
   ];
 }
 

@@ -9,6 +9,14 @@ export const CHAIN = "abcdefghij".split("");
 
 export const TUNED_WORKER = { slots: 100, prefetch: 400 };
 
+/** The jobs of one measurement for a peer that is called per job, which is many times slower. */
+export const PER_JOB_TASKS_MAX = 2_000;
+
+/** The variant of a peer that gets one call for each job. */
+export function perJob(variant: string): string {
+  return `${variant} per job`;
+}
+
 const BATCH = 1_000;
 const POLL_MS = 25;
 
@@ -22,6 +30,8 @@ export interface Job {
   readonly waitMs?: number;
   /** The length of a random text in the input, which PostgreSQL cannot compress. */
   readonly inputBytes?: number;
+  /** A peer gets one call for each job, as a replica always does, instead of one for 1,000. */
+  readonly isPerJob?: boolean;
 }
 
 /** What the processes of `startApp` and of the job queues answer. */
@@ -34,10 +44,12 @@ export interface RunsJobs {
 export function runsJobs(queue: JobQueue): RunsJobs {
   return {
     cpuMicros: async () => cpuMicros(),
-    enqueue: async (count, { inputBytes, ...job } = {}) => {
+    enqueue: async (count, { inputBytes, isPerJob = false, ...job } = {}) => {
       const text = inputBytes === undefined ? {} : { text: randomBytes(0.75 * inputBytes).toString("base64") };
-      for (let left = count; left > 0; left -= BATCH)
-        await queue.enqueue(Array.from({ length: Math.min(left, BATCH) }, (_, n) => ({ n, ...job, ...text })));
+      for (let left = count; left > 0; left -= BATCH) {
+        const inputs = Array.from({ length: Math.min(left, BATCH) }, (_, n) => ({ n, ...job, ...text }));
+        await (isPerJob && queue.enqueueEach !== undefined ? queue.enqueueEach(inputs) : queue.enqueue(inputs));
+      }
     },
     drained: async () => {
       while (!(await queue.isEmpty())) await sleep(POLL_MS);

@@ -12,7 +12,8 @@ export interface ReplicaSettings {
   /** Of the application and of its schema. */
   readonly name: string;
   readonly storage: string;
-  readonly windowSize: number;
+  /** @default that of the release, with workers as for 1,000 */
+  readonly windowSize?: number;
   /** Ended tasks are kept for a week, however many they are. */
   readonly keepsTasks?: boolean;
 }
@@ -55,13 +56,14 @@ function reportError(message: string): void {
   if (!message.endsWith(FAILURE)) console.error(message);
 }
 
-export async function openReplica({ name, storage, windowSize, keepsTasks = false }: ReplicaSettings) {
+export async function openReplica({ name, storage, keepsTasks = false, ...backlog }: ReplicaSettings) {
+  const { windowSize = 1_000 } = backlog;
   const app = await startApp({
     name,
     schema: name,
     storage,
     logger: { debug: () => {}, info: () => {}, warn: () => {}, error: (_, message) => reportError(message) },
-    parts: { backlog: { windowSize }, ...(keepsTasks && { services: { tasks: WEEK } }) },
+    parts: { backlog, ...(keepsTasks && { services: { tasks: WEEK } }) },
   });
   const client = new Client({ connectionString: storage });
   await client.connect();

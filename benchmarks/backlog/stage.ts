@@ -22,7 +22,7 @@ export class Stage implements AsyncDisposable {
   readonly isSmoke: boolean;
   /** The tasks of one measurement. The backlogs are multiples of it. */
   readonly tasks: number;
-  /** The default, except in a smoke run. */
+  /** The same for every release. */
   readonly windowSize: number;
   readonly #roots = new Map<Size, Remote<Replica>>();
 

@@ -1,5 +1,6 @@
 /** The content of the performance page: each benchmark's method in brief, and the rows that the page quotes. */
 import { PREVIOUS, PREVIOUS_VERSION } from "../app/previous.js";
+import { perJob } from "../app/throughput.js";
 
 /** A label for readers, the `case` of a saved row, and the cases that it is compared with, by their labels. */
 export type Figure = readonly [label: string, row: string, others?: Readonly<Record<string, string>>];
@@ -26,6 +27,11 @@ function ofStartApp(label: string, reading: string, variants: Readonly<Record<st
   ];
 }
 
+/** The labels and variants of a peer that gets one call for 1,000 jobs, and one for each. */
+function bothWays(peer: string, variant = peer): Record<string, string> {
+  return { [peer]: variant, [perJob(peer)]: perJob(variant) };
+}
+
 export const TOPICS: readonly Topic[] = [
   {
     title: "Applications",
@@ -33,12 +39,12 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "app",
         method:
-          'Two replicas create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes. CPU time for tasks and for idle replicas includes PostgreSQL\'s. "One at a time" means a task every 50 ms. For bulk tasks and 10 kB inputs, the replicas have 100 slots and a prefetch of 400, pg-boss uses batches of 1,000, and Graphile Worker a local queue of 500. Its table then has no autovacuum, because statistics of the empty table slow its batches. In the other rows, Graphile Worker does not batch, and its concurrency equals the slots. During the deploy, three replicas make 116 calls a second. All replicas share the same cores, so more replicas add no capacity. The benchmark takes about fourteen minutes.',
+          'Two replicas create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes. CPU time for tasks and for idle replicas includes PostgreSQL\'s. The replicas call `create` for each task. A peer gets up to 1,000 jobs in one call, or "per job" one call for each. Only Graphile Worker deletes finished jobs. "One at a time" means a task every 50 ms. For bulk tasks and 10 kB inputs, the replicas have 100 slots and a prefetch of 400, pg-boss fetches batches of 1,000, and Graphile Worker has a local queue of 500. Its table then has no autovacuum, because statistics of the empty table slow its batches. In the other rows, Graphile Worker fetches single jobs, and its concurrency equals the slots. During the deploy, three replicas make 116 calls a second. All replicas share the same cores, so more replicas add no capacity. The benchmark takes about twenty minutes.',
         figures: [
           ofStartApp("Workflow steps, 2 replicas", "workflow steps", { DBOS: "DBOS" }),
           ofStartApp("Tasks enqueued in bulk and completed, 2 replicas", "tasks in bulk", {
-            "pg-boss": "pg-boss",
-            "Graphile Worker": "Graphile Worker",
+            ...bothWays("pg-boss"),
+            ...bothWays("Graphile Worker"),
           }),
           ofStartApp("The same with ids", "tasks in bulk with ids"),
           ...[
@@ -46,9 +52,16 @@ export const TOPICS: readonly Topic[] = [
             ["CPU for a task of 50 ms, 10 slots each", "50 ms tasks in 10 slots"],
             ["CPU for a task of 50 ms, 100 slots each", "50 ms tasks in 100 slots"],
           ].map(([label = "", load]) =>
-            ofStartApp(label, `${load}, CPU per task`, { "Graphile Worker": "Graphile Worker without batching" }),
+            ofStartApp(label, `${load}, CPU per task`, bothWays("Graphile Worker", "Graphile Worker without batching")),
           ),
-          ofStartApp("CPU for a task with a 10 kB input", "10 kB inputs, CPU per task", { "pg-boss": "pg-boss" }),
+          ...[
+            ["CPU for a task in bulk", "tasks in bulk, CPU"],
+            ["Its SQL statements", "tasks in bulk, statements"],
+            ["Its bytes to and from the database", "tasks in bulk, bytes"],
+            ["CPU for a task with a 10 kB input", "10 kB inputs, CPU"],
+            ["Its SQL statements", "10 kB inputs, statements"],
+            ["Its bytes to and from the database", "10 kB inputs, bytes"],
+          ].map(([label = "", reading]) => ofStartApp(label, `${reading} per task`, bothWays("pg-boss"))),
           [
             "Bytes from the database for that task, 16 replicas",
             "16 replicas, 10 kB task, bytes from the database",

@@ -1,9 +1,13 @@
 /** Renders the performance page from saved results. `report-topics.ts` selects the figures and describes the methods. */
 import { REFERENCE_NODE } from "./environment.js";
 import { type Figure, type Summary, type Topic, TOPICS } from "./report-topics.js";
-import type { Result } from "./result.js";
+import type { Origin, Result } from "./result.js";
 import type { Row } from "./rows.js";
 import { markdownTable, readable } from "./table.js";
+
+interface Run extends Origin {
+  readonly name: string;
+}
 
 /** The highest load average at which a result is published. Above it, a result mostly measures other processes. */
 const LOAD_MAX = 8;
@@ -24,15 +28,23 @@ const HOW_TO_RUN = `To measure your own hardware, run \`npm run bench -- ARGUMEN
 Node ${REFERENCE_NODE}. Without arguments, the command lists its options. The figures above come from these runs:`;
 
 /** Whether the machine was idle enough for the result to be published. */
-export function isReliable({ environment }: Result): boolean {
-  return environment.load <= LOAD_MAX;
+export function isReliable(result: Result): boolean {
+  return loadOf(result) <= LOAD_MAX;
+}
+
+function loadOf(result: Result): number {
+  return Math.max(...runsOf(result).map(({ environment }) => environment.load));
+}
+
+function runsOf(result: Result): readonly Run[] {
+  return [result, ...(result.earlier ?? []).map((run) => ({ ...run, name: result.name }))];
 }
 
 /** Returns the Markdown of `docs/reference/performance.md`. */
 export function toReport(results: readonly Result[]): string {
   const byName = new Map(results.map((result) => [result.name, result]));
   const sections = TOPICS.flatMap((topic) => toSection(topic, byName));
-  const hardware = toHardwareTable(results.filter(isReliable));
+  const hardware = toHardwareTable(results.filter(isReliable).flatMap(runsOf));
   return `${[INTRODUCTION, ...sections, "## Hardware", HOW_TO_RUN, hardware].join("\n\n")}\n`;
 }
 
@@ -67,11 +79,11 @@ function toMethod({ name, method }: Summary, result: Result | undefined): string
   const text = `\`${name}\`: ${method}`;
   if (result === undefined) return `${text} No result has been saved yet.`;
   if (isReliable(result)) return text;
-  return `${text} No figures are shown, because \`npm run bench -- ${name}\` ran at a load average of ${result.environment.load}.`;
+  return `${text} No figures are shown, because \`npm run bench -- ${name}\` ran at a load average of ${loadOf(result)}.`;
 }
 
 /** Returns a table with one row for each set-up, which lists the benchmarks that ran on it. */
-function toHardwareTable(results: readonly Result[]): string {
+function toHardwareTable(results: readonly Run[]): string {
   const setups = [...new Set(results.map(setupOf))].toSorted();
   const rows = setups.map((setup) => {
     const measured = results.filter((result) => setupOf(result) === setup);
@@ -80,12 +92,12 @@ function toHardwareTable(results: readonly Result[]): string {
   return markdownTable(["Set-up", "Arguments"], rows);
 }
 
-function argumentsOf({ name, length, options }: Result): string {
+function argumentsOf({ name, length, options }: Run): string {
   const words = [name, length === "long" ? "--long" : "", options];
   return `\`${words.filter(Boolean).join(" ")}\``;
 }
 
-function setupOf({ environment: { machine, versions } }: Result): string {
+function setupOf({ environment: { machine, versions } }: Run): string {
   return `${machine}; ${versions.filter((each) => /^(?:Node|nats-server) /.test(each)).join(", ")}`;
 }
 

@@ -17,6 +17,8 @@ async function runJob({ waitMs }: JobInput): Promise<void> {
 /** A producer and a worker. */
 export interface JobQueue {
   enqueue(inputs: readonly JobInput[]): Promise<unknown>;
+  /** Makes one call for each job, all at once. Without it, `enqueue` does so. */
+  enqueueEach?(inputs: readonly JobInput[]): Promise<unknown>;
   /** Whether the completion of every job is stored. */
   isEmpty(): Promise<boolean>;
 }
@@ -25,6 +27,7 @@ interface Boss {
   start(): Promise<unknown>;
   createQueue(name: string, options: object): Promise<void>;
   insert(name: string, jobs: readonly object[]): Promise<unknown>;
+  send(name: string, data: object): Promise<unknown>;
   work(name: string, options: object, handler: () => Promise<void>): Promise<unknown>;
 }
 
@@ -42,14 +45,20 @@ export async function openPgBossQueue(connectionString: string): Promise<JobQueu
         "jobs",
         inputs.map((data) => ({ data })),
       ),
+    enqueueEach: (inputs) => Promise.all(inputs.map((data) => boss.send("jobs", data))),
     isEmpty: lacksRows(connectionString, "pgboss.job where name = 'jobs' and state < 'completed'"),
   };
+}
+
+interface GraphileUtils {
+  addJob(identifier: string, payload: object): Promise<unknown>;
+  addJobs(jobs: readonly object[]): Promise<unknown>;
 }
 
 interface Graphile {
   readonly Logger: new (factory: () => () => void) => object;
   run(options: object): Promise<unknown>;
-  makeWorkerUtils(options: object): Promise<{ addJobs(jobs: readonly object[]): Promise<unknown> }>;
+  makeWorkerUtils(options: object): Promise<GraphileUtils>;
 }
 
 export interface GraphileSettings {
@@ -74,6 +83,7 @@ export async function openGraphileQueue(
   if (batches) await stopAutovacuum(connectionString);
   return {
     enqueue: (inputs) => utils.addJobs(inputs.map((payload) => ({ identifier: "job", payload }))),
+    enqueueEach: (inputs) => Promise.all(inputs.map((payload) => utils.addJob("job", payload))),
     isEmpty: lacksRows(connectionString, "graphile_worker._private_jobs"),
   };
 }

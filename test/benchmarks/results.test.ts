@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { toChart } from "../../benchmarks/harness/chart.js";
 import { isReliable, toReport } from "../../benchmarks/harness/report.js";
 import { TOPICS } from "../../benchmarks/harness/report-topics.js";
-import type { Result } from "../../benchmarks/harness/result.js";
+import { type Result, withOtherParts } from "../../benchmarks/harness/result.js";
 import { readResults, saveResult, writeReport } from "../../benchmarks/harness/results.js";
 import { type Row, toRows } from "../../benchmarks/harness/rows.js";
 
@@ -81,6 +81,33 @@ describe("the performance page", () => {
     const page = toReport([commands(31)]).replaceAll(/\s+/g, " ");
     expect(page).not.toContain("20,000");
     expect(page).toMatch(/`npm run bench -- commands`[^`]*(?:`[^`]*`[^`]*)*?load average of 31/);
+  });
+});
+
+describe("a run of some parts", () => {
+  function runAt(commit: string, baseline: string, cases: readonly string[]): Result {
+    const readings = cases.flatMap((each) =>
+      ["ours", baseline].map((variant) => ({ variant, case: each, unit: "", value: 1 })),
+    );
+    const measured = toRows({ name: "commands", baseline, goals: {} }, readings);
+    return {
+      ...result("commands"),
+      environment: { ...ENVIRONMENT, commit, machine: `machine ${commit}` },
+      rows: measured,
+    };
+  }
+
+  const second = withOtherParts(runAt("2", "new", ["b"]), runAt("1", "old", ["a", "b"]));
+
+  it("replaces its rows and their baselines, and keeps the others with their origin", () => {
+    expect(second.rows.map((row) => row.case)).toEqual(["ours, a", "old, a", "ours, b", "new, b"]);
+    expect(second.earlier).toMatchObject([{ environment: { commit: "1" }, cases: ["ours, a", "old, a"] }]);
+    expect(toReport([second])).toMatch(/machine 1.*\n.*machine 2/);
+  });
+
+  it("forgets an earlier run of which no row is left", () => {
+    const { earlier } = withOtherParts(runAt("3", "new", ["a"]), second);
+    expect(earlier).toMatchObject([{ environment: { commit: "2" }, cases: ["ours, b", "new, b"] }]);
   });
 });
 
