@@ -125,6 +125,8 @@ export class Claim implements ClaimedTask {
   #isolated: Isolated | null = null;
   #hasEntered = false;
   #hasStarted = false;
+  /** The line's position when the handler started, or 0 if it started under an earlier lease. */
+  #startPosition = 0;
   /** A handler has it. A claim that was taken by hand ends with its lease, because its user may have dropped it. */
   #isHandled = false;
   /** The claim was closed without its handler, after the grace period or at a stop. */
@@ -201,6 +203,7 @@ export class Claim implements ClaimedTask {
     line.claimOpened();
     if (change.owner !== undefined) before.owner.closed();
     this.#progress = null;
+    this.#startPosition = 0;
     if (assignment.isOffer === true) this.#tell("task.begin");
     if (assignment.isRated === true) this.#tell("task.started");
     if (assignment.aloneMs !== undefined) this.#tell("task.share");
@@ -342,6 +345,8 @@ export class Claim implements ClaimedTask {
       return false;
     }
     this.#hasStarted = true;
+    const isReplay = this.#port.crew.attempts.outcomeFor(this.#port.assignment) !== undefined;
+    if (!isReplay) this.#startPosition = this.#port.line.position;
     if (runMs !== undefined) this.#limitTime(runMs, runMs);
     if (isRated === true) this.#tell("task.started");
     const { instruments, path } = this.#port.crew.board;
@@ -445,7 +450,7 @@ export class Claim implements ClaimedTask {
     try {
       const { type } = await (closing.type === "task.release"
         ? line.propose(closing)
-        : line.proposeEnd(closing, assignment.worker));
+        : line.proposeEnd(closing, assignment.worker, this.#startPosition));
       if (type !== "claim.void") this.#measured?.end(endOf(closing));
       this.#end();
       return type !== "claim.void";
