@@ -31,10 +31,8 @@ export async function openReplica(settings: ShopSettings) {
       const created = await Promise.all(inputs.map((input) => app.tasks.create(job, input, optionsOf())));
       lastEnqueued = created.at(-1);
     },
-    isEmpty: async () => {
-      await lastEnqueued?.result; // a list scans the root's tasks, so polling from the start would slow the queue
-      return !(await hasTask("waiting")) && !(await hasTask("running"));
-    },
+    lastEnded: async () => await lastEnqueued?.result,
+    isEmpty: async () => !(await hasTask("waiting")) && !(await hasTask("running")),
   });
 
   const stopCalls = async (): Promise<ByCall<Pauses>> => {

@@ -13,6 +13,7 @@ import {
   type RunsWorkflows,
   totalRate,
   TUNED_WORKER,
+  untilDrained,
 } from "./throughput.js";
 
 const RUNS_IN_FLIGHT_EACH = 50;
@@ -77,7 +78,7 @@ async function tasks(
   const count = operations ?? TASKS_EACH;
   const startedMs = performance.now();
   await Promise.all(pair.map((each) => each.enqueue(count)));
-  await pair[0]?.drained();
+  await untilDrained(pair);
   const value = (1_000 * pair.length * count) / (performance.now() - startedMs);
   return [{ case: name, unit: "tasks/s", value }];
 }

@@ -8,7 +8,15 @@ import { Peers, type PeerSettings } from "./peers.js";
 import { Relay } from "./relay.js";
 import { serverCpuMicros, withOwnServer } from "./server.js";
 import type { ShopSettings } from "./shop.js";
-import { enqueueInTurn, type Job, PER_JOB_TASKS_MAX, perJob, type RunsJobs, TUNED_WORKER } from "./throughput.js";
+import {
+  enqueueInTurn,
+  type Job,
+  PER_JOB_TASKS_MAX,
+  perJob,
+  type RunsJobs,
+  TUNED_WORKER,
+  untilDrained,
+} from "./throughput.js";
 
 export const UNBATCHED = "Graphile Worker without batching";
 
@@ -136,11 +144,11 @@ async function measureLoad(stage: Stage, pair: readonly RunsJobs[], group: Group
   if (!stage.isSmoke) {
     await queryOnce(stage, "checkpoint");
     await run(stage, pair, warmUp);
-    await pair[0]?.drained();
+    await untilDrained(pair);
   }
   const readings: Reading[] = [];
   for (let left = WINDOWS[stage.length]; left > 0; left--) readings.push(...(await costOf(stage, pair, load)));
-  await pair[0]?.drained();
+  await untilDrained(pair);
   return readings;
 }
 
@@ -165,7 +173,7 @@ async function run({ operations }: Stage, pair: readonly RunsJobs[], { job, task
   const count = Math.ceil((operations ?? tasks) / pair.length);
   if (pauseMs === undefined) {
     await Promise.all(pair.map((each) => each.enqueue(count, job)));
-    await pair[0]?.drained();
+    await untilDrained(pair);
   } else await enqueueInTurn(pair, count * pair.length, job, pauseMs);
   return count * pair.length;
 }

@@ -38,6 +38,7 @@ export interface Job {
 export interface RunsJobs {
   cpuMicros(): Promise<number>;
   readonly enqueue: (count: number, job?: Job) => Promise<void>;
+  lastEnded(): Promise<void>;
   drained(): Promise<void>;
 }
 
@@ -51,10 +52,20 @@ export function runsJobs(queue: JobQueue): RunsJobs {
         await (isPerJob && queue.enqueueEach !== undefined ? queue.enqueueEach(inputs) : queue.enqueue(inputs));
       }
     },
+    lastEnded: async () => await queue.lastEnded?.(),
     drained: async () => {
       while (!(await queue.isEmpty())) await sleep(POLL_MS);
     },
   };
+}
+
+/**
+ * Resolves when every completion is stored. A replica's poll lists tasks, which writes and reads the records and would
+ * count as their cost. So it begins only after the last task of every process: one may be far ahead of another.
+ */
+export async function untilDrained(all: readonly RunsJobs[]): Promise<void> {
+  await Promise.all(all.map((each) => each.lastEnded()));
+  await all[0]?.drained();
 }
 
 /** The processes take turns to enqueue one task, at most one in each `pauseMs`. */

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Reading } from "../harness/bench.js";
 import { Fleet, type Stage } from "./fleet.js";
 import { Relay } from "./relay.js";
-import { enqueueInTurn } from "./throughput.js";
+import { enqueueInTurn, untilDrained } from "./throughput.js";
 
 const LARGE_JOB = { inputBytes: 10_000 };
 const PAUSE_MS = 50;
@@ -27,7 +27,7 @@ export async function measureBytes(stage: Stage, count: number): Promise<readonl
   const before = relay.bytesFromServer;
   await enqueueInTurn(replicas, tasks, LARGE_JOB, PAUSE_MS);
   const bytes = relay.bytesFromServer - before;
-  await replicas[0]?.drained();
+  await untilDrained(replicas);
   return [{ case: "10 kB task, bytes from the database", unit: "kB", value: bytes / tasks / 1_000 }];
 }
 

@@ -19,6 +19,8 @@ export interface JobQueue {
   enqueue(inputs: readonly JobInput[]): Promise<unknown>;
   /** Makes one call for each job, all at once. Without it, `enqueue` does so. */
   enqueueEach?(inputs: readonly JobInput[]): Promise<unknown>;
+  /** Resolves when the job that this process enqueued last has ended. */
+  lastEnded?(): Promise<void>;
   /** Whether the completion of every job is stored. */
   isEmpty(): Promise<boolean>;
 }
