@@ -6,6 +6,7 @@ import { callable, delay, known, list, record, withMethods } from "../../base/op
 import { ignoreRepeats, onceSignal } from "../../base/repeated-signals.js";
 import { SharedListeners } from "../../base/shared-listeners.js";
 import { realClock } from "../../base/time/real-clock.js";
+import { tolerateInterruptedWaits } from "./interrupted-waits.js";
 import type { Node, StopOptions } from "./node.js";
 
 /** Such as SIGTERM; a type of our own, since `NodeJS.Signals` is there only with `@types/node`. */
@@ -31,7 +32,8 @@ const OPTIONS = ["signals", "before", "beforeTimeoutMs", "timeoutMs", "reason"] 
 /**
  * Stops the node or client at the first of these signals. The process then ends by itself once nothing else keeps it alive; close
  * the transport and your servers after `await node.ended`. A further signal within a second is ignored; a later
- * one ends the process at once.
+ * one ends the process at once. If the stop rejects a wait such as `node.until`, and nothing catches that error,
+ * the process exits normally within a second after the stop.
  *
  * @returns a function that stops listening
  * @throws InvalidOptionError
@@ -47,6 +49,7 @@ export function stopOnSignals(
     // A wrapper may pass on a terminal's SIGINT as SIGTERM.
     for (const each of signals) ignoreRepeats(each);
     off();
+    tolerateInterruptedWaits(node.ended);
     try {
       await before();
     } catch (error) {
