@@ -1,7 +1,7 @@
 /** The options of `startApp`, and their validation. Each part validates the options that are passed on to it. */
 import { checkKinds } from "../actors/cluster/hosting/host.js";
 import { InvalidOptionError } from "../base/errors.js";
-import { WARNING_NAME } from "../base/mishaps.js";
+import { codeOf, textOf, WARNING_NAME } from "../base/mishaps.js";
 import { guardedLogger } from "../tree/node/options/guarded.js";
 import type { Logger } from "../tree/node/options/options.js";
 import { memberPath } from "../tree/node/pools/member-path.js";
@@ -114,9 +114,15 @@ function checkHosted({ actors = [], tasks = {}, workflows = {}, schedules = {} }
   record("schedules", schedules);
 }
 
+const OUTAGE_CODES: ReadonlySet<string> = new Set(["LOG_UNAVAILABLE", "STATE_UNAVAILABLE", "TRANSPORT_UNAVAILABLE"]);
+/** Events such as `task.failed`, whose stack can lead to the user's code. */
+const FAILURE_EVENT = /(?:failed|crashed)$/i;
+
 function emitWarning(fields: object, message: string): void {
   const { event = "app", err } = fields as { readonly event?: string; readonly err?: Error };
-  process.emitWarning(message, { type: WARNING_NAME, code: event, detail: err?.stack });
+  // The stack of an outage shows only the library's attempts to connect.
+  const isOutage = OUTAGE_CODES.has(codeOf(err)) && !FAILURE_EVENT.test(event) && message.includes(textOf(err));
+  process.emitWarning(message, { type: WARNING_NAME, code: event, detail: isOutage ? undefined : err?.stack });
 }
 
 const PROCESS_WARNINGS: Logger = { debug: () => {}, info: () => {}, warn: emitWarning, error: emitWarning };

@@ -19,6 +19,13 @@ const HOOKS_MS = 1_000;
 
 type Ping = (timeoutMs: number) => Promise<unknown>;
 
+const cutOff = new WeakSet<ResolvedAppOptions>();
+
+/** Whether the replica with these options has logged `app.handoverSkipped`. */
+export function hasSkippedHandover(options: ResolvedAppOptions): boolean {
+  return cutOff.has(options);
+}
+
 export class OutageCutoff {
   readonly #node: Node;
   readonly #options: ResolvedAppOptions;
@@ -70,6 +77,7 @@ export class OutageCutoff {
     if (signal.aborted) return;
     const { name: app, logger } = this.#options;
     logger.warn({ event: "app.handoverSkipped", app }, "the storage is down, so this replica stops without a handover");
+    cutOff.add(this.#options);
     await this.#node.stop({ timeoutMs: HOOKS_MS });
   }
 }

@@ -332,6 +332,18 @@ it.each([
   expect(fleet.log.warnings.filter(({ event }) => event === "app.handoverSkipped")).toHaveLength(1);
 });
 
+it("reports only the user's late hook when it stops without its storage", async () => {
+  const fleet = new Fleet();
+  const three = await fleet.startThree();
+  const { app } = three[1];
+  app.node.onStop("mine", () => new Promise(() => {}));
+  fleet.isStorageDown = true;
+  for (const { host } of three) host.disconnect();
+  await fleet.within(10_000, app.stop());
+  expect(fleet.log.warnings.filter(({ event }) => event === "user.failed")).toMatchObject([{ what: "the hook mine" }]);
+  expect(fleet.log.warnings.filter(({ event }) => event === "transport.disconnected")).toHaveLength(three.length);
+});
+
 it("does not wait for an abandoned handler when it stops without its storage", async () => {
   const fleet = new Fleet();
   const three = await fleet.startThree();
