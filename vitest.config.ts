@@ -22,7 +22,7 @@ const REAL = [
   "test/app/{children-outage,folder-restart,singleton-processes}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/package/{pino,required-programs,site}.test.ts",
-  "test/tree/supervision/{executable,orphans,program-*,repeated-signals}.test.ts",
+  "test/tree/supervision/{executable,interrupted-waits,orphans,program-*,repeated-signals}.test.ts",
   "test/tree/supervision/separate-*.test.ts",
   "test/operations/telemetry/traces.test.ts",
   "test/tasks/late-result.test.ts",
@@ -87,6 +87,15 @@ function realTime(include: string[], exclude: string[] = [], options = {}): Test
   };
 }
 
+const MANUAL_FAULTS = "test/examples/long-running/faults.test.ts";
+
+/** Its scenarios mostly wait for leases to end, so they run at once. Their many processes would stall other files. */
+const ALL_AT_ONCE = realTime([MANUAL_FAULTS], [], {
+  name: "all at once",
+  maxConcurrency: 20,
+  sequence: { groupOrder: 3 },
+});
+
 /** The files that both the patterns and `REAL` name. */
 function inRealTime(patterns: string[]): string[] {
   const real = new Set(globSync(REAL, { cwd: import.meta.dirname }));
@@ -112,14 +121,15 @@ const SUITES: Record<string, TestProjectInlineConfiguration[]> = {
   servers: [built(realTime(REAL, RELEASE))],
   // `test:release` also runs `fast`, which has every file in virtual time in full.
   release: [
-    built(realTime([...RELEASE, ...inRealTime(LONG), ...SAMPLED_IN_REAL_TIME], ON_THE_BUNDLE)),
+    built(realTime([...RELEASE, ...inRealTime(LONG), ...SAMPLED_IN_REAL_TIME], [...ON_THE_BUNDLE, MANUAL_FAULTS])),
+    ALL_AT_ONCE,
     { ...realTime(ON_THE_BUNDLE, [], { name: "bundle" }), plugins: [builtSources("bundle")] },
     OLDEST_XSTATE,
   ],
 };
 
 /** Without a mode, vitest runs any file that is named, against the sources. */
-const ALL = [virtualTime(EVERY_FILE), realTime([...REAL, ...RELEASE])];
+const ALL = [virtualTime(EVERY_FILE), realTime([...REAL, ...RELEASE], [MANUAL_FAULTS]), ALL_AT_ONCE];
 
 export default defineConfig(({ mode }) => {
   if (mode === "fast") process.env["TEST_WITHOUT_SERVERS"] = "1";

@@ -1,7 +1,7 @@
 /** The two paths through the manual stay short and meet, and each of their pages leads to the next. */
-import { readFileSync } from "node:fs";
-import { join, posix } from "node:path";
+import { posix } from "node:path";
 import { describe, expect, test } from "vitest";
+import { pagesUnder, readPage } from "../support/manual.js";
 
 const README_WORDS_MAX = 1_100;
 const PROTOCOL_WORDS_MAX = 999;
@@ -16,17 +16,10 @@ const PATHS = [
   },
 ];
 
-const read = (page: string): string => readFileSync(join(import.meta.dirname, "../../docs", page), "utf8");
 /** Counts as `wc -w` does. */
 const wordsIn = (text: string): number => text.match(/\S+/g)?.length ?? 0;
 
-const index = read("README.md");
-
-/** Returns the pages of the numbered list under a heading of the index. */
-function pagesUnder(heading: string): readonly string[] {
-  const section = index.split(/^## /m).find((each) => each.startsWith(`${heading}\n`)) ?? "";
-  return Array.from(section.matchAll(/^\d+\. \[.+?\]\((.+?)\)/gm), ([, page = ""]) => page);
-}
+const index = readPage("README.md");
 
 describe.each(PATHS)("the path $heading", ({ heading, wordsMax, required }) => {
   const pages = pagesUnder(heading);
@@ -36,12 +29,12 @@ describe.each(PATHS)("the path $heading", ({ heading, wordsMax, required }) => {
   });
 
   test(`has at most ${wordsMax} words, with the README and the index`, () => {
-    expect(README_WORDS_MAX + wordsIn([index, ...pages.map(read)].join("\n"))).toBeLessThanOrEqual(wordsMax);
+    expect(README_WORDS_MAX + wordsIn([index, ...pages.map(readPage)].join("\n"))).toBeLessThanOrEqual(wordsMax);
   });
 
   test("ends each page with a link to the next", () => {
     const nextPages = pages.slice(0, -1).map((page) => {
-      const [, link = ""] = /\nNext: \[.+\]\((.+)\)\.\n$/.exec(read(page)) ?? [];
+      const [, link = ""] = /\nNext: \[.+\]\((.+)\)\.\n$/.exec(readPage(page)) ?? [];
       return posix.join(posix.dirname(page), link);
     });
     expect(nextPages).toEqual(pages.slice(1));
@@ -49,6 +42,6 @@ describe.each(PATHS)("the path $heading", ({ heading, wordsMax, required }) => {
 });
 
 test("the README and the page on the protocol stay short", () => {
-  expect(wordsIn(read("../README.md"))).toBeLessThanOrEqual(README_WORDS_MAX);
-  expect(wordsIn(read("concepts/protocol.md"))).toBeLessThanOrEqual(PROTOCOL_WORDS_MAX);
+  expect(wordsIn(readPage("../README.md"))).toBeLessThanOrEqual(README_WORDS_MAX);
+  expect(wordsIn(readPage("concepts/protocol.md"))).toBeLessThanOrEqual(PROTOCOL_WORDS_MAX);
 });

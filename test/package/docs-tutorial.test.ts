@@ -1,18 +1,18 @@
 /** Follows the tutorials as a reader would: saves their files, runs their commands and compares their output. */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
-import { type CodeBlock, codeBlocksIn } from "../../docs/site/code-blocks.js";
+import type { CodeBlock } from "../../docs/site/code-blocks.js";
+import { blocksOf } from "../support/manual.js";
 import { signalChild, startNatsServer } from "../support/nats-server.js";
 import { freePort } from "../support/ports.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
 const ROOT = join(import.meta.dirname, "../..");
-const blocksOf = (page: string): readonly CodeBlock[] => codeBlocksIn(readFileSync(join(ROOT, "docs", page), "utf8"));
 
 type Launch = (command: string) => Program;
 

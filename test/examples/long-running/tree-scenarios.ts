@@ -1,0 +1,154 @@
+/** Scenarios for the programs that create their own nodes. */
+import { execFileSync } from "node:child_process";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createClient, contract, operation } from "fractal-tree";
+import { connectNats } from "fractal-tree/nats";
+import { tasks } from "fractal-tree/services";
+import { expect } from "vitest";
+import { freePort } from "../../support/ports.js";
+import { isRunning } from "../../tree/supervision/processes.js";
+import type { Deployment } from "./deployment.js";
+import { errorsUnderLoad, untilWorking, wrongAnswers } from "./load.js";
+import type { Program } from "./program.js";
+
+const orders = contract("orders", 1, { reserve: operation<{ sku: string; quantity: number }, string>() });
+
+export async function poolAndWorker(deployment: Deployment): Promise<void> {
+  const nats = await deployment.nats();
+  // Without a root, the replica and the worker stay in their top-level waits.
+  for (const command of ["replica.js", "worker.js", "root.js"]) await deployment.interruptStart(command);
+  let root = await deployment.start("root.js");
+  let worker = await deployment.start("worker.js");
+  const blue = await deployment.start("replica.js blue");
+  const green = await deployment.start("replica.js green");
+
+  const transport = await connectNats({ servers: nats.url, tree: "tutorial", waitOnFirstConnect: true });
+  deployment.test.onTestFinished(() => transport.close());
+  await using client = createClient({ root: "shop", name: "test", transport });
+  const reserve = (): Promise<string> => client.call("shop.orders", orders.reserve, { sku: "A1", quantity: 1 });
+  const queued: number[] = [];
+  let lastOrder = 0;
+  const enqueue = async (): Promise<void> => {
+    const order = ++lastOrder;
+    await tasks(client).create({ type: "sendReceipt", input: { order } });
+    queued.push(order);
+  };
+  const expectService = async (...names: readonly string[]): Promise<void> => {
+    for (const name of names) await untilWorking(async () => expect(await reserve()).toContain(name));
+    await untilWorking(enqueue);
+    for (const order of queued) await untilWorking(async () => expect(deployment.stdout).toContain(`order ${order}\n`));
+  };
+  await expectService("blue", "green");
+
+  await errorsUnderLoad(
+    () => Promise.all([reserve(), enqueue()]),
+    () => deployment.outage(nats),
+  );
+  await expectService("blue", "green");
+
+  await Promise.all([root.kill(), blue.kill()]);
+  root = await deployment.start("root.js");
+  const red = await deployment.start("replica.js red");
+  await expectService("green", "red");
+
+  expect(await errorsUnderLoad(reserve, () => green.stop())).toEqual([]);
+  expect(await errorsUnderLoad(enqueue, () => worker.stop())).toEqual([]);
+  worker = await deployment.start("worker.js");
+  await errorsUnderLoad(enqueue, async () => {
+    await root.stop();
+    root = await deployment.start("root.js");
+  });
+  await expectService("red");
+
+  await client.stop();
+  await nats.crash();
+  await Promise.all([root.stop(), worker.stop(), red.stop()]);
+}
+
+export async function embeddedServices(deployment: Deployment): Promise<void> {
+  const nats = await deployment.nats();
+  for (const command of ["orders.mjs", "shop.mjs"]) await deployment.interruptStart(command);
+  const services = { shop: await deployment.start("shop.mjs"), orders: await deployment.start("orders.mjs") };
+  const probe = (path: string): Promise<unknown> =>
+    Promise.all(Object.values(services).map((each) => each.request(path)));
+  const place = async (): Promise<void> => expect(await services.shop.request("/")).toMatch(/^{"order":\d+}$/);
+  const expectService = (): Promise<void> => untilWorking(() => probe("/readyz").then(place));
+  await expectService();
+
+  await errorsUnderLoad(place, () => deployment.outage(nats, () => probe("/livez")));
+  await expectService();
+
+  for (const name of ["orders", "shop"] as const) {
+    await errorsUnderLoad(place, () => services[name].kill());
+    // The survivor declares its peer dead before the peer returns.
+    const survivor = name === "shop" ? services.orders : services.shop;
+    await untilWorking(() => expect(survivor.request("/readyz")).rejects.toThrow("503"));
+    services[name] = await deployment.start(`${name}.mjs`);
+    await expectService();
+
+    const service = services[name];
+    expect(
+      wrongAnswers(
+        await errorsUnderLoad(
+          () => service.request("/"),
+          () => service.stop(),
+        ),
+      ),
+    ).toEqual([]);
+    services[name] = await deployment.start(`${name}.mjs`);
+    await expectService();
+  }
+
+  await nats.crash();
+  await Promise.all([services.shop.stop(), services.orders.stop(), deployment.interruptConnect("shop.mjs")]);
+}
+
+/** Waits for a child process whose command line ends with the file, other than `previous`, and returns its id. */
+async function childOf({ child }: Program, file: string, previous?: number): Promise<number> {
+  let pid = 0;
+  await untilWorking(async () => {
+    const table = execFileSync("ps", ["-Aww", "-o", "ppid=,pid=,args="], { encoding: "utf8" });
+    pid = Number(new RegExp(`^ *${child.pid} +(\\d+) .*${file}$`, "m").exec(table)?.[1]);
+    expect(pid).toBeGreaterThan(0);
+    expect(pid).not.toBe(previous);
+  });
+  return pid;
+}
+
+/** A supervisor has no server, and its peer is its child. The child restarts, and never outlives the supervisor. */
+async function runSupervisor(
+  deployment: Deployment,
+  command: string,
+  file: string,
+  use?: () => Promise<unknown>,
+): Promise<void> {
+  await deployment.interruptStart(command);
+  for (const end of ["stop", "kill"] as const) {
+    const supervisor = await deployment.start(command);
+    const first = await childOf(supervisor, file);
+    await use?.();
+    process.kill(first, "SIGKILL");
+    const second = await childOf(supervisor, file, first);
+    await use?.();
+    await supervisor[end]();
+    await untilWorking(async () => expect(isRunning(second)).toBe(false));
+  }
+}
+
+export async function supervisedChildren(deployment: Deployment): Promise<void> {
+  // The page prints one program for threads and processes.
+  copyFileSync(join(deployment.folder, "mailer.js"), join(deployment.folder, "search.js"));
+  await runSupervisor(deployment, "shop.js", "mailer.js");
+}
+
+/** Only the port differs from the page. The reader's own server is played by Node.js, so that the tests need no Python. */
+export async function supervisedExecutable(deployment: Deployment): Promise<void> {
+  const { folder } = deployment;
+  const port = String(await freePort());
+  deployment.save("pdf.ts", readFileSync(join(folder, "pdf.js"), "utf8").replaceAll("8001", port));
+  const server = 'http.createServer((_, response) => response.end()).listen(process.env.PORT, "127.0.0.1")';
+  const script = `#!/bin/sh\nexec "${process.execPath}" -e '${server}' -- "$@"\n`;
+  writeFileSync(join(folder, "python3"), script, { mode: 0o755 });
+  await runSupervisor(deployment, "pdf.js", "server.py", () => untilWorking(() => fetch(`http://127.0.0.1:${port}`)));
+}

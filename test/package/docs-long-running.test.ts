@@ -1,0 +1,25 @@
+/** Finds the long-running programs of the README and the two reading paths. `test:release` runs their scenarios. */
+import { expect, test } from "vitest";
+import { SCENARIOS } from "../examples/long-running/pages.js";
+import { blocksOf, pagesUnder } from "../support/manual.js";
+
+const PAGES = new Set(["../README.md", ...["Build a supervised service", "Build an application"].flatMap(pagesUnder)]);
+
+const SERVES = /\b(?:stopOnSignals|serveHealth|listen|setInterval|WebSocketServer)\(|await \w+\.ended/;
+const OPENS = /\b(?:startApp|connectApp|createNode|createClient)[(<]/;
+/** The program stops what it has opened, or its supervisor does. */
+const CLOSES = /^await (?:using \w+ = (?:await \w+App|createNode|createClient)|\w+\.(?:stop|shutdownTree)|runChild)\(/m;
+
+function keepsRunning(code: string): boolean {
+  return SERVES.test(code) || (OPENS.test(code) && !CLOSES.test(code));
+}
+
+test("each long-running program has a scenario, and each scenario has its programs", () => {
+  const printed = [...PAGES].flatMap((page) =>
+    blocksOf(page)
+      .filter(({ language, code }) => /^[jt]s/.test(language) && keepsRunning(code))
+      .map(({ file, line }) => `${page}: ${file ?? `line ${line}`}`),
+  );
+  const covered = new Set(SCENARIOS.flatMap(({ page, files }) => files.map((file) => `${page}: ${file}`)));
+  expect(printed.toSorted()).toEqual([...covered].toSorted());
+});
