@@ -58,7 +58,7 @@ export const failures = {
     failure(
       whose,
       "folderInUse",
-      `the lock file in ${whose.dir} was deleted, probably by a process in another container or system that now uses the folder; run only one process on a folder`,
+      `the lock in ${whose.dir} was deleted, or the folder was replaced, so another process may use it, also from another container or system; start again with only one process on the folder`,
     ),
   otherMember: (whose: Whose, owner: string) =>
     failure(whose, "wrongFolder", `${whose.dir} is that of member ${owner}; give each member its own folder`, {

@@ -4,12 +4,13 @@
  * checks those of others, so of two that start together at least one sees the other.
  *
  * A folder that cannot hold a socket gets a lock file, which names its process. That is weaker, because a process in
- * another container or system cannot be checked. Its file is deleted, so that a crash needs no cleanup, and a holder
- * must stop writing once its file is gone.
+ * another container or system cannot be checked. Its file is deleted, so that a crash needs no cleanup.
+ *
+ * A holder must stop writing once its socket or file is gone, because another process can then lock the same path.
  */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import type { Dirent } from "node:fs";
+import { type Dirent, existsSync } from "node:fs";
 import { readdir, readFile, realpath, rm, writeFile } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
@@ -22,8 +23,10 @@ import { failures, type Whose } from "../failures.js";
 import { shortPathTo } from "./short-path.js";
 
 export interface FolderLock {
-  /** The path of the lock file, or null for a socket or a pipe. */
-  readonly file: string | null;
+  /** False for a lock file. */
+  readonly isStrong: boolean;
+  /** False once the lock was deleted, or its folder was moved. */
+  isHeld(): boolean;
   release(): Promise<void>;
 }
 
@@ -59,11 +62,14 @@ export async function lockFolder(whose: Whose): Promise<FolderLock> {
 async function lockBySocket(dir: string, shortDir: string, name: string): Promise<FolderLock | null> {
   try {
     const server = await listen(join(shortDir, name));
+    const path = join(dir, name);
+    // A drive that accepts a socket need not show it.
+    const isVisible = existsSync(path);
     const release = async (): Promise<void> => {
       server.close();
-      await remove(join(dir, name));
+      await remove(path);
     };
-    return { file: null, release };
+    return { isStrong: true, isHeld: () => !isVisible || existsSync(path), release };
   } catch (error) {
     if (NO_SOCKETS.has(codeOf(error))) return null;
     throw error;
@@ -74,7 +80,7 @@ async function lockByPipe(whose: Whose): Promise<FolderLock> {
   const name = createHash("sha256").update(await realpath(whose.dir));
   try {
     const server = await listen(`\\\\.\\pipe\\fractal-tree-${name.digest("hex")}`);
-    return { file: null, release: async () => void server.close() };
+    return { isStrong: true, isHeld: () => true, release: async () => void server.close() };
   } catch (error) {
     throw codeOf(error) === "EADDRINUSE" ? failures.inUse(whose) : error;
   }
@@ -82,7 +88,7 @@ async function lockByPipe(whose: Whose): Promise<FolderLock> {
 
 async function lockByFile(file: string): Promise<FolderLock> {
   await writeFile(file, `${processIdentity()}\n`, { flag: "wx" });
-  return { file, release: () => remove(file) };
+  return { isStrong: false, isHeld: () => existsSync(file), release: () => remove(file) };
 }
 
 /** An incomplete file is stale too: if its process still writes it, that process has yet to check for our lock. */

@@ -54,7 +54,7 @@ export class Folder implements Disk {
 
   /** Whether the system holds the lock, which proves that an earlier holder of such a lock is gone. */
   get hasStrongLock(): boolean {
-    return this.#lock?.file === null;
+    return this.#lock?.isStrong === true;
   }
 
   /** Keeps the folder locked after `close`, until the returned handle is closed. */
@@ -179,8 +179,7 @@ export class Folder implements Disk {
   }
 
   #assertLocked(): void {
-    const file = this.#lock?.file ?? null;
-    if (file === null || existsSync(file)) return;
+    if (this.#lock === null || this.#lock.isHeld()) return;
     throw existsSync(this.#path) ? failures.lostLock(this.#whose) : failures.lostDisk(this.#whose);
   }
 
