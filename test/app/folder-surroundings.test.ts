@@ -1,12 +1,14 @@
 /** A folder among other programs and on odd drives. The files are real; only the system's rejections are imitated. */
-import fs, { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import fs, { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { Server } from "node:net";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { type App, startApp } from "../../src/app.js";
+import { readGuarded, writeGuarded } from "../../src/coordination/guards/file.js";
 import { DraftError } from "../../src/log/raft/storage/disk.js";
 import { Folder } from "../../src/log/raft/storage/folder.js";
+import { writeAtomically } from "../../src/workstreams/files/file-system.js";
 import { scratchFolder } from "../log/raft/folders.js";
 import { recorder } from "./shop.js";
 
@@ -77,6 +79,32 @@ it("starts although a scanner opens each new file", async () => {
   expect(log.warnings).toEqual([]);
 });
 
+it("writes a guarded file although a scanner opens its draft", async () => {
+  let renames = 0;
+  blockRenames("EPERM", () => renames++ === 0);
+  await writeGuarded(join(dir, "report"), "one", 1);
+  expect(await readGuarded(join(dir, "report"))).toEqual(Buffer.from("one"));
+});
+
+it("rejects a blocked guarded write once a later holder has read", async () => {
+  const path = join(dir, "report");
+  let reading: Promise<unknown> | undefined;
+  let hasRead = false;
+  blockRenames("EPERM", () => {
+    reading ??= readGuarded(path, 2).then(() => (hasRead = true));
+    return !hasRead;
+  });
+  await expect(writeGuarded(path, "one", 1)).rejects.toMatchObject({ code: "STALE_TOKEN" });
+  expect(await readGuarded(path)).toBeNull();
+});
+
+it("replaces a workstream's file although a scanner opens its draft", async () => {
+  let renames = 0;
+  blockRenames("EPERM", () => renames++ === 0);
+  await writeAtomically(join(dir, "report"), "one");
+  expect(readFileSync(join(dir, "report"), "utf8")).toBe("one");
+});
+
 it("advises a restore for a damaged folder, and names no member", async () => {
   writeFileSync(join(dir, "wal"), "not a log");
   await expect(start()).rejects.toThrow(/^shop cannot use its folder: (?!.*member).* is damaged .*restore a backup/);
@@ -100,6 +128,24 @@ describe.skipIf(process.platform === "win32")("where the lock is a Unix socket",
     await app.ended;
     expect(await second).toContain("is in use");
     expect(lockPaths()).toEqual([]);
+  });
+
+  it.each([
+    ["its socket was deleted", () => rmSync(lockPaths().join())],
+    ["its folder was moved", () => renameSync(dir, `${dir}.old`)],
+  ])("leaves the next process's data alone after %s", async (_, loseLock) => {
+    dir = join(dir, "data");
+    const first = new Folder({ dir, member: "main" });
+    await first.open();
+    await first.replace([Buffer.from("first")]);
+    loseLock();
+    const second = new Folder({ dir, member: "main" });
+    await second.open();
+    await second.replace([Buffer.from("second")]);
+    await expect(first.replace([Buffer.from("late")])).rejects.toMatchObject({ reason: "folderInUse" });
+    await expect(first.append(Buffer.from("late"))).rejects.toMatchObject({ reason: "folderInUse" });
+    await Promise.all([first.close(), second.close()]);
+    expect(readFileSync(join(dir, "wal"), "utf8")).toBe("second");
   });
 
   it.runIf(process.platform === "linux")("reaches a long path through /proc without a temporary folder", async () => {

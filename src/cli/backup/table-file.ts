@@ -13,6 +13,7 @@ import { createGunzip, createGzip } from "node:zlib";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { queryJson, type SqlSession } from "../../base/postgres/session.js";
 import { syncFolder } from "../../log/backup/atomic-file.js";
+import { retryWhileBlocked } from "../../log/backup/blocked-file.js";
 
 export interface TableFile {
   readonly path: string;
@@ -63,7 +64,7 @@ async function writeLines(file: string, lines: AsyncIterable<string>): Promise<v
   const draft = `${file}.${process.pid}.tmp`;
   try {
     await pipeline(lines, createGzip({ level: 1 }), createWriteStream(draft, { mode: 0o600, flush: true }));
-    await rename(draft, file);
+    await retryWhileBlocked(() => rename(draft, file));
   } finally {
     await rm(draft, { force: true });
   }

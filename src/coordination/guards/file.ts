@@ -12,6 +12,7 @@ import { StaleTokenError, WrongStateError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
 import { positiveInteger } from "../../base/option-checks.js";
 import { randomId } from "../../base/time/clock.js";
+import { retryWhileBlocked } from "../../log/backup/blocked-file.js";
 
 /** Digits of the greatest token. */
 const DIGITS = 16;
@@ -44,7 +45,7 @@ export async function writeGuarded(path: string, data: string | Uint8Array, toke
   await writeFile(draft, data, { flush: true });
   try {
     await refuseStale(path, token); // FG3
-    await rename(draft, file); // FG2
+    await retryWhileBlocked(() => rename(draft, file)); // FG2
   } catch (error) {
     await rm(draft, { force: true });
     // A later holder has removed the draft.
@@ -112,7 +113,7 @@ async function refuseStale(path: string, token: number): Promise<readonly Trace[
 }
 
 async function remove(traces: readonly Trace[], isUseless: (trace: Trace) => boolean): Promise<void> {
-  await Promise.all(traces.filter(isUseless).map(({ file }) => rm(file, { force: true })));
+  await Promise.all(traces.filter(isUseless).map(({ file }) => retryWhileBlocked(() => rm(file, { force: true }))));
 }
 
 /** By token, oldest first. */

@@ -23,6 +23,7 @@ import {
 } from "node:fs/promises";
 import { basename, dirname, isAbsolute, join, relative, sep } from "node:path";
 import { codeOf } from "../../base/mishaps.js";
+import { retryWhileBlocked } from "../../log/backup/blocked-file.js";
 
 /** Files that are open at a time. */
 const OPEN_FILES_MAX = 16;
@@ -183,7 +184,7 @@ export async function writeAtomically(path: string, data: string | Uint8Array): 
     } finally {
       await handle.close();
     }
-    await rename(temporary, native(file));
+    await retryWhileBlocked(() => rename(temporary, native(file)));
   } catch (error) {
     await rm(temporary, { force: true });
     throw error;
