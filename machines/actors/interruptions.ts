@@ -29,6 +29,8 @@ export interface Marker {
   readonly interruptionsMax: number;
   /** Whether another process is known to be alive or to have stopped in order, although its marks are still there. */
   readonly hasSurvived?: (host: string) => boolean;
+  /** A file watcher's kill looks like a crash, so on a folder isolation begins with the last run before a pause. */
+  readonly isOnFolder?: boolean;
 }
 
 export function isMarkedBy(progress: Progress, serial: number, { host }: Marker): boolean {
@@ -43,7 +45,9 @@ export function interruptionsOf(progress: Progress, serial: number, { host, hasS
   return { hosts, strikes: stored.strikes - Number(stored.turn !== null), turn: null };
 }
 
-export function suspicionOf({ hosts, strikes }: Interruptions, { interruptionsMax }: Marker): Suspicion | null {
+export function suspicionOf({ hosts, strikes }: Interruptions, marker: Marker): Suspicion | null {
+  const { interruptionsMax, isOnFolder = false } = marker;
+  if (isOnFolder && hosts.length < interruptionsMax - 1) return null;
   const beyond = hosts.length - Math.min(SUSPECT_AFTER, interruptionsMax);
   return beyond < 0 ? null : { strikes, turnMs: exponentialDelayMs(TURN_MS, HEALTHY_MS, beyond) };
 }

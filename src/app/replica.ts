@@ -16,6 +16,7 @@ import { unlessAborted } from "../base/async/abort.js";
 import { setLeaderHint } from "../log/leader-hints.js";
 import { codeOf, textOf, toError } from "../base/mishaps.js";
 import { DeathHints } from "../actors/directory/death-hints.js";
+import { markOnFolder } from "../actors/shard/invocations/invocation-host.js";
 import type { Node, StopOptions } from "../tree/node/node.js";
 import type { Health } from "../tree/node/obstacles.js";
 import { singletonElections } from "../coordination/elections/singleton-elections.js";
@@ -193,6 +194,7 @@ export class Replica implements App {
     const { kinds } = this.#settings;
     const state = this.#storage.actors;
     if (state !== undefined) postTo(runtimeOf(this.node).core, null, state);
+    if (this.#storage.folderLock !== undefined) markOnFolder(runtimeOf(this.node).core);
     if (kinds.length > 0) await this.actors.host(kinds, { ...parts.actors, ...(state && { state }), signal });
   }
 

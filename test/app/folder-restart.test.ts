@@ -1,7 +1,8 @@
 /** An application on a folder is killed and started again. A wait for one of its leases would outlast the test. */
 import { once } from "node:events";
-import { type App, startApp } from "fractal-tree/app";
+import { actorKind, type App, startApp } from "fractal-tree/app";
 import { beforeEach, expect, it } from "vitest";
+import { createMachine, fromCallback } from "xstate";
 import { scratchFolder } from "../log/raft/folders.js";
 import { eventually } from "../support/eventually.js";
 import { runProgram } from "../tree/supervision/processes.js";
@@ -58,6 +59,21 @@ it.each([
   const mail = await app.tasks.get(id);
   finish?.();
   expect(mail?.state === "waiting").toBe(isAlone);
+});
+
+it.each([
+  { interruptionsMax: 5, isAlone: false },
+  { interruptionsMax: 3, isAlone: true },
+])("isolates an invocation after three kills only if that is its limit: %j", async ({ interruptionsMax, isAlone }) => {
+  for (let kills = 0; kills < 3; kills++) await killWhenBusy();
+  let starts = 0;
+  const machine = createMachine({ invoke: { src: fromCallback(() => void starts++) }, on: { ping: {} } });
+  const order = actorKind("order", machine, { interruptionsMax });
+  await using app = await startApp({ name: "shop", storage, logger, failoverMs: 600_000, actors: [order] });
+  await eventually(() => expect(starts).toBe(1));
+  await app.actors.of(order).create("new");
+  await app.actors.of(order).send("new", { type: "ping" });
+  expect(starts).toBe(isAlone ? 1 : 2);
 });
 
 it("frees the lock of a thread, and keeps that of a child process, which gets no new task", async () => {

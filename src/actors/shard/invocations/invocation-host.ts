@@ -23,11 +23,17 @@ export interface InvocationHost extends Marker {
 }
 
 const isolations = new WeakMap<HostLife, Isolation>();
+const onFolder = new WeakSet<HostLife>();
+
+/** Call it before the node of an application on a folder hosts its first kind. */
+export function markOnFolder(life: HostLife): void {
+  onFolder.add(life);
+}
 
 export function invocationHost({ settings }: ActorKind, clock: Clock, life: HostLife): InvocationHost {
   const { interruptionsMax, promisesMax } = settings;
   const isolation = isolations.get(life) ?? new Isolation(clock);
   isolations.set(life, isolation);
   const slots = promisesMax === Infinity ? null : new PromiseSlots(clock, promisesMax);
-  return { host: life.boot, interruptionsMax, life, isolation, slots };
+  return { host: life.boot, interruptionsMax, isOnFolder: onFolder.has(life), life, isolation, slots };
 }
