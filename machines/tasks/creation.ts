@@ -5,8 +5,7 @@ import { refuseDeadLetter } from "./backlog/dead-letters.js";
 import { creationMsOf, mustAwaitInbox, positionAt } from "./backlog/inbox-order.js";
 import { evictedIdOfKey } from "./backlog/loaded-records.js";
 import { delayedLaneFor, dueMsOf, laneFor, rowById, rowByKey, spill } from "./backlog/outbox.js";
-import { addRow } from "./backlog/retries.js";
-import { isMemoryFullFor } from "./backlog/room.js";
+import { addRow, hasBacklogFor, spillRedriven } from "./backlog/retries.js";
 import { mayLeaveRoot } from "./backlog/window.js";
 import { type Board, weigh } from "./board.js";
 import { place } from "./claims.js";
@@ -24,16 +23,7 @@ import { withdrawResult } from "./holds.js";
 import { findObstacle } from "./obstacles.js";
 import { refuseGivenUp } from "./owners.js";
 import { dequeue, findQueue, joinQueue, queueFor } from "./queues.js";
-import {
-  notEnded,
-  notWaiting,
-  refuseMore,
-  refuseNamedWorker,
-  refuseTask,
-  refuseValue,
-  replaced,
-  type TaskRefusal,
-} from "./refusals.js";
+import { notEnded, notWaiting, refuseMore, refuseNamedWorker, refuseTask, refuseValue, replaced } from "./refusals.js";
 import type { RequestOf, Signed, TaskOutcome, TaskWish } from "./requests.js";
 import { countUnfinished } from "./reserve.js";
 import { restore } from "./retention.js";
@@ -258,7 +248,7 @@ export function redriveTask(board: Board, id: string, isForced = false): TaskOut
   const refusal =
     board.end(id) === undefined || state === "completed"
       ? notEnded(id, state)
-      : (refuseDeadLetter(board, id) ?? refuseRedriveIfFull(board, task));
+      : (refuseDeadLetter(board, id) ?? (hasBacklogFor(board, task) ? null : refuseMore(board, task.type)));
   if (refusal !== null) return { refusal };
   const successor = successorOf(board, task);
   if (successor !== undefined) return { refusal: replaced(id, successor) }; // TK11
@@ -280,17 +270,16 @@ export function redriveTask(board: Board, id: string, isForced = false): TaskOut
   board.note("task.redriven", id, null, givenUp === null ? undefined : { message: "forced" });
   replacePredecessor(board, task);
   rememberLatest(board, task);
-  const waitMs = handlerWaitMs(board, task); // TK18
-  if (waitMs > Math.max(0, dueMs - board.nowMs)) board.wakeAfter(board.alarmOf("due", id), waitMs);
-  else if (dueMs > board.nowMs) wakeWhenDue(board, id, dueMs);
-  else admit(board, task);
+  queueRedriven(board, task, dueMs);
   return { type: "task.redriven" };
 }
 
-/** A redriven task cannot wait in the backlog, so if it is due, it gets the room that the backlog's due tasks have. */
-function refuseRedriveIfFull(board: Board, task: Task): TaskRefusal | null {
-  const mayUseReserve = board.window !== null && retryDueMs(board, task) <= board.nowMs;
-  return mayUseReserve && !isMemoryFullFor(board, task.type) ? null : refuseMore(board, task.type);
+function queueRedriven(board: Board, task: Task, dueMs: number): void {
+  const waitMs = handlerWaitMs(board, task); // TK18
+  if (waitMs > Math.max(0, dueMs - board.nowMs)) return board.wakeAfter(board.alarmOf("due", task.id), waitMs);
+  if (spillRedriven(board, task)) return;
+  if (dueMs > board.nowMs) wakeWhenDue(board, task.id, dueMs);
+  else admit(board, task);
 }
 
 /** A due time that a clock stamped while it was ahead is no further away than the task's delay. */

@@ -11,7 +11,7 @@ import { type Board, weigh } from "./board.js";
 import { throttledTable } from "./rate-limits.js";
 import type { RateLimit, TaskLimit } from "./requests.js";
 import { type Gate, gateOf, limitsOf, type Task } from "./rows.js";
-import { joinTurns, leaveTurns } from "./turns.js";
+import { countTurns, joinTurns, leaveTurns, type LineCounts } from "./turns.js";
 
 export { type Gate, gateOf };
 
@@ -64,6 +64,13 @@ export function isWaitingBefore(board: Board, id: string, gate: Gate, other: str
 /** Returns how many tasks wait at the gate. */
 export function countAt(board: Board, gate: Gate): number {
   return linesAt(board, gate).reduce((sum, line) => sum + board.size(line), 0);
+}
+
+/** As `countTurns`, for the line in which this task would wait at the gate. */
+export function countInLine(board: Board, task: Task, gate: Gate): LineCounts {
+  const line = lineOf(task, gate);
+  if (task.fairKey !== null) return countTurns(board, line, task.fairKey);
+  return { own: board.size(line) + board.size(plainLine(gate)), others: 0 };
 }
 
 /** Those in which tasks wait. */

@@ -7,7 +7,7 @@ import type { Board } from "./board.js";
 import type { TaskSummary } from "./descriptions.js";
 import { holdOf } from "./holds.js";
 import type { TaskRefusal } from "./refusals.js";
-import type { TaskRow } from "./rows.js";
+import { roundOfRow, type TaskRow } from "./rows.js";
 
 /** The orchestrators of every release give a step's task such a type and id: see `taskTypeOf` and `attemptId`. */
 const STEP_TYPE = "step:";
@@ -23,7 +23,8 @@ export function ownerOf(board: Board, id: string, row: TaskRow): Pick<TaskSummar
   const actor = row[1]?.actor;
   if (actor !== undefined) return { actor, isAwaited: holdOf(board, id) !== undefined };
   if (!row[0].startsWith(STEP_TYPE) || !isStepId(id)) return undefined;
-  return { isAwaited: !board.has(id) || (board.end(id) === undefined && board.stand(id).round === 0) };
+  if (!board.has(id)) return { isAwaited: roundOfRow(row) === 0 };
+  return { isAwaited: board.end(id) === undefined && board.stand(id).round === 0 };
 }
 
 /** Whether the task has ended, and its owner has taken the outcome or no longer wants it. */

@@ -176,6 +176,11 @@ export function toStand(row: StandRow): Stand {
   };
 }
 
+/** Returns how often the task of a row in the backlog was redriven. */
+export function roundOfRow([, terms]: TaskRow): number {
+  return terms?.retried === undefined ? 0 : toStand(terms.retried.stand).round;
+}
+
 /** Of a task to which nothing has happened since it was created. */
 export function firstStand(row: TaskRow): Stand {
   const queue = row[5];

@@ -15,6 +15,11 @@ export interface Turn extends Candidate {
   readonly lines: readonly string[];
 }
 
+export interface LineCounts {
+  readonly own: number;
+  readonly others: number;
+}
+
 const FAIR_LINES = "fair lines";
 
 export function hasFairLines(board: Board): boolean {
@@ -75,6 +80,12 @@ export function endTurn(board: Board, turn: Turn): void {
 export function describeTurns(board: Board, line: string, fairKey: string): string {
   const own = board.size(tasksOf(line, fairKey));
   return `${board.size(`turns ${line}`)} fair keys take turns, and ${own} of these tasks have its key ${fairKey}`;
+}
+
+/** Returns how many tasks a key has in a line, and how many other keys have some. */
+export function countTurns(board: Board, line: string, fairKey: string): LineCounts {
+  const own = board.size(tasksOf(line, fairKey));
+  return { own, others: board.size(`turns ${line}`) - (own > 0 ? 1 : 0) };
 }
 
 function tasksOf(line: string, fairKey: string): string {

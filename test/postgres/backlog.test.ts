@@ -62,7 +62,7 @@ describe("with a tiny window", () => {
 });
 
 it("accepts more than tasksMax, keeps few at the root, and hands the rest to the next root", async () => {
-  const options = { schema: "many", parts: { services: { tasks: { tasksMax: 8 } } } };
+  const options = { schema: "many", parts: { services: { tasks: { tasksMax: 32 } } } };
   await using first = await start(options);
   await using second = await start(options);
   const created = await createMany(second, { type: "mail" }, 40);
@@ -223,7 +223,7 @@ it("runs further keys while limited keys have all of keysMax, and reports one th
     expect(await checkTaskLimits(app.node)).toMatchObject([{ found: expect.stringContaining("beyond keysMax") }]);
     expect(warnings).toContainEqual(expect.objectContaining({ event: "tasks.heldUp", bound: "keysMax" }));
   });
-  for (const { id } of beyond.slice(3)) await app.tasks.cancel(id);
+  for (const { id } of beyond.slice(2)) await app.tasks.cancel(id);
   expect(await later.result).toBe("later");
 });
 

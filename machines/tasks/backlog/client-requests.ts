@@ -5,6 +5,7 @@ import { cancelTask, idOfKey, otherTypeIn } from "../creation.js";
 import { holdOf } from "../holds.js";
 import { notEnded, refuseValue, unfinished } from "../refusals.js";
 import type { RequestOf, TaskOutcome, TaskRequest, TaskWish } from "../requests.js";
+import { roundOfRow } from "../rows.js";
 import { serialLimitOf } from "../sequences.js";
 import { fullRequest } from "../short-forms.js";
 import { counted, statsOf } from "../stats.js";
@@ -157,13 +158,15 @@ function answerOfRow(board: Board, request: TaskRequest, stored: StoredRow): Tas
 }
 
 function followRow(board: Board, { id, taskType }: RequestOf<"task.follow">, stored: StoredRow): TaskOutcome {
-  const [type, , , creator] = taskRowOf(board, stored);
+  const row = taskRowOf(board, stored);
+  const [type, , , creator] = row;
+  const round = roundOfRow(row);
   const otherType = taskType === undefined ? undefined : otherTypeIn(type, taskType);
-  if (otherType !== undefined) return { type: "task.followed", round: 0, end: null, otherType };
+  if (otherType !== undefined) return { type: "task.followed", round, end: null, otherType };
   const { lease } = board.asker;
   const followers = board.followers(id);
   if (lease !== creator && !followers.includes(lease)) board.set("follows", id, [...followers, lease]);
-  return { type: "task.followed", round: 0, end: null };
+  return { type: "task.followed", round, end: null };
 }
 
 function sweepWithBacklog(board: Board, request: Sweep): TaskOutcome | null {

@@ -5,8 +5,8 @@
  * BKL1. An id or an idempotency key names one task, whether that is at the root, in the outbox or in the table.
  * BKL2. The decision that takes a row stores a receipt, which stays until the row is deleted. So no row is taken twice.
  * BKL3. The tasks of a lane reach the root in the order of their creation, unless a request names one of them.
- * BKL4. Tasks that cannot start take only a bounded part of the root, and no room from tasks that can. They delay
- *       those only in an overflow, whose tasks keep one order because the root does not know their keys.
+ * BKL4. Each fair key has its next tasks at the root, and no other key's tasks use up that share. Keys delay each other
+ *       only in an overflow, whose tasks keep one order because the root does not know their keys.
  */
 import type { Facts } from "../../state/log-machine.js";
 import type { TaskFailure } from "../descriptions.js";

@@ -12,8 +12,8 @@ import { placeNoneBefore } from "./inbox-order.js";
 import { laneAt, setLane } from "./lanes.js";
 import { declaredSpecOf, rowWithSpec } from "./late-declarations.js";
 import { dueLaneFor, dueMsOf, laneFor, outboxRows, rowById, spill, take, untaken, wokenLaneFor } from "./outbox.js";
-import { fitsInTurn, roomOf, windowOf } from "./room.js";
-import { advanceDelayed, positionOfRow, stalledGates } from "./stored-order.js";
+import { windowOf } from "./room.js";
+import { advanceDelayed, positionOfRow } from "./stored-order.js";
 import { laneOf, sharedTerms } from "./window.js";
 
 /** The type of a dead letter whose row cannot be read, and has no lane that tells its type. */
@@ -21,19 +21,18 @@ const UNKNOWN_TYPE = "unreadable";
 
 type Handler = (stored: StoredRow, task: Task, row: TaskRow) => boolean;
 
-/** Takes the rows that fit into the window. Each lane's rows come in their order. */
+/** Takes the rows that `planReads` has chosen. Each lane's rows come in their order. */
 export function admitRows(board: Board, rows: readonly StoredRow[]): Taken {
-  const lanes = new Set(rows.map(({ lane }) => lane));
-  const awaited = new Set([...lanes].filter((lane) => stalledGates(board, lane).length > 0));
   return eachDeclaredRow(board, rows, true, (stored, task, row) => {
     const lane = laneAt(board, stored.lane);
     const isOverflow = lane?.sort === "overflow";
     const sort = isOverflow ? dueLaneFor(board, task, row) : null;
-    if (isOverflow && sort === "overflow") setLane(board, { ...lane, blocked: sharedTerms(row[1], true) });
-    const fits = isOverflow ? sort !== "overflow" : awaited.has(stored.lane) || fitsInTurn(roomOf(board, task, row[1]));
-    if (!fits) return false;
-    const position = row[1]?.position;
     const weight = windowOf(board).weightOf(row);
+    if (isOverflow && sort === "overflow") {
+      setLane(board, { ...lane, weight, blocked: sharedTerms(row[1], true) });
+      return false;
+    }
+    const position = row[1]?.position;
     take(board, stored, {
       weight,
       after: stored.number,

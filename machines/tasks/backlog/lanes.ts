@@ -11,7 +11,7 @@ import type { RateLimit, TaskFilter } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { TaskState } from "../task.js";
 import { type LaneOrder, LANES, type LaneSort } from "./contract.js";
-import { countLimited, windowOf } from "./room.js";
+import { windowOf } from "./room.js";
 import { forgetLane } from "./stored-order.js";
 import { groupOf, laneOf, sharedTerms } from "./window.js";
 
@@ -55,10 +55,14 @@ export function hasDueRows(board: Board): boolean {
   return false;
 }
 
+export function countDueLanes(board: Board, type: string): number {
+  return board.size(LANES) === 0 ? 0 : board.size(`backlog due ${type}`);
+}
+
 /** Each group gets one lane with keys even beyond `keysMax`, because those of other groups may never empty (BKL4). */
 export function mayOpenLane(board: Board, type: string, terms: TaskRow[1]): boolean {
   const { keysMax } = windowOf(board).limits;
-  return board.size(`backlog due ${type}`) < keysMax || board.size(groupTable(type, terms)) === 0;
+  return countDueLanes(board, type) < keysMax || board.size(groupTable(type, terms)) === 0;
 }
 
 /** A group's tasks without keys share one lane, so they need no overflow. */
@@ -107,7 +111,8 @@ export function blockingLimitOf(board: Board, lane: Lane): string | undefined {
 export function stateOf(board: Board, lane: Lane): Extract<TaskState, "delayed" | "limited" | "waiting"> {
   if (lane.sort === "delayed") return "delayed";
   const task = sampleOf(lane);
-  return isKeyed(task) && (board.isPaused(lane.type) || countLimited(board, task) > 0) ? "limited" : "waiting";
+  const isLimited = isKeyed(task) && (board.isPaused(lane.type) || contendedLimitOf(board, task) !== undefined);
+  return isLimited ? "limited" : "waiting";
 }
 
 export function matchingLanes(board: Board, { state, taskType, capability }: TaskFilter): readonly Lane[] {

@@ -7,9 +7,20 @@
 import { type Board, weigh } from "../board.js";
 import type { Task, TaskRow } from "../rows.js";
 import { INBOX, type LaneSort, type NewRow, OUTBOX, type Pending, type Receipt, type StoredRow } from "./contract.js";
-import { allLanes, findLane, hasKeys, type Lane, laneAt, mayOpenLane, openLane, setLane } from "./lanes.js";
-import { fitsAtOnce, hasRoomForDelayed, roomOf } from "./room.js";
+import {
+  allLanes,
+  countDueLanes,
+  findLane,
+  hasKeys,
+  type Lane,
+  laneAt,
+  mayOpenLane,
+  openLane,
+  setLane,
+} from "./lanes.js";
+import { hasRoom, hasRoomForDelayed, windowOf } from "./room.js";
 import { addDelayed, addToLane, hasEarlierDelayed, takeFromLane } from "./stored-order.js";
+import { groupOf } from "./window.js";
 
 type OutboxRow = readonly [number: number, lane: number, wakeMs: number | null, task: TaskRow];
 
@@ -34,9 +45,9 @@ export function laneFor(board: Board, task: Task, row: TaskRow): LaneSort | null
   return sort !== null && position !== undefined && hasEarlierDelayed(board, position, board.nowMs) ? "delayed" : sort;
 }
 
-/** As `laneFor`, for a task that cannot start yet. */
+/** As `laneFor`, for a task that cannot start yet. If it became due in memory, it would overtake the rows of its type. */
 export function delayedLaneFor(board: Board, { type }: Task): LaneSort | null {
-  return hasRoomForDelayed(board, type) ? null : "delayed";
+  return hasRoomForDelayed(board, type) && countDueLanes(board, type) === 0 ? null : "delayed";
 }
 
 /** As `laneFor`, for a due task that is not behind any delayed row. */
@@ -48,8 +59,10 @@ export function wokenLaneFor(board: Board, task: Task, row: TaskRow): LaneSort |
 /** As `laneFor`, for a due task that is not behind any in an overflow. */
 export function dueLaneFor(board: Board, task: Task, row: TaskRow): LaneSort | null {
   if (findLane(board, "due", row) !== undefined) return "due"; // BKL3
-  if (fitsAtOnce(roomOf(board, task, row[1]))) return null;
-  return !hasKeys(task) || mayOpenLane(board, task.type, row[1]) ? "due" : "overflow";
+  const [type, terms] = row;
+  const candidate = { task, group: groupOf(type, terms), weight: windowOf(board).weightOf(row) };
+  if (hasRoom(board, candidate, countDueLanes(board, type) > 0)) return null;
+  return !hasKeys(task) || mayOpenLane(board, type, terms) ? "due" : "overflow";
 }
 
 /** Appends a task to its lane. */

@@ -1,5 +1,5 @@
 /**
- * Moves a task that waits for a retry to the backlog, and back.
+ * Moves a task that waits for a retry, or was redriven, to the backlog, and back.
  *
  * Its row is that of a task which is delayed until the retry, and an older root runs it as one. The term `retried` has
  * the task's history, and the terms that the row has replaced.
@@ -8,28 +8,54 @@ import { type Board, weigh } from "../board.js";
 import { countUnfinished } from "../reserve.js";
 import { type Retried, type Task, type TaskRow, toStand, toStandRow, toTask, toTaskRow } from "../rows.js";
 import { sequenceOf } from "../sequences.js";
-import { spill } from "./outbox.js";
+import type { LaneSort } from "./contract.js";
+import { placeNoneBefore } from "./inbox-order.js";
+import { laneFor, spill } from "./outbox.js";
 import { hasRoomForDelayed } from "./room.js";
 import { mayLeaveRoot } from "./window.js";
 
 /** Call it while the failed attempt still counts as running. */
-export function mustSpillRetry(board: Board, { id, type, creator, createdMs }: Task, dueMs: number): boolean {
-  if (board.window === null || hasRoomForDelayed(board, type)) return false;
-  // An older root would end a redriven task in the wrong round, and a blocked task ends its helper without a lookup.
-  if (board.stand(id).round > 0 || board.get("blocks", id) !== undefined) return false;
-  return createdMs < dueMs && mayLeaveRoot(board.row(id)[1], creator);
+export function mustSpillRetry(board: Board, task: Task, dueMs: number): boolean {
+  return maySpill(board, task, dueMs) && !hasRoomForDelayed(board, task.type);
 }
 
-/** The task has just become delayed. Its followers and its actor keep waiting for it. */
+function maySpill(board: Board, task: Task, dueMs: number): boolean {
+  // A blocked task ends its helper without a lookup, and only a row with a delay can bring a history back.
+  return hasBacklogFor(board, task) && board.get("blocks", task.id) === undefined && task.createdMs < dueMs;
+}
+
+/** Whether a task in memory is of a kind that can wait in the backlog. */
+export function hasBacklogFor(board: Board, { id, creator }: Task): boolean {
+  const [, terms] = board.row(id);
+  return board.window !== null && mayLeaveRoot(terms, creator);
+}
+
+/** The task has just become delayed. */
 export function spillRetry(board: Board, task: Task, dueMs: number): void {
-  const { id, type, idempotencyKey } = task;
+  moveToLane(board, task, "delayed", retryRowOf(board, task, dueMs));
+}
+
+/** A task that was just redriven waits where a new one would. Returns false if that is in memory. */
+export function spillRedriven(board: Board, task: Task): boolean {
+  const { dueMs } = board.stand(task.id);
+  if (!maySpill(board, task, dueMs)) return false;
   const row = retryRowOf(board, task, dueMs);
+  const sort = laneFor(board, toTask(task.id, row), row);
+  if (sort === null) return false;
+  const [, terms] = row;
+  if (sort !== "delayed" && terms?.position !== undefined) placeNoneBefore(board, dueMs);
+  moveToLane(board, task, sort, row);
+  return true;
+}
+
+/** The task's followers and its actor keep waiting for it. */
+function moveToLane(board: Board, { id, type, idempotencyKey }: Task, sort: LaneSort, row: TaskRow): void {
   board.window?.moved(board.row(id), "delayed", null);
   board.remove(id);
   countUnfinished(board, type, -1);
   for (const table of ["failures", "progress", "interrupted"]) board.drop(table, id);
   if (idempotencyKey !== null && board.get("keys", idempotencyKey) === id) board.delete("keys", idempotencyKey);
-  spill(board, "delayed", toTask(id, row), row);
+  spill(board, sort, toTask(id, row), row);
   board.count(weigh(row)); // TK7
 }
 
@@ -55,7 +81,7 @@ export function addRow(board: Board, id: string, row: TaskRow): void {
   const { stand, failures, progress, ...ownTerms } = retried;
   board.add(id, toTaskRow(toTask(id, row), { ...terms, ...ownTerms }, null));
   board.setStand(id, toStand(stand));
-  board.set("failures", id, failures);
+  if (failures.length > 0) board.set("failures", id, failures);
   if (progress !== undefined) board.set("progress", id, progress);
   board.count(weigh(retried)); // TK7
 }

@@ -1,25 +1,45 @@
-/** Decides whether the root has room for another task of a lane (BKL4). */
-import { isKeyed } from "../admission.js";
+/**
+ * Decides which due tasks are in memory (BKL4). The scheduler alone decides whose turn it is, and the backlog only pages.
+ *
+ * A due task waits in a line: for a worker of its group, or at a limit. Each line has a window, which its fair keys share
+ * equally, and a task enters memory while its key has less than its share. What other keys hold takes nothing from it.
+ *
+ * One bound limits the tasks in all lines for workers, and likewise those at all limits. A window is at most a quarter of
+ * what that bound leaves free, so windows shrink before memory runs out. Tasks that cannot start get half the bound.
+ */
+import { isKeyed, usedAt } from "../admission.js";
 import type { Board } from "../board.js";
-import { countAt, gateOf } from "../limit-lines.js";
-import { findObstacle } from "../obstacles.js";
+import { isAnyAble } from "../crew.js";
+import { countAt, countInLine, type Gate, gateOf } from "../limit-lines.js";
 import { hasRoomFor, unfinishedOf } from "../reserve.js";
-import { limitsOf, type Task, type TaskRow } from "../rows.js";
-import { groupOf, laneOf, type Window } from "./window.js";
+import { limitsOf, type Task } from "../rows.js";
+import { type DueState, shareNameOf, type Window } from "./window.js";
 
-/** How many windows the tasks that cannot start may fill together. */
-const BLOCKED_WINDOWS = 10;
-/** A lane may bring this share of a window into a group that is full, so that a new key does not wait for the others. */
-const RESERVE = 1 / 50;
+const BOUND_WINDOWS = 8;
+const FREE_PART = 1 / 4;
 
-export interface Room {
-  /** The size of a window now. */
-  readonly size: number;
-  /** The weight of the lane's own tasks, and of the waiting ones of its group. */
+/** A line as one fair key sees it. */
+export interface Line {
+  readonly state: DueState;
+  /** The weight of the key's own tasks. */
   readonly own: number;
-  readonly group: number;
-  /** How many tasks wait for the lane's limits. */
-  readonly limited: number;
+  /** How many other keys have tasks there. */
+  readonly others: number;
+  /** What counts against the bound, in all lines of this state. */
+  readonly total: number;
+}
+
+/** A task that asks for memory, or that stands for its lane. */
+export interface Candidate {
+  readonly task: Task;
+  readonly group: string;
+  readonly weight: number;
+}
+
+/** The limit at which further tasks wait once `free` more have passed. Null is the pause of their type. */
+export interface Bottleneck {
+  readonly gate: Gate | null;
+  readonly free: number;
 }
 
 export function windowOf(board: Board): Window {
@@ -27,34 +47,69 @@ export function windowOf(board: Board): Window {
   return board.window;
 }
 
-/** Returns null if the lane gets no task in, whatever its share is. */
-export function roomOf(board: Board, task: Task, terms: TaskRow[1]): Room | null {
-  const window = windowOf(board);
-  const { windowSize } = window.limits;
-  const limited = countLimited(board, task);
-  const mustStart = isCrowded(board) || !hasRoomFor(board, task.type);
-  if (mustStart && (limited > 0 || board.isPaused(task.type) || findObstacle(board, task) !== null)) return null;
-  const isHalfFull = 2 * unfinishedOf(board) >= board.limits.tasksMax;
-  const size = isHalfFull ? Math.ceil(windowSize / 10) : windowSize;
-  return {
-    // A full root still takes tasks that can start: those that fill it may wait for them.
-    size: isMemoryFullFor(board, task.type) ? 1 : size,
-    own: window.load("lane", laneOf(task.type, terms)),
-    group: window.load("group", groupOf(task.type, terms)),
-    limited,
-  };
+/** Returns the weight that the candidate's key may have in a line. `joining` further keys are about to enter the line. */
+export function shareOf(board: Board, { task, weight }: Candidate, line: Line, joining = 0): number {
+  const { windowSize } = windowOf(board).limits;
+  const isRunnable = !board.isPaused(task.type) && isAnyAble(board, task, null);
+  const canStart = isRunnable && line.state === "waiting";
+  const isFull = canStart ? isMemoryFullFor(board, task.type) : !hasRoomFor(board, task.type);
+  const bound = isFull ? 0 : Math.min(BOUND_WINDOWS * windowSize, board.limits.tasksMax / 2);
+  const free = bound - line.total + Math.min(line.own, windowSize);
+  const usable = canStart ? free : free - bound / 2;
+  const share = Math.floor(Math.min(windowSize, usable * FREE_PART) / (1 + line.others + joining));
+  // A key needs one task in memory to get its turn. A line that can move always has one: the rest may wait for it.
+  const getsOne = line.others * weight < (isRunnable ? Math.max(1, free) : usable);
+  return Math.max(share, getsOne ? 1 : 0);
 }
 
-/** Whether the tasks that wait at the root leave no room for further ones that cannot start. */
-export function isCrowded(board: Board): boolean {
+/**
+ * Whether a task whose lane has no rows stays in memory. It needs room in each line that it will wait in. While its type
+ * has rows, it gets only the first half of a share, because the feeder refills a share from there.
+ */
+export function hasRoom(board: Board, candidate: Candidate, typeHasRows: boolean): boolean {
+  const fits = (line: Line): boolean => line.own < shareOf(board, candidate, line) / (typeHasRows ? 2 : 1);
+  const forWorker = workerLineOf(board, candidate);
+  const bottleneck = bottleneckOf(board, candidate.task);
+  if (bottleneck === null || bottleneck.free > 0) return fits(forWorker);
+  return (forWorker.own === 0 || fits(forWorker)) && fits(limitLineOf(board, candidate, bottleneck));
+}
+
+export function workerLineOf(board: Board, candidate: Candidate): Line {
+  return groupLineOf(board, candidate, "waiting");
+}
+
+export function limitLineOf(board: Board, candidate: Candidate, { gate }: Bottleneck): Line {
+  const atAllLimits = groupLineOf(board, candidate, "limited");
+  if (gate === null) return atAllLimits;
+  const { own, others } = countInLine(board, candidate.task, gate);
+  // The limit's own count includes other groups, and tasks that never leave memory.
+  return { ...atAllLimits, own: Math.min(own * candidate.weight, atAllLimits.own), others };
+}
+
+function groupLineOf(board: Board, { task, group }: Candidate, state: DueState): Line {
   const window = windowOf(board);
-  return window.load("total") >= Math.min(BLOCKED_WINDOWS * window.limits.windowSize, board.limits.tasksMax / 4);
+  const own = window.held(state, shareNameOf(group, task.fairKey));
+  return { state, own, others: window.keys(state, group) - (own > 0 ? 1 : 0), total: window.total(state) };
+}
+
+/** Returns null for a task without limits. */
+export function bottleneckOf(board: Board, task: Task): Bottleneck | null {
+  if (!isKeyed(task)) return null;
+  if (board.isPaused(task.type)) return { gate: null, free: 0 };
+  let tightest: Bottleneck | null = null;
+  for (const limit of limitsOf(task)) {
+    const gate = gateOf(limit);
+    const free = limit.max - usedAt(board, gate);
+    if (free <= 0 || countAt(board, gate) > 0) return { gate, free: 0 };
+    if (tightest === null || free < tightest.free) tightest = { gate, free };
+  }
+  return tightest;
 }
 
 /** Whether a task of this type that is not due may wait at the root. */
 export function hasRoomForDelayed(board: Board, type: string): boolean {
   const window = windowOf(board);
-  return window.load("delayed", type) < window.limits.windowSize && hasRoomFor(board, type);
+  return window.delayed(type) < window.limits.windowSize && hasRoomFor(board, type);
 }
 
 /** Whether `tasksMax` keeps a type's tasks in the backlog until they can start. */
@@ -66,23 +121,4 @@ export function isMemoryFullFor(board: Board, type: string): boolean {
 
 export function describeFullMemory({ limits: { tasksMax } }: Board, type: string): string {
   return `the tasks in memory have reached tasksMax (${tasksMax}) and leave little room for the type ${type}`;
-}
-
-/** For a task whose lane has no rows. */
-export function fitsAtOnce(room: Room | null): boolean {
-  if (room === null) return false;
-  const { size, own, group, limited } = room;
-  return Math.max(own, group, limited) < size || (own < size * RESERVE && fitsInTurn(room));
-}
-
-/** For a row that was read in its lane's turn. */
-export function fitsInTurn(room: Room | null): boolean {
-  return room !== null && room.own < room.size && Math.max(room.group, room.limited) < 2 * room.size;
-}
-
-/** Returns how many tasks at the root wait for the most contended of this task's limits. */
-export function countLimited(board: Board, task: Task): number {
-  if (!isKeyed(task)) return 0;
-  const counts = limitsOf(task).map((limit) => countAt(board, gateOf(limit)));
-  return Math.max(board.size(`parked ${task.type}`), ...counts);
 }

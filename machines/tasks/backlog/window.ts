@@ -13,8 +13,14 @@ import type { BacklogLimits } from "./contract.js";
 
 type Terms = TaskRow[1];
 
-/** By type, the delayed tasks. By group, the waiting ones. By lane and in total, the waiting and the limited ones. */
-const TABLES = { delayed: "window delayed", group: "window groups", lane: "window lanes", total: "window" } as const;
+export type DueState = "waiting" | "limited";
+
+/** Each root counts afresh. Release 0.3.0 uses the first four of these tables differently, and ignores the others. */
+const DELAYED = "window delayed";
+const TOTALS = "window";
+const LIMITED_LANES = "window lanes";
+const KEYS = { waiting: "window groups", limited: "window limited groups" } as const;
+const SHARES = { waiting: "window shares", limited: "window limited shares" } as const;
 
 /** The creator of the ticks of schedules. */
 export const SCHEDULES = "$schedules";
@@ -37,6 +43,10 @@ export function groupOf(type: string, terms: Terms): string {
   const { needs = {}, cost = 1, priority = 0 } = terms;
   const text = `${JSON.stringify(needs)} ${cost} ${priority}`;
   return text === "{} 1 0" ? type : `${type}\n${text}`;
+}
+
+export function shareNameOf(group: string, fairKey: string | null): string {
+  return fairKey === null ? group : `${group}\n\n${fairKey}`;
 }
 
 export function laneOf(type: string, terms: Terms): string {
@@ -65,39 +75,66 @@ export class Window {
     this.limits = limits;
   }
 
-  load(of: keyof typeof TABLES, key = ""): number {
-    return (this.#draft.get(TABLES[of], key) as number | undefined) ?? 0;
+  /** The weight of a type's delayed tasks. */
+  delayed(type: string): number {
+    return this.#get(DELAYED, type);
+  }
+
+  /** The weight of one fair key's tasks in a group: see `shareNameOf`. */
+  held(state: DueState, shareName: string): number {
+    return this.#get(SHARES[state], shareName);
+  }
+
+  /** How many fair keys of a group have tasks. The tasks without one count as one key. */
+  keys(state: DueState, group: string): number {
+    return this.#get(KEYS[state], group);
+  }
+
+  /** The weight of all tasks. A key counts with at most a window in each line, however many have become due in memory. */
+  total(state: DueState): number {
+    return this.#get(TOTALS, state);
   }
 
   /** Call it when a task arrives at the root, with `from` null, and whenever its state changes. */
   moved(row: TaskRow, from: TaskState | null, to: TaskState | null): void {
-    if (isRootBound(row[1])) return;
+    const [, terms, , creator] = row;
+    if (!mayLeaveRoot(terms, creator)) return;
     if (from !== null) this.#count(row, from, -1);
     if (to !== null) this.#count(row, to, 1);
   }
 
   clear(): void {
-    for (const table of Object.values(TABLES)) this.#draft.clear(table);
+    for (const table of [DELAYED, TOTALS, LIMITED_LANES, ...Object.values(KEYS), ...Object.values(SHARES)])
+      this.#draft.clear(table);
   }
 
   #count(row: TaskRow, state: TaskState, sign: 1 | -1): void {
     if (state !== "delayed" && state !== "waiting" && state !== "limited") return;
     const [type, terms] = row;
     const weight = sign * this.weightOf(row);
-    if (state === "delayed") return this.#add("delayed", type, weight);
-    if (state === "waiting") this.#add("group", groupOf(type, terms), weight);
-    this.#add("lane", laneOf(type, terms), weight);
-    this.#add("total", "", weight);
+    if (state === "delayed") return void this.#add(DELAYED, type, weight);
+    const group = groupOf(type, terms);
+    const ofKey = this.#add(SHARES[state], shareNameOf(group, terms?.fairKey ?? null), weight);
+    if (ofKey === 0 || ofKey === weight) this.#add(KEYS[state], group, sign);
+    const inLine = state === "waiting" ? ofKey : this.#add(LIMITED_LANES, laneOf(type, terms), weight);
+    const { windowSize } = this.limits;
+    this.#add(TOTALS, state, Math.min(inLine, windowSize) - Math.min(inLine - weight, windowSize));
   }
 
   weightOf(row: TaskRow): number {
     const { windowSize, windowBytes } = this.limits;
     if (row[6] === undefined) return 1;
-    return Math.ceil((bytesOfData(row[6]) * windowSize) / windowBytes);
+    return Math.max(1, Math.ceil((bytesOfData(row[6]) * windowSize) / windowBytes));
   }
 
-  #add(of: keyof typeof TABLES, key: string, weight: number): void {
-    const load = this.load(of, key) + weight;
-    this.#draft.set(TABLES[of], key, load > 0 ? load : undefined);
+  #get(table: string, key: string): number {
+    return (this.#draft.get(table, key) as number | undefined) ?? 0;
+  }
+
+  /** Returns the new value. */
+  #add(table: string, key: string, change: number): number {
+    const value = this.#get(table, key) + change;
+    this.#draft.set(table, key, value > 0 ? value : undefined);
+    return value;
   }
 }

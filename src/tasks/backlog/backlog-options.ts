@@ -2,7 +2,7 @@
 
 /** Limits how much of the task queue the root keeps in memory. */
 export interface BacklogOptions {
-  /** How many waiting tasks of one type, priority and `needs` the root keeps in memory. It can briefly be twice as many. @default 3_000 */
+  /** How many waiting tasks of one type, priority and `needs` the root keeps in memory. Their fair keys share this window. @default 3_000 */
   readonly windowSize?: number;
   /** How many bytes of inputs the root keeps in memory for one type, priority and `needs`. @default 4_194_304 */
   readonly windowBytes?: number;

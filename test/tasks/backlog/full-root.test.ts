@@ -60,20 +60,18 @@ it("gives the free slots to the higher priority", async () => {
   expect(starts).toEqual(Array.from({ length: 10 }, (_, n) => `password ${n}`));
 });
 
-it("keeps the reserve from redriven tasks that are not due", async () => {
+it("redrives tasks that are not due into the backlog, and keeps the reserve from them", async () => {
   const outcomes: unknown[] = [];
   const starts = await startsAfter(1, async (roots) => {
     await create(roots, "reminder", 5, TOMORROW);
     for (let n = 0; n < 5; n++) await roots.send({ type: "task.cancel", id: `reminder ${n}`, reason: "" });
     await fill(roots, "mail", 45);
     for (let n = 0; n < 5; n++) outcomes.push(await roots.send({ type: "task.redrive", id: `reminder ${n}` }));
+    expect(roots.held).toBeLessThanOrEqual(48);
     await create(roots, "due", 1);
   });
   expect(starts).toEqual(["due 0"]);
-  expect(outcomes.slice(2, 4)).toMatchObject([
-    { answer: { type: "task.redriven" } },
-    { refusal: { code: "TOO_MANY_TASKS" } },
-  ]);
+  expect(outcomes).toMatchObject(Array.from({ length: 5 }, () => ({ answer: { type: "task.redriven" } })));
 });
 
 it("starts a due task although a large delayed one has overfilled its window", async () => {
@@ -87,7 +85,7 @@ it("starts a due task although a large delayed one has overfilled its window", a
   expect(starts).toEqual(["due 0"]);
 });
 
-it("starts a due task although redriven tasks for tomorrow have overfilled their window", async () => {
+it("starts a due task although more tasks for tomorrow were redriven than their window holds", async () => {
   const starts = await startsAfter(1, async (roots) => {
     await create(roots, "reminder", 10, TOMORROW);
     for (let n = 0; n < 10; n++) await roots.send({ type: "task.cancel", id: `reminder ${n}`, reason: "" });

@@ -116,7 +116,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "reminders-fill-window",
     bug: "delayed tasks that never leave the root keep due ones out",
     file: "machines/tasks/backlog/window.ts",
-    find: "if (isRootBound(row[1])) return;",
+    find: "if (!mayLeaveRoot(terms, creator)) return;",
     replace: "",
   },
   {
