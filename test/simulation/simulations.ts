@@ -7,6 +7,7 @@ import { RAFT } from "../log/raft/simulation/simulation.js";
 import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../coordination/simulation/mutations/run-mutation.js";
 import { tellServices } from "../coordination/simulation/tell.js";
 import { BACKLOGS } from "../tasks/backlog/simulation/simulation.js";
+import { TURNS } from "../tasks/backlog/turns/simulation.js";
 import { BOARDS } from "../tasks/simulation/simulation.js";
 import { WORKFLOWS } from "../workflows/simulation/simulation.js";
 import { WORKSTREAMS } from "../workstreams/simulation/simulation.js";
@@ -52,6 +53,7 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   routes: ROUTES,
   tasks: BOARDS,
   backlog: BACKLOGS,
+  turns: TURNS,
   workstreams: WORKSTREAMS,
   agreement: {
     what: "logs with locks, barriers, elections and a store on them",
