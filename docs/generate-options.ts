@@ -4,7 +4,7 @@
  * `npm run docs:options` writes it; with `-- --check` it only compares and exits 1 when the file is stale. Both exit 1
  * when an option has no description.
  */
-import { join, relative } from "node:path";
+import { join, relative, sep } from "node:path";
 import { writeOrCheck } from "./generated-page.js";
 import {
   type Base,
@@ -115,7 +115,7 @@ const REQUIRED = "required";
 
 const namesIn = (list = ""): readonly string[] => list.split(" ");
 const sectionNames = ({ explained, linked }: Topic): readonly string[] => [...namesIn(explained), ...namesIn(linked)];
-const pathOf = ({ file }: Declaration): string => relative(join(ROOT, "dist"), file.path).replace(/\.d\.ts$/, ".ts");
+const pathOf = ({ file }: Declaration): string => relative(join(ROOT, "dist"), file.path).replaceAll(sep, "/").replace(/\.d\.ts$/, ".ts");
 const code = (text: string): string => `\`${text}\``;
 
 function topicOf(type: Declaration): Topic {

@@ -1,6 +1,5 @@
 /** Finds the Markdown pages of the manual and the fenced code blocks in them. */
-import { readdirSync } from "node:fs";
-import { join } from "node:path";
+import { globSync } from "tinyglobby";
 
 export interface CodeBlock {
   readonly language: string;
@@ -16,8 +15,7 @@ const FILE_NAME = /^\/\/ ([\w.-]+\.[cm]?[jt]s)\n/;
 
 /** Lists the pages by their paths from the repository's root. */
 export function manualPages(root: string): readonly string[] {
-  const files = readdirSync(join(root, "docs"), { recursive: true, encoding: "utf8" });
-  const pages = files.filter((file) => file.endsWith(".md")).map((file) => `docs/${file}`);
+  const pages = globSync("docs/**/*.md", { cwd: root });
   return ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", ...pages.toSorted()];
 }
 

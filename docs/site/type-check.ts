@@ -56,8 +56,8 @@ function examplesByFile(pages: readonly string[]): ReadonlyMap<string, Example> 
 }
 
 function compile(folder: string): readonly string[] {
-  const tsc = join(ROOT, "node_modules/.bin/tsc");
-  const { status, stdout, stderr, error } = spawnSync(tsc, ["--pretty", "false"], { cwd: folder, encoding: "utf8" });
+  const args = [join(ROOT, "node_modules/typescript/bin/tsc"), "--pretty", "false"];
+  const { status, stdout, stderr, error } = spawnSync(process.execPath, args, { cwd: folder, encoding: "utf8" });
   if (error !== undefined) throw error;
   // The indented lines of an error belong to the line before them.
   return status === 0 ? [] : `${stdout}${stderr}`.trim().split(/\n(?=\S)/);

@@ -83,7 +83,7 @@ export class ReleasedPrograms {
     };
     const config = { extends: join(ROOT, "tsconfig.json"), compilerOptions, include: ["."], exclude: [] };
     writeFileSync(join(this.#sources, "tsconfig.json"), JSON.stringify(config));
-    return run(join(ROOT, "node_modules/.bin/tsc"), ["--pretty", "false"], { cwd: this.#sources }).then(
+    return run(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc"), "--pretty", "false"], { cwd: this.#sources }).then(
       () => "",
       (error: Error & { readonly stdout?: string }) => error.stdout || error.message,
     );

@@ -1,7 +1,7 @@
 /** The bundled package behaves like the modules that it is made of. */
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, posix } from "node:path";
 import { promisify } from "node:util";
 import manifest from "fractal-tree/package.json" with { type: "json" };
 import { globSync } from "tinyglobby";
@@ -35,7 +35,7 @@ it("imports only Node's modules and the packages that it declares", () => {
 
 it("loads an optional package only in the entry point that is made for it", () => {
   const isOptional = (name: string): boolean => name in manifest.peerDependencies;
-  const loading = ENTRIES.filter((entry) => loadedBy(join(entry)).some(isOptional));
+  const loading = ENTRIES.filter((entry) => loadedBy(posix.normalize(entry)).some(isOptional));
   expect(loading).toEqual(["./dist/src/opentelemetry.js"]);
 });
 

@@ -63,7 +63,8 @@ it("compile", async () => {
       include: [],
     };
     await writeFile(join(folder, "tsconfig.json"), JSON.stringify(config));
-    const said = await promisify(execFile)("npx", ["tsc", "--noEmit", "-p", folder], { cwd: ROOT }).then(
+    const args = ["node_modules/typescript/bin/tsc", "--noEmit", "-p", folder];
+    const said = await promisify(execFile)(process.execPath, args, { cwd: ROOT }).then(
       () => "",
       ({ stdout }: { readonly stdout: string }) => stdout,
     );

@@ -1,7 +1,8 @@
 /** Imports run in one direction. They are read from the files, so a new file is held to the rule without being listed. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join, posix } from "node:path";
 import { fileURLToPath } from "node:url";
+import { globSync } from "tinyglobby";
 import { describe, expect, it } from "vitest";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -118,7 +119,7 @@ function withoutComments(text: string): string {
 
 function toImport(file: string, specifier: string, isType: boolean): Import {
   const isRelative = specifier.startsWith(".");
-  const target = isRelative ? sourceOf(join(dirname(file), specifier)) : null;
+  const target = isRelative ? sourceOf(posix.join(dirname(file), specifier)) : null;
   return { file, specifier, target, isType };
 }
 
@@ -128,10 +129,7 @@ function sourceOf(imported: string): string {
 }
 
 function filesBelow(folder: string): readonly string[] {
-  return readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && /\.tsx?$/.test(entry.name))
-    .map((entry) => relative(ROOT, join(entry.parentPath, entry.name)))
-    .toSorted();
+  return globSync(`${folder}/**/*.{ts,tsx}`, { cwd: ROOT }).toSorted();
 }
 
 function folderOf(file: string): string {

@@ -38,7 +38,7 @@ export async function expectReadmeExampleToRun(project: string): Promise<void> {
   }
   await writeFile(join(project, "downtime.mts"), AFTER_DOWNTIME);
   await writeFile(join(project, "year.mts"), YEAR);
-  const run = (file: string) => runAsUser(project, join(ROOT, "node_modules/.bin/tsx"), file);
+  const run = (file: string) => runAsUser(project, process.execPath, join(ROOT, "node_modules/tsx/dist/cli.mjs"), file);
   expect(await run("tree.mts")).toMatchObject({ stdout: "DEGRADED\nSYNCHRONIZED\nDISCONNECTED\n" });
   expect(await run("main.mts")).toMatchObject({ stdout: "trial\n" });
   expect(await run("main.mts")).toMatchObject({ stdout: "active\n" });

@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, normalize } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { ROOT } from "./user-shell.js";
@@ -18,9 +18,9 @@ const SUITES = {
 };
 
 async function filesOf(mode: string): Promise<readonly string[]> {
-  const args = ["list", "--filesOnly", "--json", "--mode", mode];
-  const { stdout } = await promisify(execFile)(join(ROOT, "node_modules/.bin/vitest"), args, { cwd: ROOT });
-  return (JSON.parse(stdout) as { file: string }[]).map(({ file }) => file);
+  const args = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly", "--json", "--mode", mode];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT });
+  return (JSON.parse(stdout) as { file: string }[]).map(({ file }) => normalize(file));
 }
 
 it.for(Object.entries(SUITES))("the workflow runs the suite %s", ([, commands]) => {

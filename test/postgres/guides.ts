@@ -16,7 +16,7 @@ export async function runGuides(names: readonly string[], env: NodeJS.ProcessEnv
     const config = { extends: "../tsconfig.json", compilerOptions: { noEmit: false, rootDir: "." }, include: ["*.ts"] };
     await Promise.all(blocks.map((code, index) => writeFile(join(folder, `block${index}.ts`), code)));
     await writeFile(join(folder, "tsconfig.json"), JSON.stringify(config));
-    await run(join(ROOT, "node_modules/.bin/tsc"), ["-p", folder]);
+    await run(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc"), "-p", folder]);
     const printed = { stdout: "", stderr: "" };
     for (const index of blocks.keys()) {
       const { stdout, stderr } = await run(process.execPath, [join(folder, `block${index}.js`)], { env });

@@ -15,6 +15,7 @@ interface Parts extends Pick<Simulation, "what" | "mutations">, Pick<Simulator, 
   readonly replay: (seed: number) => Promise<SeedReport & { readonly journal: readonly string[] }>;
 }
 
+const TSC = join(ROOT, "node_modules/typescript/bin/tsc");
 const COMPILING = "--ignoreConfig --noCheck --module nodenext --target es2023".split(" ");
 
 export function compiledSimulation({ what, mutations, copied, folder, unit, replay }: Parts): Simulation {
@@ -23,7 +24,7 @@ export function compiledSimulation({ what, mutations, copied, folder, unit, repl
     copied,
     program: `${worker}.js`,
     prepare: async (cwd) =>
-      void (await promisify(execFile)(`${ROOT}/node_modules/.bin/tsc`, [...COMPILING, `${worker}.ts`], { cwd })),
+      void (await promisify(execFile)(process.execPath, [TSC, ...COMPILING, `${worker}.ts`], { cwd })),
     isGood: async (seed) => (await replay(seed)).broken.length === 0,
   };
   return {

@@ -1,6 +1,6 @@
 /** Tells which source files the bundled package has put into its files. Paths are relative to the package. */
 import { readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, posix } from "node:path";
 import { buildSync } from "esbuild";
 import { ROOT } from "../package/user-shell.js";
 
@@ -9,7 +9,7 @@ export function sourcesOf(file: string): readonly string[] {
   const map = /^\/\/# sourceMappingURL=(.+)$/m.exec(readFileSync(join(ROOT, file), "utf8"))?.[1];
   if (map === undefined) return []; // it only exports what other files define
   const { sources } = JSON.parse(readFileSync(join(ROOT, dirname(file), map), "utf8")) as { sources: string[] };
-  return sources.map((source) => join(dirname(file), source));
+  return sources.map((source) => posix.join(dirname(file), source));
 }
 
 /** Returns the source files and packages that an import of `entry` loads at once. */

@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Plugin } from "vitest/config";
+import { withSlashes } from "./platform.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -19,10 +20,10 @@ export function builtSources(entryPoints: "modules" | "bundle" = "modules"): Plu
     enforce: "pre",
     resolveId(specifier, importer) {
       if (importer === undefined || !specifier.startsWith(".")) return null;
-      const file = relative(ROOT, resolve(dirname(importer), specifier));
+      const file = withSlashes(relative(ROOT, resolve(dirname(importer), specifier)));
       const bundled = join(ROOT, "dist", file);
-      if (entryPoints === "bundle" && BUILT.test(file) && existsSync(bundled)) return bundled;
-      return BUILT.test(file) ? join(ROOT, "dist/modules", file) : null;
+      if (entryPoints === "bundle" && BUILT.test(file) && existsSync(bundled)) return withSlashes(bundled);
+      return BUILT.test(file) ? withSlashes(join(ROOT, "dist/modules", file)) : null;
     },
   };
 }

@@ -1,11 +1,13 @@
 /** Finds executable files. */
 import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
+import { IS_WINDOWS } from "./platform.js";
 
 /** The program's full path, or undefined. */
 export function onPath(program: string): string | undefined {
   const folders = [...(process.env["PATH"] ?? "").split(delimiter), "/usr/local/bin", "/usr/sbin", "/usr/local/sbin"];
-  return folders.map((folder) => join(folder, program)).find(isExecutable);
+  const file = IS_WINDOWS ? `${program}.exe` : program;
+  return folders.map((folder) => join(folder, file)).find(isExecutable);
 }
 
 export function isExecutable(file: string): boolean {

@@ -9,7 +9,7 @@ type Options = Partial<Parameters<typeof createNode>[0]>;
 
 const STATES = ["DISCONNECTED", "CONNECTING", "SYNCHRONIZED", "DEGRADED", "FAILED"];
 const children = [{ id: "stock", critical: true }, { id: "mail" }];
-const start = childProcess(new URL("file:///never-started.js"));
+const start = childProcess(new URL("never-started.js", import.meta.url));
 const supervised = [
   { id: "a", start, critical: true },
   { id: "b", start },

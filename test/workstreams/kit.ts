@@ -15,6 +15,7 @@ import {
   type WorkstreamWorkOptions,
 } from "../../src/services.js";
 import { unlessAborted } from "../../src/base/async/abort.js";
+import { withSlashes } from "../support/platform.js";
 
 export type Handlers = Readonly<Record<string, WorkstreamHandler>>;
 
@@ -93,7 +94,7 @@ export async function filesIn(top: string, folder = top): Promise<Record<string,
   const files: Record<string, string> = {};
   for (const entry of await readdir(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
-    if (entry.isFile()) files[relative(top, path)] = await readFile(path, "utf8");
+    if (entry.isFile()) files[withSlashes(relative(top, path))] = await readFile(path, "utf8");
     else if (entry.isDirectory() && entry.name !== ".workstreams") Object.assign(files, await filesIn(top, path));
   }
   return files;

@@ -235,7 +235,7 @@ function resources(): string[] {
 }
 
 describe("options", () => {
-  const url = "file:///child.js";
+  const url = new URL("child.js", import.meta.url).href;
   test.each([
     ["url", () => workerThread("child.js")],
     ["url", () => childProcess("./child.js")],
