@@ -115,7 +115,10 @@ const REQUIRED = "required";
 
 const namesIn = (list = ""): readonly string[] => list.split(" ");
 const sectionNames = ({ explained, linked }: Topic): readonly string[] => [...namesIn(explained), ...namesIn(linked)];
-const pathOf = ({ file }: Declaration): string => relative(join(ROOT, "dist"), file.path).replaceAll(sep, "/").replace(/\.d\.ts$/, ".ts");
+const pathOf = ({ file }: Declaration): string =>
+  relative(join(ROOT, "dist"), file.path)
+    .replaceAll(sep, "/")
+    .replace(/\.d\.ts$/, ".ts");
 const code = (text: string): string => `\`${text}\``;
 
 function topicOf(type: Declaration): Topic {

@@ -7,6 +7,7 @@ import { inspect } from "node:util";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { type App, startApp } from "../../src/app.js";
 import { counter, double, failureOf, recorder, runShopTwice, startShop, useShop, welcome } from "./shop.js";
+import { needsPosix } from "../support/needs-posix.js";
 
 let dir: string;
 let storage: string;
@@ -47,6 +48,7 @@ it("finds its data however the path is padded or quoted, and logs whether the fo
 });
 
 it("keeps using a folder whose name has a line end, unless the other folder has data too", async () => {
+  needsPosix("line ends in file names");
   const first = await startApp({ name: "shop", storage });
   await first.store.put("order", "paid");
   await first.stop();

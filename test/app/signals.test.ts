@@ -8,8 +8,9 @@ import { liveKind, startApp, stopOnSignals } from "../../src/app.js";
 import { dashboard } from "../../src/dashboard.js";
 import { prometheusMetrics } from "../../src/prometheus.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { SPARE_SIGNAL } from "../support/platform.js";
 
-const signals = ["SIGUSR2"] as const;
+const signals = [SPARE_SIGNAL] as const;
 
 it("stops the application after before, which can still use it", async () => {
   await using app = await startApp({ name: "shop", storage: "memory" });
@@ -19,7 +20,7 @@ it("stops the application after before, which can still use it", async () => {
     wasReady = app.health.ready;
   };
   stopOnSignals(app, { signals, before });
-  process.emit("SIGUSR2");
+  process.emit(SPARE_SIGNAL);
   expect([await app.ended, wasReady]).toEqual(["stopped", true]);
 });
 
@@ -28,7 +29,7 @@ it("stops after beforeTimeoutMs if before hangs, and warns", async () => {
   onTestFinished(() => warn.mockRestore());
   await using app = await startApp({ name: "shop", storage: "memory" });
   stopOnSignals(app, { signals, before: () => new Promise(() => {}), beforeTimeoutMs: 10 });
-  process.emit("SIGUSR2");
+  process.emit(SPARE_SIGNAL);
   expect(await app.ended).toBe("stopped");
   expect(warn.mock.calls).toMatchObject([[{ code: "WAIT_TIMED_OUT" }]]);
 });
@@ -51,7 +52,7 @@ it("answers a request in flight, and waits for no kept-alive or unused connectio
   const busy = connect(port, "127.0.0.1");
   busy.write("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
   const [, response] = (await once(server, "request")) as Parameters<RequestListener>;
-  process.emit("SIGUSR2");
+  process.emit(SPARE_SIGNAL);
   await once(unused, "close");
   response.end(`ready: ${app.health.ready}`);
   expect((await busy.toArray()).join("")).toMatch(/ready: true$/);
@@ -72,7 +73,7 @@ it.each(["before", "after"])(
     const device = connect(port, "127.0.0.1");
     device.write("GET / HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
     await expect.poll(() => devices.get("a")).not.toBeNull();
-    process.emit("SIGUSR2");
+    process.emit(SPARE_SIGNAL);
     expect((await device.toArray()).join("")).toBe("stopped");
   },
 );
@@ -86,7 +87,7 @@ it("mounts metrics and the dashboard by path, and ends the dashboard's streams",
   stopOnSignals(app, { signals, server, beforeTimeoutMs: 10 * PATIENCE_MS });
   const answers = await Promise.all(["/metrics?a", "/ops?follow", "/opsx"].map((path) => fetch(url + path)));
   expect(answers.map(({ status }) => status)).toEqual([200, 200, 404]);
-  process.emit("SIGUSR2");
+  process.emit(SPARE_SIGNAL);
   expect(await app.ended).toBe("stopped");
 });
 

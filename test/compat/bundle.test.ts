@@ -7,6 +7,7 @@ import { expect, it } from "vitest";
 import { ROOT } from "../package/user-shell.js";
 import { scratchFolder } from "../log/raft/folders.js";
 import { startNatsServer } from "../support/nats-server.js";
+import { needsPosix } from "../support/needs-posix.js";
 
 const PROGRAM = `
 import { backupLog, childProcess, createNode, memoryLog, memoryTransport, restoreLog, runChild, workerThread } from "fractal-tree";
@@ -92,6 +93,7 @@ function install(project: string): void {
 }
 
 it("runs every entry point in one bundle", async () => {
+  needsPosix("sh and symbolic links");
   const { exports } = JSON.parse(read("package.json")) as { readonly exports: object };
   const entryPoints = Object.keys(exports).filter((path) => path !== "./package.json");
   expect(entryPoints.filter((path) => !PROGRAM.includes(`from "fractal-tree${path.slice(1)}"`))).toEqual([]);

@@ -83,7 +83,9 @@ export class ReleasedPrograms {
     };
     const config = { extends: join(ROOT, "tsconfig.json"), compilerOptions, include: ["."], exclude: [] };
     writeFileSync(join(this.#sources, "tsconfig.json"), JSON.stringify(config));
-    return run(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc"), "--pretty", "false"], { cwd: this.#sources }).then(
+    return run(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc"), "--pretty", "false"], {
+      cwd: this.#sources,
+    }).then(
       () => "",
       (error: Error & { readonly stdout?: string }) => error.stdout || error.message,
     );

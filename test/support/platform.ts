@@ -7,3 +7,6 @@ export const IS_WINDOWS: boolean = process.platform === "win32";
 export function withSlashes(path: string): string {
   return path.replaceAll(sep, "/");
 }
+
+/** A signal that exists on this platform, and that the test runner does not handle. */
+export const SPARE_SIGNAL: "SIGBREAK" | "SIGUSR2" = IS_WINDOWS ? "SIGBREAK" : "SIGUSR2";

@@ -5,6 +5,7 @@ import { basename, dirname, join, relative } from "node:path";
 import { describe, expect, it } from "vitest";
 import type { GroupOptions, RunningWorkstream } from "../../src/services.js";
 import { failureOf, filesIn, folderWith, pair, runInMemory as run, untilCheckpoint, untilEvent } from "./kit.js";
+import { needsPosix } from "../support/needs-posix.js";
 
 /** Runs one stream to its merge, and returns its result. */
 async function merged(
@@ -21,6 +22,7 @@ const secondsOf = (path: string): number => Math.round(fs.statSync(path).mtimeMs
 const namesIn = (folder: string): string[] => fs.readdirSync(folder, { recursive: true, encoding: "utf8" }).toSorted();
 
 function link(destination: string, path: string): void {
+  needsPosix("symbolic links");
   fs.mkdirSync(dirname(path), { recursive: true });
   fs.symlinkSync(destination, path);
 }
@@ -51,6 +53,7 @@ describe("times", () => {
 
 describe("folders", () => {
   it("keep their modes, and may be empty", async () => {
+    needsPosix("file modes");
     const target = await folderWith({
       "keys/old": "",
       "logs/last": "",
@@ -84,6 +87,7 @@ describe("folders", () => {
   it.each(["barrier", "progressive"] as const)(
     "%s: a deleted one stays private for another stream's file",
     async (convergence) => {
+      needsPosix("file modes");
       const target = await folderWith({ "keys/old": "" });
       fs.chmodSync(join(target, "keys"), 0o700);
       const { a, b, group, finishA, finishB } = await pair(run, { target, convergence });
@@ -98,6 +102,7 @@ describe("folders", () => {
   );
 
   it("conflict with a file of the same name, and with another mode", async () => {
+    needsPosix("file modes");
     const { a, b, group, finishA, finishB } = await pair(run, { target: await folderWith({ "both/x": "" }) });
     fs.mkdirSync(join(a.workspace, "kind"));
     await b.writeFile("kind", "");
@@ -108,6 +113,7 @@ describe("folders", () => {
   });
 
   it("pass through a save and to a dependent stream", async () => {
+    needsPosix("file modes");
     const target = await folderWith();
     const a = async ({ workspace, attempt, save }: RunningWorkstream) => {
       if (attempt > 1) return;
@@ -151,6 +157,7 @@ describe("links", () => {
   });
 
   it("of a stream lead to the corresponding place after the merge", async () => {
+    needsPosix("symbolic links");
     const [target, outside] = [await folderWith({ data: "inside" }), await folderWith({ x: "outside" })];
     await merged(target, (at) => {
       link(at("data"), at("absolute"));
@@ -162,6 +169,7 @@ describe("links", () => {
   });
 
   it("may replace a folder without changing what they lead to", async () => {
+    needsPosix("symbolic links");
     const target = await folderWith({ "lib/sub/x": "", "other/y": "" });
     fs.mkdirSync(join(target, "other/sub"));
     await merged(target, (at) => {
@@ -176,6 +184,7 @@ it.each<[string, (path: string) => unknown]>([
   ["a pipe", (path) => execFileSync("mkfifo", [path])],
   ["a link into another workspace", (path) => link(join(path, "../../b-1/x"), path)],
 ])("%s fails the group by name", async (_, make) => {
+  needsPosix("FIFOs and symbolic links");
   const group = await run(
     { a: ({ workspace }) => void make(join(workspace, "odd-one")) },
     { target: await folderWith() },
@@ -204,6 +213,7 @@ describe("names", () => {
   it.each(["isolated", "shared"] as const)(
     "of 255 bytes can be written in a workspace that is %s",
     async (workspace) => {
+      needsPosix("file modes");
       const path = `${"d".repeat(255)}/${"報".repeat(85)}`;
       const target = await folderWith({ [path]: "old" });
       fs.chmodSync(join(target, path), 0o600);

@@ -8,6 +8,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { hasExited, processIdentity } from "../../src/log/process-identity.js";
 import { locks, type RunningWorkstream, workstreams } from "../../src/services.js";
 import { failureOf, filesIn, folderWith, gate, hang, pair, rootInMemory, runInMemory as run } from "./kit.js";
+import { IS_WINDOWS } from "../support/platform.js";
 
 /** Calls `before` ahead of each rename. */
 function onRename(before: (from: string, to: string) => unknown): void {
@@ -117,17 +118,19 @@ describe("leftovers", () => {
     const script = `
       import fs from "node:fs/promises";
       import { syncBuiltinESMExports } from "node:module";
+      import { basename } from "node:path";
       import { createNode, memoryLog, memoryTransport } from ${built("index")};
       import { hosting, workstreams } from ${built("services")};
       const [{ rename }, die] = [fs, () => process.kill(process.pid, "SIGKILL")];
-      fs.rename = (from, to) => (from.includes("commit-") && to.endsWith("/y") ? die() : rename(from, to));
+      fs.rename = (from, to) => (from.includes("commit-") && basename(to) === "y" ? die() : rename(from, to));
       syncBuiltinESMExports();
       const node = createNode({ path: "shop", transport: memoryTransport(), ...hosting(${log}) });
       await node.start();
       const write = ({ writeFile }) => Promise.all([writeFile("x", "killed"), writeFile("y", "killed")]).then(() => null);
       await workstreams(node).work({ a: ${when === "stream" ? "die" : "write"} });
       await (await workstreams(node).open("g", { target: process.argv[1], streams: [{ id: "a" }] })).converge();`;
-    expect(spawnSync(process.execPath, ["--input-type=module", "-e", script, target]).signal).toBe("SIGKILL");
+    const ended = spawnSync(process.execPath, ["--input-type=module", "-e", script, target], { encoding: "utf8" });
+    expect(ended).toMatchObject(IS_WINDOWS ? { status: 1, stderr: "" } : { signal: "SIGKILL" });
   }
 
   it("of a tree that died with its log are removed, after its merge is completed", async () => {
@@ -173,7 +176,7 @@ describe("a group's folder", () => {
     for (const file of [join(home, "format.json"), `${a.workspace}.1/details.json`]) await fs.rm(file);
     finishB(null);
     await group.converge();
-    expect(readdirSync(target, { recursive: true })).toEqual(["new", "new/x"]);
+    expect(readdirSync(target, { recursive: true })).toEqual(["new", join("new", "x")]);
   });
 
   it("is not merged from a later format", async () => {

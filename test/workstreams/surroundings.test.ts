@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { providedProgram } from "../support/required-programs.js";
 import { failureOf, filesIn, folderWith, pair, runInMemory as run } from "./kit.js";
+import { needsPosix } from "../support/needs-posix.js";
 
 const git = (cwd: string, ...args: string[]) =>
   execFileSync(providedProgram("git"), args, { cwd, env: {}, stdio: "pipe", encoding: "utf8" });
@@ -20,6 +21,7 @@ it("`git reset --hard` in a workspace destroyed what was not committed in the ta
 });
 
 it("a file that changed in the target while it was copied was taken for the stream's change", async () => {
+  needsPosix("FIFOs");
   const [target, { copyFile }] = [await folderWith({ log: "1", temporary: "" }), fs];
   execFileSync("mkfifo", [join(target, "pipe")]);
   const replace = (by: typeof copyFile): void => {
@@ -36,6 +38,7 @@ it("a file that changed in the target while it was copied was taken for the stre
 });
 
 it("readFile read any file of the machine", async () => {
+  needsPosix("symbolic links");
   const [target, elsewhere] = [await folderWith({ x: "" }), await folderWith({ secret: "" })];
   await fs.symlink(elsewhere, join(target, "out"));
   const { a } = await pair(run, { target });
@@ -45,6 +48,7 @@ it("readFile read any file of the machine", async () => {
 });
 
 it("two streams had the write lock of one file under two names", async () => {
+  needsPosix("symbolic links");
   const target = await folderWith({ "v1/x": "" });
   await fs.symlink("v1", join(target, "latest"));
   const { a, b } = await pair(run, { target, workspace: "shared" });

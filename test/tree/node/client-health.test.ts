@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { serveHealth, stopOnSignals } from "../../../src/index.js";
 import { World } from "./kit.js";
+import { SPARE_SIGNAL } from "../../support/platform.js";
 
 test("a client is ready only while it has a session with the root", async () => {
   const world = new World();
@@ -25,7 +26,7 @@ test("a client is ready only while it has a session with the root", async () => 
 test("a client stops at a signal", async () => {
   const world = new World();
   const client = world.client();
-  stopOnSignals(client, { signals: ["SIGUSR2"] });
-  process.emit("SIGUSR2");
+  stopOnSignals(client, { signals: [SPARE_SIGNAL] });
+  process.emit(SPARE_SIGNAL);
   expect(await world.settle(client.ended)).toBe("stopped");
 });

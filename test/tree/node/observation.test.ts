@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { stopOnSignals } from "../../../src/index.js";
 import { pair, record, World } from "./kit.js";
+import { SPARE_SIGNAL } from "../../support/platform.js";
 
 /** A logger that keeps what it is told. */
 function memoryLogger() {
@@ -177,24 +178,24 @@ describe("stopOnSignals", () => {
   test("stops the node at the first signal, once, and stops listening", async () => {
     const world = new World();
     const { shop, child } = await pair(world, {});
-    const before = process.listenerCount("SIGUSR2");
-    stopOnSignals(child, { signals: ["SIGUSR2"], timeoutMs: 1_000 });
-    expect(process.listenerCount("SIGUSR2")).toBe(before + 1);
-    process.emit("SIGUSR2", "SIGUSR2");
+    const before = process.listenerCount(SPARE_SIGNAL);
+    stopOnSignals(child, { signals: [SPARE_SIGNAL], timeoutMs: 1_000 });
+    expect(process.listenerCount(SPARE_SIGNAL)).toBe(before + 1);
+    process.emit(SPARE_SIGNAL, SPARE_SIGNAL);
     expect(await world.settle(child.ended, 1_000)).toBe("stopped");
-    await expect.poll(() => process.listenerCount("SIGUSR2")).toBe(before);
+    await expect.poll(() => process.listenerCount(SPARE_SIGNAL)).toBe(before);
     expect(shop.child("a")?.link).toBe("left");
   });
 
   test("can be taken back, and ends with the node", async () => {
     const world = new World();
     const { child } = await pair(world, {});
-    const before = process.listenerCount("SIGUSR2");
-    stopOnSignals(child, { signals: ["SIGUSR2"] })();
-    expect(process.listenerCount("SIGUSR2")).toBe(before);
-    stopOnSignals(child, { signals: ["SIGUSR2"] });
+    const before = process.listenerCount(SPARE_SIGNAL);
+    stopOnSignals(child, { signals: [SPARE_SIGNAL] })();
+    expect(process.listenerCount(SPARE_SIGNAL)).toBe(before);
+    stopOnSignals(child, { signals: [SPARE_SIGNAL] });
     await world.settle(child.stop());
     await world.run(0);
-    expect(process.listenerCount("SIGUSR2")).toBe(before);
+    expect(process.listenerCount(SPARE_SIGNAL)).toBe(before);
   });
 });

@@ -7,6 +7,7 @@ import { describe, expect, it } from "vitest";
 import { type Node, stopOnSignals } from "../../../src/index.js";
 import { onAbort } from "../../../src/base/shared-listeners.js";
 import { forever, pair, World } from "./kit.js";
+import { SPARE_SIGNAL } from "../../support/platform.js";
 
 const MANY = Array.from({ length: 20 }, (_, place) => place);
 
@@ -87,11 +88,11 @@ describe("the process", () => {
     const world = new World();
     const nodes = MANY.map((place) => world.node({ path: `n${place}` }));
     await world.up(...nodes);
-    const before = process.listenerCount("SIGUSR2");
-    for (const node of nodes) stopOnSignals(node, { signals: ["SIGUSR2"] });
-    expect(process.listenerCount("SIGUSR2")).toBe(before + 1);
-    process.emit("SIGUSR2", "SIGUSR2");
+    const before = process.listenerCount(SPARE_SIGNAL);
+    for (const node of nodes) stopOnSignals(node, { signals: [SPARE_SIGNAL] });
+    expect(process.listenerCount(SPARE_SIGNAL)).toBe(before + 1);
+    process.emit(SPARE_SIGNAL, SPARE_SIGNAL);
     expect(new Set(await world.settle(Promise.all(nodes.map(({ ended }) => ended))))).toEqual(new Set(["stopped"]));
-    await expect.poll(() => process.listenerCount("SIGUSR2")).toBe(before);
+    await expect.poll(() => process.listenerCount(SPARE_SIGNAL)).toBe(before);
   });
 });

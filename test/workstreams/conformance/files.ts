@@ -4,11 +4,13 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { parseTemplate, type RunningWorkstream } from "../../../src/services.js";
 import { failureOf, filesIn, folderWith, pair, type Run, untilCheckpoint, untilEvent } from "../kit.js";
+import { needsPosix } from "../../support/needs-posix.js";
 
 const isolation = (fields: string) => parseTemplate(`coordination: { isolation: { ${fields} } }`);
 
 export function filesConformance(run: Run): void {
   it("isolates each stream, and moves all changes in at the barrier", async () => {
+    needsPosix("file modes and symbolic links");
     const before = { "a/old": "1", "dir/x": "2", file: "3", "run.sh": "4", ".git/HEAD": "5" };
     const target = await folderWith(before);
     const { a, b, group, finishA, finishB } = await pair(run, { target, ...(await isolation("workspace: isolated")) });
@@ -157,6 +159,7 @@ export function filesConformance(run: Run): void {
   });
 
   it("writes nothing that would leave the workspace or be lost", async () => {
+    needsPosix("symbolic links");
     const target = await folderWith();
     await symlink(await folderWith(), join(target, "out"));
     const { a } = await pair(run, { target });
