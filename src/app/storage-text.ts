@@ -10,8 +10,12 @@ export type NamedStorage =
   | { readonly kind: "postgres"; readonly connectionString: string }
   | { readonly kind: "jetstream" };
 
+const IS_WINDOWS = process.platform === "win32";
+
 const POSTGRES_URL = /^postgres(ql)?:\/\//i;
 const FOLDER = /^file:(?:\/\/)?(.*)$/is;
+const NETWORK_SHARE = /^file:\/\/\w[\w.$-]*\/[^/]/i;
+const SLASH_BEFORE_DRIVE = /^\/(?=[a-z]:)/i;
 const QUOTE = /^\\?["'`“”‘’]|["'`“”‘’]$/;
 
 /** Why a string is no storage. */
@@ -23,7 +27,7 @@ const WRONG_FORMS: readonly (readonly [pattern: RegExp, cause: string])[] = [
   [QUOTE, "it has a quote without its partner, or an escaped one; remove the quotes"],
   [/^jdbc:|^postgres(?:ql)?\+\w+:/i, "it names a driver; begin it with postgres://"],
   [/^(?:host|server|dbname|user|port)\s*=/i, "it is a list of keywords; write it as a URL"],
-  [/^(?:[.~]*[/\\]|[a-z]:\\)/i, 'it is a path; put "file:" before it'],
+  [/^(?:[.~]*|[a-z]:)[/\\]/i, 'it is a path; put "file:" before it'],
 ];
 
 /** What `pg` would take for a part of the database's name or of the last parameter. */
@@ -58,14 +62,26 @@ export function withoutSecrets(text: string): string {
 }
 
 function folderOf(option: string, text: string, typed: string): string {
-  const literal = typed.startsWith("file:") ? pathIn(option, typed) : undefined;
-  return folderPathOf(option, pathIn(option, text.replace(/^file:\/\/localhost\//i, "file:///")), literal);
+  const literal = typed.startsWith("file:") ? pathIn(option, typed, IS_WINDOWS) : undefined;
+  return folderPathOf(option, pathOfFileUrl(option, text), literal);
 }
 
-function pathIn(option: string, text: string): string {
-  if (!/^file:\/\/\/.*%[\da-f]{2}/i.test(text)) return FOLDER.exec(text)?.[1] ?? "";
+/** Returns the path of a file URL, or the plain path that follows `file:`. @throws InvalidOptionError */
+export function pathOfFileUrl(option: string, text: string, isWindows: boolean = IS_WINDOWS): string {
+  const url = text.replace(/^file:\/\/localhost\//i, "file:///");
+  if (isWindows && NETWORK_SHARE.test(url)) return decodeUrl(option, url, isWindows);
+  const path = pathIn(option, url, isWindows);
+  return isWindows ? path.replace(SLASH_BEFORE_DRIVE, "") : path;
+}
+
+function pathIn(option: string, text: string, isWindows: boolean): string {
+  if (/^file:\/\/\/.*%[\da-f]{2}/i.test(text)) return decodeUrl(option, text, isWindows);
+  return FOLDER.exec(text)?.[1] ?? "";
+}
+
+function decodeUrl(option: string, text: string, isWindows: boolean): string {
   try {
-    return fileURLToPath(text);
+    return fileURLToPath(text, { windows: isWindows });
   } catch {
     const problem = 'but its percent-encoding is not that of a path; write "file:" and the plain path';
     throw new InvalidOptionError(option, withoutSecrets(text), "a file URL", problem);

@@ -1,6 +1,7 @@
 /** How a command finds an application of `startApp` in PostgreSQL: the flags `--storage` and `--schema`. */
+import { existsSync } from "node:fs";
 import { describeOtherEnvironment } from "../app/app-schema.js";
-import { type NamedStorage, parseStorage } from "../app/storage-text.js";
+import { type NamedStorage, parseStorage, pathOfFileUrl } from "../app/storage-text.js";
 import { InvalidOptionError, StateManagerError, WaitTimeoutError } from "../base/errors.js";
 import { folderPathOf } from "../log/folder-path.js";
 import { Connections } from "../base/postgres/connections.js";
@@ -82,7 +83,14 @@ export function folderOf(flags: StorageFlags, usage: string, overriding: readonl
     return named?.kind === "folder" ? named.dir : undefined;
   }
   if (flags.storage !== undefined) throw new UsageError("--dir cannot be used with --storage", usage);
-  return asUsage(() => folderPathOf("--dir", dir.replace(/^file:(?:\/\/)?/, ""), dir), usage);
+  return asUsage(() => folderOfDir(dir), usage);
+}
+
+function folderOfDir(dir: string): string {
+  if (!dir.startsWith("file:")) return folderPathOf("--dir", dir);
+  // 0.3.0 does not decode a URL, so its folder may have either of these names.
+  const literal = existsSync(dir) ? dir : dir.replace(/^file:(?:\/\/)?/, "");
+  return folderPathOf("--dir", pathOfFileUrl("--dir", dir), literal);
 }
 
 function namedStorageOf(flags: StorageFlags, usage: string, overriding: readonly string[]): NamedStorage | undefined {
