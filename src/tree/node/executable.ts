@@ -9,6 +9,7 @@ import { InvalidOptionError } from "../../base/errors.js";
 import { WARNING_NAME, withCode } from "../../base/mishaps.js";
 import { flag } from "../../base/option-checks.js";
 import { codeOfStart, exitOfEnd, gaveWay } from "../supervision/exit.js";
+import { inspectorVariables } from "../supervision/inspector-options.js";
 import { environment, known, optionsOf, strings } from "../supervision/program-options.js";
 import type { ExecutableReady } from "../supervision/executable-ready.js";
 import { type Readiness, resolveReadiness } from "../supervision/program-readiness.js";
@@ -49,6 +50,7 @@ const REPORT_MS = 250;
  * Starts any program as a supervised child, without a shell. Its output is copied to this process's. A stop sends
  * `stopSignal`, and SIGKILL after the child's `shutdown`. The processes that the program spawns end with it.
  * The child's own `args`, as in `startChild({ args })`, are appended to the arguments.
+ * On Windows, a batch file such as `npm` runs through cmd.exe, with its arguments quoted.
  *
  * @throws InvalidOptionError
  *
@@ -75,7 +77,7 @@ export function executable(command: string, args: readonly string[] = [], option
     await readiness.prepare?.(context.signal);
     // A supervised process is replaced at once, and its programs must not run beside those of its successor.
     const isKilledWhenOrphaned = hasStarterMark() || isWithinSingleton(context.path);
-    const variables = environment("env", env);
+    const variables = environment("env", { ...inspectorVariables(), ...env });
     if (context.token !== undefined) variables["FRACTAL_TREE_FENCING_TOKEN"] = String(context.token);
     const program = await Program.spawn(
       { ...given, args: [...given.args, ...moreArgs], env: variables, stop, isKilledWhenOrphaned },

@@ -3,6 +3,7 @@ import { type ChildProcess, fork, type StdioOptions } from "node:child_process";
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { withCrashReporter } from "./crash-reporter.js";
+import { execArgvForChild, inspectorVariables } from "./inspector-options.js";
 import { cloneable, environment, known, optionsOf, strings } from "./program-options.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
@@ -60,8 +61,9 @@ export function childProcess(url: URL | string, options: ChildProcessOptions = {
     outlivesParent,
     start: async (context) => {
       context.signal.throwIfAborted();
-      const variables = { ...environment("env", env), ...processMark() };
-      const flags = withCrashReporter(program, nodeOptions ?? inheritedOptions(), variables);
+      const variables = { ...environment("env", { ...inspectorVariables(), ...env }), ...processMark() };
+      const inherited = execArgvForChild(inheritedOptions(), env["NODE_OPTIONS"]);
+      const flags = withCrashReporter(program, nodeOptions ?? inherited, variables);
       const child = fork(program, argv, { ...given, execArgv: flags, env: variables });
       keepOutputNonBlocking();
       child.once("exit", keepOutputNonBlocking);

@@ -23,7 +23,11 @@ export function strings(option: string, value: readonly string[]): string[] {
 export function environment(option: string, value: Readonly<Record<string, string>>): NodeJS.ProcessEnv {
   const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
   checkStrings(option, value, "an object of strings", isObject);
-  return { ...process.env, ...value };
+  if (process.platform !== "win32") return { ...process.env, ...value };
+  // Windows ignores the case of names, so `PATH` must replace an inherited `Path`.
+  const replaced = new Set(Object.keys(value).map((name) => name.toUpperCase()));
+  const inherited = Object.entries(process.env).filter(([name]) => !replaced.has(name.toUpperCase()));
+  return { ...Object.fromEntries(inherited), ...value };
 }
 
 /** Arguments and variables may hold secrets, so the error names the wrong entry and carries no value. */

@@ -6,8 +6,9 @@ import type { Socket } from "node:net";
 import { constants } from "node:os";
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { codeOf, withCode } from "../../base/mishaps.js";
+import { codeOf, textOf, withCode } from "../../base/mishaps.js";
 import { EXIT_DEPENDENCY_DOWN } from "./child-channel.js";
+import { invocationOf } from "./invocation.js";
 import { openOutputPipes, type OutputPipe } from "./output-pipes.js";
 import { firstStepOf, HAS_GROUPS, ProcessGroup, type StopMethod } from "./process-group.js";
 import { ProgramOutput } from "./program-output.js";
@@ -48,10 +49,10 @@ export class Program implements Spawned {
     const { file, args, env, cwd } = command;
     const pipes = await openOutputPipes();
     try {
+      const invocation = await invocationOf(file, args, { env, cwd });
       signal.throwIfAborted();
-      const child = spawn(file, args, {
-        env,
-        cwd,
+      const child = spawn(invocation.command, invocation.args, {
+        ...invocation.options,
         detached: HAS_GROUPS,
         windowsHide: true,
         stdio: ["ignore", pipes[0]?.fd ?? "pipe", pipes[1]?.fd ?? "pipe"],
@@ -62,7 +63,7 @@ export class Program implements Spawned {
       for (const { reader } of pipes) reader.destroy();
       signal.throwIfAborted();
       const code = codeOf(error);
-      throw withCode(new Error(`cannot run ${file}: ${whyNotSpawned(command, code)}`), code);
+      throw withCode(new Error(`cannot run ${file}: ${whyNotSpawned(command, code) || textOf(error)}`), code);
     } finally {
       for (const { fd } of pipes) closeSync(fd);
     }
@@ -122,7 +123,8 @@ export class Program implements Spawned {
     const { signal } = this.#stop;
     const isOrderly =
       exitCode === 0 || exitCode === EXIT_SIGNALLED + constants.signals[signal] || signalCode === signal;
-    if (this.#isStopping && isOrderly) return { kind: "shutdown", reason };
+    // On Windows a stop is a kill, whose exit code says nothing about the program.
+    if (this.#isStopping && (isOrderly || !HAS_GROUPS)) return { kind: "shutdown", reason };
     if (exitCode === 0) return { kind: "normal", reason };
     return {
       kind: exitCode === EXIT_DEPENDENCY_DOWN ? "dependencyDown" : "failed",
