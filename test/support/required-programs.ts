@@ -3,6 +3,7 @@ import { existsSync, readdirSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type DebianPackage, unpack } from "./debian-package.js";
 import { isExecutable, onPath } from "./executables.js";
+import { IS_WINDOWS } from "./platform.js";
 
 interface Program {
   readonly debian: DebianPackage;
@@ -95,6 +96,11 @@ export type ProgramName = keyof typeof PROGRAMS;
 
 const NAMES = Object.keys(PROGRAMS) as readonly ProgramName[];
 
+/** Why the tests cannot use a program on this platform, even if it is installed. */
+const UNUSABLE: Partial<Record<ProgramName, string>> = IS_WINDOWS
+  ? { PostgreSQL: "its tests need POSIX sockets and signals", ps: "its tests need a POSIX ps" }
+  : {};
+
 function searchPostgres(): string | undefined {
   const initdb = onPath("initdb");
   const folders = [...(initdb === undefined ? [] : [dirname(realpathSync(initdb))]), ...versionedPostgresFolders()];
@@ -113,6 +119,7 @@ function versionedPostgresFolders(): readonly string[] {
 
 /** The program's path (for PostgreSQL, its folder), or undefined if it is not installed. */
 export function findProgram(name: ProgramName): string | undefined {
+  if (UNUSABLE[name] !== undefined) return undefined;
   const { variable, search }: Program = PROGRAMS[name];
   return (variable && process.env[variable[0]]) || search();
 }
@@ -126,9 +133,9 @@ export async function providePrograms(names: readonly ProgramName[] = NAMES): Pr
   process.env[FAILURES_VARIABLE] = JSON.stringify({ ...knownFailures(), ...Object.fromEntries(reasons) });
 }
 
-/** Why the program could not be unpacked, if that was tried. */
+/** Why the program is unusable, or could not be unpacked if that was tried. */
 export function whyMissing(name: ProgramName): string | undefined {
-  return knownFailures()[name];
+  return UNUSABLE[name] ?? knownFailures()[name];
 }
 
 function knownFailures(): Partial<Record<ProgramName, string>> {
