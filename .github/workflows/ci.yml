@@ -30,6 +30,25 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nats-server postgresql tmux
       - run: .ci/run
 
+  platforms:
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    env:
+      ALREADY_BUILT: 1 # by npm ci
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+          cache: npm
+      - run: npm ci
+      - run: npm run demo
+      - run: npm run test:fast
+
   release:
     runs-on: ubuntu-24.04
     timeout-minutes: 75
