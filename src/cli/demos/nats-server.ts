@@ -72,7 +72,8 @@ function spawnServer(program: string, args: readonly string[]): ChildProcess {
 /** Debian puts servers into /usr/sbin, which users do not have on their PATH. */
 function onPath(program: string): string | undefined {
   const folders = [...(process.env["PATH"] ?? "").split(delimiter), "/usr/local/bin", "/usr/sbin", "/usr/local/sbin"];
-  return folders.map((folder) => join(folder, program)).find(isExecutable);
+  const file = process.platform === "win32" ? `${program}.exe` : program;
+  return folders.map((folder) => join(folder, file)).find(isExecutable);
 }
 
 function isExecutable(file: string): boolean {
