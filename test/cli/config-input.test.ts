@@ -10,6 +10,7 @@ import { openConfigFile, readConfig } from "../../src/cli/serve/config.js";
 import { jsonLogger } from "../../src/cli/serve/json-logger.js";
 import { textOf } from "../../src/base/mishaps.js";
 import { runCli } from "./run-cli.js";
+import { needsPosix } from "../support/needs-posix.js";
 
 const folder = mkdtempSync(join(tmpdir(), "fractal-tree-config-"));
 const file = join(folder, "config.yaml");
@@ -140,6 +141,7 @@ describe("a variable", () => {
   });
 
   it("keeps using a Raft folder whose name ends in a carriage return", () => {
+    needsPosix("line ends in file names");
     mkdirSync(join(folder, "raft\r"));
     vi.stubEnv("FRACTAL_TREE_RAFT_DIR", join(folder, "raft\r"));
     expect(readConfig().log).toMatchObject({ dir: join(folder, "raft\r") });

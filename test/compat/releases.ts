@@ -5,7 +5,7 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rename } from "node:fs/promises";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { inject } from "vitest";
@@ -31,7 +31,9 @@ async function unpacked(name: string): Promise<string> {
   if (existsSync(folder)) return folder;
   await mkdir(modules, { recursive: true });
   const draft = await mkdtemp(`${folder}-`);
-  await promisify(execFile)("tar", ["-xzf", join(ROOT, `test/versions/${name}.tgz`), "-C", draft]);
+  // GNU tar, which comes with Git for Windows, would take a drive letter for the name of a host.
+  const archive = relative(draft, join(ROOT, `test/versions/${name}.tgz`));
+  await promisify(execFile)("tar", ["-xzf", archive], { cwd: draft });
   await rename(join(draft, "package"), folder).catch((error: unknown) => {
     if (!existsSync(folder)) throw error; // Otherwise another test file was faster.
   });

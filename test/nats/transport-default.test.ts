@@ -5,6 +5,7 @@ import { connectNats, type NatsOptions, natsTransport } from "../../src/nats.js"
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { openDefault, openUser3 } from "./clients.js";
 import { connection as viewed, natsConformance } from "./nats-conformance.js";
+import { needsPosix } from "../support/needs-posix.js";
 
 natsConformance("connectNats", openDefault);
 natsConformance("natsTransport over @nats-io/transport-node 3", openUser3);
@@ -55,6 +56,7 @@ describe("connectNats", () => {
   });
 
   test("rejects when the server accepts but stays silent", async () => {
+    needsPosix("SIGSTOP");
     await server.kill("SIGSTOP");
     try {
       const failure = connectNats({ servers: server.url, tree: "test", connectTimeoutMs: 200 });

@@ -13,7 +13,8 @@ export async function loadPackedRelease<Exports>(name: string): Promise<Exports>
   try {
     const modules = join(folder, "node_modules");
     mkdirSync(modules);
-    execFileSync("tar", ["-xzf", join(root, `test/versions/${name}.tgz`), "-C", modules]);
+    // GNU tar, which comes with Git for Windows, would take a drive letter for the name of a host.
+    execFileSync("tar", ["-xzf", `../../../test/versions/${name}.tgz`], { cwd: modules });
     return (await import(pathToFileURL(join(modules, "package/index.js")).href)) as Exports;
   } finally {
     rmSync(folder, { recursive: true });

@@ -1,5 +1,5 @@
 /** What the tests of workstreams share. */
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, realpath, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { expect, onTestFinished } from "vitest";
@@ -80,7 +80,8 @@ export async function untilCheckpoint(stream: RunningWorkstream, partial: unknow
 }
 
 export async function folderWith(files: Readonly<Record<string, string>> = {}): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), "workstreams-"));
+  // The temporary folder lies behind a link on macOS, and may have a short name on Windows.
+  const folder = await realpath(await mkdtemp(join(tmpdir(), "workstreams-")));
   onTestFinished(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }));
   for (const [path, text] of Object.entries(files)) {
     await mkdir(dirname(join(folder, path)), { recursive: true });
