@@ -281,7 +281,7 @@ describe("ignore", () => {
 
   it("takes patterns, and other entries as literal names", async () => {
     const target = await folderWith(
-      empty("a.log", "A.LOG", "keep.log", "out/x", "src/out/x", "[id]", "i", "!a", "cache"),
+      empty("a.log", "C.LOG", "keep.log", "out/x", "src/out/x", "[id]", "i", "!a", "cache"),
     );
     const ignore = ["*.log", "!**/keep.log", "/out", "[id]", "!a", "cache/"];
     const seen = await merged(
@@ -293,7 +293,7 @@ describe("ignore", () => {
       },
       { ignore },
     );
-    expect(seen).toBe("A.LOG b.log cache i keep.log src/out/x");
+    expect(seen).toBe("C.LOG b.log cache i keep.log src/out/x");
     expect(["a.log", "b.log"].map((path) => fs.existsSync(join(target, path)))).toEqual([true, false]);
   });
 

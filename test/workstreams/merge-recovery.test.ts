@@ -8,7 +8,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { hasExited, processIdentity } from "../../src/log/process-identity.js";
 import { locks, type RunningWorkstream, workstreams } from "../../src/services.js";
 import { failureOf, filesIn, folderWith, gate, hang, pair, rootInMemory, runInMemory as run } from "./kit.js";
-import { IS_WINDOWS } from "../support/platform.js";
+import { IS_WINDOWS, withSlashes } from "../support/platform.js";
 
 /** Calls `before` ahead of each rename. */
 function onRename(before: (from: string, to: string) => unknown): void {
@@ -18,7 +18,7 @@ function onRename(before: (from: string, to: string) => unknown): void {
     syncBuiltinESMExports();
   };
   replace(async (from, to) => {
-    await before(String(from), String(to));
+    await before(withSlashes(String(from)), withSlashes(String(to)));
     return rename(from, to);
   });
   onTestFinished(() => replace(rename));
