@@ -4,8 +4,10 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { scratchFolder } from "../log/raft/folders.js";
 import { counter, double, recorder, startShop, welcome } from "./shop.js";
+import { needsPosix } from "../support/needs-posix.js";
 
 it("writes that a folder cannot take are rejected with the folder's error", async () => {
+  needsPosix("deleting a folder whose files are open");
   using folder = scratchFolder();
   const dir = join(folder.path, "data");
   await using app = await startShop({ storage: `file:${dir}`, shutdownTimeoutMs: 500, logger: recorder().logger });

@@ -11,6 +11,7 @@ import { Folder } from "../../src/log/raft/storage/folder.js";
 import { writeAtomically } from "../../src/workstreams/files/file-system.js";
 import { scratchFolder } from "../log/raft/folders.js";
 import { recorder } from "./shop.js";
+import { needsPosix } from "../support/needs-posix.js";
 
 let dir: string;
 let log: ReturnType<typeof recorder>;
@@ -61,6 +62,7 @@ it.each(["EPERM", "EACCES", "EBUSY"])("postpones a checkpoint at %s, and goes on
 });
 
 it("reports a folder that is deleted during a checkpoint as lost", async () => {
+  needsPosix("deleting a folder whose files are open");
   const folder = new Folder({ dir, member: "main" });
   function* deleting(): Iterable<Uint8Array> {
     yield Buffer.from("one");

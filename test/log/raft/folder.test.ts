@@ -8,6 +8,7 @@ import { recover } from "../../../src/log/raft/storage/wal-format.js";
 import { scratchFolder } from "./folders.js";
 import { get, put } from "./kit.js";
 import { fileOf } from "./simulation/simulated-disk.js";
+import { needsPosix } from "../../support/needs-posix.js";
 
 /** The length of a file's whole blocks. The pieces are small, so that every block and every header spans some. */
 async function lengthOf(bytes: Uint8Array): Promise<number> {
@@ -133,6 +134,7 @@ it.each<[object, string]>([
 });
 
 it("acknowledges nothing once its folder was deleted under it", async () => {
+  needsPosix("deleting a folder whose files are open");
   using folder = scratchFolder();
   const dir = join(folder.path, "data");
   await using log = raftLog({ dir, onWarning: () => {} });
