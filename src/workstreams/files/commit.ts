@@ -8,7 +8,7 @@
  *      before it looks for others, so two never commit at once.
  */
 import { randomBytes } from "node:crypto";
-import { mkdir, rename, writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { FileChange } from "../../../machines/workstreams/file-changes.js";
 import { hasExited, processIdentity } from "../../log/process-identity.js";
@@ -17,6 +17,7 @@ import {
   isFolder,
   makeFolder,
   makeRoomFor,
+  move,
   namesIn,
   native,
   OWNER_ACCESS,
@@ -90,7 +91,7 @@ export class Commits {
       const isPlain = steps.every(({ path }) => path.isWellFormed());
       await writeFile(join(draft, STEPS), JSON.stringify(isPlain ? steps : { version: 2, steps }));
       await writeFile(join(draft, DETAILS), JSON.stringify(details));
-      await rename(draft, this.#folder("commit", token));
+      await move(draft, this.#folder("commit", token));
     } catch (error) {
       if (!(await isFolder(draft))) throw new TargetBusyError("the draft was discarded", { cause: error });
       await this.trash(draft);
@@ -119,7 +120,7 @@ export class Commits {
   /** Renames a folder before it removes it, so that no process can use or commit half of it. */
   async trash(folder: string): Promise<void> {
     const trash = join(this.#own, `trash-${randomBytes(8).toString("hex")}-`);
-    await unlessMissing(rename(folder, trash));
+    await unlessMissing(move(folder, trash));
     // The next recovery tries again.
     await removeAll(trash).catch(() => {});
   }
@@ -183,10 +184,10 @@ export class Commits {
   async #take({ path, isDeletion }: CommitStep, slot: string): Promise<void> {
     const file = join(dirname(this.#own), path);
     const isFilled = (await statsOf(slot)) !== null;
-    if (isDeletion && !isFilled && !(await isFolder(file))) await unlessMissing(rename(native(file), slot));
+    if (isDeletion && !isFilled && !(await isFolder(file))) await unlessMissing(move(native(file), slot));
     else if (!isDeletion && isFilled) {
       await makeRoomFor(file);
-      await rename(slot, native(file));
+      await move(slot, native(file));
     }
   }
 

@@ -126,6 +126,11 @@ export async function forEachFile<Item>(
   for (const end of ends) if (end.status === "rejected") throw end.reason;
 }
 
+/** Renames a file or folder. Windows rejects that while a reader, such as another stream, has one of the files open. */
+export function move(from: string | Buffer, to: string | Buffer): Promise<void> {
+  return process.platform === "win32" ? retryWhileBlocked(() => rename(from, to)) : rename(from, to);
+}
+
 export async function makeFolder(folder: string): Promise<void> {
   await mkdir(native(folder), { recursive: true });
 }
