@@ -29,10 +29,13 @@ export async function invocationOf(
   const direct = { command, args, options };
   if (process.platform !== "win32") return direct;
   const { _parse: parse } = (await import("cross-spawn")).default as unknown as Parser;
-  // In a worker thread, cross-spawn cannot search from another working directory.
-  const nameOrPath = basename(command) === command ? command : resolve(options.cwd ?? "", command);
-  const parsed = parse(nameOrPath, args, options);
-  if (parsed.file !== undefined) return parsed;
+  const { env, cwd } = options;
+  const path = resolve(cwd ?? "", command);
+  for (const candidate of basename(command) === command ? [path, command] : [path]) {
+    // Given `cwd`, cross-spawn would change this process's working directory during its search.
+    const parsed = parse(candidate, args, { env });
+    if (parsed.file !== undefined) return { ...parsed, options: { ...parsed.options, cwd } };
+  }
   // Node would answer EINVAL, without looking for the file.
   if (/\.(?:bat|cmd)$/i.test(command)) throw withCode(new Error(`${command} was not found`), "ENOENT");
   return direct;
