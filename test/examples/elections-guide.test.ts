@@ -8,7 +8,7 @@ import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
-const guide = readFileSync(join(import.meta.dirname, "../../docs/guides/elections.md"), "utf8");
+const guide = readFileSync(join(import.meta.dirname, "../../docs/guides/singletons.md"), "utf8");
 const [amongNodes = "", amongProcesses = ""] = codeBlocksIn(guide).map(({ code }) => code);
 
 /** The values that the first loop declares. */

@@ -100,7 +100,7 @@ async function createProject(): Promise<void> {
 }
 
 async function followGuide(): Promise<void> {
-  const guide = await readFile(join(ROOT, "docs/guides/nest.md"), "utf8");
+  const guide = await readFile(join(ROOT, "docs/guides/frameworks.md"), "utf8");
   for (const { code } of codeBlocksIn(guide)) {
     const file = /^\/\/ (.+)/.exec(code)?.[1];
     const onLoopback = code.replace("process.env.PORT ?? 3000)", '0, "127.0.0.1"); console.log(await nest.getUrl())');

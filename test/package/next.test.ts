@@ -101,7 +101,7 @@ beforeAll(async () => {
   await runAsUser(folder, "npm", "init", "-y");
   await runAsUser(folder, "npm", "pkg", "delete", "type");
   await runAsUser(folder, "npm", "install", "--no-audit", "--no-fund", `./${filename}`, ...PACKAGES, ...TYPES);
-  for (const { code } of codeBlocksIn(await readFile(join(ROOT, "docs/guides/next.md"), "utf8"))) {
+  for (const { code } of codeBlocksIn(await readFile(join(ROOT, "docs/guides/frameworks.md"), "utf8"))) {
     guideFiles.set(/^\/\/ (.+)/.exec(code)?.[1] ?? "", code);
   }
   for (const [file, text] of [...guideFiles, ...Object.entries(OTHER_FILES)]) await write(file, text);

@@ -31,7 +31,7 @@ async function install(): Promise<void> {
   const run = (command: string, ...args: string[]) => promisify(execFile)(command, args, { cwd: FOLDER, env });
   if (!existsSync(join(FOLDER, "node_modules"))) await run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund");
   if (!existsSync(GENERATED)) await run("node_modules/.bin/prisma", "generate");
-  const guide = await readFile(join(import.meta.dirname, "../../docs/guides/database-libraries.md"), "utf8");
+  const guide = await readFile(join(import.meta.dirname, "../../docs/guides/transactions.md"), "utf8");
   await writeFile(join(GENERATED, "adapters.mjs"), /```js\n(.*?)```/s.exec(guide)?.[1] ?? "");
 }
 

@@ -253,7 +253,7 @@ it("has each step's effect once, at whichever statement the orchestrator is kill
 });
 
 it("the operations guide prints what it says", async () => {
-  const { printed, promised } = await runGuides(["operations/workflows.md"], {
+  const { printed, promised } = await runGuides(["reference/workflows.md"], {
     DATABASE_URL: connectionString,
   });
   expect(printed).toEqual({ stdout: promised, stderr: "" });

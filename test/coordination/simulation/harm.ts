@@ -44,7 +44,7 @@ export class Harm {
     this.#canLose = port.stage.random() < 0.2 && port.isLogSafe !== true;
   }
 
-  /** Wall clocks may jump only where the log keeps its records: docs/concepts/tree-guarantees.md names this assumption. */
+  /** Wall clocks may jump only where the log keeps its records: docs/concepts/guarantees.md names this assumption. */
   get hostsWithFreeClocks(): readonly SimulatedHost[] {
     return this.#canLose ? [] : this.#places.map(({ host }) => host);
   }
@@ -186,7 +186,7 @@ export class Harm {
     this.#later(forMs, () => network.heal());
   }
 
-  /** Nobody can know that somebody held a log that says that nobody does: docs/concepts/tree-guarantees.md names this limit. */
+  /** Nobody can know that somebody held a log that says that nobody does: docs/concepts/guarantees.md names this limit. */
   #lose(): void {
     const { server, truth, stage } = this.#port;
     if (!this.#canLose || stage.random() < 0.5) return;

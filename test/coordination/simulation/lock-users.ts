@@ -50,7 +50,7 @@ export class LockUsers implements Users {
       holding.release.calledMs = Math.min(holding.release.calledMs, this.#stage.nowMs);
       this.#holdings.delete(holding);
     }
-    // What a log has lost of its leases, nobody knows: docs/concepts/tree-guarantees.md.
+    // What a log has lost of its leases, nobody knows: docs/concepts/guarantees.md.
     if (this.#stage.hasLost) return;
     for (const one of this.#holdings) {
       for (const other of this.#holdings) {

@@ -195,7 +195,7 @@ export class ServicesRun implements Stage {
     void node.start();
     void node.ended.then((reason) => {
       this.note(`${host.name} ended: ${reason}`);
-      // As a process manager does: a deposed root may have given it an outdated epoch (docs/concepts/tree-guarantees.md).
+      // As a process manager does: a deposed root may have given it an outdated epoch (docs/concepts/guarantees.md).
       if (reason === "fenced" && this.#leaves.get(path) === leaf) this.#harm.replace(path);
     });
     for (const users of this.#users) void this.#use(users, leaf);

@@ -203,7 +203,7 @@ export class LogRun {
     this.#start(place);
   }
 
-  /** Nobody can know that somebody held a log that says that nobody does: docs/concepts/tree-guarantees.md names this limit. */
+  /** Nobody can know that somebody held a log that says that nobody does: docs/concepts/guarantees.md names this limit. */
   #lose(): void {
     this.#hasLost = true;
     const last = this.#server.last - Math.floor(this.#random() * 60);

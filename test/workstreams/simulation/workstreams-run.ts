@@ -118,7 +118,7 @@ export class WorkstreamsRun implements Stage {
     const node = createNode({ path, clock, random, transport });
     const pause = (ms: number): Promise<void> => new Promise((resolve) => void clock.setTimeout(resolve, ms));
     node.on("node.fenced", () => {});
-    // As a process manager does: a deposed root may have given it an outdated epoch (docs/concepts/tree-guarantees.md).
+    // As a process manager does: a deposed root may have given it an outdated epoch (docs/concepts/guarantees.md).
     void node.ended.then((reason) => reason === "fenced" && this.#heed(this.#live(path, host), host));
     await node.start();
     await workstreams(node).work(this.#workload.handlersAt({ name, node, host, pause }), {
