@@ -4,6 +4,7 @@ import { stopPostgres, writeDump } from "./postgres-dumps.js";
 import { loadRelease, PREVIOUS } from "./releases.js";
 import { dataFolder } from "./stored-formats.js";
 import { withQueue } from "./stored-backlog.js";
+import { finishRedriven, leaveRedriven } from "./stored-recoveries.js";
 import { leaveRetries } from "./stored-retries.js";
 
 afterAll(stopPostgres);
@@ -43,5 +44,14 @@ test("the previous release runs a retry from the backlog when it is due", async 
       expect(await tasks.result("soon")).toEqual({ id: "soon" });
       expect((await tasks.explain("later")).state).toBe("delayed");
     });
+  });
+});
+
+test("the previous release runs redriven tasks from the backlog", async () => {
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+  await using data = await dataFolder();
+  await writeDump(data.path, async (connectionString) => {
+    await withQueue(current, connectionString, leaveRedriven);
+    await expect(withQueue(previous, connectionString, finishRedriven)).resolves.toBeUndefined();
   });
 });

@@ -9,6 +9,7 @@
  * With `--retries`, it writes tasks that wait in the backlog for a retry to test/compat/frozen-retries/NAME.
  * With `--records`, it writes ended tasks, a row of `create_task` and their backup to test/compat/frozen-records/NAME.
  * With `--additions`, it writes fields that have no format version of their own to test/compat/frozen-additions/NAME.
+ * With `--recoveries`, it writes redriven tasks and a crashed folder to test/compat/frozen-recoveries/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -24,6 +25,7 @@ import { ACTOR_FORMATS, dataFolder, type Origin } from "./stored-formats.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
 import { RECORD_FORMATS } from "./stored-records.js";
+import { RECOVERY_FORMATS } from "./stored-recoveries.js";
 import { RETRY_FORMATS } from "./stored-retries.js";
 import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
 import { importWithoutStacks } from "./without-stacks.js";
@@ -41,6 +43,7 @@ const FORMATS = {
   history: HISTORY_FORMATS,
   handoffs: HANDOFF_FORMATS,
   records: RECORD_FORMATS,
+  recoveries: RECOVERY_FORMATS,
   retries: RETRY_FORMATS,
   transactions: TRANSACTION_FORMATS,
 };

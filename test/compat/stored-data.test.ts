@@ -16,6 +16,7 @@ import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
 import { RECORD_FORMATS } from "./stored-records.js";
+import { RECOVERY_FORMATS } from "./stored-recoveries.js";
 import { RETRY_FORMATS } from "./stored-retries.js";
 import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
 
@@ -29,6 +30,7 @@ const FROZEN_ENQUEUES = fileURLToPath(new URL("frozen-enqueues", import.meta.url
 const FROZEN_HISTORY = fileURLToPath(new URL("frozen-history", import.meta.url));
 const FROZEN_HANDOFFS = fileURLToPath(new URL("frozen-handoffs", import.meta.url));
 const FROZEN_RECORDS = fileURLToPath(new URL("frozen-records", import.meta.url));
+const FROZEN_RECOVERIES = fileURLToPath(new URL("frozen-recoveries", import.meta.url));
 const FROZEN_RETRIES = fileURLToPath(new URL("frozen-retries", import.meta.url));
 const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
 
@@ -133,5 +135,11 @@ describe.for(Object.entries(ENQUEUE_FORMATS))("enqueued tasks in %s", ([engine, 
 describe.for(Object.entries(ADDITION_FORMATS))("fields without a version in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_ADDITIONS))("are read from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_ADDITIONS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(RECOVERY_FORMATS))("%s work", ([sample, format]) => {
+  test.for(readdirSync(FROZEN_RECOVERIES))("is recovered from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_RECOVERIES, name, `${sample}.tar.gz`))).resolves.toBeUndefined();
   });
 });
