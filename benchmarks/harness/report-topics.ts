@@ -1,5 +1,4 @@
 /** The content of the performance page: each benchmark's method in brief, and the rows that the page quotes. */
-import { PREVIOUS, PREVIOUS_VERSION } from "../app/previous.js";
 import { perJob } from "../app/throughput.js";
 
 /** A label for readers, the `case` of a saved row, and the cases that it is compared with, by their labels. */
@@ -169,8 +168,6 @@ export const TOPICS: readonly Topic[] = [
             { "no kill": "rooms, delay without a kill, p99", "socket.io": "socket.io, delay during a kill, p99" },
           ],
           ["CPU time of 10,000 joins", "ten times as many, joins, CPU", { "1,000": "live actors, joins, CPU" }],
-          ["Statements without rooms", "no rooms, statements", { [PREVIOUS_VERSION]: `${PREVIOUS}, statements` }],
-          ["Messages without rooms", "no rooms, messages", { [PREVIOUS_VERSION]: `${PREVIOUS}, messages` }],
         ],
       },
       {
