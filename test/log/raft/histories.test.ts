@@ -1,4 +1,5 @@
 /** Members whose folders come from different restores or recoveries, in virtual time. */
+import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 import type { History } from "../../../machines/raft/history.js";
 import { raftSubject } from "../../../src/tree/protocol/subjects.js";
@@ -60,7 +61,7 @@ describe("of several restores", () => {
     for (const outcome of await world.settle(Promise.allSettled([lead(a), lead(c), a.log.ready()])))
       expect(outcome).toMatchObject({ reason: SUPERSEDED });
     await expect(c.log.status()).rejects.toMatchObject(SUPERSEDED);
-    expect(world.warnings.join()).toContain("member a has ended: /a was superseded");
+    expect(world.warnings.join()).toContain(`member a has ended: ${resolve("/a")} was superseded`);
     expect(await confirmed()).toEqual(["b"]);
     expect(await b.log.status()).toMatchObject({ rivals: ["a", "c"] });
     const [joined] = [empty("a"), empty("c")];

@@ -1,4 +1,5 @@
 /** Members come and go while a holder works, in virtual time. */
+import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 import { get, lead, put, three } from "./kit.js";
 import { Cluster } from "./simulation/cluster.js";
@@ -98,7 +99,9 @@ describe("a member is refused, and the others go on,", () => {
     const { cluster, c, term } = await three();
     c.disk.isFull = true;
     await cluster.settle(put(term, 2));
-    expect((await cluster.settle(c.log.ended)).message).toContain("the disk of /c is full; free some space");
+    expect((await cluster.settle(c.log.ended)).message).toContain(
+      `the disk of ${resolve("/c")} is full; free some space`,
+    );
     c.disk.isFull = false;
     term.resign();
     expect(await cluster.settle(lead(cluster.start("c")).then(get))).toBe(2);
