@@ -5,7 +5,8 @@ import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { codeBlocksIn } from "../../docs/site/code-blocks.js";
-import { ENV, pack, ROOT, runAsUser, temporaryFolder, type TemporaryFolder } from "./user-shell.js";
+import { sectionOf } from "../support/manual.js";
+import { ENV, pack, runAsUser, temporaryFolder, type TemporaryFolder } from "./user-shell.js";
 
 const TEMPLATE = "package/dist/lib/application/files/ts";
 /** The tools of a new project that neither the compiler nor Jest needs. */
@@ -100,7 +101,7 @@ async function createProject(): Promise<void> {
 }
 
 async function followGuide(): Promise<void> {
-  const guide = await readFile(join(ROOT, "docs/guides/frameworks.md"), "utf8");
+  const guide = sectionOf("guides/frameworks.md", "NestJS");
   for (const { code } of codeBlocksIn(guide)) {
     const file = /^\/\/ (.+)/.exec(code)?.[1];
     const onLoopback = code.replace("process.env.PORT ?? 3000)", '0, "127.0.0.1"); console.log(await nest.getUrl())');

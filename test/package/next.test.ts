@@ -2,13 +2,14 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { startChromium } from "../support/chromium.js";
-import { ENV, pack, ROOT, runAsUser, temporaryFolder, type TemporaryFolder } from "./user-shell.js";
+import { sectionOf } from "../support/manual.js";
+import { ENV, pack, runAsUser, temporaryFolder, type TemporaryFolder } from "./user-shell.js";
 
 const PACKAGES = ["next@16.5.3", "react@19", "react-dom@19", "xstate@5", "@xstate/react@6"];
 const TYPES = ["typescript@5", "@types/react@19", "@types/node@20"];
@@ -101,7 +102,7 @@ beforeAll(async () => {
   await runAsUser(folder, "npm", "init", "-y");
   await runAsUser(folder, "npm", "pkg", "delete", "type");
   await runAsUser(folder, "npm", "install", "--no-audit", "--no-fund", `./${filename}`, ...PACKAGES, ...TYPES);
-  for (const { code } of codeBlocksIn(await readFile(join(ROOT, "docs/guides/frameworks.md"), "utf8"))) {
+  for (const { code } of codeBlocksIn(sectionOf("guides/frameworks.md", "Next.js"))) {
     guideFiles.set(/^\/\/ (.+)/.exec(code)?.[1] ?? "", code);
   }
   for (const [file, text] of [...guideFiles, ...Object.entries(OTHER_FILES)]) await write(file, text);

@@ -11,11 +11,16 @@ export function blocksOf(page: string): readonly CodeBlock[] {
   return codeBlocksIn(readPage(page));
 }
 
+/** Returns a page's section under a second-level heading, with its subsections. Throws if there is none. */
+export function sectionOf(page: string, heading: string): string {
+  const sections = readPage(page).split(/^## /m);
+  const section = sections.find((each) => each.startsWith(`${heading}\n`));
+  if (section === undefined) throw new Error(`${page} has no section "${heading}"`);
+  return section;
+}
+
 /** Returns the pages of the numbered list under a heading of the index. */
 export function pagesUnder(heading: string): readonly string[] {
-  const section =
-    readPage("README.md")
-      .split(/^## /m)
-      .find((each) => each.startsWith(`${heading}\n`)) ?? "";
+  const section = sectionOf("README.md", heading);
   return Array.from(section.matchAll(/^\d+\. \[.+?\]\((.+?)\)/gm), ([, page = ""]) => page);
 }
