@@ -9,7 +9,8 @@ import { startNatsServer } from "../support/nats-server.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
 const guide = readFileSync(join(import.meta.dirname, "../../docs/guides/singletons.md"), "utf8");
-const [amongNodes = "", amongProcesses = ""] = codeBlocksIn(guide).map(({ code }) => code);
+const elections = guide.slice(guide.indexOf("\n## Leader election\n"));
+const [amongNodes = "", amongProcesses = ""] = codeBlocksIn(elections).map(({ code }) => code);
 
 /** The values that the first loop declares. */
 const declared = (storage: string): string => `

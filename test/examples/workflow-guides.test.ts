@@ -11,9 +11,9 @@ const ROOT = join(import.meta.dirname, "../..");
 const PAGES = ["guides/workflows.md", "guides/handoff.md", "reference/workflows.md"];
 
 it.each(PAGES)("the examples of %s print what they say", async (page) => {
-  const blocks = codeBlocksIn(readFileSync(join(ROOT, "docs", page), "utf8")).filter(
-    ({ language }) => language === "ts",
-  );
+  // test/postgres/workflows.test.ts runs the section that needs a database.
+  const text = readFileSync(join(ROOT, "docs", page), "utf8").replace(/^## PostgreSQL\n.*?(?=^## )/ms, "");
+  const blocks = codeBlocksIn(text).filter(({ language }) => language === "ts");
   // Inside the package, so that the files can import it by its name.
   mkdirSync(join(ROOT, ".vitest-cache"), { recursive: true });
   const folder = mkdtempSync(join(ROOT, ".vitest-cache/guide-"));

@@ -1,4 +1,4 @@
-/** Runs each code block of a page as a program of its own, and collects what its comments say that it prints. */
+/** Runs each code block of a section as its own program, and collects what its comments say that it prints. */
 import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -8,9 +8,10 @@ import { promisify } from "node:util";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const run = promisify(execFile);
 
-export async function runGuides(names: readonly string[], env: NodeJS.ProcessEnv) {
-  const texts = await Promise.all(names.map((name) => readFile(join(ROOT, "docs", name), "utf8")));
-  const blocks = Array.from(texts.join("").matchAll(/^```ts\n([\s\S]*?)^```$/gm), ([, lines = ""]) => lines);
+export async function runSection(page: string, heading: string, env: NodeJS.ProcessEnv) {
+  const text = await readFile(join(ROOT, "docs", page), "utf8");
+  const section = text.split(/^## /m).find((each) => each.startsWith(`${heading}\n`)) ?? "";
+  const blocks = Array.from(section.matchAll(/^```ts\n([\s\S]*?)^```$/gm), ([, lines = ""]) => lines);
   const folder = await mkdtemp(join(ROOT, ".examples-"));
   try {
     const config = { extends: "../tsconfig.json", compilerOptions: { noEmit: false, rootDir: "." }, include: ["*.ts"] };

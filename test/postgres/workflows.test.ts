@@ -27,7 +27,7 @@ import { testScheduling } from "../workflows/conformance/scheduling.js";
 import { type OpenBackend, openStage } from "../workflows/conformance/stage.js";
 import { testFeatures } from "../workflows/features/suite.js";
 import { work } from "../workflows/kit.js";
-import { runGuides } from "./guides.js";
+import { runSection } from "./guides.js";
 
 let connectionString: string;
 let pool: Pool;
@@ -252,8 +252,8 @@ it("has each step's effect once, at whichever statement the orchestrator is kill
   }
 });
 
-it("the operations guide prints what it says", async () => {
-  const { printed, promised } = await runGuides(["reference/workflows.md"], {
+it("the reference's example of a write prints what it says", async () => {
+  const { printed, promised } = await runSection("reference/workflows.md", "PostgreSQL", {
     DATABASE_URL: connectionString,
   });
   expect(printed).toEqual({ stdout: promised, stderr: "" });
