@@ -65,7 +65,7 @@ export const backlog: Bench = {
     "CPU per task is that of one Node process and of all PostgreSQL's processes, to enqueue 20,000 empty tasks in batches of 1,000 and then run them. No task completes before all are enqueued, so all but a window pass through the backlog. PostgreSQL has its default settings, fsync included, except for max_connections.",
     "The replica has 100 slots and a prefetch of 400. Graphile Worker has a concurrency of 24. With batching it has a local queue of 500 and batched completions; without, which is its default, it runs a quarter as many tasks.",
     "The small backlog has 100,000 tasks. The large one has a million, or ten million in a long run; the rows named waiting give the counts. SQL writes these tasks into the inbox, and the root moves them to the backlog.",
-    "A failover lasts from kill -9 of the root until a standby has run three windows of tasks, which it can only do by reading the backlog.",
+    "A failover lasts from kill -9 of the root until a standby has run 4,000 tasks, which it can only do by reading the backlog.",
     "The second tenant's task is created while a worker with the default settings runs the large backlog. Both of its rows count from the call of create, and each sample has a new fair key.",
     "Few kept tasks are 10,000 that have run. Many are a million: 10,000 that have run, and copies of their records that SQL has written while the application was stopped. A cold start lasts from the start of a process until it has run a new task. That process then calls stats() 101 times to warm up and 101 times for the median, and its heap is measured last.",
     "The lookup by id and the count of the last minute's 10,000 tasks use the view tasks. The rare type has 20 tasks, which list() reads.",

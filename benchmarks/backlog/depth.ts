@@ -32,13 +32,13 @@ async function steadyState(stage: Stage, size: Size): Promise<readonly Reading[]
   ];
 }
 
-/** The root holds at most two windows, so the third comes from the table. */
+/** The last of the successor's tasks come from the table. */
 async function failover(stage: Stage, size: Size): Promise<readonly Reading[]> {
   const killRoot = await stage.prepareFailover(size);
   if (!stage.isSmoke) await sleep(SETTLE_MS);
   const killedMs = performance.now();
   const successor = await killRoot();
-  await successor.work(3 * stage.windowSize);
+  await successor.work(stage.beyondWindow);
   return [{ case: "failover", unit: "s", value: (performance.now() - killedMs) / 1_000 }];
 }
 

@@ -15,6 +15,8 @@ const TASKS = 20_000;
 /** The rows of one transaction. The root reads them well within the time limit of a call. */
 export const FILL_ROWS = 25_000;
 const POLL_MS = 100;
+/** Other runs use the release's default. */
+const SMOKE_WINDOW = 4;
 
 export class Stage implements AsyncDisposable {
   readonly options: BenchOptions;
@@ -22,8 +24,8 @@ export class Stage implements AsyncDisposable {
   readonly isSmoke: boolean;
   /** The tasks of one measurement. The backlogs are multiples of it. */
   readonly tasks: number;
-  /** The same for every release. */
-  readonly windowSize: number;
+  /** More tasks than the window of any release holds. */
+  readonly beyondWindow: number;
   readonly #roots = new Map<Size, Remote<Replica>>();
 
   constructor(options: BenchOptions, postgres: Postgres) {
@@ -31,7 +33,7 @@ export class Stage implements AsyncDisposable {
     this.postgres = postgres;
     this.isSmoke = options.length === "smoke";
     this.tasks = options.operations ?? TASKS;
-    this.windowSize = this.isSmoke ? 4 : 1_000;
+    this.beyondWindow = this.isSmoke ? 3 * SMOKE_WINDOW : 4_000;
   }
 
   /** A smoke run keeps the replica in this process, which is much cheaper, and stops it instead of killing it. */
@@ -40,7 +42,12 @@ export class Stage implements AsyncDisposable {
     more: Pick<ReplicaSettings, "keepsTasks"> = {},
     release: Release = "startApp",
   ): Promise<Remote<Replica>> {
-    const settings = { name, storage: this.postgres.connectionString, windowSize: this.windowSize, ...more };
+    const settings = {
+      name,
+      storage: this.postgres.connectionString,
+      ...(this.isSmoke && { windowSize: SMOKE_WINDOW }),
+      ...more,
+    };
     if (!this.isSmoke) return await forkRemote<Replica>(programOf(release, PROGRAM), settings);
     const replica = await openReplica(settings);
     return { ...replica, [Symbol.asyncDispose]: replica.stop };
