@@ -115,9 +115,11 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
   {
     name: "reminders-fill-window",
     bug: "delayed tasks that never leave the root keep due ones out",
-    file: "machines/tasks/backlog/window.ts",
-    find: "if (!mayLeaveRoot(terms, creator)) return;",
-    replace: "",
+    file: "machines/tasks/backlog/room.ts",
+    find: "return { state, own",
+    replace: `return { state, own: own +
+      Array.from(board.tasks.entries()).filter(([id]) => board.stand(id).state === "delayed" &&
+        (board.task(id).replace ?? board.task(id).debounce) !== null).length`,
   },
   {
     name: "sweep-skips-backlog",
