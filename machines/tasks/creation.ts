@@ -6,6 +6,7 @@ import { creationMsOf, mustAwaitInbox, positionAt } from "./backlog/inbox-order.
 import { evictedIdOfKey } from "./backlog/loaded-records.js";
 import { delayedLaneFor, dueMsOf, laneFor, rowById, rowByKey, spill } from "./backlog/outbox.js";
 import { addRow, hasBacklogFor, spillRedriven } from "./backlog/retries.js";
+import { isMemoryFullFor } from "./backlog/room.js";
 import { mayLeaveRoot } from "./backlog/window.js";
 import { type Board, weigh } from "./board.js";
 import { place } from "./claims.js";
@@ -23,7 +24,16 @@ import { withdrawResult } from "./holds.js";
 import { findObstacle } from "./obstacles.js";
 import { refuseGivenUp } from "./owners.js";
 import { dequeue, findQueue, joinQueue, queueFor } from "./queues.js";
-import { notEnded, notWaiting, refuseMore, refuseNamedWorker, refuseTask, refuseValue, replaced } from "./refusals.js";
+import {
+  notEnded,
+  notWaiting,
+  refuseMore,
+  refuseNamedWorker,
+  refuseTask,
+  refuseValue,
+  replaced,
+  type TaskRefusal,
+} from "./refusals.js";
 import type { RequestOf, Signed, TaskOutcome, TaskWish } from "./requests.js";
 import { countUnfinished } from "./reserve.js";
 import { restore } from "./retention.js";
@@ -248,7 +258,7 @@ export function redriveTask(board: Board, id: string, isForced = false): TaskOut
   const refusal =
     board.end(id) === undefined || state === "completed"
       ? notEnded(id, state)
-      : (refuseDeadLetter(board, id) ?? (hasBacklogFor(board, task) ? null : refuseMore(board, task.type)));
+      : (refuseDeadLetter(board, id) ?? refuseRedriveIfFull(board, task));
   if (refusal !== null) return { refusal };
   const successor = successorOf(board, task);
   if (successor !== undefined) return { refusal: replaced(id, successor) }; // TK11
@@ -272,6 +282,13 @@ export function redriveTask(board: Board, id: string, isForced = false): TaskOut
   rememberLatest(board, task);
   queueRedriven(board, task, dueMs);
   return { type: "task.redriven" };
+}
+
+/** A due task that cannot wait in the backlog gets the part of the reserve that the backlog's due tasks have. */
+function refuseRedriveIfFull(board: Board, task: Task): TaskRefusal | null {
+  if (hasBacklogFor(board, task)) return null;
+  const mayUseReserve = board.window !== null && retryDueMs(board, task) <= board.nowMs;
+  return mayUseReserve && !isMemoryFullFor(board, task.type) ? null : refuseMore(board, task.type);
 }
 
 function queueRedriven(board: Board, task: Task, dueMs: number): void {

@@ -112,3 +112,17 @@ it("holds no retries of a type whose tasks all fail", async () => {
   // Five tasks run, and one waits.
   expect(heldMax).toBeLessThanOrEqual(50 + 6);
 });
+
+it("lets a redriven task that never leaves the root use the reserve only if it is due", async () => {
+  const outcomes: unknown[] = [];
+  const ids = ["later 0", "due 0"];
+  const starts = await startsAfter(1, async (roots) => {
+    await create(roots, "due", 1, { debounce: { key: "due", delayMs: 1 } });
+    await create(roots, "later", 1, { ...TOMORROW, replace: { key: "later" } });
+    for (const id of ids) await roots.send({ type: "task.cancel", id, reason: "" });
+    await fill(roots, "mail", 48);
+    for (const id of ids) outcomes.push(await roots.send({ type: "task.redrive", id }));
+  });
+  expect(outcomes).toMatchObject([{ refusal: { code: "TOO_MANY_TASKS" } }, { answer: { type: "task.redriven" } }]);
+  expect(starts).toEqual(["due 0"]);
+});
