@@ -6,6 +6,7 @@
  *
  * One bound limits the tasks in all lines for workers, and likewise those at all limits. A window is at most a quarter of
  * what that bound leaves free, so windows shrink before memory runs out. Tasks that cannot start get half the bound.
+ * Tasks that can start keep a tenth of a window beyond it, up to half of `tasksMax`: an urgent line must not run empty.
  */
 import { isKeyed, usedAt } from "../admission.js";
 import type { Board } from "../board.js";
@@ -17,6 +18,7 @@ import { type DueState, shareNameOf, type Window } from "./window.js";
 
 const BOUND_WINDOWS = 8;
 const FREE_PART = 1 / 4;
+const SMALLEST_WINDOW_PART = 1 / 10;
 
 /** A line as one fair key sees it. */
 export interface Line {
@@ -53,10 +55,14 @@ export function shareOf(board: Board, { task, weight }: Candidate, line: Line, j
   const isRunnable = !board.isPaused(task.type) && isAnyAble(board, task, null);
   const canStart = isRunnable && line.state === "waiting";
   const isFull = canStart ? isMemoryFullFor(board, task.type) : !hasRoomFor(board, task.type);
-  const bound = isFull ? 0 : Math.min(BOUND_WINDOWS * windowSize, board.limits.tasksMax / 2);
-  const free = bound - line.total + Math.min(line.own, windowSize);
+  const outerBound = isFull ? 0 : board.limits.tasksMax / 2;
+  const bound = Math.min(BOUND_WINDOWS * windowSize, outerBound);
+  const used = line.total - Math.min(line.own, windowSize);
+  const free = bound - used;
   const usable = canStart ? free : free - bound / 2;
-  const share = Math.floor(Math.min(windowSize, usable * FREE_PART) / (1 + line.others + joining));
+  const smallest = canStart ? Math.min(windowSize * SMALLEST_WINDOW_PART, (outerBound - used) * FREE_PART) : 0;
+  const size = Math.max(smallest, Math.min(windowSize, usable * FREE_PART));
+  const share = Math.floor(size / (1 + line.others + joining));
   // A key needs one task in memory to get its turn. A line that can move always has one: the rest may wait for it.
   const getsOne = line.others * weight < (isRunnable ? Math.max(1, free) : usable);
   return Math.max(share, getsOne ? 1 : 0);
@@ -64,10 +70,15 @@ export function shareOf(board: Board, { task, weight }: Candidate, line: Line, j
 
 /**
  * Whether a task whose lane has no rows stays in memory. It needs room in each line that it will wait in. While its type
- * has rows, it gets only the first half of a share, because the feeder refills a share from there.
+ * has rows, it gets only the first half of a share, because the feeder refills a share from there. Likewise a new key
+ * gets only the first half of the places for keys, or new keys would take each place before the feeder's next round.
  */
 export function hasRoom(board: Board, candidate: Candidate, typeHasRows: boolean): boolean {
-  const fits = (line: Line): boolean => line.own < shareOf(board, candidate, line) / (typeHasRows ? 2 : 1);
+  const fits = (line: Line): boolean => {
+    if (!typeHasRows) return line.own < shareOf(board, candidate, line);
+    const others = line.own === 0 ? 2 * line.others : line.others;
+    return line.own < shareOf(board, candidate, { ...line, others }) / 2;
+  };
   const forWorker = workerLineOf(board, candidate);
   const bottleneck = bottleneckOf(board, candidate.task);
   if (bottleneck === null || bottleneck.free > 0) return fits(forWorker);
@@ -82,8 +93,12 @@ export function limitLineOf(board: Board, candidate: Candidate, { gate }: Bottle
   const atAllLimits = groupLineOf(board, candidate, "limited");
   if (gate === null) return atAllLimits;
   const { own, others } = countInLine(board, candidate.task, gate);
-  // The limit's own count includes other groups, and tasks that never leave memory.
-  return { ...atAllLimits, own: Math.min(own * candidate.weight, atAllLimits.own), others };
+  // The limit's own counts include other groups, and tasks that never leave memory.
+  return {
+    ...atAllLimits,
+    own: Math.min(own * candidate.weight, atAllLimits.own),
+    others: Math.min(others, atAllLimits.others),
+  };
 }
 
 function groupLineOf(board: Board, { task, group }: Candidate, state: DueState): Line {

@@ -50,11 +50,14 @@ export function describeRow(board: Board, stored: StoredRow): TaskDescription {
 }
 
 function describePlace(board: Board, lane: Lane | undefined): string {
-  const others = (lane?.count ?? 1) - 1;
-  if (lane?.sort !== "overflow") return `it is in the backlog, with ${others} other tasks like it`;
+  const count = (lane?.count ?? 1) - 1;
+  const others = count === 1 ? "1 other task" : `${count} other tasks`;
+  if (lane?.sort !== "overflow")
+    return count === 0 ? "it is in the backlog" : `it is in the backlog, with ${others} like it`;
+  if (count === 0) return "it is in the backlog because its type has more keys than keysMax";
   const key = blockingLimitOf(board, lane);
   const first = key === undefined ? "" : `, and the first of them waits for the limit ${key}`;
-  return `it is in the backlog, in one line with ${others} other tasks because its type has more keys than keysMax${first}`;
+  return `it is in the backlog, in one line with ${others} because its type has more keys than keysMax${first}`;
 }
 
 export function statsWithBacklog(board: Board, own: TasksStats, taskType?: string): TasksStats {

@@ -124,3 +124,70 @@ it("keeps the retries of redriven tasks in the backlog", () => {
   queue.advanceTo(queue.nowMs + 60_000);
   expect(run(queue, 40)).toEqual(ids);
 });
+
+it("gives a key in the backlog its turn although new keys arrive as fast as tasks start", () => {
+  const queue = queueWithWorker();
+  const early = create(queue, "early", BOUND, (index) => ({ fairKey: `early ${index}` }));
+  const starts = early.flatMap((id) => {
+    create(queue, `after ${id}`, 1, () => ({ fairKey: `after ${id}` }));
+    return run(queue, 1);
+  });
+  expect(starts).toEqual(early);
+});
+
+it("gives a key its turn at a limit whose line is full of tasks that never leave memory", () => {
+  const queue = queueWithWorker();
+  const limit = { key: "api", max: 2 };
+  const replacing =
+    (name: string): Options =>
+    (index) => ({ limit, fairKey: name + index, replace: { key: name + index } });
+  create(queue, "before", 100, replacing("before"));
+  create(queue, "plain", 1, () => ({ limit, fairKey: "plain" }));
+  create(queue, "after", 100, replacing("after"));
+  expect(run(queue, 101)).toContain("plain 0");
+});
+
+it("leaves the whole window to others beside tasks that never leave memory", () => {
+  const queue = queueWithWorker();
+  create(queue, "replacing", 100, (index) => ({ replace: { key: `k${index}` } }));
+  create(queue, "plain", 30);
+  expect(queue.held).toBe(100 + 10);
+});
+
+it.each([
+  [1, "it is in the backlog: it waits for its turn"],
+  [2, "it is in the backlog, with 1 other task like it: it waits for its turn"],
+  [3, "it is in the backlog, with 2 other tasks like it: it waits for its turn"],
+])("explains the place of a task in a backlog of %i", (count, explanation) => {
+  const queue = queueWithWorker();
+  create(queue, "held", 1 + 10);
+  create(queue, "stored", count);
+  expect(queue.send({ type: "task.describe", id: "stored 0" })).toMatchObject({ task: { explanation } });
+});
+
+it("reports tasks that keep failing while their retries wait in the backlog, until they are cancelled", () => {
+  const queue = queueWithWorker();
+  create(queue, "reminder", 10, () => ({ delayMs: 86_400_000 }));
+  create(queue, "failing", 3, () => ({ attemptsMax: 9 }));
+  for (let attempt = 0; attempt < 3; attempt += 1) {
+    queue.advanceTo(queue.nowMs + 60_000);
+    expect(run(queue, 3, false)).toHaveLength(3);
+  }
+  expect(queue.held).toBe(10);
+  expect(queue.send({ type: "task.health" })).toMatchObject({
+    health: { retrying: [{ id: "failing 0", attempts: 3, count: 3 }] },
+  });
+  queue.send({ type: "task.cancel", id: "failing 0", reason: "" });
+  expect(queue.send({ type: "task.health" })).toMatchObject({ health: { retrying: [{ id: "failing 1", count: 2 }] } });
+  queue.send({ type: "task.sweep", action: "cancel", filter: { state: null }, reason: "", limit: 9, rest: null });
+  expect(queue.isEmpty).toBe(true);
+  expect(queue.send({ type: "task.health" })).not.toHaveProperty("health.retrying");
+});
+
+it("gives every slot to urgent tasks although many lower priorities have filled the bound", () => {
+  const queue = new Queue({ windowSize: 60, windowBytes: 10_000, keysMax: 1_000 });
+  queue.send({ type: "worker.register", worker: "w", types: ["mail"], capabilities: {}, slots: 2, isPulling: false });
+  create(queue, "routine", 900, (index) => ({ priority: Math.floor(index / 20) }));
+  const urgent = create(queue, "urgent", 20, () => ({ priority: 1_000_000 }));
+  expect(run(queue, 11).slice(2)).toEqual(urgent);
+});
