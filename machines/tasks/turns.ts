@@ -79,7 +79,9 @@ export function endTurn(board: Board, turn: Turn): void {
 /** For explanations. */
 export function describeTurns(board: Board, line: string, fairKey: string): string {
   const own = board.size(tasksOf(line, fairKey));
-  return `${board.size(`turns ${line}`)} fair keys take turns, and ${own} of these tasks have its key ${fairKey}`;
+  const keys = board.size(`turns ${line}`);
+  if (keys === 1 && own > 0) return `its key ${fairKey} is the only fair key in line`;
+  return `${keys} fair keys take turns, and ${own} of these tasks have its key ${fairKey}`;
 }
 
 /** Returns how many tasks a key has in a line, and how many other keys have some. */

@@ -46,9 +46,9 @@ const SLOTS_MAX = 100;
 
 export function planReads(board: Board): Plan {
   const lanes = allLanes(board);
-  const due = lanes.filter(({ sort }) => sort === "due").map((lane) => sourceOf(board, lane));
-  const wanted = due
-    .filter((source) => isHalfEmpty(board, source, workerLineOf(board, source)))
+  const due = lanes.filter(({ sort }) => sort === "due");
+  const wanted = withHalfEmptyShare(board, due)
+    .map((lane) => sourceOf(board, lane))
     .toSorted((one, other) => readySince(one) - readySince(other));
   const passing = refill(
     board,
@@ -61,15 +61,30 @@ export function planReads(board: Board): Plan {
   return { reads: readsOf(refills), lanes: lanes.length };
 }
 
-function sourceOf(board: Board, lane: Lane): Source {
-  const { type, terms, weight, count } = lane;
-  const task = sampleOf(lane);
-  const bottleneck = bottleneckOf(board, task);
-  const passable = Math.min(count, bottleneck?.free ?? Infinity);
-  return { task, group: groupOf(type, terms), weight, lane, bottleneck, passable, blocked: count - passable };
+/** A key may have thousands of lanes, and its share is mostly full. So it is checked once, and before any limit. */
+function withHalfEmptyShare(board: Board, lanes: readonly Lane[]): readonly Lane[] {
+  const checked = new Map<string, boolean>();
+  return lanes.filter((lane) => {
+    const candidate = candidateOf(lane);
+    const name = `${lane.weight} ${shareNameOf(candidate.group, candidate.task.fairKey)}`;
+    const isWanted = checked.get(name) ?? isHalfEmpty(board, candidate, workerLineOf(board, candidate));
+    checked.set(name, isWanted);
+    return isWanted;
+  });
 }
 
-function isHalfEmpty(board: Board, source: Source, line: Line): boolean {
+function candidateOf(lane: Lane): Candidate {
+  return { task: sampleOf(lane), group: groupOf(lane.type, lane.terms), weight: lane.weight };
+}
+
+function sourceOf(board: Board, lane: Lane): Source {
+  const candidate = candidateOf(lane);
+  const bottleneck = bottleneckOf(board, candidate.task);
+  const passable = Math.min(lane.count, bottleneck?.free ?? Infinity);
+  return { ...candidate, lane, bottleneck, passable, blocked: lane.count - passable };
+}
+
+function isHalfEmpty(board: Board, source: Candidate, line: Line): boolean {
   return line.own === 0 || line.own - source.weight < shareOf(board, source, line) / 2;
 }
 
@@ -149,13 +164,13 @@ function freeSlotsOf(board: Board, { task }: Source): number {
 }
 
 /** A lane for which a gate has stalled is read in any case, because later tasks of its sequence may fill its share. */
-function awaitedRefills(board: Board, due: readonly Source[]): readonly Refill[] {
+function awaitedRefills(board: Board, due: readonly Lane[]): readonly Refill[] {
   return due
-    .filter(({ lane }) => stalledGates(board, lane.number).length > 0)
-    .map((source) => {
-      const { lane, weight } = source;
+    .filter((lane) => stalledGates(board, lane.number).length > 0)
+    .map((lane) => {
+      const source = sourceOf(board, lane);
       const share = shareOf(board, source, lineOf(board, source, true));
-      return { lane, rows: Math.max(1, Math.floor(share / 2 / weight)), turn: lane.turn };
+      return { lane, rows: Math.max(1, Math.floor(share / 2 / lane.weight)), turn: lane.turn };
     });
 }
 
