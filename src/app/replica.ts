@@ -29,6 +29,7 @@ import type { Workflows } from "../workflows/api.js";
 import { setRetention, workflows } from "../workflows/workflows.js";
 import type { App } from "./api.js";
 import { Candidacy } from "./candidacy.js";
+import { untilChildrenStarted } from "./children.js";
 import type { Closers } from "./closers.js";
 import { declareSchedules } from "./declared-schedules.js";
 import { createCandidate, createMember } from "./nodes.js";
@@ -140,10 +141,7 @@ export class Replica implements App {
       await this.#despiteOutage(() => declareSchedules(this.node, this.#settings, this.#options, signal), signal);
       await this.#settings.report(signal);
       // Actors come last, because no gate holds back their invocations.
-      await Promise.all([
-        this.#despiteOutage(() => this.#work(signal), signal),
-        this.#despiteOutage(() => this.#hostActors(signal), signal),
-      ]);
+      await Promise.all([this.#workAfterChildren(signal), this.#despiteOutage(() => this.#hostActors(signal), signal)]);
       this.#hasStarted = true;
       this.node.clock.defer(() => this.#gate.open());
     } catch (error) {
@@ -211,6 +209,12 @@ export class Replica implements App {
     for (const definition of definitions)
       await this.#despiteOutage(() => service.define(definition, { signal }), signal);
     if (given !== undefined) schedules(this.node, { workflows: service });
+  }
+
+  /** Tasks that were claimed earlier would wait at the gate, while their time limits run. */
+  async #workAfterChildren(signal: AbortSignal): Promise<void> {
+    await untilChildrenStarted(this.node, signal);
+    await this.#despiteOutage(() => this.#work(signal), signal);
   }
 
   async #work(signal: AbortSignal): Promise<void> {

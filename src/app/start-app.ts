@@ -3,7 +3,7 @@ import { deadlineOf } from "../base/async/deadline.js";
 import { textOf, toError } from "../base/mishaps.js";
 import type { App } from "./api.js";
 import { checkParts } from "./check-parts.js";
-import { missingCriticalChild, untilChildrenStarted } from "./children.js";
+import { missingCriticalChild } from "./children.js";
 import { Closers } from "./closers.js";
 import { type AppOptions, resolveAppOptions, type ResolvedAppOptions } from "./options.js";
 import { Replica } from "./replica.js";
@@ -42,7 +42,6 @@ export async function startReplica(options: AppOptions, open: typeof openStorage
   try {
     replica = new Replica(resolved, await open(resolved, closers, deadline.signal), closers);
     await replica.start(deadline.signal);
-    await untilChildrenStarted(replica.node, deadline.signal);
     return replica;
   } catch (error) {
     await (replica?.stop({ timeoutMs: ABANDON_MS }) ?? closers.closeAll(ABANDON_MS));

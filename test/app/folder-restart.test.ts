@@ -1,5 +1,6 @@
 /** An application on a folder is killed and started again. A wait for one of its leases would outlast the test. */
 import { once } from "node:events";
+import { executable } from "fractal-tree";
 import { actorKind, type App, startApp } from "fractal-tree/app";
 import { beforeEach, expect, it } from "vitest";
 import { createMachine, fromCallback } from "xstate";
@@ -74,6 +75,16 @@ it.each([
   await app.actors.of(order).create("new");
   await app.actors.of(order).send("new", { type: "ping" });
   expect(starts).toBe(isAlone ? 1 : 2);
+});
+
+it("starts no handler before startApp has returned, although a child is slow to start", async () => {
+  await killWhenBusy();
+  const slow = "setTimeout(() => console.log('ready'), 1_000); setInterval(() => {}, 1_000)";
+  const children = [{ id: "slow", start: executable(process.execPath, ["-e", slow], { ready: { output: /ready/ } }) }];
+  let hasReturned = false;
+  await using app = await startApp({ name: "shop", storage, logger, children, tasks: { long: () => hasReturned } });
+  hasReturned = true;
+  expect(await app.tasks.result("long")).toBe(true);
 });
 
 it("frees the lock of a thread, and keeps that of a child process, which gets no new task", async () => {
