@@ -17,9 +17,9 @@ const WITHOUT_SCENARIO: Readonly<Record<string, string>> = {
 const namesIn = (lists: readonly string[]): string[] => lists.flatMap((list) => list.match(/\S+/g) ?? []);
 
 it("has a scenario or a reason for each option that involves time, and for no other", () => {
-  const options = OPTION_TYPES.filter(({ file }) => FOLDERS.test(file.path.split("/dist").at(-1) ?? "")).flatMap(
-    (type) => propertiesOf(type).flatMap(({ name }) => (TIMES.test(name) ? `${type.name}.${name}` : [])),
-  );
+  const options = OPTION_TYPES.filter(({ file }) =>
+    FOLDERS.test(file.path.replaceAll("\\", "/").split("/dist").at(-1) ?? ""),
+  ).flatMap((type) => propertiesOf(type).flatMap(({ name }) => (TIMES.test(name) ? `${type.name}.${name}` : [])));
   const covered = new Set(namesIn(SCENARIOS.filter(({ units }) => units !== "long").map(({ covers }) => covers)));
   expect([...covered, ...namesIn(Object.values(WITHOUT_SCENARIO))].toSorted()).toEqual(options.toSorted());
 });

@@ -134,11 +134,12 @@ test("a task that keeps retrying leads to its failures", async () => {
     attempts += 1;
     throw Object.assign(new Error("the line is busy"), { retryAfterMs: attempts < 3 ? 0 : 3_600_000 });
   };
-  await using _worker = await app.tasks.work({ fax });
+  await app.tasks.work({ fax });
   await app.tasks.create({ id: "fax-1", type: "fax", retry: { maxAttempts: 25 } });
   await using _ = await show(app);
   await click("Task fax-1 of type fax has failed 3 times and keeps retrying");
   await stage.sees("the line is busy", "Failures");
+  expect(attempts).toBe(3);
 });
 
 test("counts do not wait for the charts, and it is not calm while it cannot look for crashes", async () => {
