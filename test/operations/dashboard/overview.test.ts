@@ -124,6 +124,7 @@ test("the chart of failures is red only while a dead task needs attention", asyn
 
   await placeOrder(app, "o-2", "label");
   await stage.sees("1 dead task", "Needs attention");
+  await stage.sees(/Failed \(dead\)\s+2\s+1 handled/, "Tasks");
   await expect.poll(redCharts).toBe(1);
 });
 

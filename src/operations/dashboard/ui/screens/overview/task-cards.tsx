@@ -12,6 +12,8 @@ import { useOverviewReading } from "./pace.js";
 type Queue = Read<"queues">["items"][number];
 
 const QUEUES_READ = 200;
+/** The server counts no more unhandled tasks than this. */
+const UNHANDLED_READ = 200;
 const TYPES_MAX = 5;
 /** The last bar alone may hold only quick tasks, beside a queue whose tasks end rarely. */
 const RECENT_BARS = 5;
@@ -51,8 +53,13 @@ interface EndedProps {
 /** The chart is red only while a dead task needs attention: an actor or a workflow step may have taken the failure. */
 function Failed({ of, total }: Pick<EndedProps, "of" | "total">) {
   const unhandled = useOverviewReading("tasks", { show: "unhandled", limit: 1 }).value?.total;
-  const remark = Boolean(total) && unhandled === 0 ? "all handled" : undefined;
+  const remark = describeHandled(total ?? 0, unhandled ?? null);
   return <Ended label="Failed (dead)" state="dead" tone={unhandled ? "bad" : "plain"} {...{ of, total, remark }} />;
+}
+
+function describeHandled(total: number, unhandled: number | null): string | undefined {
+  if (unhandled === null || unhandled >= Math.min(total, UNHANDLED_READ)) return undefined;
+  return unhandled === 0 ? "all handled" : `${count(total - unhandled)} handled`;
 }
 
 function Ended({ label, state, tone, of, total, remark }: EndedProps) {
