@@ -40,6 +40,8 @@ const BATCH = 1_000;
 const POLL_MS = 50;
 /** Longer than the root's polls of the inbox are apart, so that commits fall anywhere between two. */
 const PAUSE_MAX_MS = 500;
+/** Its multiples spread evenly. With random pauses, the median of 31 commits varies by about a sixth. */
+const GOLDEN_RATIO = 0.618_034;
 const WAL_BYTES = "pg_current_wal_insert_lsn() - '0/0'";
 
 async function medianMs(calls: number, call: () => Promise<unknown>): Promise<number> {
@@ -94,6 +96,7 @@ export async function openReplica({ name, storage, keepsTasks = false, ...backlo
   };
   const numberOf = async (query: string): Promise<number> =>
     Number((await client.query<{ value: string }>(`select (${query}) as value`)).rows[0]?.value);
+  let commits = 0;
   let stopped: Promise<unknown> | undefined;
 
   return {
@@ -164,7 +167,8 @@ export async function openReplica({ name, storage, keepsTasks = false, ...backlo
     /** Returns the milliseconds from a commit to the start of its task. */
     timeCommit: async (): Promise<number> => {
       await using _ = await startWorker();
-      await sleep(Math.random() * PAUSE_MAX_MS);
+      commits += 1;
+      await sleep(((commits * GOLDEN_RATIO) % 1) * PAUSE_MAX_MS);
       await client.query("begin");
       await app.tasks.create(job, TIMED, { transaction: client });
       const [start, committedMs] = [timedStart(), performance.now()];
