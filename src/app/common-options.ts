@@ -45,7 +45,8 @@ export interface CommonAppOptions<Inputs> {
   readonly failoverMs?: number;
   /**
    * How long the replica may take to stop its work, in milliseconds. Running tasks and workflow steps get almost three
-   * quarters of it (about 11 s by default) before their signals abort. @default 15_000
+   * quarters of it (about 11 s by default) before their signals abort, or half if the replica runs children.
+   * @default 15_000
    */
   readonly shutdownTimeoutMs?: number;
   /** How long the start waits for the storage and for a root, in milliseconds. @default 60_000, or twice `failoverMs` if that is longer */
