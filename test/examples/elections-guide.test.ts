@@ -1,15 +1,15 @@
 /** The loops of the guide to elections run as printed, through a lost term and a stop. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, inject, it, onTestFinished } from "vitest";
 import { codeBlocksIn } from "../../docs/site/code-blocks.js";
+import { sectionOf } from "../support/manual.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
-const guide = readFileSync(join(import.meta.dirname, "../../docs/guides/singletons.md"), "utf8");
-const elections = guide.slice(guide.indexOf("\n## Leader election\n"));
+const elections = sectionOf("guides/singletons.md", "Leader election");
 const [amongNodes = "", amongProcesses = ""] = codeBlocksIn(elections).map(({ code }) => code);
 
 /** The values that the first loop declares. */

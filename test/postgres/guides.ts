@@ -1,16 +1,16 @@
 /** Runs each code block of a section as its own program, and collects what its comments say that it prints. */
 import { execFile } from "node:child_process";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { sectionOf } from "../support/manual.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const run = promisify(execFile);
 
 export async function runSection(page: string, heading: string, env: NodeJS.ProcessEnv) {
-  const text = await readFile(join(ROOT, "docs", page), "utf8");
-  const section = text.split(/^## /m).find((each) => each.startsWith(`${heading}\n`)) ?? "";
+  const section = sectionOf(page, heading);
   const blocks = Array.from(section.matchAll(/^```ts\n([\s\S]*?)^```$/gm), ([, lines = ""]) => lines);
   const folder = await mkdtemp(join(ROOT, ".examples-"));
   try {
