@@ -71,6 +71,14 @@ export const EXAMPLES: Readonly<Record<string, Check>> = {
     expect(await run()).toBe("ada has approved; paid: 4200\n");
   },
 
+  async singleton(start) {
+    await using server = await startNatsServer();
+    await using postgres = await startPostgres(await findPostgres());
+    const output = await start({ NATS_URL: server.url, DATABASE_URL: postgres.connectionString }).ended();
+    const processes = output.match(/runs in process \d+/g);
+    expect(new Set(processes).size).toBe(2);
+  },
+
   async service(start) {
     const service = start({ PORT: "0" });
     const url = await service.printed(/http:\S+/);
