@@ -112,10 +112,10 @@ const PARTS: Readonly<Record<string, Part>> = {
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 const times = (limit: number, against: string): Goal => ({ of: "ratio", is: ">=", limit, against });
 const atMostTimes = (limit: number, against: string): Goal => ({ of: "ratio", is: "<=", limit, against });
-const ofPrevious = (limit: number): Goal => ({ of: "ratio", is: ">=", limit });
-const atMostOfPrevious = (limit: number): Goal => ({ of: "ratio", is: "<=", limit });
+/** No lower than the same reading of the previous release. */
+const NO_LOWER: Goal = { of: "ratio", is: ">=", limit: 1 };
 /** No higher than the same reading of the previous release. */
-const NO_HIGHER: Goal = atMostOfPrevious(1);
+const NO_HIGHER: Goal = { of: "ratio", is: "<=", limit: 1 };
 
 function limitsOf(variants: readonly string[], limits: Readonly<Record<string, number>>): Record<string, Goal> {
   const entries = Object.entries(limits);
@@ -141,13 +141,13 @@ export const app: Bench = {
   },
   parts: Object.keys(PARTS),
   goals: {
-    "startApp, workflow steps": [times(6.2, "DBOS"), ofPrevious(1)],
-    "startApp, tasks in bulk": [times(0.6, "pg-boss"), ofPrevious(1.5)],
-    "startApp, tasks in bulk with ids": ofPrevious(1),
-    "startApp, one task at a time, CPU per task": [atMostTimes(1.4, UNBATCHED), atMostOfPrevious(0.85)],
+    "startApp, workflow steps": [times(6.2, "DBOS"), NO_LOWER],
+    "startApp, tasks in bulk": [times(0.6, "pg-boss"), NO_LOWER],
+    "startApp, tasks in bulk with ids": NO_LOWER,
+    "startApp, one task at a time, CPU per task": [atMostTimes(1.4, UNBATCHED), NO_HIGHER],
     "startApp, 50 ms tasks in 10 slots, CPU per task": [atMostTimes(1, UNBATCHED), NO_HIGHER],
     "startApp, 50 ms tasks in 100 slots, CPU per task": atMostTimes(0.4, UNBATCHED),
-    "startApp, 10 kB inputs, CPU per task": [atMostTimes(3.5, "pg-boss"), atMostOfPrevious(0.6)],
+    "startApp, 10 kB inputs, CPU per task": [atMostTimes(3.5, "pg-boss"), NO_HIGHER],
     "16 replicas, 10 kB task, bytes from the database": { of: "ratio", is: "<=", limit: 1.3 },
     "startApp, input of 2 kB, create to handler": atMost(4),
     "startApp, commit to handler, p50": [atMost(110), NO_HIGHER],

@@ -40,10 +40,9 @@ function kindOf({ actorKind, sendToActor }: Release, isLast: boolean, started: (
 it.for([
   ["current", PREVIOUS],
   [PREVIOUS, "current"],
+  ["14d962d3", "current"],
   ["ffb50437", "current"],
-  ["current", "9c5d8c58"],
   ["9c5d8c58", "current"],
-  ["current", "13405a03"],
   ["13405a03", "current"],
 ] as const)("actors that %s wrote go on in %s", async ([writer, reader]) => {
   const state = memoryActors();
@@ -82,7 +81,6 @@ it.for([
   await last.jobs.until("sender", "worked", WAIT);
   await last.jobs.until("receiver", ({ context }) => context["booked"] === 2, WAIT);
   const { context } = await last.jobs.send("sender", { type: "look" });
-  // Release 13405a03 loads a stopped child as an active one.
-  expect(context).toMatchObject({ kid: { id: "kid" }, status: reader === "13405a03" ? "active" : "stopped" });
+  expect(context).toMatchObject({ kid: { id: "kid" }, status: "stopped" });
   expect(await last.jobs.deadLetters()).toEqual([]);
 });

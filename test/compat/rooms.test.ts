@@ -1,13 +1,13 @@
-/** Rooms during a rolling deploy from the release before them. */
+/** Rooms during a rolling deploy from the previous release. */
 import { expect, test } from "vitest";
 import { createMachine } from "xstate";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
-import { loadRelease } from "./releases.js";
+import { loadRelease, PREVIOUS } from "./releases.js";
 
-test("rooms work under a root of 0.3.0 that has live actors, and after its stop", async () => {
+test("rooms work under a root of the previous release that has live actors, and after its stop", async () => {
   await using postgres = await startPostgres(await findPostgres());
-  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease("14d962d3")]);
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
   const logger = { debug() {}, info() {}, warn() {}, error() {} };
   const options = { name: "chat", storage: postgres.connectionString, failoverMs: PATIENCE_MS, logger };
   const heard: string[] = [];

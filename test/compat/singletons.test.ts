@@ -1,4 +1,4 @@
-/** A root of 0.3.0 knows nothing of singletons. It only hosts their elections, and rejects their aliases. */
+/** Singletons during a rolling deploy from the previous release. */
 import type { NodeFactory } from "fractal-tree";
 import { expect, test } from "vitest";
 import { singletonsRunningNowhere } from "../../src/operations/observe/words.js";

@@ -29,6 +29,7 @@ it.each([
   [PREVIOUS, "current"],
   ["current", "13405a03"],
   ["current", "ffb50437"],
+  ["current", "14d962d3"],
 ])("a group of a %s root passes files to and from a %s worker", async (rootRelease, nodeRelease) => {
   const [{ root, node }, target] = [await mixedTree(rootRelease, nodeRelease), await folderWith({ "logs/x": "" })];
   await Promise.all([root.work({ a: append, c: append }), node.work({ b: append, d: append })]);

@@ -8,7 +8,7 @@ import { dashboard, type DashboardOptions } from "../../../src/dashboard.js";
 import { Inspection, type InspectionPlan } from "../../../src/operations/dashboard/inspector/inspection.js";
 import { recorder } from "../../app/shop.js";
 import { runCli } from "../../cli/run-cli.js";
-import { loadRelease } from "../../compat/releases.js";
+import { loadRelease, PREVIOUS } from "../../compat/releases.js";
 import { eventually } from "../../support/eventually.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
@@ -209,8 +209,8 @@ describe("live actors", () => {
     expect((await cli(["members", "guest", `a/${MARKUP}`])).stdout).toMatch(/g-31 +\{"name":"Ada"/);
   });
 
-  test("the command shows rooms under a root of 0.3.0, and no meta without revealPayloads", async () => {
-    const previous = await loadRelease("14d962d3");
+  test("the command shows rooms under a root of the previous release, and no meta without revealPayloads", async () => {
+    const previous = await loadRelease(PREVIOUS);
     await using old = await previous.startApp({
       name: "grid",
       storage: postgres.connectionString,
