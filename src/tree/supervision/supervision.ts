@@ -374,8 +374,9 @@ export class Supervision {
     this.#incarnations.get(id)?.stop(timeoutMs);
   }
 
-  #exited(id: string, incarnation: Incarnation | Adoption, exit: ChildExit): void {
+  #exited(id: string, incarnation: Incarnation | Adoption, reported: ChildExit): void {
     if (this.#incarnations.get(id) !== incarnation) return;
+    const exit = this.#isStartCancelled(id, incarnation, reported) ? CANCELLED_START : reported;
     this.#incarnations.delete(id);
     runningSingletons.delete(`${this.#port.path}.${id}`);
     if (exit.error !== undefined) this.#port.crashed(id, exit.error);
@@ -392,6 +393,16 @@ export class Supervision {
     if (!hasRival) this.#port.gone(id, exit.reason);
     this.#do(actions);
     if (hasRival) this.linkOpened(id);
+  }
+
+  /** Whether a start has rejected because of an orderly stop. A start that has timed out is a failure. */
+  #isStartCancelled(id: string, incarnation: Incarnation | Adoption, exit: ChildExit): boolean {
+    if (incarnation instanceof Adoption || incarnation.hasStarted) return false;
+    const child = this.#machine.get(id);
+    if (child === undefined || child.ending !== null) return false;
+    if (child.state === "stopping") return true;
+    // A terminal or systemd signals all processes at once, so the child may exit before its turn to stop.
+    return this.#machine.isHalted && SIGNALLED_CODES.has(exit.code);
   }
 
   /** A user's, who may do anything meanwhile: what the end calls for is seen anew afterwards. */
@@ -426,6 +437,15 @@ export class Supervision {
     this.#do(this.#machine.tick(this.nowMs, (id) => this.processOf(id) !== undefined));
   }
 }
+
+const CANCELLED_START: ChildExit = Object.freeze({
+  kind: "shutdown",
+  reason: "stopped during its start",
+  code: "START_ABORTED",
+});
+
+/** The codes of a start that a stop signal has ended. */
+const SIGNALLED_CODES: ReadonlySet<string | undefined> = new Set(["START_ABORTED", "SIGTERM", "SIGINT"]);
 
 const OUTCOMES: ReadonlySet<SupervisionDecision["decision"]> = new Set<SupervisionDecision["decision"]>([
   "ready",
