@@ -1,15 +1,12 @@
 /**
  * How calls and their answers travel: their fields in the order of their layouts, written and read one by one.
  *
- * They are nearly all of a busy tree's messages, and the loop of `formats.ts` takes twice as long, because V8 looks up
- * each property by its name. A test holds these functions to the layouts (decision 28).
+ * This is part of the fast path (`fast-path.ts`). A loop over the layouts takes twice as long, because V8 looks up each
+ * property by its name.
  */
 import {
   countFailureDetails,
   countProvenance,
-  estimateMeta,
-  estimateOrigin,
-  NOTHING,
   readId,
   readMeta,
   readOrigin,
@@ -19,11 +16,21 @@ import {
   writeFailureDetails,
   writeMeta,
   writeProvenance,
-} from "./fields.js";
-import type { MessageFormat } from "./formats.js";
+} from "./call-fields.js";
+import { estimateMeta, estimateOrigin, NOTHING } from "./fields.js";
 import type { CommandRun, CompleteCommand, Message } from "./messages.js";
 import { payloadBytes } from "./payload.js";
-import { TEXT_BYTES_MAX } from "./writer.js";
+import type { Reader } from "./reader.js";
+import { TEXT_BYTES_MAX, type Writer } from "./writer.js";
+
+export interface MessageFormat<M> {
+  /** How many of the optional fields are written: up to the last one that says something. */
+  optionals(message: M): number;
+  /** `optionals` is what the function of that name returned. */
+  write(writer: Writer, message: M, optionals: number): void;
+  /** `optionals` is how many elements there are after the required ones. */
+  read(reader: Reader, seq: number, optionals: number): M;
+}
 
 /** Headers of texts and payloads, and numbers. */
 const COMMAND_REST_BYTES = 4 * 5 + 3 * 9 + 1;

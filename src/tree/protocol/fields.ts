@@ -1,155 +1,28 @@
-/**
- * How each type of field travels. What reads it checks it.
- */
+/** The limits of each type of field, the checks of its values, and upper bounds of its encoded size. */
 import type { Epoch } from "../../../machines/node/epoch.js";
 import { isPlainPrototype } from "../../base/realms.js";
-import type { FieldType } from "./layouts.js";
-import type { CommandRun, ErrorCommand, Meta, Origin } from "./messages.js";
-import { packr } from "./msgpack.js";
-import { isPath, PATH_LENGTH_MAX } from "./path.js";
-import { type Reader, UNREADABLE } from "./reader.js";
-import { TEXT_BYTES_MAX, type Writer } from "./writer.js";
+import type { FieldType, Meta, Origin } from "./messages.js";
+import { TEXT_BYTES_MAX } from "./writer.js";
 
-const ID_LENGTH_MAX = 64;
-const TEXT_LENGTH_MAX = 4096;
+/** Most messages of one frame. */
+export const FRAME_MESSAGES_MAX = 1024;
+
+export const ID_LENGTH_MAX = 64;
+export const TEXT_LENGTH_MAX = 4096;
 /** Of texts that are sent: in three-byte characters, too, they fit whatever the next transport carries. */
 const SENT_TEXT_LENGTH_MAX = 1000;
 const EPOCH_LENGTH_MAX = 32;
-const META_ENTRIES_MAX = 32;
+export const META_ENTRIES_MAX = 32;
 
 /** What an optional field of type `bin` is when it is missing. */
 export const NOTHING = new Uint8Array(0);
 
-export function readId(reader: Reader): string {
-  return reader.text(ID_LENGTH_MAX);
-}
-
-export function readText(reader: Reader): string {
-  return reader.text(TEXT_LENGTH_MAX);
-}
+/** Sessions of one message; what more are to be acknowledged come in another one. */
+export const ACKS_MAX = 65_536;
 
 /** As everybody can read it: errors' messages can be long, and cut through a character. */
 export function sendableText(text: string): string {
   return text.slice(0, SENT_TEXT_LENGTH_MAX).toWellFormed();
-}
-
-export function writeText(writer: Writer, text: string): void {
-  writer.text(sendableText(text));
-}
-
-export function readTarget(reader: Reader): string {
-  const target = reader.text(PATH_LENGTH_MAX);
-  if (target !== "" && !isPath(target)) throw UNREADABLE;
-  return target;
-}
-
-export function writeEpoch(writer: Writer, epoch: Epoch): void {
-  writer.list(epoch.length);
-  for (const number of epoch) writer.int(number);
-}
-
-export function readEpoch(reader: Reader): Epoch {
-  const length = reader.list();
-  if (length > EPOCH_LENGTH_MAX) throw UNREADABLE;
-  const epoch: number[] = [];
-  for (let i = 0; i < length; i++) epoch.push(reader.uint());
-  // Epochs are kept for long: without the room that growing left.
-  return Object.freeze(epoch.slice());
-}
-
-/** Sessions of one message; what more are to be acknowledged come in another one. */
-export const ACKS_MAX = 65_536;
-
-export function writeAcks(writer: Writer, acks: readonly (string | number)[]): void {
-  writer.list(acks.length);
-  for (const each of acks) {
-    if (typeof each === "string") writer.text(each);
-    else writer.int(each);
-  }
-}
-
-export function readAcks(reader: Reader): readonly (string | number)[] {
-  const length = reader.list();
-  if (length % 2 !== 0 || length > 2 * ACKS_MAX) throw UNREADABLE;
-  const acks: (string | number)[] = [];
-  while (acks.length < length) acks.push(readId(reader), reader.uint());
-  return acks;
-}
-
-export function writeMeta(writer: Writer, meta: Meta | null): void {
-  if (meta === null) writer.nil();
-  else writer.raw(packr.pack(meta));
-}
-
-export function readMeta(reader: Reader): Meta | null {
-  if (reader.nil()) return null;
-  const meta = unpack(reader.raw());
-  if (!isMeta(meta)) throw UNREADABLE;
-  return meta;
-}
-
-type Provenance = Pick<CommandRun, "origin" | "urgent">;
-
-export function countProvenance({ origin, urgent }: Provenance): number {
-  if (urgent) return 2;
-  return origin === null ? 0 : 1;
-}
-
-export function writeProvenance(writer: Writer, { origin, urgent }: Provenance, optionals: number): void {
-  if (optionals > 0) writeOrigin(writer, origin);
-  if (optionals > 1) writer.bool(urgent);
-}
-
-export function writeOrigin(writer: Writer, origin: Origin | null): void {
-  if (origin === null) return writer.nil();
-  writer.list(3);
-  if (origin.caller === null) writer.nil();
-  else writer.text(origin.caller);
-  writer.text(origin.correlationId);
-  writer.int(origin.hops);
-}
-
-export function readOrigin(reader: Reader): Origin | null {
-  if (reader.nil()) return null;
-  const length = reader.list();
-  if (length < 3) throw UNREADABLE;
-  const caller = reader.nil() ? null : readTarget(reader);
-  const origin = { caller, correlationId: readId(reader), hops: reader.uint() };
-  for (let i = 3; i < length; i++) reader.skip();
-  return origin;
-}
-
-function unpack(bytes: Uint8Array): unknown {
-  try {
-    return packr.unpack(bytes);
-  } catch {
-    throw UNREADABLE;
-  }
-}
-
-/** What a call came to that did not succeed. */
-export function writeFailure(
-  writer: Writer,
-  { status, code, message, handlerCode }: Pick<ErrorCommand, "status" | "code" | "message" | "handlerCode">,
-): void {
-  writer.int(status);
-  writer.text(code);
-  writeText(writer, message);
-  writeText(writer, handlerCode);
-}
-
-type FailureDetails = Pick<ErrorCommand, "retryable" | "details" | "direct">;
-
-export function countFailureDetails({ retryable, details, direct }: FailureDetails): number {
-  if (direct === true) return 3;
-  if (details.length > 0) return 2;
-  return retryable ? 1 : 0;
-}
-
-export function writeFailureDetails(writer: Writer, { retryable, details }: FailureDetails, optionals: number): void {
-  if (optionals > 0) writer.bool(retryable);
-  if (optionals > 1) writer.bin(details);
-  if (optionals > 2) writer.bool(true);
 }
 
 /** What a field takes at most, bytes. */

@@ -1,76 +1,77 @@
-/** Writes and reads the fields of a message by its layout. Calls and their answers have faster code in `call-formats.ts`. */
-import {
-  NOTHING,
-  readAcks,
-  readEpoch,
-  readId,
-  readMeta,
-  readOrigin,
-  readTarget,
-  readText,
-  writeAcks,
-  writeEpoch,
-  writeMeta,
-  writeOrigin,
-  writeText,
-} from "./fields.js";
-import { type FieldType, LAYOUTS } from "./layouts.js";
-import type { Message } from "./messages.js";
-import type { Reader } from "./reader.js";
-import type { Writer } from "./writer.js";
-
-export interface MessageFormat<M> {
-  /** How many of the optional fields are written: up to the last one that says something. */
-  optionals(message: M): number;
-  /** `optionals` is what the function of that name returned. */
-  write(writer: Writer, message: M, optionals: number): void;
-  /** `optionals` is how many elements there are after the required ones. */
-  read(reader: Reader, seq: number, optionals: number): M;
-}
+/** Maps each type of field to the value that msgpackr packs, and back from the value that it unpacks. */
+import { ACKS_MAX, isEpoch, isId, isMeta, isText, isUint, META_ENTRIES_MAX, NOTHING, sendableText } from "./fields.js";
+import type { FieldType, Meta, Origin } from "./messages.js";
+import { plainView } from "./msgpack.js";
+import { isPath } from "./path.js";
+import { type Payload, payloadBytes } from "./payload.js";
 
 interface FieldFormat {
-  write(writer: Writer, value: unknown): void;
-  read(reader: Reader): unknown;
+  toWire(value: unknown): unknown;
+  /** Returns undefined if the value is not of this type. */
+  fromWire(value: unknown): unknown;
   /** What an optional field is when it is missing. */
-  readonly missing: unknown;
+  readonly empty: unknown;
 }
 
-const FIELD_FORMATS: Readonly<Record<FieldType, FieldFormat>> = {
-  uint: { write: (writer, value: number) => writer.int(value), read: (reader) => reader.uint(), missing: 0 },
-  bool: { write: (writer, value: boolean) => writer.bool(value), read: (reader) => reader.bool(), missing: false },
-  id: { write: (writer, value: string) => writer.text(value), read: readId, missing: "" },
-  text: { write: writeText, read: readText, missing: "" },
-  target: { write: (writer, value: string) => writer.text(value), read: readTarget, missing: "" },
-  epoch: { write: writeEpoch, read: readEpoch, missing: [] },
-  acks: { write: writeAcks, read: readAcks, missing: [] },
-  bin: { write: (writer, value: Uint8Array) => writer.bin(value), read: (reader) => reader.bin(), missing: NOTHING },
-  meta: { write: writeMeta, read: readMeta, missing: null },
-  origin: { write: writeOrigin, read: readOrigin, missing: null },
+export const FIELD_FORMATS: Readonly<Record<FieldType, FieldFormat>> = {
+  // Durations can have fractions, for which the receiver would drop the frame.
+  uint: { toWire: Math.trunc, fromWire: (value) => (isUint(value) ? value : undefined), empty: 0 },
+  bool: { toWire: Boolean, fromWire: (value) => (typeof value === "boolean" ? value : undefined), empty: false },
+  id: { toWire: idToWire, fromWire: (value) => (isId(value) ? value : undefined), empty: "" },
+  text: { toWire: sendableText, fromWire: (value) => (isText(value) ? value : undefined), empty: "" },
+  target: { toWire: unchanged, fromWire: (value) => (isTarget(value) ? value : undefined), empty: "" },
+  epoch: { toWire: epochToWire, fromWire: (value) => (isEpoch(value) ? Object.freeze(value) : undefined), empty: [] },
+  acks: { toWire: unchanged, fromWire: (value) => (isAcks(value) ? value : undefined), empty: [] },
+  bin: { toWire: binToWire, fromWire: (value) => (value instanceof Uint8Array ? value : undefined), empty: NOTHING },
+  meta: { toWire: unchanged, fromWire: metaFromWire, empty: null },
+  origin: { toWire: originToWire, fromWire: originFromWire, empty: null },
 };
 
-/** Returns the format that follows from the layout of a kind. */
-export function formatOf(kind: Message["kind"]): MessageFormat<Readonly<Record<string, unknown>>> {
-  const fields = LAYOUTS[kind].fields.map(([name, type, optional]) => ({ name, optional, ...FIELD_FORMATS[type] }));
-  const optionalFields = fields.filter(({ optional }) => optional);
-  const required = fields.length - optionalFields.length;
-  return {
-    optionals: (message) => optionalFields.findLastIndex(({ name }) => saysSomething(message[name])) + 1,
-    write(writer, message, optionals) {
-      for (const field of fields.slice(0, required + optionals)) {
-        field.write(writer, field.optional ? (message[field.name] ?? field.missing) : message[field.name]);
-      }
-    },
-    read(reader, seq, optionals) {
-      const message: Record<string, unknown> = { kind, seq };
-      for (const [place, field] of fields.entries()) {
-        message[field.name] = place < required + optionals ? field.read(reader) : field.missing;
-      }
-      return message;
-    },
-  };
+function unchanged(value: unknown): unknown {
+  return value;
 }
 
-function saysSomething(value: unknown): boolean {
-  if (typeof value === "number") return value > 0;
-  return typeof value === "object" && value !== null && "length" in value ? value.length !== 0 : Boolean(value);
+/** msgpackr writes half of a surrogate pair as invalid UTF-8. */
+function idToWire(id: string): string {
+  return id.toWellFormed();
+}
+
+function epochToWire(epoch: readonly number[]): number[] {
+  return epoch.map(Math.trunc);
+}
+
+/** msgpackr writes the bytes of another realm as a map. */
+function binToWire(payload: Payload): Uint8Array {
+  const bytes = payloadBytes(payload);
+  return bytes instanceof Uint8Array ? bytes : plainView(bytes);
+}
+
+function isTarget(value: unknown): value is string {
+  return typeof value === "string" && (value === "" || isPath(value));
+}
+
+function isAcks(value: unknown): boolean {
+  if (!Array.isArray(value) || value.length % 2 !== 0 || value.length > 2 * ACKS_MAX) return false;
+  return value.every((element, place) => (place % 2 === 0 ? isId(element) : isUint(element)));
+}
+
+/** Returns undefined unless the unpacked value is nil or a valid map of headers. */
+export function metaFromWire(value: unknown): Meta | null | undefined {
+  if (value === null) return null;
+  if (!(value instanceof Map) || value.size > META_ENTRIES_MAX) return undefined;
+  for (const name of value.keys()) if (typeof name !== "string") return undefined;
+  const meta: unknown = Object.fromEntries(value);
+  return isMeta(meta) ? meta : undefined;
+}
+
+function originToWire(origin: Origin | null): unknown {
+  return origin === null ? null : [origin.caller, idToWire(origin.correlationId), origin.hops];
+}
+
+function originFromWire(value: unknown): Origin | null | undefined {
+  if (value === null) return null;
+  if (!Array.isArray(value)) return undefined;
+  const [caller, correlationId, hops] = value as unknown[];
+  if (caller !== null && !isTarget(caller)) return undefined;
+  return isId(correlationId) && isUint(hops) ? { caller, correlationId, hops } : undefined;
 }

@@ -1,7 +1,9 @@
 /**
- * The ten COORD_* messages and their kinds. `docs/reference/protocol.md` is the normative text; this file is its types.
+ * Defines each kind of the ten COORD_* messages once: its numbers, its delivery and its fields. The messages' types and
+ * `layouts.ts` are derived from the definitions. `docs/reference/protocol.md` is the normative text.
  *
- * Field order on the wire is the order of the layouts in `layouts.ts`.
+ * The order of a definition's keys is the order on the wire. Never reorder them, and add a field only at the end of a
+ * kind, as `optional` or `omittable`. A new field of a call or an answer also needs its lines in `call-formats.ts`.
  */
 import type { Epoch } from "../../../machines/node/epoch.js";
 import type { Payload } from "./payload.js";
@@ -44,313 +46,358 @@ export interface Origin {
   readonly hops: number;
 }
 
-/** Lets one caller call one operation of one direct group until a time on the issuer's clock. */
-export interface Ticket {
-  readonly name: string;
-  readonly expiresAtMs: number;
-  readonly signature: Uint8Array;
+/** How a field is checked when it arrives. */
+export type FieldType =
+  /** Integer 0 to 2^53 - 1. */
+  | "uint"
+  | "bool"
+  /** 0 to 64 characters. */
+  | "id"
+  /** 0 to 4,096 characters. */
+  | "text"
+  /** Relative path or empty. */
+  | "target"
+  /** 0 to 32 unsigned integers. */
+  | "epoch"
+  /** 0 to 65,536 session ids, each before an unsigned integer. */
+  | "acks"
+  /** Opaque payload: MessagePack, or zero bytes for undefined. */
+  | "bin"
+  /** Map of text to text, at most 32 entries, or nil. */
+  | "meta"
+  /** Who made a call: [caller, correlationId, hops], or nil; see `Origin`. The caller is nil or as "target", the id an "id". */
+  | "origin";
+
+interface FieldDefinition<Value = unknown> {
+  readonly type: FieldType;
+  readonly isOptional: boolean;
+  /** Never set: it carries the type of the field's value. */
+  readonly value?: Value;
 }
 
-/** What every message that carries a call has. */
-interface CallFields {
-  readonly name: string;
-  readonly input: Payload;
+interface Omittable {
+  readonly isOmittable: true;
+}
+
+function field<Value>(type: FieldType): FieldDefinition<Value> {
+  return { type, isOptional: false };
+}
+
+/** A field that may be missing on the wire, and then arrives as the empty value of its type. */
+function optional<Value>(definition: FieldDefinition<Value>): FieldDefinition<Value> {
+  return { ...definition, isOptional: true };
+}
+
+/** An optional field that the code which builds the message may leave out as well. */
+function omittable<Value>(definition: FieldDefinition<Value>): FieldDefinition<Value> & Omittable {
+  return { ...optional(definition), isOmittable: true };
+}
+
+const uint = field<number>("uint");
+const bool = field<boolean>("bool");
+const id = field<string>("id");
+const text = field<string>("text");
+const target = field<string>("target");
+const epoch = field<Epoch>("epoch");
+const acks = field<readonly (string | number)[]>("acks");
+const bin = field<Uint8Array>("bin");
+const payload = field<Payload>("bin");
+const meta = field<Meta | null>("meta");
+const origin = field<Origin | null>("origin");
+
+type FieldDefinitions = Readonly<Record<string, FieldDefinition>>;
+
+export interface MessageDefinition<Fields = FieldDefinitions> {
+  readonly type: number;
+  /** The kind's number within its type. */
+  readonly number: number;
+  readonly isSequenced: boolean;
+  readonly fields: Fields;
+}
+
+/** A kind that is delivered in order within a session, and sent again until it is acknowledged. */
+function sequenced<F extends FieldDefinitions>(type: number, number: number, fields: F): MessageDefinition<F> {
+  return { type, number, isSequenced: true, fields };
+}
+
+/** A kind that is sent once, may be lost, and does not wait behind a gap. */
+function unsequenced<F extends FieldDefinitions>(type: number, number: number, fields: F): MessageDefinition<F> {
+  return { type, number, isSequenced: false, fields };
+}
+
+const ticket = { name: id, expiresAtMs: uint, signature: bin };
+
+const call = {
+  name: id,
+  input: payload,
   /** Time left, milliseconds, recomputed at every hop. */
-  readonly deadlineMs: number;
-  readonly meta: Meta | null;
-  /** Null: the sender itself made the call, and none led to it. */
-  readonly origin: Origin | null;
-  /** It goes before others, and is taken when there is no room for them. */
-  readonly urgent: boolean;
-}
+  deadlineMs: uint,
+};
 
-/** What every answer that can report a failure has. */
-interface AnswerFields {
+const provenance = {
+  /** Null: the sender itself made the call, and no other call led to it. */
+  origin: optional(origin),
+  /** The call goes before others, and is accepted when there is no capacity for them. */
+  urgent: optional(bool),
+};
+
+const failure = {
   /** Index in `STATUSES`. */
-  readonly status: number;
-  readonly code: string;
-  readonly message: string;
-  readonly handlerCode: string;
+  status: uint,
+  code: id,
+  message: text,
+  handlerCode: text,
+};
+
+const failureDetails = {
   /** The same call may succeed later. */
-  readonly retryable: boolean;
-  /** What the handler told about its failure, a payload. */
-  readonly details: Uint8Array;
+  retryable: optional(bool),
+  /** What the handler reported about its failure, a payload. */
+  details: optional(bin),
+};
+
+const routeOffer = {
   /** The target offers a direct route for this operation. */
-  readonly direct?: boolean;
-}
+  direct: omittable(bool),
+};
 
-/** What every message has by which a node first meets another. */
-interface HandshakeFields {
+const inspection = {
   /** The sender reports itself, and the messages that it receives, to an inspector. */
-  readonly inspected?: boolean;
-}
+  inspected: omittable(bool),
+};
 
-/** The fields of each kind that travels down. */
-interface DownFields {
+/** The kinds that travel down. */
+export const DOWN_MESSAGES = {
   /** A starting parent calls the children that are there; also sent to one child whose session it does not know. */
-  "init.probe": HandshakeFields & {
-    readonly treeId: string;
-    readonly parentBoot: string;
-    readonly parentEpoch: Epoch;
-    readonly versionMin: number;
-    readonly versionMax: number;
-  };
+  "init.probe": unsequenced(Type.INIT, 0, {
+    treeId: id,
+    parentBoot: id,
+    parentEpoch: epoch,
+    versionMin: uint,
+    versionMax: uint,
+    ...inspection,
+  }),
 
   /** Opens a session; the answer to one attempt of READY.announce. */
-  "init.open": HandshakeFields & {
-    readonly treeId: string;
-    readonly parentBoot: string;
-    readonly parentEpoch: Epoch;
+  "init.open": unsequenced(Type.INIT, 1, {
+    treeId: id,
+    parentBoot: id,
+    parentEpoch: epoch,
     /** The boot id that this grant is for: another process at the same path ignores it. */
-    readonly childBoot: string;
-    readonly attempt: number;
-    readonly session: string;
+    childBoot: id,
+    attempt: uint,
+    session: id,
     /** The child's epoch for as long as it lives. */
-    readonly epoch: Epoch;
-    readonly version: number;
-    readonly broadcastSession: string;
+    epoch,
+    version: uint,
+    broadcastSession: id,
     /** The broadcast sequence starts after this number. */
-    readonly broadcastSeq: number;
-    readonly initBudgetMs: number;
-    readonly nextInMs: number;
-    readonly syncVersion: number;
+    broadcastSeq: uint,
+    initBudgetMs: uint,
+    nextInMs: uint,
+    syncVersion: uint,
     /** The parent starts it again when it ends: it does not recover by itself. */
-    readonly owned: boolean;
+    owned: bool,
     /** From a direct pool: the secret with which the member verifies tickets. Empty or absent otherwise. */
-    readonly ticketKey?: Uint8Array;
+    ticketKey: omittable(bin),
     /** With `ticketKey`: the pool's monotonic time, by which tickets expire. */
-    readonly ticketClockMs?: number;
-  };
-
-  /** A caller asks a member for a direct session. */
-  "init.connect": HandshakeFields &
-    Ticket & {
-      readonly callerBoot: string;
-      /** Grows with each session that this process asks for; READY.session repeats it. */
-      readonly attempt: number;
-    };
-
-  /** Presents the ticket for the calls that follow in this direct session. */
-  "command.ticket": Ticket;
+    ticketClockMs: omittable(uint),
+    ...inspection,
+  }),
 
   /** Why the process with this boot id gets no session; it may go on announcing itself. */
-  "init.refuse": {
-    readonly boot: string;
-    readonly reason: string;
-  };
+  "init.refuse": unsequenced(Type.INIT, 2, { boot: id, reason: text }),
 
-  "command.run": CallFields & {
-    readonly commandId: string;
+  /** A caller asks a member for a direct session. */
+  "init.connect": unsequenced(Type.INIT, 3, {
+    callerBoot: id,
+    /** Grows with each session that this process asks for; READY.session repeats it. */
+    attempt: uint,
+    ...ticket,
+    ...inspection,
+  }),
+
+  "command.run": sequenced(Type.COMMAND, 0, {
+    commandId: id,
     /** Path below the receiver, or empty for the receiver itself. */
-    readonly target: string;
-    readonly idempotent: boolean;
-    readonly minSyncVersion: number;
-  };
+    target,
+    ...call,
+    idempotent: bool,
+    minSyncVersion: uint,
+    meta,
+    ...provenance,
+  }),
 
-  "command.cancel": {
-    readonly commandId: string;
-  };
+  "command.cancel": sequenced(Type.COMMAND, 1, { commandId: id }),
 
   /** The answer to STATUS.request. */
-  "command.reply": AnswerFields & {
-    readonly requestId: string;
-    readonly output: Payload;
-  };
+  "command.reply": sequenced(Type.COMMAND, 2, {
+    requestId: id,
+    ...failure,
+    output: payload,
+    ...failureDetails,
+    ...routeOffer,
+  }),
 
-  "sync.full": {
-    readonly version: number;
-    readonly document: Uint8Array;
-  };
+  /** Presents the ticket for the calls that follow in this direct session. */
+  "command.ticket": sequenced(Type.COMMAND, 3, { ...ticket }),
 
-  "heartbeat.beat": {
+  "sync.full": sequenced(Type.SYNC, 0, { version: uint, document: bin }),
+
+  "heartbeat.beat": unsequenced(Type.HEARTBEAT, 0, {
     /** Promise of the next sign of life, milliseconds. */
-    readonly nextInMs: number;
-    readonly localHealth: number;
-  };
+    nextInMs: uint,
+    localHealth: uint,
+  }),
 
   /** Carries nothing but the frame's header: acknowledgement and credit. */
-  "heartbeat.ack": object;
+  "heartbeat.ack": unsequenced(Type.HEARTBEAT, 1, {}),
+
+  "heartbeat.unsupported": unsequenced(Type.HEARTBEAT, 2, { type: uint, unknownKind: uint }),
 
   /** Acknowledges many children at once. */
-  "heartbeat.acks": {
+  "heartbeat.acks": unsequenced(Type.HEARTBEAT, 3, {
     /** Sessions, each before the number that a frame of it would acknowledge. */
-    readonly acks: readonly (string | number)[];
-  };
-
-  "heartbeat.unsupported": {
-    readonly type: number;
-    readonly unknownKind: number;
-  };
+    acks,
+  }),
 
   /** Stop this subtree. */
-  "shutdown.stop": {
-    readonly remainingMs: number;
-    readonly reason: string;
-  };
+  "shutdown.stop": unsequenced(Type.SHUTDOWN, 0, { remainingMs: uint, reason: text }),
 
   /** The parent goes; children of others follow their orphan policy. */
-  "shutdown.leaving": {
-    readonly reason: string;
-  };
+  "shutdown.leaving": unsequenced(Type.SHUTDOWN, 1, { reason: text }),
 
   /** The process with this boot id was superseded. */
-  "shutdown.fenced": {
-    readonly boot: string;
-    readonly epoch: Epoch;
-  };
+  "shutdown.fenced": unsequenced(Type.SHUTDOWN, 2, { boot: id, epoch }),
 
   /** The process with this boot id is refused: too many takeovers of its path. */
-  "shutdown.duplicate": {
-    readonly boot: string;
-  };
-}
+  "shutdown.duplicate": unsequenced(Type.SHUTDOWN, 3, { boot: id }),
+};
 
-/** The fields of each kind that travels up. */
-interface UpFields {
-  "ack.frame": object;
+/** The kinds that travel up. */
+export const UP_MESSAGES = {
+  "ack.frame": unsequenced(Type.ACK, 0, {}),
 
-  "ack.shutdown": object;
+  "ack.shutdown": unsequenced(Type.ACK, 1, {}),
 
   /** How the sender and its subtree are, and its promise of the next sign of life. */
-  "status.report": {
-    readonly nextInMs: number;
-    readonly localHealth: number;
+  "status.report": unsequenced(Type.STATUS, 0, {
+    nextInMs: uint,
+    localHealth: uint,
     /** Index in `STATES`. */
-    readonly state: number;
+    state: uint,
     /** Bits: 1 children, 2 uplink, 4 draining, 8 leaving. */
-    readonly reasons: number;
+    reasons: uint,
     /** Handlers running. */
-    readonly running: number;
+    running: uint,
     /** Commands queued. */
-    readonly queued: number;
+    queued: uint,
     /** Nodes of the subtree, the sender included. */
-    readonly nodes: number;
+    nodes: uint,
     /** Of those, SYNCHRONIZED or DEGRADED. */
-    readonly available: number;
-    readonly syncVersion: number;
+    available: uint,
+    syncVersion: uint,
     /** Grows with each call that ended, and with each step that the node itself reported. */
-    readonly progress: number;
+    progress: uint,
     /** Children that it knows of, also those that are not there. */
-    readonly children: number;
+    children: optional(uint),
     /** Stands for its version and what it serves: see `profileNumber`. */
-    readonly profile: number;
-  };
+    profile: optional(uint),
+  }),
 
-  "status.progress": {
-    readonly commandId: string;
-    readonly value: Uint8Array;
-  };
+  "status.progress": unsequenced(Type.STATUS, 1, { commandId: id, value: bin }),
 
-  "status.leaving": {
-    readonly reason: string;
-  };
+  "status.leaving": sequenced(Type.STATUS, 2, { reason: text }),
 
-  "status.syncRequest": {
-    readonly version: number;
-  };
+  "status.syncRequest": unsequenced(Type.STATUS, 3, { version: uint }),
 
   /** Asks the nearest ancestor that serves `name`. */
-  "status.request": CallFields & {
-    readonly requestId: string;
-  };
+  "status.request": sequenced(Type.STATUS, 4, { requestId: id, ...call, meta, ...provenance }),
 
   /** For a node that is not below the sender: over the nearest ancestor that both have. Answered as a request is. */
-  "status.call": CallFields & {
-    readonly requestId: string;
+  "status.call": sequenced(Type.STATUS, 7, {
+    requestId: id,
     /** From the root. */
-    readonly path: string;
-    readonly idempotent: boolean;
-  };
+    path: target,
+    ...call,
+    idempotent: bool,
+    meta,
+    ...provenance,
+  }),
 
-  "status.cancelRequest": {
-    readonly requestId: string;
-  };
+  "status.cancelRequest": sequenced(Type.STATUS, 5, { requestId: id }),
 
   /** Data of the child's own, for its parent. */
-  "status.data": {
-    readonly data: Uint8Array;
-  };
+  "status.data": sequenced(Type.STATUS, 6, { data: bin }),
 
   /** Incidents of the child's subtree: a payload with a list of `Incident`. */
-  "status.incidents": {
-    readonly data: Uint8Array;
-  };
+  "status.incidents": sequenced(Type.STATUS, 8, { data: bin }),
 
-  "error.command": AnswerFields & {
-    readonly commandId: string;
-  };
+  "error.command": sequenced(Type.ERROR, 0, { commandId: id, ...failure, ...failureDetails, ...routeOffer }),
 
   /** The process with this boot id was superseded as a parent. */
-  "error.fenced": {
-    readonly boot: string;
-    readonly epoch: Epoch;
-  };
+  "error.fenced": unsequenced(Type.ERROR, 1, { boot: id, epoch }),
 
-  "error.unsupported": {
-    readonly type: number;
-    readonly unknownKind: number;
-  };
+  "error.unsupported": unsequenced(Type.ERROR, 2, { type: uint, unknownKind: uint }),
 
   /** The sender is FAILED. */
-  "error.node": {
-    readonly reason: string;
+  "error.node": unsequenced(Type.ERROR, 3, {
+    reason: text,
     /** It lacks something that is not its own fault. */
-    readonly dependencyDown: boolean;
-  };
+    dependencyDown: bool,
+  }),
 
-  "error.duplicate": {
-    readonly boot: string;
-  };
+  "error.duplicate": unsequenced(Type.ERROR, 4, { boot: id }),
 
   /** A member does not know this direct session. That says nothing about the calls that were sent in it. */
-  "error.session": {
-    readonly session: string;
-  };
+  "error.session": unsequenced(Type.ERROR, 5, { session: id }),
 
   /** A member opens no direct session for this INIT.connect. */
-  "error.connect": {
-    readonly callerBoot: string;
-    readonly attempt: number;
-    readonly reason: string;
-  };
+  "error.connect": unsequenced(Type.ERROR, 6, { callerBoot: id, attempt: uint, reason: text }),
+
+  "ready.announce": unsequenced(Type.READY, 0, {
+    treeId: id,
+    childBoot: id,
+    /** Grows with each announcement of a boot; INIT.open repeats it. */
+    attempt: uint,
+    /** Empty for a process that was granted none yet. */
+    epoch,
+    /** Epoch of the last parent; empty when there was none. */
+    parentEpoch: epoch,
+    versionMin: uint,
+    versionMax: uint,
+    ...inspection,
+  }),
+
+  "ready.subtree": unsequenced(Type.READY, 1, { state: uint }),
 
   /** Opens a direct session; the answer to INIT.connect. */
-  "ready.session": HandshakeFields & {
-    readonly callerBoot: string;
-    readonly attempt: number;
-    readonly session: string;
+  "ready.session": unsequenced(Type.READY, 2, {
+    callerBoot: id,
+    attempt: uint,
+    session: id,
     /** Calls that may be unanswered at one time. */
-    readonly window: number;
-  };
+    window: uint,
+    ...inspection,
+  }),
 
-  "ready.announce": HandshakeFields & {
-    readonly treeId: string;
-    readonly childBoot: string;
-    /** Grows with each announcement of a boot; INIT.open repeats it. */
-    readonly attempt: number;
-    /** Empty for a process that was granted none yet. */
-    readonly epoch: Epoch;
-    /** Epoch of the last parent; empty when there was none. */
-    readonly parentEpoch: Epoch;
-    readonly versionMin: number;
-    readonly versionMax: number;
-  };
+  "complete.command": sequenced(Type.COMPLETE, 0, { commandId: id, output: payload, ...routeOffer }),
 
-  "ready.subtree": {
-    readonly state: number;
-  };
+  "complete.shutdown": sequenced(Type.COMPLETE, 1, {}),
+};
 
-  "complete.command": {
-    readonly commandId: string;
-    readonly output: Payload;
-    /** The target offers a direct route for this operation. */
-    readonly direct?: boolean;
-  };
+type Definitions = typeof DOWN_MESSAGES & typeof UP_MESSAGES;
 
-  "complete.shutdown": object;
-}
+type ValueOf<Definition> = Definition extends FieldDefinition<infer Value> ? Value : never;
 
-type Fields = DownFields & UpFields;
+type ValuesOf<Fields> = {
+  readonly [Name in keyof Fields as Fields[Name] extends Omittable ? never : Name]: ValueOf<Fields[Name]>;
+} & {
+  readonly [Name in keyof Fields as Fields[Name] extends Omittable ? Name : never]?: ValueOf<Fields[Name]>;
+};
+
+/** Lets one caller call one operation of one direct group until a time on the issuer's clock. */
+export type Ticket = ValuesOf<typeof ticket>;
 
 interface Envelope<Kind> {
   readonly kind: Kind;
@@ -358,10 +405,12 @@ interface Envelope<Kind> {
   seq: number;
 }
 
-type MessageOf<Kind extends keyof Fields> = Kind extends unknown ? Envelope<Kind> & Fields[Kind] : never;
+type MessageOf<Kind extends keyof Definitions> = Kind extends unknown
+  ? Envelope<Kind> & ValuesOf<Definitions[Kind]["fields"]>
+  : never;
 
-export type DownMessage = MessageOf<keyof DownFields>;
-export type UpMessage = MessageOf<keyof UpFields>;
+export type DownMessage = MessageOf<keyof typeof DOWN_MESSAGES>;
+export type UpMessage = MessageOf<keyof typeof UP_MESSAGES>;
 export type Message = DownMessage | UpMessage;
 
 export type InitProbe = MessageOf<"init.probe">;

@@ -2,7 +2,7 @@
  * Bytes to payloads, for what JSON has and for binary: checked and built in one walk. Whatever else there is, well-formed or
  * not, is left to a check and a decoder for everything.
  *
- * Fast because: names of properties come again and again, and are recognized by their bytes (decision 14).
+ * Fast because: names of properties come again and again, and are recognized by their bytes (decision 28).
  */
 import { type Name, Reader, UNREADABLE } from "./reader.js";
 import { DEPTH_MAX } from "./well-formed.js";

@@ -1,5 +1,5 @@
 /**
- * Reads the MessagePack types that envelopes and payloads are made of, and checks each value while it reads it: nothing is
+ * Reads the MessagePack types that calls and payloads are made of, and checks each value while it reads it: nothing is
  * built of what will be refused, and nothing is allocated for what a length only claims.
  */
 import { SHORT_TEXT, shortText } from "./short-text.js";
@@ -121,12 +121,6 @@ export class Reader {
     return this.#bytes[this.#at] as number;
   }
 
-  /** Whether the next value is a number of any format. */
-  get isAtNumber(): boolean {
-    const type = this.peek();
-    return type <= 0x7f || type >= 0xe0 || (type >= 0xca && type <= 0xd3);
-  }
-
   /** A number of at most 32 bits, or a floating one. */
   number(): number {
     const type = this.#byte();
@@ -173,14 +167,9 @@ export class Reader {
   /** The bytes of one value of any type. */
   raw(): Uint8Array {
     const start = this.#at;
-    this.skip();
-    return this.#bytes.subarray(start, this.#at);
-  }
-
-  /** Passes one value of any type, as long as it is what it claims. */
-  skip(): void {
-    this.#at = survey(this.#bytes, this.#at, ENVELOPES).end;
+    this.#at = survey(this.#bytes, start, ENVELOPES).end;
     if (this.#at === -1) throw UNREADABLE;
+    return this.#bytes.subarray(start, this.#at);
   }
 
   /** Whether the next value is nil, which is passed. */

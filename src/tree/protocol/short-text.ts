@@ -2,7 +2,7 @@
  * Ids, names and other short texts.
  *
  * Fast because: for each length one call makes a text of so many characters at once, without a call into V8's runtime. To cut
- * off what is too long would cost as much as the text, and to put it together of parts more (decision 14).
+ * off what is too long would cost as much as the text, and to put it together of parts more (decision 28).
  */
 
 /** Characters of the longest. */

@@ -19,6 +19,8 @@ export interface Survey {
   hasBinary: boolean;
   /** How many values the walk has met, keys included. */
   values: number;
+  /** How many of the values are arrays, maps or binary: a decoder allocates an object for each. */
+  objects: number;
 }
 
 interface Cursor extends Survey {
@@ -36,7 +38,7 @@ export function isWellFormed(bytes: Uint8Array, options: WellFormedOptions): boo
 /** Walks over the value that begins at `start`. */
 export function survey(bytes: Uint8Array, start: number, options: WellFormedOptions): Survey {
   const open: number[] = [];
-  const cursor: Cursor = { skip: 0, children: 0, end: -1, hasBinary: false, values: 0 };
+  const cursor: Cursor = { skip: 0, children: 0, end: -1, hasBinary: false, values: 0, objects: 0 };
   let at = start;
   while (at < bytes.length) {
     const headerBytes = readHeader(bytes, at, cursor, options);
@@ -109,6 +111,7 @@ function readLongHeader(
     case 0xc5:
     case 0xc6:
       cursor.hasBinary = true;
+      cursor.objects++;
       return readSized(bytes, at, byte - 0xc4, cursor);
     case 0xd9:
     case 0xda:
@@ -148,6 +151,7 @@ function skip(cursor: Cursor, bytes: number, headerBytes: number): number {
 
 function contain(cursor: Cursor, children: number, headerBytes: number): number {
   cursor.children = children;
+  cursor.objects++;
   return headerBytes;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Writes the MessagePack types that envelopes and payloads are made of. An object encoder would need every message as an
+ * Writes the MessagePack types that calls and payloads are made of. An object encoder would need every message as an
  * array first, and look at the type of each of its values; the layouts know both.
  *
  * What is taken is a view of a slab that is never written to again, as Node's own pool does it: whoever keeps a little for

@@ -1,5 +1,6 @@
 /** Arbitrary messages and frames, built from the layouts, so that a new kind is tested without being listed. */
 import * as fc from "fast-check";
+import { CALL_FORMATS } from "../../../src/tree/protocol/call-formats.js";
 import { FRAME_MESSAGES_MAX } from "../../../src/tree/protocol/codec.js";
 import { type FieldType, LAYOUTS, type Layout } from "../../../src/tree/protocol/layouts.js";
 import type { Frame, Message } from "../../../src/tree/protocol/messages.js";
@@ -82,14 +83,26 @@ export function anyMessage(direction: Direction): fc.Arbitrary<Message> {
 
 export type KnownFrame = Omit<Frame, "messages"> & { readonly messages: readonly Message[] };
 
+/** Frames for both paths of the codec: at least a third have only calls and answers. */
 export function anyFrame(direction: Direction, messagesMax = 6): fc.Arbitrary<KnownFrame> {
+  const mixed = framesOf(anyMessage(direction), messagesMax);
+  return fc.oneof(mixed, mixed, anyCallFrame(direction, messagesMax));
+}
+
+/** Frames that take the fast path. */
+export function anyCallFrame(direction: Direction, messagesMax = 6): fc.Arbitrary<KnownFrame> {
+  const kinds = kindsOf(direction).filter((kind) => kind in CALL_FORMATS);
+  return framesOf(fc.oneof(...kinds.map(messageOf)), messagesMax);
+}
+
+function framesOf(message: fc.Arbitrary<Message>, messagesMax: number): fc.Arbitrary<KnownFrame> {
   return fc.record({
     version: anyUint.filter((version) => version > 0),
     session: anyText(64),
     ack: anyUint,
     broadcastAck: anyUint,
     credit: anyUint,
-    messages: fc.array(anyMessage(direction), { maxLength: Math.min(messagesMax, FRAME_MESSAGES_MAX) }),
+    messages: fc.array(message, { maxLength: Math.min(messagesMax, FRAME_MESSAGES_MAX) }),
   });
 }
 

@@ -2,6 +2,7 @@
 import { Packr } from "msgpackr";
 import { describe, expect, it } from "vitest";
 import { decodeFrame } from "../../../src/tree/protocol/codec.js";
+import { FRAME_OBJECTS_MAX } from "../../../src/tree/protocol/msgpack.js";
 import { decodePayload } from "../../../src/tree/protocol/payload.js";
 import { isWellFormed } from "../../../src/tree/protocol/well-formed.js";
 import { concat, repeat, survives } from "./bytes.js";
@@ -68,6 +69,28 @@ describe("two hundred thousand", () => {
     const bytes = concat([0xdd, 0, 0x03, 0x0d, 0x40], repeat(element, 200_000));
     expect(isWellFormed(bytes, ANY_VALUES)).toBe(true);
     expect(allocatedBytes(() => survives(bytes))).toBeLessThan(128 * MIB);
+  });
+});
+
+describe.each<[string, readonly number[]]>([
+  ["arrays", [0x90]],
+  ["maps", [0x80]],
+  ["binaries", [0xc4, 0]],
+])("a frame with empty %s in an ignored element", (_, element) => {
+  function frameWith(count: number): Uint8Array {
+    const length = Buffer.alloc(4);
+    length.writeUInt32BE(count);
+    return concat([0x98, 1, 0xa0, 0, 0, 0, 0x90, 0, 0xdd], length, repeat(element, count));
+  }
+
+  it("is read up to the limit, which includes the frame's own three arrays", () => {
+    expect(decodeFrame(frameWith(FRAME_OBJECTS_MAX - 3), "up").kind).toBe("frame");
+    expect(decodeFrame(frameWith(FRAME_OBJECTS_MAX - 2), "up")).toEqual({ kind: "malformed", reason: "not a frame" });
+  });
+
+  it("is rejected before a million of them are allocated", () => {
+    const bytes = frameWith(MIB);
+    expect(allocatedBytes(() => decodeFrame(bytes, "up"))).toBeLessThan(8 * MIB);
   });
 });
 

@@ -1,12 +1,23 @@
 /** Bytes as an attacker would send them, and what every receiver does with them. */
+import { deepStrictEqual } from "node:assert";
 import { UnsupportedPayloadError } from "../../../src/base/errors.js";
-import { decodeFrame } from "../../../src/tree/protocol/codec.js";
+import type { Decoded } from "../../../src/tree/protocol/codec.js";
+import { readCallFrame } from "../../../src/tree/protocol/fast-path.js";
+import { unpackFrame } from "../../../src/tree/protocol/general-path.js";
 import { decodePayload } from "../../../src/tree/protocol/payload.js";
-import { DIRECTIONS } from "./arbitraries.js";
+import { type Direction, DIRECTIONS } from "./arbitraries.js";
+
+/** Decodes by the general path, and throws if the fast path reads anything else from the bytes. */
+export function decodeByBothPaths(bytes: Uint8Array, direction: Direction): Decoded {
+  const decoded = unpackFrame(bytes, direction);
+  const frame = readCallFrame(bytes, direction);
+  if (frame !== null) deepStrictEqual({ kind: "frame", frame }, decoded);
+  return decoded;
+}
 
 /** Decodes as all receivers would: true unless something was thrown that decoding does not promise. */
 export function survives(bytes: Uint8Array): boolean {
-  for (const direction of DIRECTIONS) decodeFrame(bytes, direction);
+  for (const direction of DIRECTIONS) decodeByBothPaths(bytes, direction);
   try {
     decodePayload(bytes, "input");
     return true;

@@ -1,10 +1,11 @@
 /** What other versions and other programs may send, and what is refused of what they send. */
 import { Packr } from "msgpackr";
 import { describe, expect, it } from "vitest";
-import { type Decoded, decodeFrame, encodeFrame, FRAME_MESSAGES_MAX } from "../../../src/tree/protocol/codec.js";
+import { type Decoded, encodeFrame, FRAME_MESSAGES_MAX } from "../../../src/tree/protocol/codec.js";
 import { type FieldType, LAYOUTS } from "../../../src/tree/protocol/layouts.js";
 import type { Message } from "../../../src/tree/protocol/messages.js";
 import { DIRECTIONS, type Direction, KINDS, MISSING, plain } from "./arbitraries.js";
+import { decodeByBothPaths as decodeFrame } from "./bytes.js";
 
 const packr = new Packr({ useRecords: false });
 const HEADER: readonly unknown[] = [1, "s", 0, 0, 0];
@@ -36,7 +37,7 @@ const BAD: Readonly<Record<FieldType, readonly unknown[]>> = {
   epoch: [Array(33).fill(1), [-1], [1.5], ["1"], [[1]], 7, null, {}],
   acks: [["s"], [6], ["s", -1], ["s", "6"], [6, "s"], ["x".repeat(65), 6], ["s", 6, "s"], "s", 7, null, {}],
   bin: ["text", null, [1, 2], 7, {}],
-  meta: [[], "x", 7, { a: 1 }, { a: null }, { a: {} }, new Uint8Array(2), meta(33)],
+  meta: [[], "x", 7, { a: 1 }, { a: null }, { a: {} }, new Uint8Array(2), meta(33), new Map([[[1], "x"]])],
   origin: [[], ["a", "b"], ["a b", "c", 1], [7, "c", 1], [null, null, 1], ["a", "c", -1], "a", 7, {}],
 };
 
@@ -72,7 +73,7 @@ describe.each(KINDS)("%s", (kind) => {
   });
 
   it("may grow: later elements are ignored", () => {
-    const later = [...wire(kind), "later", { much: ["later"] }, null];
+    const later = [...wire(kind), "later", { much: ["later"] }, new Map([[[1], 2]]), null];
     expect(messagesOf(decodeFrame(raw([later]), direction))).toEqual([expected(kind)]);
   });
 
