@@ -1,5 +1,5 @@
-/** `xstate/graph` has replaced the package `@xstate/graph`, which users' existing tests still import. */
-import { getShortestPaths as standalonePaths } from "@xstate/graph";
+/** What the guide to model-based tests says about `@xstate/graph` and the coordination machine. */
+import { createTestModel, getShortestPaths as standalonePaths } from "@xstate/graph";
 import { expect, it } from "vitest";
 import { getShortestPaths } from "xstate/graph";
 import { coordinationMachine } from "../../machines/index.js";
@@ -25,4 +25,8 @@ it("@xstate/graph reaches the same states of the coordination machine as xstate/
   const reached = standalonePaths(coordinationMachine, OPTIONS).map(({ state }) => state.value);
   expect(reached).toEqual(expect.arrayContaining(["SYNCHRONIZED", "DEGRADED", "FAILED"]));
   expect(reached).toEqual(getShortestPaths(coordinationMachine, OPTIONS).map(({ state }) => state.value));
+});
+
+it("createTestModel rejects the coordination machine for its timeouts", () => {
+  expect(() => createTestModel(coordinationMachine)).toThrow("After events on test machines are not supported");
 });

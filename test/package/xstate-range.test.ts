@@ -5,6 +5,7 @@ import * as oldest from "xstate-oldest";
 import * as tooNew from "xstate-too-new";
 import * as tooOld from "xstate-too-old";
 import manifest from "fractal-tree/package.json" with { type: "json" };
+import lock from "../../package-lock.json" with { type: "json" };
 import { actorKind } from "../../src/actors.js";
 import { createNode, memoryTransport } from "../../src/index.js";
 import { Rig } from "../actors/shard/rig.js";
@@ -17,6 +18,14 @@ function machineOf(xstate: object, config: object = {}): current.AnyStateMachine
 
 it("tests the version with which the range of the dependency begins", () => {
   expect(manifest.devDependencies["xstate-oldest"]).toBe(`npm:xstate@${RANGE.replace("^", "")}`);
+});
+
+// With a narrower peer range, npm installs a second XState in a project that has the oldest one.
+it("pins a version of @xstate/graph that accepts every supported XState", () => {
+  expect(lock.packages["node_modules/@xstate/graph"]).toMatchObject({
+    version: manifest.dependencies["@xstate/graph"],
+    peerDependencies: { xstate: RANGE },
+  });
 });
 
 describe.for<[string, (machine: current.AnyStateMachine) => unknown]>([

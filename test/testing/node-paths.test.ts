@@ -52,7 +52,53 @@ test("a leaf is DEGRADED when its parent leaves", async () => {
   const reasons: string[] = [];
   const states = { DEGRADED: (node: Node) => reasons.push(...node.status.reasons) };
   await runAll(nodePaths(shop({ path: "shop.mail" }), { states }));
-  expect(reasons).toEqual(["uplink"]);
+  expect(new Set(reasons)).toEqual(new Set(["uplink"]));
+});
+
+test.for<[string, Options]>([
+  ["fail → FAILED", {}],
+  ["init timeout → FAILED", { children }],
+  ["recovery timeout → FAILED", { children, recoveryTimeoutMs: 500 }],
+  ["stock crashes → FAILED", { children }],
+  ["mail leaves → DEGRADED", { children }],
+  ["b crashes → DEGRADED", { children: supervised }],
+  ["parent leaves → DEGRADED", { path: "shop.mail" }],
+  ["parent leaves → DEGRADED", { path: "acme.eu.shop", children, onOrphaned: "pause", recoveryTimeoutMs: 101 }],
+])("a consumer that never resumes after %s fails a path", async ([setback, options]) => {
+  const pathsOf = (resumes: boolean): NodeTestPath[] => {
+    const create = (here: Here) => {
+      const node = Object.assign(shop(options)(here), { consumer: { isPaused: false } });
+      node.on("state.changed", ({ state }) => {
+        if (setback.endsWith(state)) node.consumer.isPaused = true;
+        if (state === "SYNCHRONIZED" && resumes) node.consumer.isPaused = false;
+      });
+      return node;
+    };
+    const paths = nodePaths(create, {
+      states: { SYNCHRONIZED: ({ consumer }) => expect(consumer.isPaused).toBe(false) },
+    });
+    return paths.filter(({ description }) => description.includes(setback));
+  };
+  await runAll(pathsOf(true));
+  await expect(runAll(pathsOf(false))).rejects.toThrow("the check of SYNCHRONIZED has failed");
+});
+
+test("every path ends with a recovery or a stop, and none is the beginning of another", () => {
+  const paths = nodePaths(shop({ path: "acme.shop", children: [...supervised, ...children] }));
+  expect.hasAssertions();
+  for (const { description } of paths) {
+    expect(description).toMatch(/(→ SYNCHRONIZED|stop → DISCONNECTED)$/);
+    expect(paths.filter((other) => other.description.startsWith(description))).toHaveLength(1);
+  }
+});
+
+test("a node that ends at a failure or without its parent is not expected to recover", () => {
+  const paths = nodePaths(shop({ path: "shop.mail", onFailed: "end", onOrphaned: "stop" }));
+  expect(paths.map(({ description }) => description)).toEqual([
+    "start → SYNCHRONIZED, stop → DISCONNECTED",
+    "start → SYNCHRONIZED, fail → FAILED, clean up → DISCONNECTED",
+    "start → SYNCHRONIZED, fail → FAILED, stop → DISCONNECTED",
+  ]);
 });
 
 test("checks can call the stand-ins that are ready, and wait in virtual time", async () => {
@@ -148,6 +194,7 @@ test.for<[string, Options]>([
     "a slow stop hook after a failure",
     { onFailed: "end", extend: (node) => void node.onStop("close", () => sleep(400)) },
   ],
+  ["a recovery timeout too short for a parent's return", { path: "shop.mail", recoveryTimeoutMs: 1 }],
   ["a listener that never ends", { extend: (node) => void node.on("state.changed", () => new Promise(() => {})) }],
 ])("%s fails no path", async ([, options]) => {
   await expect(runAll(nodePaths(shop(options)))).resolves.toBeUndefined();

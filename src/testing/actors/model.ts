@@ -11,6 +11,7 @@ import { textOf } from "../../base/mishaps.js";
 import { describeMachine, handles, hasTransitionFor } from "../../tree/statechart/describe.js";
 import type { PlainRun } from "../../tree/statechart/model/plain-run.js";
 import { activeStates, eventProblem } from "../../tree/statechart/view.js";
+import { type Model, pathTo } from "../model-graph.js";
 import { canonical, copyOf } from "./canonical.js";
 import { asDelivered } from "./handoff-outcomes.js";
 import { ModelRun, type Retry, type RunningInvocation } from "./model-run.js";
@@ -35,12 +36,6 @@ export interface Visit {
 export const OUTSIDE_CONTEXT =
   "look for state outside the context, and for Date.now() or Math.random(); select leaves out fields that may differ";
 
-export function pathTo(last: Visit): readonly Visit[] {
-  const path: Visit[] = [];
-  for (let visit: Visit | null = last; visit !== null; visit = visit.previous) path.push(visit);
-  return path.toReversed();
-}
-
 interface Compared extends Pick<ActorView, "status" | "value" | "context" | "output"> {
   readonly retries: readonly Retry[];
 }
@@ -51,7 +46,7 @@ export function describeView({ select }: TestSettings, view: Compared): string {
   return canonical({ status, value, context: select(context), output, ...(retries.length > 0 && { retries }) });
 }
 
-export class ActorModel {
+export class ActorModel implements Model<Visit, Step> {
   readonly kind: ActorKind;
   readonly initial: Visit;
   readonly #settings: TestSettings;
@@ -63,19 +58,8 @@ export class ActorModel {
     this.initial = this.#visit(this.#newRun(), null, { type: "create", input: settings.input });
   }
 
-  /** Searches breadth first. Returns each state as the shortest path reached it, and the target of each transition. */
-  explore(): { readonly states: readonly Visit[]; readonly targets: readonly Visit[] } {
-    const states = new Map([[this.initial.key, this.initial]]);
-    const targets: Visit[] = [];
-    // The loop also visits the entries that it adds.
-    for (const state of states.values()) {
-      for (const step of this.stepsOf(state)) {
-        const target = this.next(state, step);
-        targets.push(target);
-        if (!states.has(target.key)) states.set(target.key, target);
-      }
-    }
-    return { states: [...states.values()], targets };
+  keyOf({ key }: Visit): string {
+    return key;
   }
 
   /** @throws InvalidOptionError if there are too many states */
@@ -92,7 +76,7 @@ export class ActorModel {
     const run = this.#newRun();
     const path = pathTo(visit);
     for (const each of path) run.take(each.step);
-    if (this.#keyOf(run) !== visit.key) {
+    if (this.#keyOfRun(run) !== visit.key) {
       const states = `first:  ${visit.expected}\nsecond: ${this.#expected(run)}`;
       const reason = `two runs of the same steps on plain XState differ; ${OUTSIDE_CONTEXT}\n${states}`;
       const steps = path.map((each) => describeStep(each.step));
@@ -124,7 +108,7 @@ export class ActorModel {
 
   #visit(run: ModelRun, previous: Visit | null, step: Step): Visit {
     const { failure } = run.plain;
-    const visit = { previous, step, failure, key: this.#keyOf(run), expected: this.#expected(run) };
+    const visit = { previous, step, failure, key: this.#keyOfRun(run), expected: this.#expected(run) };
     if (failure !== null) return { ...visit, activeStates: [], nextSteps: [] };
     const { status, value, context } = run.plain.snapshot;
     const isEnd = status !== "active" || this.#settings.stopWhen({ value, context });
@@ -135,7 +119,7 @@ export class ActorModel {
     };
   }
 
-  #keyOf(run: ModelRun): string {
+  #keyOfRun(run: ModelRun): string {
     const { plain } = run;
     if (plain.failure !== null) return this.#expected(run);
     return canonical([plain.describe(this.#settings.select), plain.timers, run.describeRetries()]);

@@ -2,7 +2,8 @@
 import type { AnyStateMachine } from "xstate";
 import { withDescendants } from "../../tree/statechart/describe.js";
 import { statePath } from "../../tree/statechart/view.js";
-import { ActorModel, pathTo } from "./model.js";
+import { explore, pathTo } from "../model-graph.js";
+import { ActorModel } from "./model.js";
 import { type ActorTestOptions, type ActorUnderTest, resolveSettings } from "./options.js";
 import { runPath } from "./run-path.js";
 import { describeStep } from "./steps.js";
@@ -62,7 +63,7 @@ interface Plan extends Omit<ActorTestReport, "paths"> {
 function plan(given: ActorUnderTest, options: ActorTestOptions): Plan {
   const settings = resolveSettings(given, options);
   const model = new ActorModel(settings);
-  const { states, targets } = model.explore();
+  const { states, targets } = explore(model);
   // A path that another one continues needs no run of its own.
   const continued = new Set(targets.flatMap((target) => pathTo(target).slice(0, -1)));
   const paths = [model.initial, ...targets].filter((visit) => !continued.has(visit)).map(pathTo);

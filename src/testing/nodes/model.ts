@@ -9,15 +9,20 @@ import {
 import { type ChildCounts, NO_CHILDREN } from "../../../machines/node/thresholds.js";
 import { coordinationInput } from "../../tree/node/coordination/coordination-run.js";
 import type { ResolvedNodeOptions } from "../../tree/node/options/options.js";
+import { PROBE_ANSWER_MAX_MS } from "../../tree/node/parent/announcer.js";
+import type { Model } from "../model-graph.js";
 import type { ModelChild } from "./options.js";
 
 export type Step =
-  | { readonly type: "create" | "start" | "timeout" | "fail" | "cleanUp" | "retry" | "loseParent" | "stop" }
+  | { readonly type: "create" | "start" | "timeout" | "fail" | "cleanUp" | "retry" | "stop" }
+  | { readonly type: "loseParent" | "regainParent" }
   | { readonly type: "join" | "leave" | "crash"; readonly child: ModelChild };
 
 type Snapshot = SnapshotFrom<typeof coordinationMachine>;
 
 type ChildStatus = "absent" | "ready" | "failed";
+
+type Transition = Pick<Visit, "snapshot" | "entered">;
 
 /** The situation after a step. */
 export interface Visit {
@@ -36,63 +41,52 @@ export function describeStep(step: Step, from: CoordinationState | undefined): s
   if ("child" in step) return `${step.child.id} ${{ join: "joins", leave: "leaves", crash: "crashes" }[step.type]}`;
   if (step.type === "timeout") return from === "CONNECTING" ? "init timeout" : "recovery timeout";
   if (step.type === "loseParent") return "parent leaves";
+  if (step.type === "regainParent") return "parent returns";
   return step.type === "cleanUp" ? "clean up" : step.type;
 }
 
-export function pathTo(visit: Visit): readonly Visit[] {
-  return visit.previous === null ? [visit] : [...pathTo(visit.previous), visit];
+export function describeVisit({ step, previous, snapshot }: Visit): string {
+  return `${describeStep(step, previous?.snapshot.value)} → ${snapshot.value}`;
 }
 
-export class NodeModel {
+export class NodeModel implements Model<Visit, Step> {
+  readonly initial: Visit;
   readonly #options: ResolvedNodeOptions;
   readonly #children: readonly ModelChild[];
   readonly #hasParent: boolean;
+  /** The machine sees only counts, so with many children most steps repeat a transition that is known. */
+  readonly #transitions = new Map<string, Transition>();
 
   constructor(options: ResolvedNodeOptions, children: readonly ModelChild[], hasParent: boolean) {
     this.#options = options;
     this.#children = children;
     this.#hasParent = hasParent;
-  }
-
-  /** Searches breadth first. Returns the first visit for each combination of a state, a step and its result. */
-  explore(): readonly Visit[] {
-    const statuses = this.#children.map((): ChildStatus => "absent");
-    const [snapshot] = initialTransition(coordinationMachine, coordinationInput(this.#options, this.#hasParent));
-    const queue: Visit[] = [
-      { previous: null, step: { type: "create" }, snapshot, entered: [], statuses, hasRestarted: false },
-    ];
-    const situations = new Set<string>();
-    const targets = new Map<string, Visit>();
-    for (const visit of queue) {
-      const from = visit.snapshot.value;
-      for (const step of this.#stepsAfter(visit)) {
-        const next = this.#take(visit, step);
-        const key = [from, visit.previous === null, describeStep(step, from), ...next.entered].join();
-        if (!targets.has(key)) targets.set(key, next);
-        if (step.type === "stop" || step.type === "loseParent") continue;
-        const situation = this.#situationOf(next);
-        if (!situations.has(situation)) queue.push(next);
-        situations.add(situation);
-      }
-    }
-    return [...targets.values()];
+    const statuses = children.map((): ChildStatus => "absent");
+    const [snapshot] = initialTransition(coordinationMachine, coordinationInput(options, hasParent));
+    this.initial = { previous: null, step: { type: "create" }, snapshot, entered: [], statuses, hasRestarted: false };
   }
 
   /** Remote children that are declared alike are interchangeable. */
-  #situationOf({ snapshot, statuses, hasRestarted }: Visit): string {
+  keyOf({ step, snapshot, statuses, hasRestarted }: Visit): string {
+    if (step.type === "create" || step.type === "stop") return step.type;
     const children = this.#children.map(
       ({ id, critical, isSupervised }, place) => `${isSupervised ? id : ""} ${critical} ${statuses[place]}`,
     );
-    return [snapshot.value, hasRestarted, ...children.toSorted()].join();
+    return [snapshot.value, hasRestarted, step.type === "loseParent", ...children.toSorted()].join();
   }
 
-  #stepsAfter(visit: Visit): readonly Step[] {
+  stepsOf(visit: Visit): readonly Step[] {
     const state = visit.snapshot.value;
     const { onFailed, onOrphaned, recoveryTimeoutMs } = this.#options;
     if (visit.previous === null) return [{ type: "start" }];
-    if (state === "FAILED") return [{ type: "cleanUp" }];
+    if (visit.step.type === "stop") return [];
+    if (visit.step.type === "loseParent") {
+      const reconnectsInTime = recoveryTimeoutMs === null || recoveryTimeoutMs > PROBE_ANSWER_MAX_MS;
+      return reconnectsInTime ? [{ type: "regainParent" }, { type: "stop" }] : [{ type: "stop" }];
+    }
+    if (state === "FAILED") return [{ type: "cleanUp" }, { type: "stop" }];
     if (state === "DISCONNECTED") return onFailed === "end" ? [] : [{ type: "retry" }, { type: "stop" }];
-    const steps = this.#children.flatMap((child) => this.#stepsOf(child, visit));
+    const steps = this.#children.flatMap((child) => this.#stepsOfChild(child, visit));
     const hasTimeout = state === "CONNECTING" || (state === "DEGRADED" && recoveryTimeoutMs !== null);
     // The supervisor's own timeout would end a start that is held for so long.
     if (hasTimeout && this.#nextToStart(visit) === undefined) steps.push({ type: "timeout" });
@@ -100,7 +94,7 @@ export class NodeModel {
     return [...steps, { type: "fail" }, { type: "stop" }];
   }
 
-  #stepsOf(child: ModelChild, visit: Visit): Step[] {
+  #stepsOfChild(child: ModelChild, visit: Visit): Step[] {
     if (child.isSupervised) {
       const next = this.#nextToStart(visit);
       if (next === child) return [{ type: "join", child }];
@@ -135,23 +129,25 @@ export class NodeModel {
     return strategy === "one_for_all" ? supervised : supervised.slice(supervised.indexOf(child));
   }
 
-  #take(previous: Visit, step: Step): Visit {
+  next(previous: Visit, step: Step): Visit {
     const statuses = this.#children.map((child, place) =>
       this.#statusAfter(previous, step, child, previous.statuses[place] as ChildStatus),
     );
-    const from = previous.snapshot.value;
-    const event = eventOf(step, from, this.#countsOf(statuses));
-    const [snapshot, actions] = transition(coordinationMachine, previous.snapshot, event);
-    const entered = actions.flatMap(stateEnteredBy);
+    const event = eventOf(step, previous.snapshot.value, this.#countsOf(statuses));
+    const { snapshot, entered } = this.#transition(previous.snapshot, event);
     const hasRestarted = previous.hasRestarted || (step.type === "crash" && step.child.isSupervised);
-    return {
-      previous,
-      step,
-      snapshot,
-      entered: entered[0] === from ? entered.slice(1) : entered,
-      statuses,
-      hasRestarted,
-    };
+    return { previous, step, snapshot, entered, statuses, hasRestarted };
+  }
+
+  #transition(from: Snapshot, event: CoordinationEvent): Transition {
+    const key = JSON.stringify([from.value, from.context, event]);
+    const known = this.#transitions.get(key);
+    if (known !== undefined) return known;
+    const [snapshot, actions] = transition(coordinationMachine, from, event);
+    const entered = actions.flatMap(stateEnteredBy);
+    const result = { snapshot, entered: entered[0] === from.value ? entered.slice(1) : entered };
+    this.#transitions.set(key, result);
+    return result;
   }
 
   #statusAfter(previous: Visit, step: Step, child: ModelChild, status: ChildStatus): ChildStatus {
@@ -205,6 +201,8 @@ function eventOf({ type }: Step, from: CoordinationState, counts: ChildCounts): 
       return { type: "cleanup.done", retryInMs: null };
     case "loseParent":
       return { type: "uplink.lost" };
+    case "regainParent":
+      return { type: "uplink.opened" };
     case "stop":
       return { type: "shutdown.requested" };
     default:

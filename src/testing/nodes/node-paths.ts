@@ -2,8 +2,10 @@
 import { InvalidOptionError, NodeTestError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import type { Node } from "../../tree/node/node.js";
+import { pathTo } from "../model-graph.js";
 import { UserCodeFailure, UserErrors } from "../user-errors.js";
-import { describeStep, NodeModel, pathTo, type Visit } from "./model.js";
+import { coveringPaths, describePath } from "./coverage.js";
+import { describeVisit, NodeModel, type Visit } from "./model.js";
 import { checkOptions, type ModelChild, modelChildren, type NodeTestOptions, type NodeUnderTest } from "./options.js";
 import { TestTree } from "./test-tree.js";
 
@@ -22,8 +24,9 @@ interface Plan {
 }
 
 /**
- * Generates paths that take a node through its five states, with stand-ins for its children and its parent. Make each
- * path a test of your test runner. `create` is called once to read the node's options, and then for each run.
+ * Generates paths that take a node through its five states and back to SYNCHRONIZED, with stand-ins for its children and
+ * its parent. Make each path a test of your test runner. `create` is called once to read the node's options, and then
+ * for each run.
  *
  * @throws InvalidOptionError, also for a check of a state in which this node never rests
  */
@@ -37,13 +40,10 @@ export function nodePaths<Tested extends Node>(
   const { core } = sample;
   void sample.close().catch(() => {});
   const children = modelChildren(core, untyped);
-  const targets = new NodeModel(core.options, children, core.parentPath !== null).explore();
-  // A path that another one continues needs no run of its own.
-  const continued = new Set(targets.flatMap((target) => pathTo(target).slice(0, -1)));
-  const paths = targets.filter((target) => !continued.has(target)).map(pathTo);
+  const paths = coveringPaths(new NodeModel(core.options, children, core.parentPath !== null));
   assertReached(untyped, paths.flat());
   return paths.map((path) => ({
-    description: path.slice(1).map(describeVisit).join(", "),
+    description: describePath(path),
     run: () => {
       const errors = new UserErrors();
       return errors.observe(() => runPath({ create, options: untyped, children }, path, errors));
@@ -58,10 +58,6 @@ function assertReached({ states = {} }: NodeTestOptions, visits: readonly Visit[
     const rule = `left out, because a node with these children and thresholds never rests in ${state}`;
     throw new InvalidOptionError(`states.${state}`, check, rule);
   }
-}
-
-function describeVisit({ step, previous, snapshot }: Visit): string {
-  return `${describeStep(step, previous?.snapshot.value)} → ${snapshot.value}`;
 }
 
 async function runPath(plan: Plan, path: readonly Visit[], errors: UserErrors): Promise<void> {

@@ -93,6 +93,8 @@ export class TestTree {
         return this.#removeRemoteChildren();
       case "loseParent":
         return void this.#parent?.stop();
+      case "regainParent":
+        return this.#replaceParent();
       case "stop":
         return this.finish(this.node.stop());
       default:
@@ -133,6 +135,13 @@ export class TestTree {
     await parent.start();
     await this.clock.runUntil(() => parent.state === "SYNCHRONIZED", { withinMs: this.stepMs });
     this.#parent = parent;
+  }
+
+  async #replaceParent(): Promise<void> {
+    if (this.#parent === null) return;
+    await this.finish(this.#parent.stop());
+    this.#parent = this.#standIn(this.#parent.path, this.#newHost());
+    await this.#parent.start();
   }
 
   async #join({ id, isSupervised }: ModelChild): Promise<void> {

@@ -17,6 +17,8 @@ export interface AnnouncerPort {
 }
 
 const BACKOFF = { baseMs: 100, maxMs: 5_000 };
+/** The longest delay before a node answers a parent's probe. */
+export const PROBE_ANSWER_MAX_MS = BACKOFF.baseMs;
 const LOSSLESS_BACKOFF = { baseMs: 2_000, maxMs: 10_000 };
 /** Announcements that a newer parent's call is worth while the present one lives. */
 const CALL_ATTEMPTS_MAX = 5;
@@ -60,7 +62,7 @@ export class Announcer {
     this.#isSeeking = true;
     this.#delayMs = 0;
     if (isRival) this.#callAttempts = CALL_ATTEMPTS_MAX;
-    this.#arm(this.#port.random() * BACKOFF.baseMs);
+    this.#arm(this.#port.random() * PROBE_ANSWER_MAX_MS);
   }
 
   /** Announces soon instead of at the end of a long delay, if it announces at all. */
