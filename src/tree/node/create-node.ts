@@ -82,6 +82,7 @@ export class RunningNode implements Node {
 
   constructor(runtime: NodeRuntime) {
     this.#runtime = runtime;
+    runtime.userNode = this;
     registerEndpoint(this, runtime.core);
   }
 
@@ -111,7 +112,7 @@ export class RunningNode implements Node {
   }
 
   get actor(): NodeActor {
-    return (this.#actor ??= new NodeActorRef(this, this.#runtime));
+    return (this.#actor ??= new NodeActorRef(() => this, this.#runtime));
   }
 
   get epoch(): string {

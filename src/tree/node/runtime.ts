@@ -22,6 +22,7 @@ import { Rivalry } from "./children/rivalry.js";
 import { storedEpoch } from "./children/root-epoch.js";
 import { ClientDesk } from "./clients/client-desk.js";
 import { followTransport } from "./connection.js";
+import type { ControlledNode } from "./coordination/node-actor.js";
 import { Coordinator, type CoordinatorPort } from "./coordination/coordinator.js";
 import { type CoreOwner, NodeCore, type Phase } from "./core/core.js";
 import type { Fault, StateChange } from "./core/events.js";
@@ -49,7 +50,7 @@ import { Uplink } from "./parent/uplink.js";
 import { Rest } from "./rest.js";
 import type { BuiltInContext } from "./routing/built-in-lane.js";
 import { SingletonAliases } from "./routing/singleton-aliases.js";
-import { inspectNode } from "./view/inspected-tree.js";
+import { inspectNode } from "./view/inspected-node.js";
 import { Work } from "./work.js";
 import type { Starter } from "../supervision/starter.js";
 import type { ChildCounts } from "../../../machines/node/thresholds.js";
@@ -70,6 +71,8 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   readonly uplink: Uplink | null;
   readonly work: Work;
   readonly coordinator: Coordinator;
+  /** The node that `createNode` returned; null for a client. */
+  userNode: ControlledNode | null = null;
   readonly lease: Lease;
   readonly pulse: Pulse;
   readonly children: Children;
@@ -102,7 +105,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.owned = new OwnedChildren(this);
     this.uplink = parent === null ? null : new Uplink(core, parent, new ParentInbox(this));
     this.work = new Work(this);
-    const inspect = options.inspect && inspectNode(core, options.inspect);
+    const inspect = options.inspect && inspectNode(this, options.inspect);
     this.coordinator = new Coordinator(core, parent !== null, this, inspect);
     this.reporter = new Reporter(this);
     this.lease = new Lease(this);

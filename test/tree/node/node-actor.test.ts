@@ -2,7 +2,16 @@ import { useSelector } from "@xstate/react";
 import { createElement } from "react";
 import { renderToString } from "react-dom/server";
 import { expect, it, onTestFinished } from "vitest";
-import { createActor, createMachine, fromObservable, sendTo, toPromise, waitFor } from "xstate";
+import {
+  type AnyActorRef,
+  type InspectionEvent,
+  createActor,
+  createMachine,
+  fromObservable,
+  sendTo,
+  toPromise,
+  waitFor,
+} from "xstate";
 import { coordinationMachine } from "../../../machines/node/coordination.js";
 import { createNode, InvalidOptionError, memoryTransport } from "../../../src/index.js";
 
@@ -119,4 +128,67 @@ it("works with select, fromObservable and useSelector", async () => {
   expect(renderToString(createElement(() => useSelector(node.actor, ({ value }) => value)))).toBe("SYNCHRONIZED");
   await Promise.all([toPromise(follower), node.stop()]);
   expect(states).toEqual(["SYNCHRONIZED", "DISCONNECTED"]);
+});
+
+function throwClosed(): never {
+  throw new Error("the socket is closed");
+}
+
+it.for([
+  ["throws", throwClosed],
+  ["rejects", { next: async () => throwClosed() }],
+] as const)("keeps running when an observer of its system %s", async ([, observer]) => {
+  const { node, errors, reach } = nodeWith();
+  node.actor.system.inspect(observer);
+  await node.start();
+  const failed = reach("FAILED");
+  node.fail("the disk is full");
+  await failed;
+  expect(errors.join()).toContain("the socket is closed");
+});
+
+it.for(["system", "option"])("guards the actor in the inspection events of the %s", async (source) => {
+  const actors: AnyActorRef[] = [];
+  const inspect = (event: InspectionEvent): void => void actors.push(event.actorRef as AnyActorRef);
+  const { node, errors } = nodeWith(source === "option" ? { inspect } : {});
+  if (source === "system") node.actor.system.inspect(inspect);
+  await node.start();
+  const actor = actors[0] as AnyActorRef;
+  actor.subscribe(throwClosed);
+  actor.on("*", throwClosed);
+  actor.system.inspect(throwClosed);
+  expect(() => actor.send({ type: "uplink.lost" })).toThrow(InvalidOptionError);
+  actor.stop();
+  expect(await node.ended).toBe("stopped");
+  expect(errors.join()).toContain("the socket is closed");
+});
+
+/** Overwrites every string and number in plain data. */
+function overwrite(value: unknown): void {
+  if (typeof value !== "object" || value?.constructor !== Object) return;
+  for (const [key, field] of Object.entries(value)) {
+    if (typeof field === "string" || typeof field === "number") Reflect.set(value, key, 99);
+    else overwrite(field);
+  }
+}
+
+it("lets no change to a snapshot or an event reach this node or another", async () => {
+  const before = structuredClone(nodeWith().node.actor.getSnapshot().context);
+  const { node } = nodeWith({ inspect: overwrite });
+  overwrite(node.actor.getSnapshot());
+  overwrite(node.actor.getPersistedSnapshot());
+  node.actor.subscribe(overwrite);
+  node.actor.on("state.entered", overwrite);
+  node.actor.system.inspect(overwrite);
+  await node.start();
+  expect(node.state).toBe("SYNCHRONIZED");
+  expect(nodeWith().node.actor.getSnapshot().context).toEqual(before);
+});
+
+it("keeps the identity of a snapshot, and of its unchanged parts", async () => {
+  const { node } = nodeWith();
+  const first = node.actor.getSnapshot();
+  expect(node.actor.getSnapshot()).toBe(first);
+  await node.start();
+  expect(node.actor.getSnapshot().context.thresholds).toBe(first.context.thresholds);
 });

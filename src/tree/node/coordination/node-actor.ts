@@ -2,18 +2,28 @@
  * `node.actor`: the reference through which users follow and control a node's XState actor.
  *
  * Users do not get the actor itself. Its events change only the machine, so a shutdown would skip the node's children and
- * hooks. XState would also rethrow a subscriber's exception, and so end the process.
+ * hooks. XState would also rethrow a subscriber's exception, and so end the process. So every listener is guarded,
+ * and gets copies in which this reference stands for the actor.
  */
-import { type ActorRef, type Observer, type Snapshot, type SnapshotFrom, type Subscription, toObserver } from "xstate";
+import {
+  type ActorRef,
+  type InspectionEvent,
+  type Observer,
+  type Snapshot,
+  type SnapshotFrom,
+  type Subscription,
+  toObserver,
+} from "xstate";
 import type {
   CoordinationEffect,
   CoordinationEvent,
   coordinationMachine,
 } from "../../../../machines/node/coordination.js";
-import { InvalidOptionError } from "../../../base/errors.js";
+import { InvalidOptionError, WrongStateError } from "../../../base/errors.js";
 import { callUser, propertyOf } from "../../../base/mishaps.js";
 import type { NodeCore } from "../core/core.js";
 import type { CoordinationActor } from "./coordination-run.js";
+import { UserCopies } from "./user-copies.js";
 
 type NodeSnapshot = SnapshotFrom<typeof coordinationMachine>;
 
@@ -32,7 +42,7 @@ interface Selection<Value> {
   subscribe(subscriber: Subscriber<Value>): Subscription;
 }
 
-interface ControlledNode {
+export interface ControlledNode {
   start(): Promise<void>;
   stop(): Promise<void>;
   recover(): void;
@@ -49,23 +59,41 @@ interface NodeActorPort {
 export class NodeActorRef implements NodeActor {
   readonly id: string;
   readonly sessionId: string;
-  readonly #node: ControlledNode;
+  readonly #findNode: () => ControlledNode | null;
   readonly #port: NodeActorPort;
   readonly #actor: CoordinationActor;
+  readonly #copies: UserCopies;
+  #system: NodeActor["system"] | null = null;
   declare [Symbol.observable]: () => this;
 
-  constructor(node: ControlledNode, port: NodeActorPort) {
-    this.#node = node;
+  constructor(findNode: () => ControlledNode | null, port: NodeActorPort) {
+    this.#findNode = findNode;
     this.#port = port;
     this.#actor = port.coordinator.actor;
+    this.#copies = new UserCopies(this.#actor, this);
     this.id = this.#actor.id;
     this.sessionId = this.#actor.sessionId;
     // RxJS looks for this key. The symbol exists only with a polyfill.
-    Object.defineProperty(this, Symbol.observable ?? "@@observable", { value: () => this });
+    Object.defineProperty(this, Symbol.observable ?? "@@observable", { value: () => this, configurable: true });
   }
 
   get system(): NodeActor["system"] {
-    return this.#actor.system;
+    const { system } = this.#actor;
+    return (this.#system ??= {
+      ...system,
+      inspect: (subscriber) => {
+        const { next } = toObserver(subscriber);
+        return system.inspect((event) => this.#notify(next, this.forUser(event)));
+      },
+      getSnapshot: () => this.#copies.of(system.getSnapshot()),
+      // XState would arm the machine's timers a second time.
+      start: () => {},
+    });
+  }
+
+  /** Stately's inspector draws the statechart from this property. */
+  get logic(): typeof coordinationMachine {
+    return this.#actor.logic;
   }
 
   get src(): NodeActor["src"] {
@@ -79,11 +107,11 @@ export class NodeActorRef implements NodeActor {
 
   getSnapshot(): NodeSnapshot {
     this.#port.settleCounts();
-    return this.#actor.getSnapshot();
+    return this.#copies.of(this.#actor.getSnapshot());
   }
 
   getPersistedSnapshot(): Snapshot<unknown> {
-    return this.#actor.getPersistedSnapshot();
+    return this.#copies.of(this.#actor.getPersistedSnapshot());
   }
 
   toJSON(): unknown {
@@ -100,7 +128,7 @@ export class NodeActorRef implements NodeActor {
       this.#notify(observer.complete, undefined);
       return { unsubscribe: () => {} };
     }
-    const snapshots = this.#actor.subscribe((snapshot) => this.#notify(observer.next, snapshot));
+    const snapshots = this.#actor.subscribe((snapshot) => this.#notify(observer.next, this.#copies.of(snapshot)));
     const forgetEnd = this.#port.core.emitter.on("node.ended", () => this.#notify(observer.complete, undefined));
     return {
       unsubscribe: () => {
@@ -110,7 +138,8 @@ export class NodeActorRef implements NodeActor {
     };
   }
 
-  readonly on: NodeActor["on"] = (type, handler) => this.#actor.on(type, (emitted) => this.#notify(handler, emitted));
+  readonly on: NodeActor["on"] = (type, handler) =>
+    this.#actor.on(type, (emitted) => this.#notify(handler, this.#copies.of(emitted)));
 
   /** Newer releases of XState 5 have this method on every reference. */
   select<Value>(
@@ -152,6 +181,17 @@ export class NodeActorRef implements NodeActor {
 
   stop(): void {
     void this.#node.stop();
+  }
+
+  /** Copies an inspection event of the actor for user code. */
+  forUser(event: InspectionEvent): InspectionEvent {
+    return this.#copies.of(event);
+  }
+
+  get #node(): ControlledNode {
+    const node = this.#findNode();
+    if (node === null) throw new WrongStateError(`the actor of ${this.id} can only be observed`);
+    return node;
   }
 
   #notify<Value>(listener: ((value: Value) => void) | undefined, value: Value): void {

@@ -17,9 +17,9 @@ export function createView(actor: AnyActorRef, fields: Readonly<Record<PropertyK
 }
 
 /** Creates the view of a user's actor below `node`. XState's own session ids repeat in every process. */
-export function createMachineView(actor: AnyActorRef, node: AnyActorRef): void {
+export function createMachineView(actor: AnyActorRef, node: AnyActorRef, processId: string): void {
   const { _parent: parent } = actor;
-  const sessionId = `${node.sessionId}/${actor.sessionId}`;
+  const sessionId = `${node.sessionId}/${processId}/${actor.sessionId}`;
   // Stately's inspector names an actor after its machine if the two ids are equal.
   const id = actor.id === actor.sessionId ? sessionId : actor.id;
   createView(actor, { id, sessionId, _parent: (parent && views.get(parent)) ?? node });

@@ -17,72 +17,34 @@ import type { Inspect } from "../options/options.js";
 import { isBuiltIn } from "../routing/built-in-lane.js";
 import { createMachineView, createView, withViews } from "./actor-views.js";
 import { actorOf, callIdOf, detailOf, isHeartbeat, labelOf } from "./message-summary.js";
+import { RunningNodes } from "./running-nodes.js";
 
 type Listener = (event: InspectionEvent) => void;
 
 /** How many actors and calls are remembered. A forgotten actor is introduced again at its next handshake. */
 const REMEMBERED_MAX = 10_000;
-const RECOVERY_TIMEOUT = "xstate.after.recoveryTimeout";
 
 const trees = new WeakMap<Inspect, InspectedTree>();
-
-/** Reports the node's messages to `inspect`, and returns the inspector for the node's coordination machine. */
-export function inspectNode(core: NodeCore, inspect: Inspect): Listener {
-  const tree = treeOf(inspect);
-  const { path } = core;
-  const hidesRecoveryTimeout = core.options.recoveryTimeoutMs === null;
-  let view: AnyActorRef | undefined;
-  core.tap = {
-    carried: (from, to, messages) => {
-      for (const message of messages) if (message.kind !== "unknown") tree.carried(path, from, to, message);
-    },
-    stepped: () => {},
-  };
-  core.emitter.on("node.ended", () => tree.running.delete(core.path, core));
-  return (event) => {
-    if (hidesRecoveryTimeout && isOfRecoveryTimeout(event)) return;
-    view ??= tree.add(path, event.actorRef as AnyActorRef);
-    if (event.type === "@xstate.snapshot" && event.event.type === "xstate.init") tree.running.add(path, core);
-    tree.report(path, withViews(event));
-  };
-}
 
 /** Returns the inspector for a user's machine, which appears below the node at `path`. */
 export function inspectMachine(path: string, inspect: Inspect): Listener {
   const tree = treeOf(inspect);
   return (event) => {
-    if (event.type === "@xstate.actor") createMachineView(event.actorRef as AnyActorRef, tree.actorAt(path));
+    if (event.type === "@xstate.actor") createMachineView(event.actorRef as AnyActorRef, tree.actorAt(path), tree.id);
     tree.report(path, withViews(event));
   };
 }
 
-function treeOf(inspect: Inspect): InspectedTree {
+export function treeOf(inspect: Inspect): InspectedTree {
   const tree = trees.get(inspect) ?? new InspectedTree(inspect);
   trees.set(inspect, tree);
   return tree;
 }
 
-/** The running nodes by path. During a handover a path has two. */
-class RunningNodes {
-  readonly #byPath = new Map<string, Set<NodeCore>>();
-
-  has(path: string): boolean {
-    return this.#byPath.has(path);
-  }
-
-  add(path: string, core: NodeCore): void {
-    this.#byPath.set(path, (this.#byPath.get(path) ?? new Set<NodeCore>()).add(core));
-  }
-
-  delete(path: string, core: NodeCore): void {
-    const cores = this.#byPath.get(path);
-    cores?.delete(core);
-    if (cores?.size === 0) this.#byPath.delete(path);
-  }
-}
-
 /** The nodes that share one inspector, and the nodes and clients that they exchange messages with. */
-class InspectedTree {
+export class InspectedTree {
+  /** Distinguishes this process from others that feed the inspector. It is the boot id of its first node. */
+  id = "";
   readonly running = new RunningNodes();
   readonly #inspect: Inspect;
   readonly #actors = new Map<string, AnyActorRef>();
@@ -90,6 +52,8 @@ class InspectedTree {
   readonly #isInspected = new Map<string, boolean>();
   /** The last handshake sent to each unknown node, which is reported if that node turns out not to be inspected. */
   readonly #unanswered = new Map<string, InspectionEvent>();
+  /** The paths that were last reported as stopped, and have sent no handshake since. */
+  readonly #stopped = new Set<string>();
   readonly #callNames = new Map<string, string>();
 
   constructor(inspect: Inspect) {
@@ -97,15 +61,24 @@ class InspectedTree {
   }
 
   report(path: string, event: InspectionEvent): void {
+    if (event.type === "@xstate.snapshot" && event.actorRef.sessionId === sessionIdOf(path)) {
+      if (event.snapshot.status === "active") this.#stopped.delete(path);
+      else this.#stopped.add(path);
+    }
     const placed = { ...event, rootId: sessionIdOf(rootOf(path)) };
     if (typeof this.#inspect === "function") this.#inspect(placed);
     else this.#inspect.next?.(placed);
   }
 
-  /** Places the actor of an inspected node at its path, and returns its view. */
-  add(path: string, actor: AnyActorRef): AnyActorRef {
+  /** Places the actor of an inspected node at its path. */
+  add({ path, boot }: NodeCore, actor: AnyActorRef): void {
+    this.id ||= boot;
     this.#isInspected.set(path, true);
-    return this.#place(path, actor);
+    this.#place(path, actor);
+  }
+
+  isShownRunning(path: string): boolean {
+    return this.#isInspected.get(path) === true && !this.#stopped.has(path);
   }
 
   /** Returns an actor without states for a node that runs elsewhere. That does not register it. */
@@ -160,6 +133,7 @@ class InspectedTree {
   #meet(witness: string, peer: string, isInspected: boolean): void {
     const unanswered = this.#unanswered.get(peer);
     this.#unanswered.delete(peer);
+    this.#stopped.delete(peer);
     if (isInspected) return void this.#isInspected.set(peer, true);
     // Ancestors send no handshake here. They count as not inspected only if the tree above the witness is not.
     if (peer === parentPath(witness) || this.#isInspected.get(rootOf(peer)) === false) this.#introduceAncestors(peer);
@@ -190,10 +164,11 @@ class InspectedTree {
 
   #forgetOneActor(): void {
     for (const path of this.#actors.keys()) {
-      if (this.running.has(path)) continue;
+      if (this.running.at(path).length > 0) continue;
       this.#actors.delete(path);
       this.#isInspected.delete(path);
       this.#unanswered.delete(path);
+      this.#stopped.delete(path);
       return;
     }
   }
@@ -206,12 +181,4 @@ function sessionIdOf(path: string): string {
 
 function shownParentOf(path: string): string | null {
   return isAmongClients(path) ? null : parentPath(path);
-}
-
-/** The machine arms this timer even when the timeout is off. It then fires at once, without effect. */
-function isOfRecoveryTimeout(event: InspectionEvent): boolean {
-  if ("event" in event) return event.event.type.startsWith(RECOVERY_TIMEOUT);
-  if (event.type !== "@xstate.action") return false;
-  const { id, sendId = id } = (event.action.params ?? {}) as { readonly id?: unknown; readonly sendId?: unknown };
-  return typeof sendId === "string" && sendId.startsWith(RECOVERY_TIMEOUT);
 }
