@@ -43,7 +43,7 @@ test("is broken", () => expect(1).toBe(2));
 
 /** Stands in for a system without tmux, from which nothing can be downloaded. */
 const CONFIG = `export default {
-  plugins: [{ name: "hide", load: (id) => id.endsWith("/executables.ts") ? "export const onPath = () => undefined, isExecutable = () => false;" : undefined }],
+  plugins: [{ name: "hide", load: (id) => id.endsWith("/executables.ts") ? "export const onPath = () => undefined, allOnPath = () => [], isExecutable = () => false;" : undefined }],
   test: {
     globals: true,
     globalSetup: ${JSON.stringify(join(ROOT, "test/support/provide-programs.ts"))},

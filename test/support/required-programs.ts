@@ -1,13 +1,14 @@
 /** The programs that `npm test` needs besides Node: where to look for each, and how to get it. */
+import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type DebianPackage, unpack } from "./debian-package.js";
-import { isExecutable, onPath } from "./executables.js";
+import { allOnPath, isExecutable, onPath } from "./executables.js";
 import { IS_WINDOWS } from "./platform.js";
 
 interface Program {
   readonly debian: DebianPackage;
-  /** None if it is part of macOS. */
+  /** None if it is part of macOS, or if Homebrew lacks it. */
   readonly homebrew?: string;
   /** The environment variable that overrides the search, and what it holds. */
   readonly variable?: readonly [name: string, meaning: string];
@@ -88,6 +89,16 @@ const PROGRAMS = {
     },
     homebrew: "openssl@3",
     search: () => onPath("openssl"),
+  },
+  "Python with msgpack": {
+    debian: {
+      name: "python3-msgpack",
+      companions: "?installed ?name(^python3[.0-9]*-minimal$)",
+      programs: ["usr/bin/python3"],
+      paths: { PYTHONPATH: "usr/lib/python3/dist-packages" },
+    },
+    variable: ["PYTHON_WITH_MSGPACK", "a Python that can import msgpack"],
+    search: () => allOnPath("python3").find((python) => spawnSync(python, ["-c", "import msgpack"]).status === 0),
   },
   ps: { debian: { name: "procps", programs: ["bin/ps", "usr/bin/ps"] }, search: () => onPath("ps") },
 } satisfies Record<string, Program>;
