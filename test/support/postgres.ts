@@ -4,12 +4,14 @@ import {
   type ChildProcessWithoutNullStreams,
   execFileSync,
   spawn,
+  type SpawnOptions,
   spawnSync,
 } from "node:child_process";
 import { chownSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { SqlClient } from "../../src/services.js";
 import { signalChild } from "./nats-server.js";
@@ -36,11 +38,16 @@ export interface Postgres extends AsyncDisposable {
 export const TEMPLATE_VARIABLE = "TEST_POSTGRES_TEMPLATE";
 
 export async function startPostgres(programs: string): Promise<Postgres> {
+  return await runPostgres(programs, emptyServerFolder(programs));
+}
+
+/** Makes a folder with the files of an empty server, for `runPostgres`. */
+export function emptyServerFolder(programs: string): string {
   const folder = serverFolder();
   const template = process.env[TEMPLATE_VARIABLE];
   if (template === undefined) initialize(programs, folder);
   else execFileSync("/bin/cp", ["-pR", join(template, "data"), folder], serverUser());
-  return await runPostgres(programs, folder);
+  return folder;
 }
 
 /** Writes the files of an empty server to `folder/data`. */
@@ -57,9 +64,11 @@ export function serverFolder(): string {
   return folder;
 }
 
+type Launch = (program: string, args: readonly string[], options: SpawnOptions) => ChildProcess;
+
 /** Starts a server on the files in `folder/data`. Disposing of the server removes the folder. */
-export async function runPostgres(programs: string, folder: string): Promise<Postgres> {
-  let server = await startServer(programs, folder);
+export async function runPostgres(programs: string, folder: string, launch: Launch = spawn): Promise<Postgres> {
+  let server = await startServer(programs, folder, launch);
   let isStopped = false;
   return {
     folder,
@@ -69,7 +78,7 @@ export async function runPostgres(programs: string, folder: string): Promise<Pos
     restart: async (downMs) => {
       await quit(server);
       await sleep(downMs);
-      if (!isStopped) server = await startServer(programs, folder);
+      if (!isStopped) server = await startServer(programs, folder, launch);
       if (isStopped) await quit(server);
     },
     [Symbol.asyncDispose]: async () => {
@@ -80,13 +89,14 @@ export async function runPostgres(programs: string, folder: string): Promise<Pos
   };
 }
 
-async function startServer(programs: string, folder: string): Promise<ChildProcess> {
+async function startServer(programs: string, folder: string, launch: Launch): Promise<ChildProcess> {
   // The wait below is for an English message.
   const settings = ["-c", "listen_addresses=", "-c", "lc_messages=C"];
   const args = ["-D", join(folder, "data"), "-k", folder, ...settings];
-  const server = spawn(join(programs, "postgres"), args, { ...serverUser() });
-  for await (const line of createInterface({ input: server.stderr })) if (line.includes("is ready to accept")) break;
-  server.stderr.resume(); // the server blocks if its log is not read
+  const server = launch(join(programs, "postgres"), args, serverUser());
+  const log = server.stderr as Readable;
+  for await (const line of createInterface({ input: log })) if (line.includes("is ready to accept")) break;
+  log.resume(); // the server blocks if its log is not read
   return server;
 }
 

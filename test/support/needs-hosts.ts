@@ -1,0 +1,8 @@
+import { TestRunner } from "vitest";
+import { whyNoHosts } from "./hosts.js";
+
+/** Skips the running test, with the reason, on a machine that cannot have test hosts. */
+export function needsHosts(): void {
+  const reason = whyNoHosts();
+  if (reason !== null) TestRunner.getCurrentTest()?.context.skip(reason);
+}
