@@ -58,7 +58,7 @@ export type ElectionNotice =
       readonly type: "election.won";
       readonly name: string;
       readonly leader: ElectionLeader;
-      /** The candidate that led before, if its lease ended before it withdrew. A root of 0.3.0 does not report it. */
+      /** The candidate that led before, if its lease ended before it withdrew. */
       readonly lostLeader?: string;
     }
   | { readonly type: "election.changed"; readonly name: string; readonly leader: ElectionLeader | null };

@@ -80,7 +80,7 @@ function describeQueue(queue: QueueCount): TaskQueue {
 }
 
 /** Returns the queue of each type whose first task has waited longest, oldest first. Omits unrunnable tasks. */
-export function oldestOfEachType(queues: readonly TaskQueue[]): readonly TaskQueue[] {
+function oldestOfEachType(queues: readonly TaskQueue[]): readonly TaskQueue[] {
   const runnable = queues.filter(({ isUnrunnable, waiting }) => !isUnrunnable || waiting === 0);
   const byType = new Map<string, TaskQueue>();
   for (const queue of runnable.toSorted((one, other) => one.sinceMs - other.sinceMs)) {

@@ -6,10 +6,10 @@ export const RELEASE = "0.4.0";
 
 /** `peer` is a phrase such as "the root shop". Releases up to 0.3.0 do not send their version, so the text gives a range. */
 export function tooOldMessage(peer: string): string {
-  return `${peer} runs fractal-tree 0.2.0 or earlier, which this process (${RELEASE}) cannot work with; upgrade ${peer} to 0.3.0 or later first`;
+  return `${peer} runs fractal-tree 0.3.0 or earlier, which this process (${RELEASE}) cannot work with; upgrade ${peer} to 0.4.0 or later first`;
 }
 
-/** The error of a service whose host is older than 0.3.0. */
+/** The error of a service whose host is older than 0.4.0. */
 export function rootTooOld(peer = "the root"): RequestRefusedError {
   return new RequestRefusedError({ code: "ROOT_TOO_OLD", message: tooOldMessage(peer) });
 }

@@ -1,7 +1,6 @@
 /** Sends requests to the schedules machine at the root. */
 import { type ScheduleAnswer, type ScheduleRequest, SCHEDULES } from "../../machines/schedules/requests.js";
-import { codeOf, textOf } from "../base/mishaps.js";
-import { rootTooOld } from "../base/release.js";
+import { codeOf } from "../base/mishaps.js";
 import { answerOf } from "../coordination/client/answers.js";
 import type { ServiceClient } from "../coordination/client/client.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";
@@ -44,10 +43,5 @@ export async function propose<Type extends ScheduleAnswer["type"]>(
 }
 
 async function answered<Answer>(outcome: Promise<Outcome>): Promise<Answer> {
-  try {
-    return answerOf(await outcome) as Answer;
-  } catch (error) {
-    if (!textOf(error).includes(`this host has no ${SCHEDULES}`)) throw error;
-    throw rootTooOld();
-  }
+  return answerOf(await outcome) as Answer;
 }

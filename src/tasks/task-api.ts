@@ -211,8 +211,6 @@ export interface Tasks {
   /**
    * Returns the number of tasks in each state, the workers' load, and counts and latencies of claims and pushes. With
    * `type`, it counts only that type's tasks and the workers that handle it; `claims` and `pushes` still cover all types.
-   *
-   * @throws RequestRefusedError (with `type`: `ROOT_TOO_OLD`)
    */
   stats(
     options?: { readonly type?: string | DeclaredTask<never, unknown> } & HostWaitOptions,

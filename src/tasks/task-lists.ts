@@ -1,6 +1,5 @@
 /** Lists, read a page at a time, and bulk operations, decided a record at a time. */
 import type { TaskQueue, TaskSummary } from "../../machines/tasks/descriptions.js";
-import { oldestOfEachType } from "../../machines/tasks/lists.js";
 import type { Page, PageWish, RequestOf, SweepRest, TaskFilter } from "../../machines/tasks/requests.js";
 import { TASK_STATES, type TaskState } from "../../machines/tasks/task.js";
 import { propertyOf } from "../base/mishaps.js";
@@ -111,8 +110,7 @@ export async function listSlowQueues(board: RemoteBoard, nowMs: number): Promise
   const queues = await collect(board, { limit: SLOW_QUEUES_MAX }, undefined, (page, until) =>
     board.ask<"queue.listed">({ type: "queue.list", ...which, ...page }, until),
   );
-  // A root of 0.3.0 ignores `oldestOfEachType`.
-  return oldestOfEachType(queues).filter(({ sinceMs }) => nowMs - sinceMs > WAIT_MAX_MS);
+  return queues.filter(({ sinceMs }) => nowMs - sinceMs > WAIT_MAX_MS);
 }
 
 export async function collect<Item>(

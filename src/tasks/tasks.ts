@@ -16,7 +16,6 @@ import { shortened } from "../base/mishaps.js";
 import type { Endpoint } from "../tree/node/node.js";
 import type { WaitOptions } from "../tree/node/wait.js";
 import { callable, flag, known, oneOf, record } from "../base/option-checks.js";
-import { rootTooOld } from "../base/release.js";
 import { partsOf, type TaskBacklog } from "./backlog/table.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../coordination/client/client.js";
 import { perHost, type ServiceOptions } from "../coordination/client/per-host.js";
@@ -344,9 +343,7 @@ class TasksOfNode implements Tasks {
     const options = typeof given === "object" && given !== null ? given : {};
     const within = waitIn(options, ["type"], wait);
     const ofType = options.type === undefined ? {} : { taskType: typeOf(options.type) };
-    const { stats, taskType } = await this.#read<"task.counted">({ type: "task.stats", ...ofType }, within);
-    // A root before 0.2.0 counts all types.
-    if (taskType !== ofType.taskType) throw rootTooOld();
+    const { stats } = await this.#read<"task.counted">({ type: "task.stats", ...ofType }, within);
     return stats;
   }
 

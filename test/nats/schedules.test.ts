@@ -2,9 +2,8 @@
 import { expect, onTestFinished, test } from "vitest";
 import { createClient, createNode } from "../../src/index.js";
 import { connectNats, jetStreamLog } from "../../src/nats.js";
-import { hosting, schedules, tasks } from "../../src/services.js";
+import { hosting, schedules } from "../../src/services.js";
 import { postgresState, workflows } from "../../src/workflows.js";
-import { loadRelease } from "../compat/releases.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
@@ -61,37 +60,4 @@ test("each tick starts one run in PostgreSQL while the root and the application 
     .poll(() => ticks.filter((atMs) => atMs <= lastMs).toSorted((one, other) => one - other))
     .toEqual(expected);
   await stopSecondApp();
-});
-
-test("a root of release fb408a5 says that it has no schedules, and leaves them intact", async () => {
-  await using server = await startNatsServer({ jetstream: true });
-  const current = { connectNats, createNode, hosting, jetStreamLog };
-  const startRoot = async (release: typeof current) => {
-    const transport = await release.connectNats({ servers: server.url, tree: "shop" });
-    onTestFinished(() => transport.close());
-    const root = release.createNode({ path: "shop", transport, ...release.hosting(release.jetStreamLog(transport)) });
-    await root.start();
-    return root;
-  };
-  const transport = await connectNats({ servers: server.url, tree: "shop" });
-  onTestFinished(() => transport.close());
-  const before = await startRoot(current);
-  await using app = createClient({ root: "shop", name: "app", transport });
-  const options = { everyMs: EVERY_MS, missed: "all", task: { type: "report" } } as const;
-  const { nextMs } = await schedules(app).declare("report", options);
-  await before.stop();
-
-  const previous = await startRoot(await loadRelease("fb408a5"));
-  await expect(schedules(app).list()).rejects.toMatchObject({ reason: "ROOT_TOO_OLD" });
-  await expect(schedules(app).declare("report", options)).rejects.toThrow("upgrade the root");
-  // On a fast machine all of the above ends before the first tick, and the next root would have none to catch up on.
-  await expect.poll(() => Date.now()).toBeGreaterThan((nextMs ?? NaN) + EVERY_MS);
-  await previous.stop();
-
-  await using _ = await startRoot(current);
-  const lastMs = Date.now();
-  await expect.poll(async () => (await schedules(app).get("report"))?.nextMs).toBeGreaterThan(lastMs);
-  const times = (await tasks(app).list({ limit: 10_000 })).map(({ id }) => Date.parse(id.slice("report@".length)));
-  expect(times).toEqual(times.map((_each, index) => (nextMs ?? NaN) + index * EVERY_MS));
-  expect(times.at(-1)).toBeGreaterThan(lastMs - EVERY_MS);
 });

@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import type { TaskRequest } from "../../machines/tasks/requests.js";
 import { createTasks } from "../../machines/tasks/tasks.js";
 import { MachineSteps } from "../../src/log/machine-steps.js";
-import { refusedError } from "../../src/tasks/board-line.js";
 import { TaskBoard } from "../machines/tasks/kit.js";
 
 /** Whether a machine that knows only this version can take over after this request. */
@@ -43,10 +42,4 @@ test.for<readonly [object, boolean]>([
 
 test("after a pause an older root stands back", () => {
   expect(isOpenAfter({ type: "type.pause", taskType: "t", reason: "" })).toBe(false);
-});
-
-test("an older root's answer to a new request says that the root is too old", () => {
-  const refusal = { code: "UNKNOWN_TASK", message: "there is no task undefined" };
-  expect(refusedError({ ...refusal, details: {} }).reason).toBe("ROOT_TOO_OLD");
-  expect(refusedError({ ...refusal, details: { id: "x" } }).reason).toBe("UNKNOWN_TASK");
 });

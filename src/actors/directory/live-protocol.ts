@@ -86,7 +86,7 @@ export interface LiveListing {
   readonly hosts: readonly string[];
   /** Those of them that have yet to answer a notice. Routes to them must not be kept. */
   readonly unconfirmed: readonly string[];
-  /** The replicas that have each of the `kinds`. A root of 0.3.0 omits it. */
+  /** The replicas that have each of the `kinds`, if the question names any. */
   readonly hostsOfKinds?: readonly (readonly string[])[];
   /** While this is false, a null route and a missing host prove nothing. */
   readonly isComplete: boolean;

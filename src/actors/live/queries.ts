@@ -125,8 +125,6 @@ function readPresence<Answer>(
     const own = await readAt<Answer>(client, client.core.path, question, signal);
     if (own !== null) return own;
     for (const path of await client.locator.hosts(ROOMS_KIND)) {
-      // A root of 0.3.0 also names replicas without rooms, and those of its release reject the question.
-      if ((await client.locator.find(keyOf({ kind: ROOMS_KIND, id: path }))) === null) continue;
       const answer = await readAt<Answer>(client, path, question, signal);
       if (answer !== null) return answer;
     }

@@ -19,7 +19,7 @@ import type { Clock } from "../../../base/time/clock.js";
 import type { Shard } from "../../shard/shard.js";
 import { askDirectory, inBackground, isTransient } from "../directory-client.js";
 import type { HostOperation, ItemResult, Reply } from "../messages.js";
-import { callHost } from "./older-hosts.js";
+import { toEnvelope } from "./envelopes.js";
 
 /**
  * The host of this kind on the caller's own node. It is called without the tree, also while the node stops.
@@ -200,9 +200,8 @@ export class Router {
       }
       const timeoutMs = holdMs + exponentialDelayMs(ATTEMPT_MIN_MS, ATTEMPT_MAX_MS, route.timeouts);
       const options = signal === undefined ? { timeoutMs } : { timeoutMs, signal };
-      const call = (name: HostOperation, sent: unknown): Promise<Reply<Value>> =>
-        inBackground(core, () => caller.call(path, actorOperation(this.kind, name), sent, options));
-      return callHost({ path, call }, operation, input);
+      const [name, sent] = toEnvelope(operation, input);
+      return inBackground(core, () => caller.call(path, actorOperation(this.kind, name), sent, options));
     } catch (error) {
       return Promise.reject(toError(error));
     }

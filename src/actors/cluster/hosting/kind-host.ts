@@ -21,7 +21,7 @@ import { withinGeneration } from "../storage/generations.js";
 import { HostOperations } from "./host-operations.js";
 import { measuredObserver } from "./measured-observer.js";
 import { HOST_OPERATIONS, type HostOperation } from "../messages.js";
-import { openEnvelope } from "../calls/older-hosts.js";
+import { openEnvelope } from "../calls/envelopes.js";
 import { PostDelivery } from "../posts/post-delivery.js";
 import type { Router } from "../calls/router.js";
 import { ShardKeeper } from "./shard-keeper.js";

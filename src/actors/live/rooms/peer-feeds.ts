@@ -64,7 +64,6 @@ export class PeerFeeds {
     const search = ++this.#searches;
     for (let failures = 0; search === this.#searches && !signal.aborted; failures++) {
       try {
-        // A root of 0.3.0 also names replicas without rooms, which have no entry.
         const paths = await client.locator.hosts(ROOMS_KIND);
         for (const peer of await Promise.all(paths.map((path) => this.#find(path))))
           if (peer !== null) this.follow(peer);

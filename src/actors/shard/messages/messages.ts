@@ -22,7 +22,7 @@ export interface Message {
   readonly to: ActorAddress;
   readonly event: AnyEventObject;
   readonly sentAtMs: number;
-  /** Creates a receiver that does not exist. Hosts of earlier releases must not get it (APO4, `older-hosts.ts`). */
+  /** Creates a receiver that does not exist. Hosts of earlier releases must not get it (APO4, `envelopes.ts`). */
   readonly create?: Creation | undefined;
   /** The headers of the trace in which it was sent. */
   readonly meta?: Meta | undefined;
