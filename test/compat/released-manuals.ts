@@ -125,7 +125,10 @@ async function printPromisedLines({ blocks, node }: Page): Promise<void> {
   const imports = programs.map((block) => `await import("./${compiled(fileOf(block))}");`);
   const main = `${imports.join("")} process.stdout.write("", () => process.exit());`;
   const promised = programs.flatMap(({ code }) => code.match(/(?<=\/\/ → ).*\n/g) ?? []);
-  expect(await node([QUIET, "--input-type=module", "--eval", main]).ended()).toBe(promised.join(""));
+  const needsDatabase = programs.some(({ code }) => code.includes("DATABASE_URL"));
+  await using postgres = needsDatabase ? await startPostgres(await findPostgres()) : null;
+  const variables = postgres === null ? {} : { DATABASE_URL: postgres.connectionString };
+  expect(await node([QUIET, "--input-type=module", "--eval", main], variables).ended()).toBe(promised.join(""));
 }
 
 async function passTests({ blocks, node }: Page): Promise<void> {
