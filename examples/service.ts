@@ -25,6 +25,7 @@ const transport = NATS_URL === undefined ? memoryTransport() : await connectNats
 const node = createNode({
   path: TREE_PATH,
   transport,
+  logger: "warn",
   commands: { hello: ({ from }: { from: string }, { path }) => `${path} greets ${from}` },
 });
 

@@ -228,3 +228,4 @@ export type {
   NodeDetail,
 } from "./tree/node/operating/node-operations.js";
 export type { Incident, IncidentKind } from "./tree/protocol/incident.js";
+export type { LogLevel } from "./base/logging/logger.js";

@@ -13,7 +13,7 @@ import { authenticate, createSite, listen, type User, userOf } from "./site.js";
 import { toolHandler } from "./tools.js";
 
 const { DATABASE_URL: storage = "file:./.chat-data", NATS_URL: nats } = process.env;
-const app = await startApp({ name: "chat", storage, nats, actors: [chat, inbox], tasks: toolHandler });
+const app = await startApp({ name: "chat", storage, nats, logger: "warn", actors: [chat, inbox], tasks: toolHandler });
 
 const owns = ({ user, id }: { user: User; id: string }): boolean => id.split("/")[0] === user.id;
 const chats = expose(chat, {

@@ -19,6 +19,8 @@ export async function showTree(say: (text: string) => void, signal: AbortSignal)
     // Five times the default minimum, so that you can watch the delays.
     supervision: { backoff: { baseMs: 500, maxMs: 5_000 } },
     initTimeoutMs: 60_000,
+    // The demo describes the failures itself.
+    logger: "silent",
   });
   const stopNarrating = [
     shop.on("state.changed", ({ from, state }) => say(`shop: ${from} -> ${state}`)),

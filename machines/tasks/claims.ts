@@ -103,6 +103,8 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
   // A new task may be assigned before its actor's hold is stored. Only a forced retry runs without an owner that waits.
   const ownership = ownerOf(board, id, board.row(id));
   const isAwaited = ownership !== undefined && (ownership.isAwaited === true || stand.round === 0);
+  const actor = isAwaited ? ownership.actor : undefined;
+  if (actor !== undefined) board.count(weigh(actor));
   return {
     worker,
     token,
@@ -120,6 +122,7 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
     aloneMs,
     firstToken: stand.token === null ? undefined : firstTokenOf(board, id),
     isAwaited: isAwaited || undefined,
+    actor,
     attemptsMax: owner.isDetailed === true ? task.attemptsMax : undefined,
     createdMs: owner.isDetailed === true ? task.createdMs : undefined,
   };

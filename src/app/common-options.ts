@@ -1,10 +1,11 @@
 /** The options of `startApp` except `nats`, whose types need a later TypeScript than `fractal-tree/testing` does. */
+import type { Logger, LogLevel } from "../base/logging/logger.js";
 import type { WorkflowDefinition } from "../../machines/workflows/definition.js";
 import type { ActorHostOptions } from "../actors/cluster/hosting/host.js";
 import type { ActorKind } from "../actors/kind/actor-kind.js";
 import type { MachineNodeOptions } from "../tree/node/machine/options.js";
 import type { NodeExtension } from "../tree/node/node.js";
-import type { Logger, NodeOptions } from "../tree/node/options/options.js";
+import type { NodeOptions } from "../tree/node/options/options.js";
 import type { SqlPool } from "../base/postgres/session.js";
 import type { BacklogOptions } from "../tasks/backlog/backlog-options.js";
 import type { HostingOptions } from "../root/hosting-options.js";
@@ -59,8 +60,11 @@ export interface CommonAppOptions<Inputs> {
   readonly autoMigrate?: boolean;
   /** A URL that bypasses a pooler, for the one connection that listens for messages. @default `storage` */
   readonly listenUrl?: string | undefined;
-  /** Receives structured log lines; a pino logger fits. @default warnings and errors become process warnings */
-  readonly logger?: Logger;
+  /**
+   * A level such as `"info"`, for pino's JSON lines on stdout, or your own logger. `"silent"` logs nothing.
+   * @default failures that reach no caller become process warnings
+   */
+  readonly logger?: Logger | LogLevel;
   /** Measures the replica, such as `prometheusMetrics()`. @default none */
   readonly telemetry?: NodeExtension["telemetry"];
   /** For tests with `storage: "memory"`: a clock from `fractal-tree/testing`. @default real time */

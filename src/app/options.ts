@@ -1,8 +1,7 @@
 /** The options of `startApp`, and their validation. Each part validates the options that are passed on to it. */
+import { resolveLogger } from "../base/logging/resolve-logger.js";
 import { checkKinds } from "../actors/cluster/hosting/host.js";
 import { InvalidOptionError } from "../base/errors.js";
-import { codeOf, textOf, WARNING_NAME } from "../base/mishaps.js";
-import { guardedLogger } from "../tree/node/options/guarded.js";
 import type { Logger } from "../tree/node/options/options.js";
 import { memberPath } from "../tree/node/pools/member-path.js";
 import {
@@ -16,7 +15,6 @@ import {
   knownOptions,
   list,
   record,
-  withMethods,
 } from "../base/option-checks.js";
 import { assertToken } from "../tree/protocol/path.js";
 import { BACKLOG_OPTIONS } from "../tasks/backlog/backlog-options.js";
@@ -32,9 +30,11 @@ export interface AppOptions<Inputs = Record<string, unknown>> extends CommonAppO
   readonly nats?: string | Omit<NatsOptions, "tree"> | undefined;
 }
 
-type Defaulted = "canBeRoot" | "failoverMs" | "shutdownTimeoutMs" | "startTimeoutMs" | "clock" | "logger" | "parts";
+type Defaulted = "canBeRoot" | "failoverMs" | "shutdownTimeoutMs" | "startTimeoutMs" | "clock" | "parts";
 
-export interface ResolvedAppOptions extends Omit<AppOptions, Defaulted>, Required<Pick<AppOptions, Defaulted>> {
+export interface ResolvedAppOptions
+  extends Omit<AppOptions, Defaulted | "logger">, Required<Pick<AppOptions, Defaulted>> {
+  readonly logger: Logger;
   readonly address: StorageAddress;
   /** The path of `app.node`, which no other process has. */
   readonly path: string;
@@ -68,7 +68,7 @@ export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
   assertToken("name", options.name);
   const address = storageAddressOf(options);
   const { canBeRoot = true, failoverMs = 10_000, shutdownTimeoutMs = 15_000 } = options;
-  const { clock = realClock, logger = PROCESS_WARNINGS, parts = {} } = options;
+  const { clock = realClock, parts = {} } = options;
   checkHosted(options);
   known("parts", record("parts", parts), ["node", "root", "services", "backlog", "actors", "tasks"]);
   for (const [part, given] of Object.entries(parts)) record(`parts.${part}`, given ?? {});
@@ -89,7 +89,7 @@ export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
     shutdownTimeoutMs: delay("shutdownTimeoutMs", shutdownTimeoutMs),
     startTimeoutMs: delay("startTimeoutMs", startTimeoutMs),
     clock,
-    logger: guardedLogger(withMethods("logger", logger, ["debug", "info", "warn", "error"])),
+    logger: resolveLogger(options.logger),
     parts,
   };
 }
@@ -113,16 +113,3 @@ function checkHosted({ actors = [], tasks = {}, workflows = {}, schedules = {} }
     );
   record("schedules", schedules);
 }
-
-const OUTAGE_CODES: ReadonlySet<string> = new Set(["LOG_UNAVAILABLE", "STATE_UNAVAILABLE", "TRANSPORT_UNAVAILABLE"]);
-/** Events such as `task.failed`, whose stack can lead to the user's code. */
-const FAILURE_EVENT = /(?:failed|crashed)$/i;
-
-function emitWarning(fields: object, message: string): void {
-  const { event = "app", err } = fields as { readonly event?: string; readonly err?: Error };
-  // The stack of an outage shows only the library's attempts to connect.
-  const isOutage = OUTAGE_CODES.has(codeOf(err)) && !FAILURE_EVENT.test(event) && message.includes(textOf(err));
-  process.emitWarning(message, { type: WARNING_NAME, code: event, detail: isOutage ? undefined : err?.stack });
-}
-
-const PROCESS_WARNINGS: Logger = { debug: () => {}, info: () => {}, warn: emitWarning, error: emitWarning };

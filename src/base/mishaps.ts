@@ -6,6 +6,7 @@
  */
 
 import { types } from "node:util";
+import { safeLine, safeStack } from "./logging/safe-text.js";
 import { userCodeObserver } from "./user-code-observer.js";
 
 /** Gets what a user's function threw. */
@@ -30,9 +31,10 @@ export function callUser<Argument>(
 /** Tells of an error as a warning of the process, whose `cause` it is, and whose `code` it has. */
 export function surface(thrown: unknown, where = "an uncaught error"): void {
   const cause = toError(thrown);
-  const warning = warningOf(cause, `${where}: ${cause.message}`);
+  const warning = warningOf(cause, safeLine(`${where}: ${cause.message}`));
+  const detail = safeStack(cause.stack ?? "", cause.message);
   // Node prints the detail below the message, and a stack only where it is asked to.
-  process.emitWarning(Object.assign(warning, { name: WARNING_NAME, detail: cause.stack ?? "" })); // MH2
+  process.emitWarning(Object.assign(warning, { name: WARNING_NAME, detail })); // MH2
 }
 
 /** Creates a warning with the code of its cause, or with `BACKGROUND_ERROR` if the cause has none. */

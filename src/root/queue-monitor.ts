@@ -2,8 +2,10 @@
  * Logs that the task queue is nearly full, that a bound or an old rate limit holds tasks up, that a bound shortens the
  * retention, or that the backlog is missing.
  *
- * The monitor reads the queue shortly after a decision, so an idle root reads nothing. Neither does one without a logger.
+ * The monitor reads the queue shortly after a decision, so an idle root reads nothing. Neither does a silent one.
  */
+import { defaultLogOf } from "../tree/node/core/default-log.js";
+import { givenLevelOf } from "../base/logging/resolve-logger.js";
 import type { TasksHealth } from "../../machines/tasks/descriptions.js";
 import { isNearlyFull } from "../../machines/tasks/health.js";
 import { codeOf, surface } from "../base/mishaps.js";
@@ -27,7 +29,7 @@ export class QueueMonitor {
   readonly #bounds: LogLimiter;
   /** A busy queue stays at such a bound, so each is logged once in a term. */
   readonly #loggedCuts = new Set<string>();
-  /** Undefined without a logger, and after `close`. */
+  /** Undefined for a silent node, and after `close`. */
   #core: NodeCore | undefined;
   #timer: Timer | null = null;
   #delayMs = DELAY_MIN_MS;
@@ -38,7 +40,7 @@ export class QueueMonitor {
     const core = coreOf(node);
     this.#node = node;
     this.#askHealth = askHealth;
-    this.#core = core?.options.logger === null ? undefined : core;
+    this.#core = core === undefined || isSilent(core) ? undefined : core;
     this.#full = new LogLimiter(node.clock);
     this.#rates = new LogLimiter(node.clock);
     this.#stranded = new LogLimiter(node.clock);
@@ -100,4 +102,8 @@ export class QueueMonitor {
     for (const { key, waiting, reason } of oldRates)
       if (this.#rates.admit(key) !== null) log.warn({ event: "tasks.oldRate", path, key, waiting }, reason);
   }
+}
+
+function isSilent({ options }: NodeCore): boolean {
+  return givenLevelOf(options.logger ?? defaultLogOf(options).logger) === "silent";
 }

@@ -1,4 +1,5 @@
 /** Rejects or warns of a declaration whose cron expression or time zone is easily misread. */
+import { safeLine } from "../base/logging/safe-text.js";
 import type { ScheduleSummary, ScheduleTiming } from "../../machines/schedules/requests.js";
 import { InvalidOptionError } from "../base/errors.js";
 import { WARNING_NAME } from "../base/mishaps.js";
@@ -41,7 +42,8 @@ export class TimingWarnings {
       this.#given.add(warning);
       const message = `schedule ${schedule}: ${warning}`;
       core?.log.warn({ event: "schedule.ambiguous", path: this.#node.path, schedule }, message);
-      if ((core?.options.logger ?? null) === null) process.emitWarning(message, WARNING_NAME, "schedule.ambiguous");
+      if ((core?.options.logger ?? null) === null)
+        process.emitWarning(safeLine(message), WARNING_NAME, "schedule.ambiguous");
     }
   }
 }

@@ -7,10 +7,10 @@ import type { Endpoint } from "../tree/node/node.js";
 
 /** The failure of an awaited task is a warning. Its actor or run logs an error if it does not handle the failure. */
 export function logFailure(node: Endpoint, assignment: Assignment, thrown: unknown, { message }: StoredError): void {
-  const { id, type, attempt, worker } = assignment;
+  const { id, type, attempt, worker, actor } = assignment;
   const err = toError(thrown) === thrown ? thrown : new Error(message);
   const logger = coreOf(node)?.log;
-  const fields = { path: node.path, task: id, type, attempt, worker, err };
+  const fields = { path: node.path, task: id, type, attempt, worker, ...(actor && { actor }), err };
   const text = `attempt ${attempt} of task ${id} (${type}) failed: ${message}`;
   if (assignment.isAwaited === true) logger?.warn({ event: "task.failed", ...fields }, text);
   else logger?.error({ event: "task.failed", ...fields }, text);

@@ -53,7 +53,8 @@ export class Member {
     };
     process.on("uncaughtException", surfaced);
     process.on("warning", (warning) => {
-      if (warning.name === "FractalTreeWarning") surfaced(warning.cause as Error);
+      // A warning without a cause is a line of the default log, about a fault that the run has injected.
+      if (warning.name === "FractalTreeWarning" && "cause" in warning) surfaced(warning.cause as Error);
     });
   }
 

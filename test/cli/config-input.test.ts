@@ -7,7 +7,6 @@ import { environment } from "../../src/cli/environment.js";
 import { parseJsonInput } from "../../src/cli/json-input.js";
 import { serve } from "../../src/cli/serve/command.js";
 import { openConfigFile, readConfig } from "../../src/cli/serve/config.js";
-import { jsonLogger } from "../../src/cli/serve/json-logger.js";
 import { textOf } from "../../src/base/mishaps.js";
 import { runCli } from "./run-cli.js";
 import { needsPosix } from "../support/needs-posix.js";
@@ -73,13 +72,6 @@ describe("a mistake prints no secret", () => {
   it("on the command line", async () => {
     const { stdout, stderr } = await runCli(["serve", "--json", URL_WITH_SECRET], { code: 2 });
     for (const output of [stdout, stderr]) expect(output).toContain("postgresql://***@127.0.0.1/shop");
-  });
-
-  it("in the log", () => {
-    const printed = vi.spyOn(console, "log").mockReturnValue();
-    jsonLogger("info").warn({ err: new Error(`cannot reach ${URL_WITH_SECRET}`) }, "password=hunter2secret");
-    expect(printed.mock.calls.join()).toContain("cannot reach postgresql://***@");
-    expect(printed.mock.calls.join()).not.toContain("hunter2");
   });
 });
 

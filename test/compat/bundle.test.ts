@@ -71,6 +71,11 @@ else {
   await app.stop();
   seen.withoutPg = await postgresLog().migrate().catch((error) => error.message.split("; ").at(-1));
 
+  const logged = createNode({ path: "logged", transport: memoryTransport(), logger: "error" });
+  await logged.start();
+  logged.fail("disk full");
+  await logged.stop();
+
   const world = new SimulatedWorld({ seed: 1 });
   world.process("shop", (here) => createNode({ path: "shop", ...here }));
   seen.simulated = await world.until(() => world.node("shop").state === "SYNCHRONIZED", { withinMs: 5_000 });
@@ -88,7 +93,7 @@ function install(project: string): void {
   mkdirSync(join(modules, "fractal-tree"), { recursive: true });
   for (const name of ["dist", "package.json"]) symlinkSync(join(ROOT, name), join(modules, "fractal-tree", name));
   for (const name of readdirSync(join(ROOT, "node_modules"))) {
-    if (!["pg", "pino", "nats"].includes(name)) symlinkSync(join(ROOT, "node_modules", name), join(modules, name));
+    if (!["pg", "nats"].includes(name)) symlinkSync(join(ROOT, "node_modules", name), join(modules, name));
   }
 }
 
@@ -108,7 +113,12 @@ it("runs every entry point in one bundle", async () => {
   renameSync(join(project.path, "main.mjs"), join(deployed.path, "main.mjs"));
 
   const { stdout } = await run(process.execPath, ["main.mjs", server.url], { cwd: deployed.path });
-  expect(JSON.parse(stdout)).toEqual({
+  const [logged, seen] = stdout
+    .trim()
+    .split("\n")
+    .map((line): unknown => JSON.parse(line));
+  expect(logged).toMatchObject({ level: 50, event: "node.failed" });
+  expect(seen).toEqual({
     children: ["shop.process", "shop.thread"],
     workflow: { ship: "shipped" },
     handoff: true,

@@ -1,7 +1,9 @@
 /** A Node.js program that a test has started. It needs no hook of the test, so that tests can run side by side. */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
+import { basename } from "node:path";
 import { assert, vi } from "vitest";
+import { unexpectedStderr } from "../support/failure-warnings.js";
 import { PATIENTLY } from "../support/patience.js";
 
 /** Variables that would point a program at a developer's own server, or colour its output. */
@@ -11,11 +13,13 @@ export class RunningProgram {
   static readonly #all = new Set<RunningProgram>();
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #closed: Promise<unknown[]>;
+  readonly #name: string;
   #stdout = "";
   #stderr = "";
 
   constructor(cwd: string, args: readonly string[], variables: NodeJS.ProcessEnv) {
     const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name)));
+    this.#name = basename(args[0] ?? "", ".js");
     this.#child = spawn(process.execPath, args, { cwd, env: { ...inherited, ...variables } });
     this.#child.stdout.setEncoding("utf8").on("data", (text: string) => (this.#stdout += text));
     this.#child.stderr.setEncoding("utf8").on("data", (text: string) => (this.#stderr += text));
@@ -32,7 +36,8 @@ export class RunningProgram {
   async ended(signal?: "SIGINT" | "SIGTERM"): Promise<string> {
     if (signal !== undefined) this.#child.kill(signal);
     const [code] = await this.#closed;
-    if (code !== 0 || this.#stderr !== "") assert.fail(`exit code ${String(code)}\n${this.#stderr}${this.#stdout}`);
+    if (code !== 0 || unexpectedStderr(this.#name, this.#stderr) !== "")
+      assert.fail(`exit code ${String(code)}\n${this.#stderr}${this.#stdout}`);
     return this.#stdout;
   }
 

@@ -7,6 +7,7 @@ import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { afterEach, describe, expect, inject, it } from "vitest";
 import { findNatsServer } from "../support/find-nats-server.js";
+import { unexpectedStderr } from "../support/failure-warnings.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { freePort } from "../support/ports.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
@@ -62,12 +63,12 @@ function startProgram(args: readonly string[], env: NodeJS.ProcessEnv) {
 
 /** Runs an example to its end, which must be a good one, and returns its output. */
 async function run(name: string, env?: NodeJS.ProcessEnv): Promise<string> {
-  return outputOf(start(name, env));
+  return outputOf(start(name, env), name);
 }
 
-async function outputOf(child: ReturnType<typeof start>): Promise<string> {
+async function outputOf(child: ReturnType<typeof start>, name = ""): Promise<string> {
   const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "exit")]);
-  expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+  expect({ code, stderr: unexpectedStderr(name, stderr) }).toEqual({ code: 0, stderr: "" });
   return stdout;
 }
 

@@ -56,7 +56,8 @@ describe.each<[string, Client]>([
     const node = await idle(await dial(-1));
     await server.restart({ config: secured("two") });
     expect(await node.ended).toBe("transportClosed");
-    expect(warned).toHaveBeenCalledExactlyOnceWith(
+    expect(warned.mock.calls).toMatchObject([[expect.any(String), { code: "transport.disconnected" }], [{}]]);
+    expect(warned).toHaveBeenLastCalledWith(
       expect.objectContaining({ code: "TRANSPORT_CLOSED", message: expect.stringMatching(/authorization violation/i) }),
     );
   });
@@ -65,7 +66,8 @@ describe.each<[string, Client]>([
     const node = await idle(await dial(2));
     await server.kill();
     expect(await node.ended).toBe("transportClosed");
-    expect(warned).toHaveBeenCalledExactlyOnceWith(
+    expect(warned.mock.calls).toMatchObject([[expect.any(String), { code: "transport.disconnected" }], [{}]]);
+    expect(warned).toHaveBeenLastCalledWith(
       expect.objectContaining({ message: expect.stringMatching(/connection.refused/i) }),
     );
   });

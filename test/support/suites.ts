@@ -45,7 +45,7 @@ export const SLOW = [
   "test/tree/pools/simulation/simulation.test.ts",
   "test/tree/protocol/payload.test.ts",
   "test/tree/supervision/{random-lives,separate-children,separate-exits,separate-load-errors}.test.ts",
-  "test/tree/supervision/{executable,orphans,program-output,program-stop,repeated-signals,separate-processes}.test.ts",
+  "test/tree/supervision/{executable,orphans,program-logs,program-output,program-stop,repeated-signals,separate-processes}.test.ts",
   "test/web/gateway/frameworks.test.ts",
   "test/workflows/features/saga-simulation.test.ts",
   "test/workflows/{places,store}.test.ts",

@@ -7,7 +7,10 @@ import { WARNING_NAME } from "../../src/base/mishaps.js";
 export async function collectUncaught(run: () => Promise<void>): Promise<unknown[]> {
   const collected: unknown[] = [];
   const usual = process.listeners("uncaughtException");
-  const warned = (warning: Error): void => void (warning.name === WARNING_NAME && collected.push(warning.cause));
+  const warned = (warning: Error): void => {
+    // A warning without a cause is a line of the default log.
+    if (warning.name === WARNING_NAME && "cause" in warning) collected.push(warning.cause);
+  };
   process.removeAllListeners("uncaughtException");
   process.on("uncaughtException", (error) => collected.push(error));
   process.on("warning", warned);

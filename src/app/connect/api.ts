@@ -1,4 +1,5 @@
 import type { AnyStateMachine } from "xstate";
+import type { Logger, LogLevel } from "../../base/logging/logger.js";
 import type { InputArguments, PostEventOptions } from "../../actors/cluster/api.js";
 import type { ActorPostOptions } from "../../actors/cluster/posts/post.js";
 import type { ActorEvent, ActorInput, ActorKind } from "../../actors/kind/actor-kind.js";
@@ -19,6 +20,11 @@ export interface ConnectAppOptions {
   readonly storage: string | SqlPool | undefined;
   /** The schema of the application's tables, as its replicas give it. @default "fractal_tree" */
   readonly schema?: string;
+  /**
+   * A level such as `"info"`, for pino's JSON lines on stdout, or your own logger. `"silent"` logs nothing.
+   * @default failures that reach no caller become process warnings
+   */
+  readonly logger?: Logger | LogLevel;
 }
 
 /**

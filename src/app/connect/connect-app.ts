@@ -1,4 +1,5 @@
 /** `connectApp`: checks the options, and only then loads the code for PostgreSQL. */
+import { resolveLogger } from "../../base/logging/resolve-logger.js";
 import { knownOptions } from "../../base/option-checks.js";
 import { quotedSchema } from "../../base/postgres/schema-name.js";
 import { assertToken } from "../../tree/protocol/path.js";
@@ -18,11 +19,12 @@ import type { ConnectAppOptions, ConnectedApp } from "./api.js";
  * ```
  */
 export async function connectApp(options: ConnectAppOptions): Promise<ConnectedApp> {
-  knownOptions(options, ["name", "storage", "schema"]);
+  knownOptions(options, ["name", "storage", "schema", "logger"]);
   const { name, storage, schema } = options;
   assertToken("name", name);
   if (schema !== undefined) quotedSchema(schema);
   const address = databaseAddressOf(storage);
+  const logger = options.logger === undefined ? null : resolveLogger(options.logger);
   const { openConnectedApp } = await import("./connected-app.js");
-  return await openConnectedApp(name, address, schema);
+  return await openConnectedApp(name, address, logger, schema);
 }

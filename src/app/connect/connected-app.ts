@@ -1,4 +1,5 @@
 /** Assembles the result of `connectApp`. */
+import type { Logger } from "../../base/logging/logger.js";
 import { INBOX_LEDGER } from "../../actors/state/postgres/inbox-schema.js";
 import { sizeOf } from "../../base/postgres/connection-limit.js";
 import type { Address } from "../../base/postgres/connections.js";
@@ -13,11 +14,16 @@ import { connectedWorkflows } from "./connected-workflows.js";
 import { PreparedDatabase } from "./prepared-database.js";
 import { Writer } from "./writer.js";
 
-export async function openConnectedApp(name: string, address: Address, schema?: string): Promise<ConnectedApp> {
+export async function openConnectedApp(
+  name: string,
+  address: Address,
+  logger: Logger | null,
+  schema?: string,
+): Promise<ConnectedApp> {
   const pool = address.pool ?? (await createPool(address.connectionString, 1));
   const claim = { name, urlSchema: schemaInUrl(urlOf(address)) ?? "public", isExplicit: schema !== undefined };
   const database = new PreparedDatabase(pool, schema ?? "fractal_tree", claim);
-  const writer = new Writer(database, `${name}.connected`);
+  const writer = new Writer(database, `${name}.connected`, logger);
   const closeOnce = async (): Promise<void> => {
     await writer.close();
     if (address.pool === undefined) await pool.end();

@@ -38,7 +38,9 @@ export function runWrites(writer: Writer): Pick<Workflows, "start" | "signal"> {
       const wish = { ...options, id, workflow: checkWorkflow(workflow), parent: null, isStarted: true };
       const creator = { node, options: { ...RUN_DEFAULTS, state } };
       const run = (session: SqlSession): Promise<void> =>
-        createInTransaction(creator, { ...wish, transaction: session }, path).catch(warnOfConflict);
+        createInTransaction(creator, { ...wish, transaction: session }, path).catch((error: unknown) =>
+          warnOfConflict(writer, error),
+        );
       const wait = waitOptionsOf(options);
       await writer.write({ what: "the new run", ledger: WORKFLOW_LEDGER, transaction, wait, isRepeatable: true, run });
       return id;
@@ -68,7 +70,9 @@ function checkWrites({ writes = [], transaction }: Pick<RunOptions, "writes" | "
 }
 
 /** As under `startApp`, the call leaves a run of another workflow alone, and resolves. */
-function warnOfConflict(error: unknown): void {
+function warnOfConflict({ logger, path }: Writer, error: unknown): void {
   if (!(error instanceof IdConflictError)) throw error;
-  surface(error, "no run was started");
+  if (logger === null) return surface(error, "no run was started");
+  const { id: runId, existing, requested, message } = error;
+  logger.warn({ event: "workflows.idConflict", path, runId, existing, requested }, message);
 }

@@ -5,6 +5,7 @@
  * CON2. A call whose connection is lost is repeated once, unless that could store its work twice. A process that was
  *       suspended, or a pooler that has restarted, leaves a connection whose loss only the next statement shows.
  */
+import type { Logger } from "../../base/logging/logger.js";
 import { type WaitOptions, withDeadline } from "../../base/async/deadline.js";
 import { StateManagerError, WrongStateError } from "../../base/errors.js";
 import { ConnectionLimit } from "../../base/postgres/connection-limit.js";
@@ -32,13 +33,15 @@ export class Writer {
   readonly database: PreparedDatabase;
   /** What tasks and runs record as their creator. */
   readonly path: string;
+  readonly logger: Logger | null;
   readonly #turns = new ConnectionLimit(1);
   readonly #calls = new Set<Promise<unknown>>();
   #isClosed = false;
 
-  constructor(database: PreparedDatabase, path: string) {
+  constructor(database: PreparedDatabase, path: string, logger: Logger | null) {
     this.database = database;
     this.path = path;
+    this.logger = logger;
   }
 
   /** Runs a user's call from its first check on, so that `close` waits for it. @throws WrongStateError */

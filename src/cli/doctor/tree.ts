@@ -28,7 +28,7 @@ export async function checkTree(
   options: ClientOptions,
   { timeoutMs, deniedSubjects, isApplication = false }: TreeCheck,
 ): Promise<readonly Finding[]> {
-  await using client = createClient({ ...options, shutdownTimeoutMs: 1_000 });
+  await using client = createClient({ ...options, shutdownTimeoutMs: 1_000, logger: "silent" });
   await client.ready({ timeoutMs }).catch((error: unknown) => {
     if (isApplication) rewordSilence(error, timeoutMs);
     throw error;

@@ -1,4 +1,5 @@
 /** `fractal-tree serve`: a root that hosts all services, with no code of the user's. */
+import { resolveLogger } from "../../base/logging/resolve-logger.js";
 import {
   healthHandler,
   InvalidOptionError,
@@ -28,7 +29,6 @@ import type { ConfigFile } from "./config-file.js";
 import { ignoredSettings, openConfigFile, readConfig, type ServeConfig, USAGE } from "./config.js";
 import { RootDashboard } from "./dashboard.js";
 import { openPort } from "./http.js";
-import { jsonLogger } from "./json-logger.js";
 import { checkRoot, Root } from "./root.js";
 
 const HELP = `${USAGE}
@@ -58,7 +58,7 @@ the leader shows /dashboard.
   FRACTAL_TREE_HTTP_PORT         default: 9464; 0 for any free one
   FRACTAL_TREE_DASHBOARD_TOKEN   default: a random one, in the link that is logged
   FRACTAL_TREE_DASHBOARD_ORIGINS its addresses other than localhost and IP addresses, separated by commas
-  FRACTAL_TREE_LOG_LEVEL         debug, info (default), warn or error
+  FRACTAL_TREE_LOG_LEVEL         debug, info (default), warn, error or silent
 
 ${CONNECTION_HELP}
 
@@ -146,7 +146,7 @@ async function run(
   { config, nats, path, database, dashboard, telemetry }: ReturnType<typeof prepare>,
   signal: AbortSignal,
 ): Promise<void> {
-  const logger = jsonLogger(config.logLevel);
+  const logger = resolveLogger(config.logLevel);
   const onError = (error: unknown): void =>
     logger.warn({ event: "serve.troubled", path, err: toError(error) }, textOf(error));
   await using state = database;

@@ -1,5 +1,6 @@
 /** The settings of `fractal-tree serve`: a file, overridden by environment variables. Its sections are the library's own options. */
 import { existsSync } from "node:fs";
+import { LOG_LEVELS, type LogLevel } from "../../base/logging/logger.js";
 import type { DashboardOptions } from "../../dashboard.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import type { NodeOptions, PoolOptions } from "../../index.js";
@@ -14,7 +15,6 @@ import type { PostgresStateOptions, WorkflowsOptions } from "../../workflows.js"
 import { CONNECTION_OPTIONS, type ConnectionFlags } from "../connection.js";
 import { boardLimits, environment, integerVariable, listVariable, postgresVariables } from "../environment.js";
 import { ConfigFile } from "./config-file.js";
-import { type Level, LEVELS } from "./json-logger.js";
 
 export const USAGE = "usage: fractal-tree serve [--config FILE] [--root NAME] [--check] [--json] [connection options]";
 
@@ -37,7 +37,7 @@ interface Sections {
 
 export interface ServeConfig extends Sections {
   readonly root: string | undefined;
-  readonly logLevel: Level;
+  readonly logLevel: LogLevel;
 }
 
 const DEFAULTS: Sections = {
@@ -74,7 +74,11 @@ export function readConfig({ data }: ConfigFile = openConfigFile()): ServeConfig
   return {
     ...checked(Object.fromEntries(SECTIONS.map((name) => [name, merged(name)])) as unknown as Sections),
     root: environment("FRACTAL_TREE_ROOT") ?? file.root,
-    logLevel: oneOf("logLevel", (environment("FRACTAL_TREE_LOG_LEVEL") ?? file.logLevel ?? "info") as Level, LEVELS),
+    logLevel: oneOf(
+      "logLevel",
+      (environment("FRACTAL_TREE_LOG_LEVEL") ?? file.logLevel ?? "info") as LogLevel,
+      LOG_LEVELS,
+    ),
   };
 }
 

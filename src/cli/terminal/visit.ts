@@ -108,6 +108,7 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
     treeId,
     commandTimeoutMs: timeoutMs,
     shutdownTimeoutMs: 1_000,
+    logger: "silent",
   });
   declineDirectRoutes(client);
   await client.ready({ timeoutMs, signal }).catch((error: unknown) => {

@@ -2,6 +2,7 @@
  * One durable actor in a simulated tree: a root that calls it, and one host at a time. Only a `wait` step advances the
  * date, so no timer of the machine fires during a crash or a move.
  */
+import { asResolved } from "../../base/logging/resolve-logger.js";
 import { actors } from "../../actors/cluster/actors.js";
 import type { ActorsOf } from "../../actors/cluster/api.js";
 import type { StreamChunk } from "../../actors/kind/chunks.js";
@@ -134,7 +135,8 @@ export class HostedActor {
       if (event !== "actor.actionFailed" && (event !== "actor.retrying" || this.#isRetryExpected)) return;
       this.#errors.failed(text, propertyOf(fields, "err"));
     };
-    const logger = { debug: ignore, info: ignore, warn: note, error: note };
+    // The test reports the error that was thrown, not a copy.
+    const logger = asResolved({ debug: ignore, info: ignore, warn: note, error: note });
     return { ...here, clock: { ...here.clock, wallNow: () => this.#dateMs }, logger };
   }
 

@@ -1,4 +1,5 @@
 /** One simulated process: a clock view and a transport that stop with it. */
+import { silenceDefaultLog } from "../../tree/node/core/default-log.js";
 import { PayloadTooLargeError, TransportClosedError } from "../../base/errors.js";
 import type { Clock, Random, Timer } from "../../base/time/clock.js";
 import { Outbox } from "../../tree/transport/outbox.js";
@@ -60,6 +61,7 @@ export class SimulatedHost {
     this.random = options.random;
     this.clock = this.#clockView();
     this.transport = this.#newTransport();
+    silenceDefaultLog(this.clock);
   }
 
   /** Subscriptions of this process. */

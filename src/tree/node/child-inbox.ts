@@ -73,6 +73,13 @@ export class ChildInbox implements ChildrenPort {
     }
   }
 
+  /** The end of a supervised child is logged with its supervisor's decision. */
+  #logLoss({ id, path }: ChildLink): void {
+    const { core, ending, owned, phase } = this.#port;
+    if (phase !== "running" || ending.hasGivenUp || owned.has(id)) return;
+    core.log.warn({ event: "child.lost", path: core.path, id }, `${path} is gone without an orderly stop`);
+  }
+
   linkChanged(link: ChildLink, from: LinkState): void {
     const { core, ending, owned } = this.#port;
     const { id, state, boot } = link;
@@ -80,6 +87,7 @@ export class ChildInbox implements ChildrenPort {
     core.log.info({ event: "child.changed", path: core.path, ...change }, `child ${link.id}: ${from} → ${link.state}`);
     core.emitter.emit("child.changed", change);
     if (!ending.hasGivenUp) witnessLink(this.#port, link);
+    if (state === "dead") this.#logLoss(link);
     if (state === "dead") tellDeath(this.#port, link);
     ending.notices.linkChanged(link, { isOwned: owned.has(link.id), isJudging: !ending.hasGivenUp });
     owned.linkChanged(link);

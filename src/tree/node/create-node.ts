@@ -1,4 +1,5 @@
 /** Makes nodes: the public face over the running parts. */
+import { inheritedLogger } from "../supervision/inherited-logger.js";
 import type { CoordinationState } from "../../../machines/node/coordination.js";
 import { formatEpoch } from "../../../machines/node/epoch.js";
 import { unlessAborted } from "../../base/async/abort.js";
@@ -62,7 +63,9 @@ import { type Health, healthOf } from "./obstacles.js";
 export function createNode(
   options: Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions,
 ): Node {
-  const resolved = resolveNodeOptions(withoutMachines(record("options", options), createNode));
+  const given = withoutMachines(record("options", options), createNode);
+  const logger = given.logger === undefined ? inheritedLogger(given) : null;
+  const resolved = resolveNodeOptions(logger === null ? given : { ...given, logger });
   const machine = resolveMachine("", options);
   const runtime = new NodeRuntime(options.path, resolved);
   const node = new RunningNode(runtime);

@@ -97,8 +97,7 @@ export function executable(command: string, args: readonly string[] = [], option
     // A user's starter that calls this one has interpreted the child's `args` itself.
     start: (context) => start(context, {}, []),
     within: (parent) => {
-      // The supervisor logs all that there is to say about the program.
-      const { logger: _logger, ...shared } = inherited(parent);
+      const shared = inherited(parent);
       return { start: (context) => start(context, shared, argumentsOf(context)) };
     },
   };
@@ -148,7 +147,8 @@ function toStartError(command: string, { kind, reason, code = "0", details }: Ch
 async function startNode(context: StartContext, shared: SharedOptions): Promise<Node> {
   const { path, transport, clock, random, booted } = context;
   const rules = { acceptJoining: false, onFailed: "end", shutdownTimeoutMs: REPORT_MS } as const;
-  const node = createNode({ ...shared, path, transport, clock, random, ...rules });
+  // The supervisor logs all that there is to say about the program.
+  const node = createNode({ ...shared, path, transport, clock, random, logger: "silent", ...rules });
   booted([node.boot]);
   await node.start();
   return node;

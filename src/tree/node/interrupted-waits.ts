@@ -3,6 +3,7 @@
  * around a top-level `await node.until(...)`. Node.js would exit with code 1, even in the middle of the stop.
  * Other errors, and programs with their own `uncaughtException` listener, are left alone.
  */
+import { safeLine } from "../../base/logging/safe-text.js";
 import { type ErrorCode, FractalTreeError } from "../../base/errors.js";
 import { WARNING_NAME } from "../../base/mishaps.js";
 
@@ -33,7 +34,7 @@ function inspect(error: unknown): void {
   if (process.listenerCount("uncaughtException") > 0) return;
   // The other codes can have other causes, which must not be hidden.
   if (error.code !== "NODE_ENDED")
-    process.emitWarning(`uncaught during the stop: ${error.message}`, WARNING_NAME, error.code);
+    process.emitWarning(`uncaught during the stop: ${safeLine(error.message)}`, WARNING_NAME, error.code);
   process.once("uncaughtException", () => void exitAfterStops());
 }
 

@@ -6,6 +6,7 @@
  *
  * The child speaks first, so that nothing is lost while its program loads.
  */
+import type { LogLevel } from "../../base/logging/logger.js";
 import type { PortTransportNames } from "../transport/port-transport.js";
 import type { LastFailure } from "./exit.js";
 
@@ -20,6 +21,8 @@ export interface StartOrder extends PortTransportNames {
   readonly token?: number | undefined;
   /** Whether the child is a singleton, or below one. */
   readonly isWithinSingleton?: boolean;
+  /** The supervisor's `logger`, if that is a level. */
+  readonly logLevel?: LogLevel | undefined;
   readonly data: unknown;
   /** It goes on when its parent's process is gone. */
   readonly outlivesParent: boolean;

@@ -5,6 +5,8 @@
  * I2. A stop or kill aborts a start that is in flight. It reaches what the starter has reported as spawned at once, and
  *     any other child once its start is over.
  */
+import { offerLogger } from "./inherited-logger.js";
+import type { Logger } from "../../base/logging/logger.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { callUser, type Complain, withCode } from "../../base/mishaps.js";
 import { exitOfStartError, exitOfTold } from "./exit.js";
@@ -13,6 +15,7 @@ import type { ChildExit, StartContext, StartedChild, Starter } from "./starter.j
 
 export interface IncarnationPort {
   readonly starter: Starter;
+  readonly logger: Logger | null;
   readonly context: Omit<StartContext, "signal" | "booted">;
   readonly exited: (exit: ChildExit) => void;
   /** Told of what the starter throws where it must not. */
@@ -33,7 +36,7 @@ export class Incarnation {
   readonly #complain: Complain;
   readonly #boots: string[] = [];
 
-  constructor({ starter, context, exited, complain }: IncarnationPort) {
+  constructor({ starter, logger, context, exited, complain }: IncarnationPort) {
     this.generation = context.generation;
     this.#complain = complain;
     const start = async (): Promise<ChildExit> => {
@@ -43,7 +46,13 @@ export class Incarnation {
         this.#fulfil();
       };
       const inner: InnerStartContext = { ...context, signal: this.#abort.signal, booted, spawned };
-      const started = await starter.start(inner);
+      const withdrawLogger = offerLogger(context, logger);
+      let started: StartedChild;
+      try {
+        started = await starter.start(inner);
+      } finally {
+        withdrawLogger();
+      }
       assertStarted(started);
       this.#started = started;
       this.#fulfil();

@@ -1,11 +1,12 @@
 /** One run of a program that knows nothing of this library: its processes, its output, and how it ended. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, statSync } from "node:fs";
+import { closeSync, existsSync, statSync } from "node:fs";
 import type { Socket } from "node:net";
 import { constants } from "node:os";
-import { basename } from "node:path";
+import { basename, dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { withoutSecrets } from "../../base/logging/safe-text.js";
 import { codeOf, textOf, withCode } from "../../base/mishaps.js";
 import { EXIT_DEPENDENCY_DOWN } from "./child-channel.js";
 import { invocationOf } from "./invocation.js";
@@ -63,7 +64,8 @@ export class Program implements Spawned {
       for (const { reader } of pipes) reader.destroy();
       signal.throwIfAborted();
       const code = codeOf(error);
-      throw withCode(new Error(`cannot run ${file}: ${whyNotSpawned(command, code) || textOf(error)}`), code);
+      const message = `cannot run ${file}: ${whyNotSpawned(command, code) || textOf(error)}`;
+      throw withCode(new Error(withoutSecrets(message.replaceAll(file, () => withoutArguments(file)))), code);
     } finally {
       for (const { fd } of pipes) closeSync(fd);
     }
@@ -150,4 +152,13 @@ function isDirectory(path: string): boolean {
   } catch {
     return false;
   }
+}
+
+/** A command that is written as for a shell may have a secret in any argument or variable, so only its program is named. */
+function withoutArguments(file: string): string {
+  if (!/\s/.test(file) || existsSync(file)) return file;
+  // The spaces may belong to the name of a folder.
+  if (!/\s/.test(basename(file)) && existsSync(dirname(file))) return file;
+  const program = file.replace(/^\s*(?:\w+=(?:"[^"]*"|'[^']*'|\S*)\s*)*/, "").split(/\s/, 1)[0];
+  return `${program} …`;
 }

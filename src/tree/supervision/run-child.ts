@@ -7,6 +7,8 @@
  * RC3. Signals of a terminal are its parent's to answer: a process ignores SIGINT, and its node stops at SIGTERM.
  */
 import { isMainThread, parentPort } from "node:worker_threads";
+import { offerLogger } from "./inherited-logger.js";
+import { resolveLogger } from "../../base/logging/resolve-logger.js";
 import { realClock } from "../../base/time/real-clock.js";
 import { type MessagePort, PortTransport } from "../transport/port-transport.js";
 import type { Clock, Random } from "../../base/time/clock.js";
@@ -98,6 +100,7 @@ export async function runChild(
   const transport = new PortTransport(channel, order);
   const forget = isMainThread ? watchProcess({ channel, transport, life, order }) : () => {};
   if (order.isWithinSingleton === true) runningSingletons.set(order.path, "leading");
+  if (order.logLevel !== undefined) offerLogger({ path: order.path, transport }, resolveLogger(order.logLevel));
   const node = await startNode(channel, life, order.path, () => build(contextOf(order, transport, life.signal)));
   if (node !== null) {
     channel.post(fromChild("started"));

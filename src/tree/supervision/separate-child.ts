@@ -4,6 +4,8 @@
  * SC1. `exited` resolves with the exit of the thread or process itself, never with what it said before.
  * SC2. A start that fails or is aborted has left nothing running when it rejects.
  */
+import { inheritedLogger } from "./inherited-logger.js";
+import { givenLevelOf } from "../../base/logging/resolve-logger.js";
 import { FractalTreeError } from "../../base/errors.js";
 import { toError } from "../../base/mishaps.js";
 import { lendTransport, type MessagePort } from "../transport/port-transport.js";
@@ -133,7 +135,7 @@ function orderOf(context: InnerStartContext, { data, outlivesParent }: SeparateS
     data,
     outlivesParent,
   };
-  return { ...order, isWithinSingleton: isWithinSingleton(path) };
+  return { ...order, isWithinSingleton: isWithinSingleton(path), logLevel: givenLevelOf(inheritedLogger(context)) };
 }
 
 function toEarlyExit(program: string, raw: RawExit, verdict: ChildExit, crashStack: string): Error {

@@ -4,6 +4,7 @@
  * The machine in `machines/supervision/supervisor.ts` decides who runs. Only the order in which a node ends all its children is set here, in
  * `endAll`.
  */
+import type { Logger } from "../../base/logging/logger.js";
 import type { Trial } from "../../../machines/supervision/child-life.js";
 import type { ChildPlan } from "../../../machines/supervision/child-spec.js";
 import { isActive, isEndingAsTold } from "../../../machines/supervision/supervised-child.js";
@@ -41,6 +42,8 @@ export interface SupervisionPort {
   readonly clock: Clock;
   readonly random: Random;
   readonly transport: Transport;
+  /** The logger that the children inherit. */
+  readonly logger: Logger | null;
   /** The child's process is gone: its session ends. */
   gone(id: string, reason: string): void;
   /** The child's process has ended because it was told to, so its end is no crash. Called before `gone`. */
@@ -353,6 +356,7 @@ export class Supervision {
     if (token !== null) runningSingletons.set(`${path}.${id}`, "leading");
     const incarnation: Incarnation = new Incarnation({
       starter: spec.starter,
+      logger: this.#port.logger,
       context: {
         path: `${path}.${id}`,
         id,

@@ -38,12 +38,12 @@ export function logRestart(node: Endpoint): void {
 
 /** The failure of an awaited run is a warning. Its actor or parent logs an error if it does not handle the failure. */
 function log(node: Endpoint, { summary, hold }: Run, record: StepRecord, error: StepError): void {
-  const { id: runId, parent } = summary;
+  const { id: runId, parent, actor } = summary;
   const { id: stepId, status, failures = 1, undoes } = record;
   const goesToOwner = undoes === undefined && (hold !== undefined || parent !== null);
   const willRetry = status !== "failed" && status !== "cancelled";
   const err = Object.assign(new Error(error.message), { stack: `${error.name}: ${error.message}` }, error);
-  const fields = { path: node.path, runId, stepId, attempt: failures, willRetry, err };
+  const fields = { path: node.path, runId, stepId, attempt: failures, willRetry, ...(actor && { actor }), err };
   const message = `step ${stepId} of run ${runId} failed: ${error.message}`;
   const logger = coreOf(node)?.log;
   if (willRetry || goesToOwner) logger?.warn({ event: "step.failed", ...fields }, message);

@@ -227,7 +227,10 @@ async function work(): Promise<void> {
   ]);
 }
 
-process.on("warning", ({ message }) => journal.write({ type: "failed", what: message }));
+process.on("warning", ({ message, code = "" }: NodeJS.ErrnoException) => {
+  // A code with a dot names a log event, as the injected faults cause them.
+  if (!code.includes(".")) journal.write({ type: "failed", what: message });
+});
 const leading = lead().catch((error: unknown) => journal.write({ type: "failed", what: `as root: ${String(error)}` }));
 await work();
 // The others still need a root.

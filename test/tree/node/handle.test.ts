@@ -171,7 +171,8 @@ describe("listeners", () => {
     });
     const seen = record(shop, "state.changed");
     const uncaught = await collectUncaught(() => world.up(shop));
-    expect(uncaught).toEqual([error, error]);
+    // The second failure is counted as a repeat.
+    expect(uncaught).toEqual([error]);
     expect(seen).toHaveLength(2);
   });
 

@@ -1,6 +1,6 @@
 /** One host of the demo's orders. */
 import { actors, logActors } from "../../../actors.js";
-import { createNode, type Log, type Logger, type Transport } from "../../../index.js";
+import { createNode, type Log, type Transport } from "../../../index.js";
 import { order } from "./order.js";
 
 export const ROOT = "shop";
@@ -13,7 +13,6 @@ export const SILENCE_MS = 1_000;
 export const DETECTION = { failureDetector: { pauseMs: 500, deadMs: 3_000 } } as const;
 
 /** In one process, a killed host lives on without its network, and would report that. */
-const SILENT: Logger = { debug() {}, info() {}, warn() {}, error() {} };
 
 export interface RunningHost {
   /** Resolves when the root has admitted the host. */
@@ -23,7 +22,7 @@ export interface RunningHost {
 }
 
 export function startHost(name: string, transport: Transport, log: Log): RunningHost {
-  const node = createNode({ path: `${ROOT}.${name}`, transport, logger: SILENT, ...DETECTION });
+  const node = createNode({ path: `${ROOT}.${name}`, transport, logger: "silent", ...DETECTION });
   const state = logActors(log);
   const start = async (): Promise<void> => {
     await node.start();

@@ -29,7 +29,7 @@ const CONCURRENCY = 16;
 export async function playActors(cluster: Cluster, story: Story, signal: AbortSignal): Promise<ActorsResult> {
   const { transport, storage } = cluster;
   const wait = { timeoutMs: PATIENCE_MS, signal };
-  const common = { transport, shutdownTimeoutMs: 1_000, ...DETECTION };
+  const common = { transport, shutdownTimeoutMs: 1_000, logger: "silent", ...DETECTION } as const;
   await using root = createNode({ path: ROOT, ...common, ...hosting(memoryLog()) });
   await root.start(wait);
   const hosts = new Map(HOSTS.map((name) => [`${ROOT}.${name}`, cluster.startHost(name)]));

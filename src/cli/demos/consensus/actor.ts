@@ -11,7 +11,6 @@ export const WRITES = 25;
 export const LEASE_MS = 2_000;
 
 /** A node that plays dead cannot give its lease back, and would warn of that. */
-const SILENT = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 /** What it can be told, and answers. */
 export interface Cues {
@@ -39,7 +38,7 @@ export class Actor {
 
   constructor({ member, dir }: Part, transport: Transport) {
     this.#log = raftLog({ member, members: MEMBERS, dir, transport, leaseMs: LEASE_MS });
-    this.#node = createNode({ path: `${ROOT}.${member}`, transport, logger: SILENT });
+    this.#node = createNode({ path: `${ROOT}.${member}`, transport, logger: "silent" });
     this.#started = this.#node.start();
     // What has ended the member, `look` throws.
     this.#stand(member, transport).catch(() => {});
@@ -77,7 +76,7 @@ export class Actor {
   async #stand(id: string, transport: Transport): Promise<void> {
     for await (const term of elect(ROOT, { log: this.#log, id })) {
       this.#term = term;
-      this.#root = createNode({ path: ROOT, transport, ...hosting(term) });
+      this.#root = createNode({ path: ROOT, transport, logger: "silent", ...hosting(term) });
       this.#root.on("node.fenced", () => {});
       await this.#root.start();
       await this.#root.ended;

@@ -58,7 +58,9 @@ export const SNAPPY = {
   failureDetector: { pauseMs: 500, deadMs: 3_000 },
   backoff: { baseMs: 100, maxMs: 1_000 },
   initTimeoutMs: 120_000,
-};
+  // A demo causes its failures, and describes them itself.
+  logger: "silent",
+} as const;
 
 export function createDemoNode(path: string, transport: Transport): Node {
   const depth = path.split(".").length;

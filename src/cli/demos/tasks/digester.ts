@@ -23,7 +23,12 @@ if (isMainThread) process.on("SIGINT", () => {});
 await runChild(async (context) => {
   const { folder, nats } = context.data as DigesterData;
   const transport = nats === null ? context.transport : await connectNats(nats);
-  const node = createNode({ path: context.path, transport, commands: { registered: () => registered } });
+  const node = createNode({
+    path: context.path,
+    transport,
+    logger: "silent",
+    commands: { registered: () => registered },
+  });
   const registered: Promise<void> = work(node, new FileDigester(folder));
   registered.catch(() => {});
   if (nats !== null) void node.ended.then(() => transport.close());

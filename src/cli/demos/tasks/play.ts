@@ -41,6 +41,7 @@ export async function playTasks({ description, transport, log, start }: Ground, 
   };
   const children = WORKER_IDS.map((id) => ({ id, start, startTimeoutMs: PATIENTLY.timeoutMs }));
   await using root = createNode({
+    logger: "silent",
     path: "digest",
     transport,
     children,

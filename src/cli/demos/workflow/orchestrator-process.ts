@@ -14,7 +14,7 @@ const filesOf = ({ previousResults }: StepContext) => previousResults[0]?.result
 await runChild(({ path, transport, generation, data }) => {
   const setting = data as Setting;
   const { folder } = setting;
-  const node = createNode({ path, transport });
+  const node = createNode({ path, transport, logger: "silent" });
   const tell = (text: string, cue?: Told["cue"]): void => node.report({ text, cue, pid: process.pid });
   const executors: Executors = {
     list: ({ signal }) => listFiles(folder, signal),

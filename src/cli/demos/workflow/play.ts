@@ -18,7 +18,7 @@ export interface Stage {
 export async function play(stage: Stage) {
   const { setting, signal } = stage;
   const files = await listFiles(setting.folder, signal);
-  const root = createNode({ path: "demo", transport: memoryTransport(), ...hosting(memoryLog()) });
+  const root = createNode({ path: "demo", transport: memoryTransport(), logger: "silent", ...hosting(memoryLog()) });
   await root.start();
   try {
     const { state, resumedAfterMs } = await runAndKill(root, stage);

@@ -1,4 +1,6 @@
 /** What all parts of one node share. */
+import { defaultLogOf } from "./default-log.js";
+import { safeLine } from "../../../base/logging/safe-text.js";
 import type { CoordinationEvent } from "../../../../machines/node/coordination.js";
 import type { Epoch } from "../../../../machines/node/epoch.js";
 import { createDetector, type Detector } from "../../../../machines/node/failure-detector.js";
@@ -132,8 +134,14 @@ export class NodeCore {
   complain(what: string, thrown: unknown): void {
     const { path } = this;
     userCodeObserver.getStore()?.failed(`${what} at ${path} failed`, thrown);
-    if (this.options.logger === null) surface(thrown, `${what} at ${path} failed`);
+    if (this.options.logger === null) this.#warnOf(thrown, `${what} at ${path} failed`);
     this.log.error({ event: "user.failed", path, what, err: toError(thrown) }, `${what} failed: ${textOf(thrown)}`);
+  }
+
+  #warnOf(thrown: unknown, where: string): void {
+    const { repeats } = defaultLogOf(this.options);
+    if (repeats === null || repeats.admit("user.failed", safeLine(`${where}: ${textOf(thrown)}`)))
+      surface(thrown, where);
   }
 
   /** Those that the node's user makes now. */

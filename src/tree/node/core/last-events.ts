@@ -1,4 +1,6 @@
 /** The last lines of a node's log, kept for whoever looks at the node later. */
+import { defaultLogOf } from "./default-log.js";
+import { withoutSecrets } from "../../../base/logging/safe-text.js";
 import { sendableText } from "../../protocol/fields.js";
 import type { Logger, ResolvedNodeOptions } from "../options/options.js";
 
@@ -28,38 +30,38 @@ interface Fields {
   readonly event?: string;
 }
 
-/** Writes to the user's logger, if there is one, and keeps all but debug lines. */
+/** Writes to the user's logger or the default one, and keeps all but debug lines. */
 export class KeepingLogger implements Logger {
   readonly #port: LastEventsPort;
-  readonly #next: Logger | null;
+  readonly #next: Logger;
 
   constructor(port: LastEventsPort) {
     this.#port = port;
-    this.#next = port.options.logger;
+    this.#next = port.options.logger ?? defaultLogOf(port.options).logger;
   }
 
   debug(fields: Fields, text: string): void {
-    this.#next?.debug(fields, text);
+    this.#next.debug(fields, text);
   }
 
   info(fields: Fields, text: string): void {
     if (this.#port.lastEvents !== null) this.#keep("info", fields, text);
-    this.#next?.info(fields, text);
+    this.#next.info(fields, text);
   }
 
   warn(fields: Fields, text: string): void {
     this.#keep("warn", fields, text);
-    this.#next?.warn(fields, text);
+    this.#next.warn(fields, text);
   }
 
   error(fields: Fields, text: string): void {
     this.#keep("error", fields, text);
-    this.#next?.error(fields, text);
+    this.#next.error(fields, text);
   }
 
   #keep(level: LoggedEvent["level"], { event = "" }: Fields, message: string): void {
     const kept = this.#port.lastEvents ?? NO_EVENTS;
-    const text = sendableText(message);
+    const text = sendableText(withoutSecrets(message));
     const last = kept.at(-1);
     const count = last?.event === event && last.text === text ? last.count + 1 : 1;
     const events = count > 1 ? kept.slice(0, -1) : kept.slice(1 - EVENTS_MAX);

@@ -5,16 +5,7 @@
 import type { InspectionEvent } from "xstate";
 import { callUser, surfaceOnce } from "../../../base/mishaps.js";
 import type { Random } from "../../../base/time/clock.js";
-import type { Inspect, Logger } from "./options.js";
-
-export function guardedLogger(logger: Logger): Logger {
-  const complain = surfaceOnce("a node's logger fails");
-  const guarded =
-    (level: keyof Logger) =>
-    (fields: object, message: string): void =>
-      callUser(() => logger[level](fields, message), null, complain);
-  return { debug: guarded("debug"), info: guarded("info"), warn: guarded("warn"), error: guarded("error") };
-}
+import type { Inspect } from "./options.js";
 
 const guardedInspectors = new WeakMap<Inspect, (event: InspectionEvent) => void>();
 

@@ -1,5 +1,6 @@
 /** A node's options: what users may give, what they get otherwise, and the rules between them. */
 import type { InspectionEvent, Observer } from "xstate";
+import type { Logger, LogLevel } from "../../../base/logging/logger.js";
 import type { BackoffOptions } from "../../../../machines/supervision/backoff.js";
 import type { DetectorOptions } from "../../../../machines/node/failure-detector.js";
 import type { HeartbeatOptions } from "../../../../machines/node/heartbeat-interval.js";
@@ -33,13 +34,7 @@ export interface EpochStore {
   readonly isElected?: boolean;
 }
 
-/** What a logger must have; a pino logger or child fits. */
-export interface Logger {
-  debug(fields: object, message: string): void;
-  info(fields: object, message: string): void;
-  warn(fields: object, message: string): void;
-  error(fields: object, message: string): void;
-}
+export type { Logger };
 
 /** A call between two branches of the tree, as a node sees it that it passes. */
 export interface PassingCall {
@@ -184,11 +179,11 @@ export interface NodeOptions {
   /** Where a root takes its epoch from. @default the wall clock, raised above any epoch that its children have seen */
   readonly epochStore?: EpochStore;
   /**
-   * Receives structured log lines; a pino logger fits. Errors of your code come with their stack, as `err`. A logger
-   * that throws causes only a process warning.
-   * @default silent
+   * A level such as `"info"`, for pino's JSON lines on stdout, or your own logger. `"silent"` logs nothing. Supervised
+   * children inherit it; a thread or process inherits only a level.
+   * @default the supervisor's, or else failures that reach no caller become process warnings
    */
-  readonly logger?: Logger;
+  readonly logger?: Logger | LogLevel;
   /**
    * An XState inspector, such as `inspect` of @statelyai/inspect. It receives the node's transitions and messages. Nodes
    * that share one appear as a tree. @default none

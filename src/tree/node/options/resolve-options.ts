@@ -1,4 +1,5 @@
 /** Checks a node's options and completes them, once, when the node is created. */
+import { resolveLogger } from "../../../base/logging/resolve-logger.js";
 import { localIntervalMs } from "../../../../machines/node/heartbeat-interval.js";
 import type { Thresholds } from "../../../../machines/node/thresholds.js";
 import { InvalidOptionError } from "../../../base/errors.js";
@@ -25,7 +26,7 @@ import { assertTransport } from "../../transport/transport.js";
 import { assertProgress, resolveChildSpec, resolveSupervision } from "./child-options.js";
 import { assertCommands } from "./commands.js";
 import { DETECTION_PRESETS, NODE_DEFAULTS } from "./defaults.js";
-import { guardedInspect, guardedLogger, guardedRandom } from "./guarded.js";
+import { guardedInspect, guardedRandom } from "./guarded.js";
 import { resolveTelemetry } from "./instruments.js";
 import type { NodeOptions, ResolvedNodeOptions } from "./options.js";
 import { sharedOptions, shareOptions } from "./shared-options.js";
@@ -79,7 +80,6 @@ const OPTION_NAMES: readonly (keyof NodeOptions | "extend" | "telemetry" | "mach
   "random",
 ];
 
-const LOGGER_METHODS = ["debug", "info", "warn", "error"];
 const CLOCK_METHODS = ["now", "wallNow", "setTimeout", "clearTimeout", "defer"];
 
 /**
@@ -118,7 +118,7 @@ function resolveAnew(options: NodeOptions & { readonly telemetry?: unknown }): R
     onFailed: oneOf("onFailed", options.onFailed ?? NODE_DEFAULTS.onFailed, ["recover", "end"]),
     onOrphaned: oneOf("onOrphaned", options.onOrphaned ?? NODE_DEFAULTS.onOrphaned, ["continue", "pause", "stop"]),
     epochStore: options.epochStore ? withMethods("epochStore", options.epochStore, ["next"]) : null,
-    logger: options.logger ? guardedLogger(withMethods("logger", options.logger, LOGGER_METHODS)) : null,
+    logger: options.logger ? resolveLogger(options.logger) : null,
     telemetry: resolveTelemetry(options.telemetry, clock),
     revealPayloads: flag("revealPayloads", options.revealPayloads ?? false),
     inspect: options.inspect ? guardedInspect(options.inspect) : null,

@@ -229,6 +229,7 @@ export class OwnedChildren {
       clock,
       random,
       transport,
+      logger: core.options.logger,
       gone: (id, reason) => this.#withLink(id, (link) => children.gone(link, reason)),
       stopped: (id) => this.#withLink(id, (link) => link.stoppedAsTold()),
       isLinked: (id) => !core.isOver && children.get(id)?.isOpen === true,

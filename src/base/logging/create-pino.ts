@@ -1,0 +1,24 @@
+/** Loads pino on first use, so that a program without a level does not pay for it. */
+import { Console } from "node:console";
+import { createRequire } from "node:module";
+import { isMainThread } from "node:worker_threads";
+import type pino from "pino";
+import type { Logger, LogLevel } from "./logger.js";
+
+/** pino's default destination writes later, so a child that is killed would lose the lines that say why. */
+export function createPino(level: LogLevel): Logger {
+  const create = loadPino();
+  if (!isMainThread) return create({ level }, create.destination({ dest: 1, sync: true }));
+  // A console keeps the order with the program's other output, and survives a closed pipe.
+  const stdout = new Console(process.stdout);
+  return create({ level }, { write: (line) => stdout.log(line.trimEnd()) });
+}
+
+function loadPino(): typeof pino {
+  try {
+    // A bundler provides `require`, and follows only that.
+    return require("pino") as typeof pino;
+  } catch {
+    return createRequire(import.meta.url)("pino") as typeof pino;
+  }
+}

@@ -1,0 +1,51 @@
+/** The output of nodes, clients and applications without a `logger`: failures that reach no caller become process warnings. */
+import { codeOf, propertyOf, textOf, WARNING_NAME } from "../mishaps.js";
+import { type Logger, loggerFrom } from "./logger.js";
+import type { Repeats } from "./repeats.js";
+import { safeLine } from "./safe-text.js";
+
+/** A caller gets the first two as errors. A pool is also short after an orderly stop, and a lost member has its own line. */
+const UNPRINTED_EVENTS: ReadonlySet<string> = new Set(["handler.failed", "command.undelivered", "pool.short"]);
+const OUTAGE_CODES: ReadonlySet<string> = new Set(["LOG_UNAVAILABLE", "STATE_UNAVAILABLE", "TRANSPORT_UNAVAILABLE"]);
+/** Events such as `task.failed`, whose stack can lead to the user's code. */
+const FAILURE_EVENT = /(?:failed|crashed)$/i;
+const SUBJECT_FIELDS: readonly string[] = ["kind", "id", "path"];
+const INNER_ERRORS_MAX = 3;
+
+export function isPrinted(fields: object): boolean {
+  const { event, exit, delayMs } = fields as Readonly<Record<string, unknown>>;
+  const isOrderedRestart = event === "supervision.restarting" && exit === "shutdown" && delayMs === 0;
+  return !isOrderedRestart && !UNPRINTED_EVENTS.has(String(event));
+}
+
+/** Expects lines that have passed `safeLogger`. */
+export function processWarnings(repeats: Repeats): Logger {
+  return loggerFrom(() => (fields, message) => {
+    const { event, err } = fields as { readonly event: string; readonly err?: unknown };
+    // Some messages are the same for every error.
+    const hasReason = err === undefined || message.includes(safeLine(textOf(err)));
+    const text = hasReason ? message : `${message}: ${safeLine(textOf(err))}`;
+    if (!repeats.admit(event, text)) return;
+    // The stack of an outage shows only the library's attempts to connect.
+    const isOutage = OUTAGE_CODES.has(codeOf(err)) && !FAILURE_EVENT.test(event) && hasReason;
+    const detail = isOutage || err === undefined ? undefined : stacksOf(err);
+    process.emitWarning(withSubject(text, fields), { type: WARNING_NAME, code: event, detail });
+  });
+}
+
+/** A warning has no fields, so its text names the node or actor. */
+function withSubject(message: string, fields: object): string {
+  const words = new Set(message.split(/[\s,:;"()]+/).flatMap((word) => [word, ...word.split(/[./]/)]));
+  const missing = SUBJECT_FIELDS.flatMap((name) => {
+    const value = propertyOf(fields, name) ?? propertyOf(propertyOf(fields, "actor"), name);
+    return typeof value === "string" && value !== "" && !words.has(value) ? [`${name} ${safeLine(value)}`] : [];
+  });
+  return missing.length === 0 ? message : `${message} (${missing.join(", ")})`;
+}
+
+function stacksOf(error: unknown): string {
+  const stack = propertyOf(error, "stack");
+  const inner = [propertyOf(error, "cause"), propertyOf(error, "errors")].flat().filter((each) => each !== undefined);
+  const own = typeof stack === "string" ? stack : safeLine(textOf(error));
+  return [own, ...inner.slice(0, INNER_ERRORS_MAX).map(stacksOf)].join("\n  [cause]: ");
+}

@@ -1,0 +1,65 @@
+/** Decides which warnings are printed, and reports the number of the others after a minute or before the process ends. */
+import { WARNING_NAME } from "../mishaps.js";
+
+const WINDOW_MS = 60_000;
+/** The most different messages of one event that are printed in a window. */
+const MESSAGES_MAX = 5;
+const COMPARED_LENGTH_MAX = 1_000;
+
+interface Window {
+  readonly event: string;
+  readonly printed: Set<string>;
+  omitted: number;
+  lastOmitted: string;
+}
+
+/** Shared by all counters, so that the process gets one listener. */
+const unreported = new Set<Window>();
+
+export class Repeats {
+  readonly #windows = new Map<string, Window>();
+
+  /** Returns whether to print the message, and otherwise counts it. The message must have passed `safeLine`. */
+  admit(event: string, message: string): boolean {
+    const window = this.#windows.get(event) ?? this.#open(event);
+    const pattern = withoutNumbers(message.slice(0, COMPARED_LENGTH_MAX));
+    if (!window.printed.has(pattern) && window.printed.size < MESSAGES_MAX) {
+      window.printed.add(pattern);
+      return true;
+    }
+    window.omitted += 1;
+    window.lastOmitted = message;
+    if (unreported.size === 0) process.on("beforeExit", reportAll);
+    unreported.add(window);
+    return false;
+  }
+
+  #open(event: string): Window {
+    const window: Window = { event, printed: new Set(), omitted: 0, lastOmitted: "" };
+    this.#windows.set(event, window);
+    const close = (): void => {
+      this.#windows.delete(event);
+      report(window);
+    };
+    // Real time, whatever the node's clock: the limit protects a real terminal.
+    setTimeout(close, WINDOW_MS).unref();
+    return window;
+  }
+}
+
+/** Messages that differ only in counters and generated ids are repeats. */
+function withoutNumbers(message: string): string {
+  return message.replaceAll(/[\w-]+/g, (word) => (/\d/.test(word) ? "#" : word));
+}
+
+function reportAll(): void {
+  for (const window of unreported) report(window);
+}
+
+function report(window: Window): void {
+  if (!unreported.delete(window)) return;
+  if (unreported.size === 0) process.off("beforeExit", reportAll);
+  const message = `${window.omitted} more not printed (set the option logger to see all); the last: ${window.lastOmitted}`;
+  window.omitted = 0;
+  process.emitWarning(message, { type: WARNING_NAME, code: window.event });
+}

@@ -1,0 +1,95 @@
+/**
+ * Copies the fields of a log line without secrets. An error keeps its class, primitive fields, causes and `errors`, and
+ * one of this package also its `details`. Its other objects are dropped, because an HTTP client's error carries the
+ * headers of its request.
+ */
+import { types } from "node:util";
+import { FractalTreeError } from "../errors.js";
+import { propertyOf } from "../mishaps.js";
+import { safeStack, withoutSecrets } from "./safe-text.js";
+
+const DEPTH_MAX = 12;
+const OBJECTS_MAX = 1_000;
+const SECRET_NAME = /(?:authorization|cookie|password|passwd|secret|token|(?:api|access|private|secret)[_-]?key)$/i;
+const STANDARD_FIELDS: readonly string[] = ["name", "message", "stack", "code", "cause", "errors"];
+/** The class is in a higher layer, so it is recognized by the mark of `brandClasses`. */
+const HANDLER_ERROR = Symbol.for("fractal-tree.HandlerError");
+
+export function safeFields(fields: object): object {
+  return new Copier().record(fields);
+}
+
+class Copier {
+  readonly #ancestors = new Set<object>();
+  #objects = 0;
+
+  record(fields: object): object {
+    return Object.fromEntries(Object.keys(fields).map((name) => [name, this.#value(propertyOf(fields, name), name)]));
+  }
+
+  /** Returns undefined for a value that is dropped. */
+  #value(value: unknown, name = ""): unknown {
+    if (typeof value === "string") return SECRET_NAME.test(name) ? "***" : withoutSecrets(value);
+    if (!isObject(value)) return value;
+    if (this.#ancestors.has(value) || this.#ancestors.size >= DEPTH_MAX || this.#objects >= OBJECTS_MAX)
+      return undefined;
+    this.#objects += 1;
+    this.#ancestors.add(value);
+    try {
+      return this.#object(value, name);
+    } catch {
+      // A proxy can throw at any access. The rest of the line is still logged.
+      return undefined;
+    } finally {
+      this.#ancestors.delete(value);
+    }
+  }
+
+  #object(value: object, name: string): unknown {
+    if (isError(value)) return this.#error(value);
+    if (Array.isArray(value)) return value.map((item) => this.#value(item, name));
+    if (types.isDate(value)) return value;
+    const prototype: unknown = Object.getPrototypeOf(value);
+    const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
+    return isPlain ? this.record(value) : undefined;
+  }
+
+  #error(error: Error): Error {
+    const copy = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error) as object) as Error;
+    const own = new Set(Object.keys(error));
+    for (const name of new Set([...STANDARD_FIELDS, ...own, ...inheritedGetters(error)])) {
+      const value = this.#value(keptField(error, name), name);
+      if (value === undefined && !(name in copy)) continue;
+      Object.defineProperty(copy, name, { value, enumerable: own.has(name), writable: true, configurable: true });
+    }
+    return copy;
+  }
+}
+
+function keptField(error: Error, name: string): unknown {
+  const value = propertyOf(error, name);
+  if (name === "stack" && typeof value === "string") return safeStack(value, String(propertyOf(error, "message")));
+  if (name === "details" && (error instanceof FractalTreeError || HANDLER_ERROR in error)) return value;
+  if (name === "errors" && Array.isArray(value)) return value.filter(isErrorOrPrimitive);
+  return isErrorOrPrimitive(value) ? value : undefined;
+}
+
+/** A getter that reads private fields, as those of `DOMException` do, would throw on the copy. */
+function inheritedGetters(value: object): string[] {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === null || Object.getPrototypeOf(prototype) === null) return [];
+  const getters = Object.entries(Object.getOwnPropertyDescriptors(prototype)).filter(([, field]) => "get" in field);
+  return [...getters.map(([name]) => name), ...inheritedGetters(prototype)];
+}
+
+function isErrorOrPrimitive(value: unknown): boolean {
+  return !isObject(value) || isError(value);
+}
+
+function isError(value: object): value is Error {
+  return types.isNativeError(value) || value instanceof Error;
+}
+
+function isObject(value: unknown): value is object {
+  return Object(value) === value;
+}
