@@ -95,4 +95,9 @@ interface AppParts {
   readonly actors?: Omit<ActorHostOptions, "state" | "timeoutMs" | "signal">;
   /** Options of this replica's task worker, such as `slots`, as for `tasks(node).work`. @default { slots: 10, finishOnStop: true } */
   readonly tasks?: WorkOptions;
+  /**
+   * With `storage: "jetstream"`, `replicas` is the number of NATS servers that store each new stream, 1 to 5.
+   * @default 3 copies in a cluster that accepts them, otherwise 1
+   */
+  readonly jetStream?: { readonly replicas?: number };
 }

@@ -1,21 +1,34 @@
 /** Opens everything that an application keeps in JetStream. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { NatsConnection } from "@nats-io/transport-node";
 import { logActors } from "../actors/state/log/log-actors.js";
 import { DEFAULT_PREFIX, DEFAULT_SHARDS, shardLogs } from "../actors/state/log/names.js";
 import type { ActorState } from "../actors/state/state.js";
-import { unlessAborted } from "../base/async/abort.js";
-import { withDeadline } from "../base/async/deadline.js";
+import { type Deadline, withDeadline } from "../base/async/deadline.js";
 import { replayLog } from "../log/backup/image.js";
-import { JetStreamApi, type JetStreamConnection } from "../log/jet-stream-api.js";
-import { jetStreamLog } from "../log/jet-stream-log.js";
+import {
+  JetStreamApi,
+  type JetStreamApiOptions,
+  type JetStreamConnection,
+  type StreamState,
+} from "../log/jet-stream-api.js";
+import { PassingFailure } from "../log/jet-stream-failures.js";
+import { jetStreamLogWith } from "../log/jet-stream-log.js";
 import type { Log } from "../log/log.js";
+import { streamOfLog } from "../tree/protocol/subjects.js";
 import { apiPrefixOf } from "../tree/transport/jet-stream-prefix.js";
 import type { Transport } from "../tree/transport/transport.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
+import { findLostLogs } from "./jet-stream-losses.js";
+import { AppStreamPolicy } from "./jet-stream-policy.js";
 import { openNats } from "./nats.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { logStorage } from "./storage-log.js";
 import { timeoutsOf } from "./timeouts.js";
+
+const INSPECTIONS_MAX = 5;
+const INSPECT_AGAIN_MS = 1_000;
 
 export async function openJetStream(
   options: ResolvedAppOptions,
@@ -24,21 +37,54 @@ export async function openJetStream(
 ): Promise<AppStorage> {
   const transport = await openNats(options, closers, signal);
   const { silenceMs, leaseMs } = timeoutsOf(options);
-  const log = jetStreamLog(transport, { silenceMs, leaseMs });
+  const { connection } = transport as Transport & { readonly connection: JetStreamConnection };
+  const policy = new AppStreamPolicy(options, () => leaveServer(connection));
+  const log = jetStreamLogWith(policy, transport, { silenceMs, leaseMs, replicas: policy.replicas });
   const actors = closers.add(logActors(log));
+  const api = { transport, connection, policy, apiPrefix: apiPrefixOf({}), clock: options.clock, random: Math.random };
   // The root meets the same failure later, and reports it.
-  await unlessAborted(logStream(transport, options), signal).catch(() => signal.throwIfAborted());
+  await reportStreams(log, api, options, signal).catch(() => signal.throwIfAborted());
   // This only saves time. The root or the host of actors meets the same failure later, and reports it.
   await createActorStreams(log, actors, options, signal).catch(() => signal.throwIfAborted());
   return { transport, log, actors, workflows: undefined };
 }
 
-async function logStream(transport: Transport, options: ResolvedAppOptions): Promise<void> {
-  const { name, clock } = options;
-  const { connection } = transport as Transport & { readonly connection: JetStreamConnection };
-  const api = new JetStreamApi({ name, transport, connection, apiPrefix: apiPrefixOf({}), clock, random: Math.random });
-  const state = await api.inspect();
-  logStorage(options, `the JetStream stream ${api.stream}`, state?.isEmpty ?? true);
+/** The client dials the servers of its cluster in turn. */
+function leaveServer(connection: JetStreamConnection): void {
+  const client = connection as unknown as NatsConnection;
+  if (client.info?.cluster !== undefined) client.reconnect().catch(() => {});
+}
+
+/** Logs where the data is, and which streams are lost. The policy sees each stream, and warns of too few copies. */
+function reportStreams(
+  log: Log,
+  api: Omit<JetStreamApiOptions, "name">,
+  options: ResolvedAppOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const { transport, policy, clock } = api;
+  return withDeadline({ signal }, { clock, what: "the inspection of the streams" }, async (deadline) => {
+    const inspect = (name: string): Promise<StreamState | null> => inspectPatiently({ ...api, name }, deadline);
+    const root = await inspect(options.name);
+    logStorage(options, `the JetStream stream ${streamOfLog(transport, options.name)}`, root?.isEmpty ?? true);
+    for (const name of await findLostLogs({ log, inspect }, options, deadline)) {
+      policy?.lost(streamOfLog(transport, name), "it is missing or empty, but other streams show that it was in use");
+    }
+  });
+}
+
+/** A start that follows the loss of a server often meets an election. */
+async function inspectPatiently(options: JetStreamApiOptions, deadline: Deadline): Promise<StreamState | null> {
+  const api = new JetStreamApi(options);
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await deadline.race(api.inspect());
+    } catch (error) {
+      if (!(error instanceof PassingFailure) || attempt === INSPECTIONS_MAX) throw error;
+    }
+    options.policy?.unanswered();
+    await deadline.race(sleep(INSPECT_AGAIN_MS));
+  }
 }
 
 /**

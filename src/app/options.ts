@@ -70,9 +70,10 @@ export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
   const { canBeRoot = true, failoverMs = 10_000, shutdownTimeoutMs = 15_000 } = options;
   const { clock = realClock, parts = {} } = options;
   checkHosted(options);
-  known("parts", record("parts", parts), ["node", "root", "services", "backlog", "actors", "tasks"]);
+  known("parts", record("parts", parts), ["node", "root", "services", "backlog", "actors", "tasks", "jetStream"]);
   for (const [part, given] of Object.entries(parts)) record(`parts.${part}`, given ?? {});
   known("parts.backlog", parts.backlog ?? {}, BACKLOG_OPTIONS);
+  checkJetStream(parts.jetStream ?? {});
   atLeast("failoverMs", delay("failoverMs", failoverMs), "three seconds", FAILOVER_MIN_MS);
   // After a crash, the start waits for an election and for the leases of the dead replica.
   const { startTimeoutMs = Math.min(Math.max(60_000, 2 * failoverMs), DELAY_MAX_MS) } = options;
@@ -99,6 +100,12 @@ export function workOptionsOf({
 }: ResolvedAppOptions): WorkOptions & Required<Pick<WorkOptions, "slots" | "finishOnStop">> {
   const { slots = 10, finishOnStop = true } = parts.tasks ?? {};
   return { ...parts.tasks, slots, finishOnStop };
+}
+
+function checkJetStream(part: { readonly replicas?: number }): void {
+  known("parts.jetStream", part, ["replicas"]);
+  if (part.replicas !== undefined && ![1, 2, 3, 4, 5].includes(part.replicas))
+    throw new InvalidOptionError("parts.jetStream.replicas", part.replicas, "a whole number from 1 to 5");
 }
 
 function checkHosted({ actors = [], tasks = {}, workflows = {}, schedules = {} }: AppOptions): void {

@@ -4,6 +4,8 @@
  *
  * JS4. No request has a record as its answer. In base64 a record can exceed `max_payload`, and a leaf node then drops
  *      the link to its hub.
+ * JS6. Only a leader that hears a majority reports a stream's state. A server that is or was cut off answers too, from a
+ *      copy that lacks the latest records.
  */
 import { withDeadline } from "../base/async/deadline.js";
 import { LogUnavailableError } from "../base/errors.js";
@@ -12,6 +14,7 @@ import { type Names, streamOfLog } from "../tree/protocol/subjects.js";
 import { type Clock, type Random, randomId } from "../base/time/clock.js";
 import { DEFAULT_API_PREFIX } from "../tree/transport/jet-stream-prefix.js";
 import type { NatsConnectionLike, NatsMessageLike } from "../tree/transport/nats-connection.js";
+import { type ClusterInfo, hasQuorum, laggingServers } from "./jet-stream-cluster.js";
 import { assertStreamOfLog, configOf, type StreamConfig, type StreamPlan } from "./jet-stream-config.js";
 import {
   type ApiError,
@@ -42,6 +45,19 @@ export interface JetStreamApiOptions {
   readonly apiPrefix: string;
   readonly clock: Clock;
   readonly random: Random;
+  readonly policy?: StreamPolicy | undefined;
+}
+
+/** Observes all logs of one connection, and decides what concerns them together. */
+export interface StreamPolicy {
+  /** Decides what follows when the server rejects a new stream with several copies. */
+  afterRejection(error: ApiError): "oneCopy" | "retry" | "fail";
+  inspected(stream: string, state: StreamState): void;
+  lost(stream: string, evidence: string): void;
+  /** A stream has reported its state, or stored or delivered a record. */
+  progressed(): void;
+  /** A request has failed, or a write has not been acknowledged yet. */
+  unanswered(): void;
 }
 
 /** An existing stream, as its leader reports it. */
@@ -49,6 +65,9 @@ export interface StreamState {
   /** The subject to write to. A recreated stream has a different one. */
   readonly subject: string;
   readonly replicas: number;
+  readonly isClustered: boolean;
+  /** The servers whose copy is out of reach, or still catching up. */
+  readonly lagging: readonly string[];
   /** The stream's size limit in bytes, or Infinity. */
   readonly bytesMax: number;
   readonly isEmpty: boolean;
@@ -68,6 +87,8 @@ export interface ConsumerPlan {
   readonly heartbeatMs: number;
   /** The stream's number of replicas. */
   readonly replicas: number;
+  /** Whether JetStream may place the consumer on a server that does not answer. */
+  readonly isDegraded: boolean;
 }
 
 export interface Consumer {
@@ -83,6 +104,7 @@ interface Answer {
 interface StreamInfo extends Answer {
   readonly created: string;
   readonly config: StreamConfig;
+  readonly cluster?: ClusterInfo;
   readonly state: Readonly<Record<"first_seq" | "last_seq" | "messages", number>> & { readonly last_ts: string };
 }
 
@@ -92,6 +114,8 @@ interface ConsumerInfo extends Answer {
 }
 
 const REQUEST_LIMIT_MS = 2_000;
+/** JetStream places consumers on a lost server for minutes, so the first attempts in a degraded stream are short. */
+const PLACEMENT_STEP_MS = 250;
 const NANOSECONDS_PER_MS = 1_000_000;
 
 /** Connections over which JetStream has answered: when it stops doing so, that is an outage and no missing setting. */
@@ -104,6 +128,8 @@ export class JetStreamApi {
   /** An account without a tier for one replica requires replicated consumers. */
   #replicatesConsumers = false;
   #mayDelete = true;
+  /** Requests for a consumer since the last one that was answered. */
+  #placements = 0;
 
   constructor(options: JetStreamApiOptions) {
     this.#options = options;
@@ -127,23 +153,33 @@ export class JetStreamApi {
     return created;
   }
 
-  async #create(plan: StreamPlan): Promise<void> {
+  async #create(plan: StreamPlan, earlier?: ApiError): Promise<void> {
     const { error } = await this.#ask(`STREAM.CREATE.${this.stream}`, configOf(plan));
     if (error?.err_code === NO_SUCH_TIER && plan.replicas === undefined) return this.#create({ ...plan, replicas: 3 });
     // The name is in use if another candidate has created the stream at the same time.
-    if (error !== undefined && error.err_code !== NAME_IN_USE) throw failureOf(this.#options.name, error);
+    if (error === undefined || error.err_code === NAME_IN_USE) return;
+    // On an account that offers only three copies, the reason why those were rejected is the one to fix.
+    if (error.err_code === NO_SUCH_TIER && earlier !== undefined) throw failureOf(this.#options.name, earlier);
+    const next = plan.replicas === 1 ? "fail" : this.#options.policy?.afterRejection(error);
+    if (next === "retry") throw new PassingFailure(error.description);
+    if (next !== "oneCopy") throw failureOf(this.#options.name, error);
+    await this.#create({ ...plan, replicas: 1 }, error);
   }
 
   /** Returns the stream's state, or null if there is no stream. Also throws `LogTooNewError`. */
   async inspect(): Promise<StreamState | null> {
-    const { name, transport, clock } = this.#options;
-    const { error, created, config, state } = await this.#ask<StreamInfo>(`STREAM.INFO.${this.stream}`, {});
+    const { name, transport, clock, policy } = this.#options;
+    const { error, created, config, state, cluster } = await this.#ask<StreamInfo>(`STREAM.INFO.${this.stream}`, {});
     if (error?.err_code === NO_SUCH_STREAM) return null;
     if (error !== undefined) throw failureOf(name, error);
     assertStreamOfLog(config, transport, name);
-    return {
+    if (!hasQuorum(config.num_replicas, cluster))
+      throw new PassingFailure("most servers of the stream are out of reach"); // JS6
+    const found: StreamState = {
       subject: config.subjects?.[0] ?? "",
       replicas: config.num_replicas,
+      isClustered: Boolean(cluster?.name),
+      lagging: laggingServers(cluster),
       bytesMax: config.max_bytes > 0 ? config.max_bytes : Infinity,
       isEmpty: state.messages === 0,
       first: state.first_seq,
@@ -151,6 +187,9 @@ export class JetStreamApi {
       lastTime: nanosecondsOf(state.last_ts),
       ageMs: clock.wallNow() - Date.parse(created),
     };
+    policy?.progressed();
+    policy?.inspected(this.stream, found);
+    return found;
   }
 
   async consume(plan: ConsumerPlan): Promise<Consumer> {
@@ -167,7 +206,10 @@ export class JetStreamApi {
       idle_heartbeat: plan.heartbeatMs * NANOSECONDS_PER_MS,
     };
     const request = { stream_name: this.stream, config };
-    const { error, name, cluster } = await this.#ask<ConsumerInfo>(`CONSUMER.CREATE.${this.stream}`, request);
+    this.#placements++;
+    const limitMs = Math.min(REQUEST_LIMIT_MS, plan.isDegraded ? this.#placements * PLACEMENT_STEP_MS : Infinity);
+    const { error, name, cluster } = await this.#ask<ConsumerInfo>(`CONSUMER.CREATE.${this.stream}`, request, limitMs);
+    this.#placements = 0;
     if (error === undefined) return { name, server: cluster?.leader ?? "" };
     if (error.err_code !== NO_SUCH_TIER || this.#replicatesConsumers)
       throw consumerFailureOf(this.#options.name, error);
@@ -189,16 +231,16 @@ export class JetStreamApi {
     if (error !== undefined) throw failureOf(this.#options.name, error);
   }
 
-  async #request(what: string, payload: Uint8Array): Promise<NatsMessageLike> {
+  async #request(what: string, payload: Uint8Array, limitMs = REQUEST_LIMIT_MS): Promise<NatsMessageLike> {
     const { connection, apiPrefix } = this.#options;
-    return await connection.request(`${apiPrefix}.${what}`, payload, { timeout: REQUEST_LIMIT_MS });
+    return await connection.request(`${apiPrefix}.${what}`, payload, { timeout: limitMs });
   }
 
-  async #ask<Result extends Answer>(what: string, question: object): Promise<Result> {
+  async #ask<Result extends Answer>(what: string, question: object, limitMs?: number): Promise<Result> {
     const { connection } = this.#options;
     let answer: Result;
     try {
-      const { data } = await this.#request(what, Buffer.from(JSON.stringify(question)));
+      const { data } = await this.#request(what, Buffer.from(JSON.stringify(question)), limitMs);
       answer = JSON.parse(Buffer.from(data).toString()) as Result;
     } catch (error) {
       throw await this.#unanswered(error);

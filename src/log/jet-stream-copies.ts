@@ -5,6 +5,7 @@
  *
  * JS5. A log counts as damaged only when every copy has failed repeatedly at the same position. One failure can be a message
  *      lost in transit, or a race with a truncation. While a copy is out of reach, the reader waits for it.
+ *      A copy that is catching up, after a cut or on a new disk, is not damaged.
  */
 
 /** The position of a copy that lacks the beginning of the log. */
@@ -12,6 +13,9 @@ export const BEGINNING = 0;
 
 /** A single copy gets more attempts, because no other copy confirms its failure. */
 const FAILURES_TO_CONFIRM = { single: 5, replicated: 2 };
+
+/** Stands for all lagging servers. No server has a name with a space. */
+const LAGGING = "a lagging server";
 
 export interface Verdict {
   /** Failures at this position, on all servers. */
@@ -23,13 +27,16 @@ export interface Verdict {
 export class StreamCopies {
   /** How many copies the stream has. */
   replicas = 1;
+  /** The servers whose copy is known to be behind. */
+  lagging: readonly string[] = [];
   /** Failures by position, then by server. */
   readonly #failures = new Map<number, Map<string, number>>();
 
   /** Records that this server did not deliver the record after `position`. */
   failed(server: string, position: number): Verdict {
     const counts = this.#failures.get(position) ?? new Map<string, number>();
-    this.#failures.set(position, counts.set(server, (counts.get(server) ?? 0) + 1));
+    const blamed = this.lagging.includes(server) ? LAGGING : server;
+    this.#failures.set(position, counts.set(blamed, (counts.get(blamed) ?? 0) + 1));
     const failures = [...counts.values()].reduce((sum, count) => sum + count);
     return { failures, servers: serversWith(counts, this.#failuresToConfirm) };
   }
@@ -53,5 +60,7 @@ export class StreamCopies {
 }
 
 function serversWith(counts: ReadonlyMap<string, number>, failuresMin: number): readonly string[] {
-  return [...counts.keys()].filter((server) => (counts.get(server) ?? 0) >= failuresMin).toSorted();
+  return [...counts.keys()]
+    .filter((server) => server !== LAGGING && (counts.get(server) ?? 0) >= failuresMin)
+    .toSorted();
 }

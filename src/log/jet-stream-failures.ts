@@ -27,6 +27,8 @@ export const NO_SUCH_TIER = 10_120;
 export const NOT_ENABLED: ReadonlySet<number> = new Set([10_039, 10_076]);
 /** A cluster that has just started reports this, too. */
 const TOO_FEW_SERVERS = 10_005;
+/** Older servers report too few servers this way. */
+const TOO_FEW_RESOURCES = 10_023;
 
 export const ENABLE_JETSTREAM = "start nats-server with -js, or with jetstream in its configuration";
 const MORE_STORAGE = "give JetStream or the account more storage, or lower streamBytesMax of jetStreamLog()";
@@ -53,6 +55,14 @@ const PASSING: ReadonlySet<number> = new Set([10_008, 10_009, 10_118]);
 
 /** Why a consumer may be rejected for a while: no server to place it on, too many consumers, or a recreated stream. */
 const PASSING_FOR_CONSUMERS: ReadonlySet<number> = new Set([10_012, 10_023, 10_026, NO_SUCH_STREAM]);
+
+export function isPassing({ err_code: code }: ApiError): boolean {
+  return PASSING.has(code);
+}
+
+export function lacksServers({ err_code: code }: ApiError): boolean {
+  return code === TOO_FEW_SERVERS || code === TOO_FEW_RESOURCES;
+}
 
 export function failureOf(log: string, { err_code: code, description }: ApiError): Error {
   if (PASSING.has(code)) return new PassingFailure(description);

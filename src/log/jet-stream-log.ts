@@ -5,7 +5,7 @@ import type { Clock, Random } from "../base/time/clock.js";
 import { realClock } from "../base/time/real-clock.js";
 import { apiPrefixOf, type JetStreamAddress } from "../tree/transport/jet-stream-prefix.js";
 import { type Transport, withoutSecrets } from "../tree/transport/transport.js";
-import type { JetStreamConnection } from "./jet-stream-api.js";
+import type { JetStreamConnection, StreamPolicy } from "./jet-stream-api.js";
 import type { Log } from "./log.js";
 import { OpenJetStreamLog } from "./open-jet-stream-log.js";
 
@@ -60,6 +60,15 @@ const OPTIONS = ["replicas", "streamBytesMax", "domain", "apiPrefix", "silenceMs
  * ```
  */
 export function jetStreamLog(transport: Transport, options: JetStreamLogOptions = {}): Log {
+  return jetStreamLogWith(undefined, transport, options);
+}
+
+/** Like `jetStreamLog`, with the policy of an application. */
+export function jetStreamLogWith(
+  policy: StreamPolicy | undefined,
+  transport: Transport,
+  options: JetStreamLogOptions,
+): Log {
   known("options", options, OPTIONS);
   const { replicas, streamBytesMax, silenceMs = 3_000, leaseMs = 30_000 } = options;
   const { clock = realClock, random = Math.random } = options;
@@ -80,7 +89,7 @@ export function jetStreamLog(transport: Transport, options: JetStreamLogOptions 
     get recordBytesMax() {
       return transport.maxPayloadBytes - STREAM_OVERHEAD_BYTES;
     },
-    open: (name, reader) => new OpenJetStreamLog({ ...shared, name, reader, clock, random }),
+    open: (name, reader) => new OpenJetStreamLog({ ...shared, name, reader, clock, random, policy }),
   };
 }
 

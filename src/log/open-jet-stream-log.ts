@@ -161,8 +161,9 @@ export class OpenJetStreamLog implements OpenLog {
     const answer = parse(data);
     this.#tellRefusal(propertyOf(propertyOf(answer, "error"), "description"));
     const sequence = Number(propertyOf(answer, "seq") ?? 0);
-    if (sequence <= after) this.#follow(); // JS2
-    else this.#reading.expect(sequence);
+    if (sequence <= after) return this.#follow(); // JS2
+    this.#options.policy?.progressed();
+    this.#reading.expect(sequence);
   }
 
   /** Each reason once, until a record is taken again. */
@@ -188,7 +189,7 @@ export class OpenJetStreamLog implements OpenLog {
 
   #opened(): void {
     this.#isOpening = false;
-    this.#failures = this.#shortened = 0;
+    this.#failures = 0;
     if (this.#failedAt !== null) this.#judgeCopy(this.#failedAt);
     else if (this.#isAskedAgain) this.#follow();
     else this.#watch();
@@ -206,6 +207,7 @@ export class OpenJetStreamLog implements OpenLog {
 
   /** Returns the error to report once a failure has persisted. One that may still pass becomes a warning instead. */
   #lasting(failure: PassingFailure): Error | null {
+    this.#options.policy?.unanswered();
     if (++this.#failures <= FAILURES_BORNE) return null;
     if (failure.lasting === null && this.#failures === FAILURES_BORNE + 1) {
       surface(failure, `the log ${this.#options.name} waits for JetStream`);
@@ -232,21 +234,24 @@ export class OpenJetStreamLog implements OpenLog {
     const deliverTo = this.#api.newInbox();
     this.#listen(deliverTo);
     const from = this.#reading.last?.sequence ?? this.#start;
-    const plan = { deliverTo, from, heartbeatMs: this.#heartbeatMs, replicas: this.#copies.replicas };
+    const { replicas, lagging } = this.#copies;
+    const plan = { deliverTo, from, heartbeatMs: this.#heartbeatMs, replicas, isDegraded: lagging.length > 0 };
     this.#consumer = await this.#api.consume(plan);
     if (this.#isClosed) this.#dropConsumer();
   }
 
   /** Decides whether what was read is still what the stream has. */
-  #begin({ subject, first, last, replicas, bytesMax }: StreamState): void {
+  #begin({ subject, first, last, replicas, lagging, bytesMax }: StreamState): void {
     const { last: read } = this.#reading;
     if (subject === this.#subject && read !== null && last < read.sequence) this.#waitForRest();
+    this.#shortened = 0;
     const isSame = subject === this.#subject || this.#subject === "";
     const hasIt = read === null || (first <= read.sequence && read.sequence <= last);
     if (read !== null && (!isSame || last < read.sequence)) this.#tellLoss();
     if (!isSame || !hasIt) this.#findStrange();
     this.#subject = subject;
     this.#copies.replicas = replicas;
+    this.#copies.lagging = lagging;
     this.#bytesMax = bytesMax;
     this.#writtenAfter = null;
     if (this.#resetReason === null) this.#reading = new JetStreamReader(read, last);
@@ -264,6 +269,7 @@ export class OpenJetStreamLog implements OpenLog {
     const what = `its stream ${this.#api.stream} was recreated, restored from a backup, or not on disk when power failed`;
     const lost = new Error(`${what}; the log continues from what is left, so check what was decided last`);
     surface(withCode(lost, "LOG_RECORDS_LOST"), `the log ${this.#options.name} has lost records`);
+    this.#options.policy?.lost(this.#api.stream, "it lacks records that this process has read");
   }
 
   #findStrange(): void {
@@ -298,6 +304,7 @@ export class OpenJetStreamLog implements OpenLog {
     if (found === "gap" || found === "stalled") return this.#replaceConsumer();
     if (found === "known") return this.#lookForEnd();
     if ("answerTo" in found) return this.#answer(found.answerTo);
+    this.#options.policy?.progressed();
     this.#truncation?.read(found);
     if (isFirst && found.sequence > 1) this.#options.reader.shortened?.();
     this.#options.reader.record(found.bytes, found.sequence);
@@ -376,6 +383,7 @@ export class OpenJetStreamLog implements OpenLog {
   /** A consumer that says nothing is gone. */
   #watch(): void {
     this.#wakeIn(this.#heartbeatMs, () => {
+      if (this.#writtenAfter !== null) this.#options.policy?.unanswered();
       this.#writtenAfter = null;
       const silentMs = this.#options.clock.now() - this.#heardMs;
       if (silentMs > 2.5 * this.#heartbeatMs) this.#follow();
