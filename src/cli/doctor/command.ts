@@ -19,7 +19,7 @@ const USAGE = "usage: fractal-tree doctor [--storage URL] [--as NAME | --node PA
 const HELP = `${USAGE}
 
 Says what to fix, and changes nothing. With --storage it checks the database, its tables, the replicas, actors, tasks,
-schedules and workflow runs. On NATS it checks the servers, the root's log, the clock, this user's permissions, the tree
+schedules and workflow runs. On NATS it checks the cluster, the streams, the clock, this user's permissions, the tree
 and direct routes, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. The NATS server logs each probe of a permission
 as a "Publish Violation", and delivers none.
 
@@ -106,6 +106,7 @@ function planOf(flags: Flags): Examination {
     nats,
     root: identity.root,
     apiPrefix: apiPrefixOf(jetStreamOf(flags)),
+    logs: flags.log ?? [],
     monitor: flags.monitor,
     timeoutMs,
     postgres: visitedDatabase(),

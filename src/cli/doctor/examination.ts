@@ -9,11 +9,12 @@ import { postgresState, type PostgresStateOptions } from "../../workflows/state/
 import { silentRootAdvice, withSession } from "../storage.js";
 import { checkWritable } from "./database.js";
 import type { Finding } from "./finding.js";
-import { openLine } from "./line.js";
+import { type Line, openLine } from "./line.js";
 import { checkMonitor, type Varz } from "./monitor.js";
 import { checkPermissions, refusedOf } from "./permissions.js";
 import { checkRuns } from "./runs.js";
 import { checkCluster, checkNode, checkServer } from "./servers.js";
+import { checkSplit } from "./split.js";
 import { StreamChecks } from "./stream.js";
 import { checkTree } from "./tree.js";
 
@@ -22,6 +23,8 @@ export interface Examination {
   readonly root: string;
   /** The prefix of JetStream's API subjects; null for an application on PostgreSQL, which needs no JetStream. */
   readonly apiPrefix: string | null;
+  /** The logs to check if the user may not list streams. */
+  readonly logs: readonly string[];
   /** Whose credentials these are, and what they need. */
   readonly who: string;
   readonly needed: NatsPermissions;
@@ -61,16 +64,22 @@ async function checkPostgres(options: PostgresStateOptions, timeoutMs: number): 
 export async function* examineNats(plan: Examination): AsyncIterable<Finding> {
   const { nats, monitor, timeoutMs } = plan;
   const infos: ServerInfo[] = [];
+  const reached: string[] = [];
   let varz: Varz | undefined;
   for (const server of addressesOf(nats.servers)) {
     yield* await attempt("server", async () => {
       // Credentials in the first address count for all.
       await using line = await openLine({ ...nats, ...credentials(nats), servers: server });
       infos.push(line.connection.info as ServerInfo);
+      reached.push(server);
       return await checkServer(line.connection);
     });
   }
-  if (infos.length > 1) yield checkCluster(infos);
+  if (infos.length > 1) {
+    const cluster = checkCluster(infos);
+    yield cluster;
+    if (cluster.status !== "fail") yield* await attempt("cluster", () => probeCluster(plan, reached));
+  }
   if (monitor !== undefined) {
     yield* await attempt("monitor", async () => {
       const checked = await checkMonitor(monitor, timeoutMs);
@@ -81,6 +90,17 @@ export async function* examineNats(plan: Examination): AsyncIterable<Finding> {
   if (infos.length > 0) yield* examineTree(plan, varz);
 }
 
+async function probeCluster({ nats, timeoutMs }: Examination, addresses: readonly string[]): Promise<Finding> {
+  const lines: Line[] = [];
+  try {
+    for (const servers of addresses) lines.push(await openLine({ ...nats, ...credentials(nats), servers }));
+    const connections = lines.map(({ connection }) => connection);
+    return await checkSplit(connections, { inboxPrefix: nats.inboxPrefix, timeoutMs });
+  } finally {
+    await Promise.all(lines.map(({ transport }) => transport.close()));
+  }
+}
+
 async function* examineTree(plan: Examination, varz: Varz | undefined): AsyncIterable<Finding> {
   const { nats, root, apiPrefix, who, needed, client, monitor, timeoutMs } = plan;
   await using line = await openLine(nats);
@@ -88,6 +108,7 @@ async function* examineTree(plan: Examination, varz: Varz | undefined): AsyncIte
   if (apiPrefix !== null) {
     const stream = new StreamChecks(line, { log: root, apiPrefix, timeoutMs });
     yield* await stream.log(varz);
+    yield* await stream.otherLogs(plan.logs);
     yield* await stream.storage();
     if (monitor === undefined) yield await stream.clock();
   }

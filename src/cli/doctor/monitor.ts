@@ -27,7 +27,7 @@ export interface Copies {
 
 /** The server's default `store_dir` is `nats/jetstream` in the system's temporary folder. */
 const DEFAULT_STORE = /[\\/](?:te?mp|T)[\\/]nats[\\/]jetstream$/i;
-const SYNC_OR_REPLICATE = "set sync_interval: always in the server's jetstream block, or use three replicas";
+const SYNC_ALWAYS = "set sync_interval: always in the jetstream block of each server";
 
 export async function checkMonitor(url: string, timeoutMs: number): Promise<{ varz: Varz; findings: Finding[] }> {
   const fromMs = Date.now();
@@ -62,16 +62,15 @@ export function checkDurability({ replicas, server, isAsync }: Copies, varz: Var
   const config = isOfStream ? varz?.jetstream?.config : undefined;
   const copies = replicas === 1 ? "one copy" : `${replicas} copies`;
   if (config === undefined) {
-    if (replicas > 1) return judged("durability", copies);
-    const cure = `give --monitor for the server that stores it; unless done already, ${SYNC_OR_REPLICATE}`;
-    return { check: "durability", status: "skip", found: "one copy, which may not be synced to disk", cure };
+    const cure = `give --monitor for a server that stores it; unless done already, ${SYNC_ALWAYS}`;
+    return { check: "durability", status: "skip", found: `${copies}, which may not be synced to disk`, cure };
   }
   const isSynced = config.sync_always === true && !isAsync;
   const when = isSynced ? "at each write" : `every ${(config.sync_interval ?? 120e9) / 1e9} s`;
   const update = config.sync_interval === undefined && !isSynced ? " (sync_interval needs nats-server 2.10)" : "";
   const risks = [
     ...(DEFAULT_STORE.test(config.store_dir) ? ["set store_dir: a reboot may empty the temporary folder"] : []),
-    ...(replicas === 1 && !isSynced ? [`a power failure loses decisions: ${SYNC_OR_REPLICATE}${update}`] : []),
+    ...(isSynced ? [] : [`a power failure of one server can lose acknowledged writes: ${SYNC_ALWAYS}${update}`]),
   ];
   const found = `${copies} in ${config.store_dir}, synced to disk ${when}`;
   return judged("durability", found, [risks.length > 0, "warn", risks.join("; ")]);

@@ -1,10 +1,17 @@
-/** Checks of JetStream and of the stream that holds the root's log. They only read. */
+/** Checks of JetStream and of the streams that hold a tree's logs. They only read. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NatsConnection } from "@nats-io/transport-node";
+import {
+  type ClusterInfo,
+  hasQuorum,
+  replicateCommand,
+  SAFE_REPLICAS,
+  silentServers,
+} from "../../log/jet-stream-cluster.js";
 import { assertStreamOfLog, type StreamConfig } from "../../log/jet-stream-config.js";
 import { isNoResponders } from "../../log/jet-stream-failures.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
-import { type Names, streamOfLog } from "../../tree/protocol/subjects.js";
+import { logSubject, type Names, streamOfLog } from "../../tree/protocol/subjects.js";
 import { DEFAULT_API_PREFIX } from "../../tree/transport/jet-stream-prefix.js";
 import { formatBytes } from "../format.js";
 import { type Finding, judged } from "./finding.js";
@@ -20,16 +27,12 @@ interface StreamInfo {
     Readonly<Record<"max_msgs" | "max_msgs_per_subject" | "max_age", number>> &
     Readonly<Record<"retention" | "discard" | "storage", string>> & { readonly persist_mode?: string };
   readonly state: { readonly bytes: number; readonly last_seq: number; readonly last_ts: string };
-  readonly cluster?: { readonly leader?: string; readonly replicas?: readonly Replica[] };
+  readonly cluster?: ClusterInfo;
 }
 
-/** One besides the leader. */
-interface Replica {
-  readonly name: string;
-  readonly current: boolean;
-  readonly offline?: boolean;
-  /** Since it was last heard, nanoseconds; 0 for never. */
-  readonly active: number;
+interface StreamNames {
+  readonly total: number;
+  readonly streams: readonly string[] | null;
 }
 
 interface Usage {
@@ -51,8 +54,8 @@ export interface StreamChecksOptions {
 /** The share of a size limit from which a warning is given. */
 const NEARLY_FULL = 0.8;
 const POLL_MS = 100;
-/** Replicas answer their leader each second. */
-const SILENT_NS = 3e9;
+const SERVER_DOWN =
+  "start the server that stores this stream, with its disk: no other server can take over a stream with one copy. A stream with more copies needs most of them, and some seconds to elect a leader";
 const NO_MAJORITY = "start the servers that are down: JetStream needs a majority, and some seconds to elect a leader";
 
 export class StreamChecks {
@@ -60,6 +63,7 @@ export class StreamChecks {
   readonly #names: Names;
   readonly #options: StreamChecksOptions;
   readonly #stream: string;
+  #listing: Promise<readonly string[] | null> | undefined;
 
   constructor({ connection, transport }: Line, options: StreamChecksOptions) {
     this.#connection = connection;
@@ -75,9 +79,46 @@ export class StreamChecks {
       assertStreamOfLog(info.config, this.#names, this.#options.log);
       const { num_replicas: replicas, persist_mode: mode } = info.config;
       const copies = { replicas, server: info.cluster?.leader, isAsync: mode === "async" };
-      return [this.#judge(info), checkDurability(copies, varz)];
+      return [this.#judge(this.#stream, info), checkDurability(copies, varz)];
     } catch (error) {
-      return [this.#unread(error)];
+      return [await this.#unread(this.#stream, error)];
+    }
+  }
+
+  /** Checks the tree's other streams, such as those of actors. A user who may not list streams gets `logs` checked. */
+  async otherLogs(logs: readonly string[]): Promise<readonly Finding[]> {
+    const listed = await this.#list();
+    const streams = (listed ?? logs.map((log) => streamOfLog(this.#names, log))).filter(
+      (each) => each !== this.#stream,
+    );
+    const findings = await Promise.all(streams.toSorted().map((stream) => this.#check(stream)));
+    const faults = findings.filter(({ status }) => status !== "ok");
+    const healthy = findings.length - faults.length;
+    return healthy === 0 ? faults : [...faults, judged("log", `other streams without a fault: ${healthy}`)];
+  }
+
+  async #check(stream: string): Promise<Finding> {
+    try {
+      return this.#judge(stream, await this.#info(stream));
+    } catch (error) {
+      return await this.#unread(stream, error);
+    }
+  }
+
+  /** Resolves to the tree's streams, or to null if the user may not ask or JetStream has no leader. */
+  #list(): Promise<readonly string[] | null> {
+    this.#listing ??= this.#readNames().catch(() => null);
+    return this.#listing;
+  }
+
+  async #readNames(): Promise<readonly string[]> {
+    const subject = logSubject(this.#names, ">");
+    const names: string[] = [];
+    for (;;) {
+      const page = await this.#ask<StreamNames>("STREAM.NAMES", JSON.stringify({ subject, offset: names.length }));
+      const streams = page.streams ?? [];
+      names.push(...streams);
+      if (streams.length === 0 || names.length >= page.total) return names;
     }
   }
 
@@ -114,7 +155,7 @@ export class StreamChecks {
     return null;
   }
 
-  #unread(error: unknown): Finding {
+  async #unread(stream: string, error: unknown): Promise<Finding> {
     const why = textOf(error);
     if (codeOf(error).startsWith("LOG_")) {
       return { check: "log", status: "fail", found: why, cure: "do not delete the stream: it holds other data" };
@@ -128,23 +169,27 @@ export class StreamChecks {
       const cure = "start it with -js, unless the root uses Raft or no log; behind a leaf node, give --js-domain";
       return { check: "log", status: "warn", found: "the server has no JetStream", cure };
     }
-    const found = `${this.#stream}: ${why}`;
-    if (this.#connection.info?.cluster !== undefined && /timeout|unavailable|offline/.test(why))
-      return { check: "log", status: "warn", found, cure: NO_MAJORITY };
+    const found = `${stream}: ${why}`;
+    if (this.#connection.info?.cluster !== undefined && /timeout|unavailable|offline/.test(why)) {
+      // Only a cluster with a majority lists streams, or reports one as offline.
+      const hasMajority = why.includes("offline") || (await this.#list()) !== null;
+      const cure = hasMajority ? SERVER_DOWN : `${NO_MAJORITY}. A stream with one copy also needs its own server`;
+      return { check: "log", status: "warn", found, cure };
+    }
     const cure = "if the root keeps its log on JetStream: start it, and run this with its credentials";
     return { check: "log", status: "skip", found, cure };
   }
 
-  #judge({ config, state, cluster }: StreamInfo): Finding {
-    const offline = (cluster?.replicas ?? []).filter(isAway).map(({ name }) => name);
-    const isStuck = config.num_replicas > 1 && (!cluster?.leader || offline.length >= config.num_replicas / 2);
+  #judge(stream: string, { config, state, cluster }: StreamInfo): Finding {
+    const offline = silentServers(cluster);
+    const isStuck = !hasQuorum(config.num_replicas, cluster);
     const isLimited = Math.max(config.max_msgs, config.max_msgs_per_subject, config.max_age) > 0;
     const hasSize = config.max_bytes > 0;
-    const isExposed = this.#connection.info?.cluster !== undefined && config.num_replicas < 3;
+    const isExposed = this.#connection.info?.cluster !== undefined && config.num_replicas < SAFE_REPLICAS;
     const size = `${formatBytes(state.bytes)}${hasSize ? ` of ${formatBytes(config.max_bytes)}` : ""}`;
     return judged(
       "log",
-      `${this.#stream}: ${size}, replicas: ${config.num_replicas}`,
+      `${stream}: ${size}, replicas: ${config.num_replicas}`,
       [isLimited, "fail", "remove the stream's limits on age and messages: the log truncates itself"],
       [hasSize && config.discard !== "new", "fail", "set the stream's discard policy to new: it drops needed records"],
       [config.retention !== "limits", "fail", "the stream drops records that were read: its retention must be limits"],
@@ -152,24 +197,19 @@ export class StreamChecks {
       [config.storage !== "file", "warn", "the stream is in memory, and is lost when its servers stop"],
       [hasSize && state.bytes > NEARLY_FULL * config.max_bytes, "warn", "raise max_bytes: a full log accepts nothing"],
       [offline.length > 0, "warn", `bring ${offline.join(" and ")} back: the log needs a majority of its replicas`],
-      [isExposed, "warn", `it does not survive the loss of a server: nats stream edit ${this.#stream} --replicas 3`],
+      [isExposed, "warn", `it does not survive the loss of a server: ${replicateCommand(stream)}`],
     );
   }
 
-  #info(): Promise<StreamInfo> {
-    return this.#ask(`STREAM.INFO.${this.#stream}`);
+  #info(stream = this.#stream): Promise<StreamInfo> {
+    return this.#ask(`STREAM.INFO.${stream}`);
   }
 
-  async #ask<Answer>(what: string): Promise<Answer> {
+  async #ask<Answer>(what: string, body = ""): Promise<Answer> {
     const { apiPrefix, timeoutMs } = this.#options;
-    const message = await this.#connection.request(`${apiPrefix}.${what}`, "", { timeout: timeoutMs });
+    const message = await this.#connection.request(`${apiPrefix}.${what}`, body, { timeout: timeoutMs });
     const answer = message.json<Answer & Pick<StreamInfo, "error">>();
     if (answer.error !== undefined) throw new Error(answer.error.description);
     return answer;
   }
-}
-
-/** A server that was killed is not called offline for minutes. */
-function isAway({ offline = false, current, active }: Replica): boolean {
-  return offline || active > SILENT_NS || (active === 0 && !current);
 }

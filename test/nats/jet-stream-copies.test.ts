@@ -1,0 +1,112 @@
+/** The copies of an application's streams: how many there are, and what the start and `doctor` say about them. */
+import { afterEach, expect, it, onTestFinished, vi } from "vitest";
+import type { Transport } from "../../src/index.js";
+import { recorder, type SetUp, startShop, useShop, type Warning } from "../app/shop.js";
+import { examined } from "../cli/doctor-kit.js";
+import { eventually } from "../support/eventually.js";
+import { type NatsCluster, startNatsCluster } from "../support/nats-cluster.js";
+import { startNatsServer } from "../support/nats-server.js";
+import { ask, connect, warnings as processWarnings } from "./jet-stream-kit.js";
+
+afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
+
+const ROOT = "ft-shop-log-shop";
+const CATALOG = "ft-shop-log-actors=kinds";
+const SHARDS = Array.from({ length: 8 }, (_, shard) => `ft-shop-log-actors=counter=${shard}`);
+const STREAMS = [...SHARDS, CATALOG, ROOT];
+const ON_JETSTREAM = { storage: "jetstream", failoverMs: 5_000 };
+
+async function startCluster(size: number): Promise<{ cluster: NatsCluster; nats: string }> {
+  const cluster = await startNatsCluster(size, { jetstream: true });
+  onTestFinished(() => cluster.stop());
+  return { cluster, nats: cluster.urls.join(",") };
+}
+
+function streamsIn(warnings: readonly (Warning & { readonly stream?: string })[], name: string): string[] {
+  return warnings.flatMap(({ event, stream = "" }) => (event === name ? [stream] : [])).toSorted();
+}
+
+async function warningsOfStart(setUp: Pick<SetUp, "nats" | "parts">): Promise<readonly Warning[]> {
+  const { logger, warnings } = recorder();
+  const app = await startShop({ ...ON_JETSTREAM, ...setUp, logger });
+  await app.stop();
+  return warnings.filter(({ event }) => event?.startsWith("app.stream"));
+}
+
+async function copiesOf(operator: Transport): Promise<number[]> {
+  const infos = await Promise.all(STREAMS.map((stream) => ask(operator, `STREAM.INFO.${stream}`)));
+  return [...new Set(infos.map(({ config }) => config.num_replicas))];
+}
+
+function doctor(nats: string): Promise<string> {
+  return examined({ NATS_URL: nats }, "--node", "shop", "--timeout-ms", "3000");
+}
+
+it("keeps three copies in a cluster, and serves while its own server is split from the others", async () => {
+  const { cluster, nats } = await startCluster(3);
+  const { logger, warnings } = recorder();
+  await using app = await startShop({ ...ON_JETSTREAM, nats: { servers: nats, name: "the-replica" }, logger });
+  await useShop(app, 1);
+  expect(await copiesOf(await connect(nats))).toEqual([3]);
+  expect(await doctor(nats)).toMatch(/\ncluster ok messages pass.*without a fault: 9/s);
+  const clients = await Promise.all(
+    cluster.servers.map(async ({ monitoringUrl }) => (await fetch(`${monitoringUrl}/connz`)).text()),
+  );
+  cluster.isolate(clients.findIndex((text) => text.includes("the-replica")));
+  expect(await doctor(nats)).toMatch(/\ncluster warn .*receives nothing from .*the cluster is split/);
+  await eventually(() => app.store.put("split", true, { timeoutMs: 2_000 }));
+  expect((await app.store.get("visits/1"))?.value).toBe(1);
+  expect(warnings.filter(({ event }) => event?.startsWith("app.stream"))).toEqual([]);
+});
+
+it("leaves streams with one copy unchanged, and names each of them", async () => {
+  const { cluster, nats } = await startCluster(3);
+  expect(await warningsOfStart({ nats, parts: { jetStream: { replicas: 1 } } })).toEqual([]);
+  const warnings = await warningsOfStart({ nats });
+  expect(streamsIn(warnings, "app.streamUnderReplicated")).toEqual(STREAMS);
+  expect(warnings[0]?.message).toContain(`nats stream edit ${ROOT} --replicas 3`);
+  const operator = await connect(nats);
+  expect(await copiesOf(operator)).toEqual([1]);
+  const said = await doctor(nats);
+  for (const stream of STREAMS) expect(said).toContain(`nats stream edit ${stream} --replicas 3`);
+
+  const server = (await ask(operator, `STREAM.INFO.${ROOT}`)).cluster?.leader;
+  await cluster.servers[Number(server?.slice(1))]?.kill();
+  await eventually(async () => expect(await doctor(nats)).toMatch(/log-shop: .* start the server that stores this/));
+});
+
+it("creates one copy and warns in a cluster of two", async () => {
+  const { nats } = await startCluster(2);
+  const warnings = await warningsOfStart({ nats });
+  expect(streamsIn(warnings, "app.streamUnderReplicated")).toEqual(STREAMS);
+  expect(warnings[0]?.message).toContain("the server rejected more");
+});
+
+it("does not start with fewer copies than the option asks for", async () => {
+  await using server = await startNatsServer({ jetstream: true });
+  const starting = warningsOfStart({ nats: server.url, parts: { jetStream: { replicas: 3 } } });
+  await expect(starting).rejects.toThrow("several replicas need a cluster");
+});
+
+it.each([0, 6, 1.5, "3"])("rejects %j copies", async (replicas) => {
+  const parts = { jetStream: { replicas: replicas as number } };
+  await expect(startShop({ storage: "memory", parts })).rejects.toThrow("parts.jetStream.replicas must be");
+});
+
+it("warns of a lost stream at the next start, and while it runs", async () => {
+  processWarnings();
+  await using server = await startNatsServer({ jetstream: true });
+  const nats = server.url;
+  const operator = await connect(nats);
+  expect(await warningsOfStart({ nats })).toEqual([]);
+  for (const lost of [[...SHARDS.slice(0, 2), ROOT], [CATALOG]]) {
+    for (const stream of lost) await ask(operator, `STREAM.DELETE.${stream}`);
+    expect(streamsIn(await warningsOfStart({ nats }), "app.streamLost")).toEqual(lost);
+  }
+  const { logger, warnings } = recorder();
+  await using app = await startShop({ ...ON_JETSTREAM, nats, logger });
+  await useShop(app, 1);
+  expect(streamsIn(warnings, "app.streamLost")).toEqual([]);
+  await ask(operator, `STREAM.DELETE.${ROOT}`);
+  await eventually(() => expect(streamsIn(warnings, "app.streamLost")).toContain(ROOT));
+});
