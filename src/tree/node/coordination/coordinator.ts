@@ -166,6 +166,13 @@ export class Coordinator {
     // A copy: what the machine told is told to others, too.
     const change = { atMs, path: this.#core.path, from, state, reasons: reasons.slice() };
     this.#port.entered({ ...change, failure: failure === null ? null : this.#failure });
+    if (state === "FAILED") this.#logFailure();
+  }
+
+  /** Logs before the clean-up, which is skipped if the node is stopped at once. */
+  #logFailure(): void {
+    const { log, path } = this.#core;
+    log.error({ event: "node.failed", path, reason: this.#failure }, `node failed: ${this.#failure}`);
   }
 
   /** The machine counts children, and knows none of them. */

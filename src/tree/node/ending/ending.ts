@@ -79,7 +79,6 @@ export class Ending implements End {
     const { fault } = this;
     this.fault = null;
     this.#failure = reason;
-    core.log.error({ event: "node.failed", path: core.path, reason }, `node failed: ${reason}`);
     if (core.options.onFailed === "end" || uplink?.isOwned === true) return this.#endFailed(reason, fault);
     this.#leaveFailed(reason, fault);
     if (fault === null) return null;
