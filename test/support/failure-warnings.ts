@@ -1,8 +1,8 @@
-/** The examples that make a node fail, or kill a process, on purpose. */
-const CAUSING_FAILURES = /^(?:supervised-.*|stock|singleton)$/;
+/** The examples that make a node or a step fail, or kill a process, on purpose. */
+const CAUSING_FAILURES = /^(?:supervised-.*|stock|singleton|workflow-patterns)$/;
 
 const FAILURE =
-  /^\(node:\d+\) \[(?:node\.failed|child\.(?:crashed|lost)|supervision\.restarting)] FractalTreeWarning: .*\n(?:\w*Error: .*\n(?: .*\n)*)?/gm;
+  /^\(node:\d+\) \[(?:(?:node|step)\.failed|child\.(?:crashed|lost)|supervision\.restarting)] FractalTreeWarning: .*\n(?:\w*Error: .*\n(?: .*\n)*)?/gm;
 const NODES_HINT = /^\(Use `node --trace-warnings.*\n/gm;
 
 /** Returns an example's stderr without the warnings about the failures that the example causes. */

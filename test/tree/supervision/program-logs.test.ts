@@ -116,3 +116,18 @@ it.each(["report-tool -ps3cret", "KEY='a s3cret' report-tool", "report-tool post
     await expect(shop.startChild({ id: "report", start: executable(command) })).rejects.toThrow("run report-tool …: ");
   },
 );
+
+it("names the actor that waits for a failed task", async () => {
+  const { stderr } = await run(`
+    import { actorKind, fromTask, operation, startApp, task } from "fractal-tree/app";
+    import { createMachine } from "xstate";
+    const charge = task("charge", operation(), { retry: { maxAttempts: 1 } });
+    const states = { paying: { invoke: { src: "charge", onError: "unpaid" } }, unpaid: {} };
+    const order = actorKind("order", createMachine({ initial: "paying", states }, { actors: { charge: fromTask(charge) } }));
+    const tasks = charge.handler(() => Promise.reject(new Error("declined")));
+    const app = await startApp({ name: "shop", storage: "memory", actors: [order], tasks });
+    process.once("warning", () => app.stop());
+    await app.actors.of(order).create("o-17");
+  `);
+  expect(stderr).toMatch(/\[task\.failed].*order.*o-17/);
+});
