@@ -242,3 +242,23 @@ describe("a given-up run that is not undone", () => {
     ],
   ]);
 });
+
+describe("a finished task that runs again during a fault", () => {
+  const repeatedWith = (...more: (AppRecord | AppRecord[])[]): AppRecord[] =>
+    runWith([
+      execute(5_000, 5_100, "t"),
+      fault(4_000, 20_000),
+      execute(15_000, 15_100, "t", { process: "r2" }),
+      ...more,
+    ]);
+  const withoutBeats = (fromMs: number, toMs: number): AppRecord[] =>
+    repeatedWith().filter(({ type, atMs }) => type !== "beat" || atMs < fromMs || atMs > toMs);
+  const lost = at(5_050, { type: "aborted", execution: "t@5000", reason: LEASE_LOST });
+
+  itJudges(2, "t ran again, although its result had reached the root", [
+    ["its replica lost the root right after the end", (isBroken) => withoutBeats(isBroken ? 6_500 : 5_500, 12_000)],
+    ["its replica was cut off until the end", (isBroken) => withoutBeats(1_000, isBroken ? 4_000 : 5_000)],
+    ["its replica had lost its lease", (isBroken) => repeatedWith(isBroken ? [] : lost)],
+    ["it may have timed out", (isBroken) => repeatedWith(create(4_500, "t", { timeoutMs: isBroken ? 5_000 : 100 }))],
+  ]);
+});

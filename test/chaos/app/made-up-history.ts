@@ -32,9 +32,13 @@ export function at(atMs: number, event: AppEvent, process = "r1"): AppRecord {
 }
 
 /** Returns the records in the order of their times, between the start of the run and the reading at its end. */
-export function runWith(records: readonly (AppRecord | AppRecord[])[], stored: Partial<Stored> = {}): AppRecord[] {
+export function runWith(
+  records: readonly (AppRecord | AppRecord[])[],
+  stored: Partial<Stored> = {},
+  plan: Partial<AppPlan> = {},
+): AppRecord[] {
   return [
-    at(0, { type: "planned", plan: PLAN }, "driver"),
+    at(0, { type: "planned", plan: { ...PLAN, ...plan } }, "driver"),
     ...worker("r1", 0, RELEASES[0] as Release),
     ...records.flat(),
     at(END_MS, { type: "read", stored: { ...NOTHING, ...stored } }, "driver"),
@@ -53,6 +57,12 @@ export function worker(replica: string, fromMs: number, release: Release): AppRe
 
 export function fault(fromMs: number, toMs: number, what = "databaseDown"): AppRecord[] {
   return [at(fromMs, { type: "fault", what }, "driver"), at(toMs, { type: "recovered", what }, "driver")];
+}
+
+/** Removes the beats during the first fault, as if no write had succeeded. */
+export function inOutage(records: readonly AppRecord[]): AppRecord[] {
+  const timeOf = (type: AppEvent["type"]): number => records.find((record) => record.type === type)?.atMs ?? Infinity;
+  return records.filter(({ type, atMs }) => type !== "beat" || atMs < timeOf("fault") || atMs > timeOf("recovered"));
 }
 
 /** A call of `create` that resolves after a millisecond. A transaction commits a moment later. */

@@ -1,7 +1,19 @@
 /** Each rule gets pairs of made-up histories that differ in one point: the first keeps its promise, the second breaks it. */
 import { describe, expect, it } from "vitest";
 import { judge, unexercisedIn } from "./judge.js";
-import { at, create, enter, execute, fault, leave, runWith, storedTask, visitOf, worker } from "./made-up-history.js";
+import {
+  at,
+  create,
+  enter,
+  execute,
+  fault,
+  inOutage,
+  leave,
+  runWith,
+  storedTask,
+  visitOf,
+  worker,
+} from "./made-up-history.js";
 import { type Release, RELEASES } from "./plan.js";
 import { type AppRecord, receiptOf } from "./records.js";
 
@@ -114,17 +126,21 @@ const PAIRS: Record<number, readonly Pair[]> = {
     [
       "the result of t was dropped, with no other worker",
       (isBroken) =>
-        runWith([fault(2_000, 8_000), execute(1_000, 5_000, "t"), isBroken ? execute(9_000, 9_100, "t") : []]),
+        inOutage(
+          runWith([fault(2_000, 8_000), execute(1_000, 5_000, "t"), isBroken ? execute(9_000, 9_100, "t") : []]),
+        ),
     ],
     [
       "t ran again after it had completed",
       (isBroken) =>
-        runWith([
-          fault(2_000, 8_000),
-          execute(1_000, 1_100, "t"),
-          isBroken ? at(1_500, { type: "settled", work: "t" }) : [],
-          execute(9_000, 9_100, "t", { process: "r2" }),
-        ]),
+        inOutage(
+          runWith([
+            fault(2_000, 8_000),
+            execute(1_000, 1_100, "t"),
+            isBroken ? at(1_500, { type: "settled", work: "t" }) : [],
+            execute(9_000, 9_100, "t", { process: "r2" }),
+          ]),
+        ),
     ],
     [
       "ran with the tokens 1,1",

@@ -45,6 +45,13 @@ const LATE_START = historyOf(
 const resumesAt = (atMs: number): AppRecord[] =>
   historyOf(runs("r1", 1, 0, 10_000), fault(10_000, 20_000), runs("r2", 2, atMs));
 
+/** `r1` has the token 5, and writes until it is killed for the restore. */
+function restoredWith(token: number, ...more: AppRecord[]): AppRecord[] {
+  const restoring = at(END_MS + 50, { type: "restoring", how: "pg_dump" }, "driver");
+  return historyOf(runs("r1", 5, 0, END_MS + 200), [restoring], runs("r3", token, 65_000, 66_000), more);
+}
+const LOCK = at(30_000, { type: "granted", token: 9, calledMs: 29_990 });
+
 it.for<[name: string, kept: AppRecord[], violated: AppRecord[], message: string]>([
   ["a successor waits for the end", takeover(10_000), takeover(10_200), OVERLAP],
   [
@@ -80,6 +87,18 @@ it.for<[name: string, kept: AppRecord[], violated: AppRecord[], message: string]
     frozen("r1", 6_000, 11_000, LATE_START),
     LATE_START,
     "the token 2 followed the token 3",
+  ],
+  [
+    "a token rises through a restore",
+    restoredWith(6),
+    restoredWith(5),
+    "after the restore, the token 5 followed the token 5",
+  ],
+  [
+    "a token after a restore exceeds those of locks",
+    restoredWith(10, LOCK),
+    restoredWith(6, LOCK),
+    "after the restore, the token 6 followed the token 9",
   ],
   ["a fault excuses a pause only until soon after its end", resumesAt(25_000), resumesAt(27_000), NONE],
   ["the singleton runs until the end", historyOf(runs("r1", 1, 0)), historyOf(runs("r1", 1, 0, 50_000)), NONE],

@@ -1,9 +1,12 @@
 /** Promise 2: work is repeated only for a reason, one process runs one copy, and an outage is no task's crash. */
-import type { Span } from "../calm.js";
+import { BEAT_GAP_MAX_MS, type Span } from "../calm.js";
 import { groupBy, repeated } from "../check.js";
 import { broken, type Finding, held, undecided } from "../finding.js";
 import { type Execution, type History, indexBy, type Task } from "../history.js";
 import { hasFreeze, hasStoppedInOrder } from "../stops.js";
+
+/** So many prompt writes through the root around a handler's end show that its result has arrived there too. */
+const BEATS = { before: 2, after: 3 };
 
 export function* repeatedForAReason(history: History): Iterable<Finding> {
   const tasks = indexBy(history.tasks, ({ work }) => work);
@@ -42,13 +45,16 @@ function* checkRepetitions(history: History, executions: readonly Execution[], t
     const { start, end, abort, span } = previous;
     const between: Span = [span[0], next.span[0]];
     const evidence = [start, abort, end, next.start];
-    const hasFailed = (end !== undefined && end.outcome !== "returned") || task?.timeoutMs !== undefined;
+    const mayHaveTimedOut = task?.timeoutMs !== undefined && (end?.atMs ?? Infinity) >= previous.timeoutAtMs;
+    const hasFailed = (end !== undefined && end.outcome !== "returned") || mayHaveTimedOut;
     if (hasFailed) yield held(situation);
     else if (task !== undefined && mayBeCreatedAgain(history, task)) yield undecided(situation);
     else if (isKnownAsCompleted(history, executions, next))
       yield broken(situation, `${start.work} ran again after it had completed`, evidence);
     else if (history.calm.covers(between))
       yield broken(situation, `${start.work} ran again without a failure or a fault`, evidence);
+    else if (hasNewestToken(executions, next) && hasReachedRoot(history, previous, next))
+      yield broken(situation, `${start.work} ran again, although its result had reached the root`, evidence);
     else if (start.process !== next.start.process) yield held(situation);
     // Two copies at once are reported above, and another worker may have been given the task without starting it.
     else if (span[1] > next.span[0] || history.workersIn(between).length > 1) yield undecided(situation);
@@ -62,11 +68,24 @@ function mayBeCreatedAgain({ plan }: History, { storedIn, executions }: Task): b
 }
 
 /** A frozen process may start an attempt long after it got the task. That attempt has an old token. */
-function isKnownAsCompleted(history: History, executions: readonly Execution[], { start }: Execution): boolean {
-  const isNewest = executions.every(
-    (each) => each.start.atMs >= start.atMs || (each.start.token ?? 0) < (start.token ?? 0),
-  );
-  return isNewest && history.of("settled").some(({ work, atMs }) => work === start.work && atMs < start.atMs);
+function hasNewestToken(executions: readonly Execution[], { start }: Execution): boolean {
+  return executions.every((each) => each.start.atMs >= start.atMs || (each.start.token ?? 0) < (start.token ?? 0));
+}
+
+function isKnownAsCompleted(history: History, executions: readonly Execution[], next: Execution): boolean {
+  const isSettled = history.of("settled").some(({ work, atMs }) => work === next.start.work && atMs < next.start.atMs);
+  return isSettled && hasNewestToken(executions, next);
+}
+
+/** A fault excuses a repeat only if it took the task from its replica, or kept that replica from reporting the result. */
+function hasReachedRoot(history: History, { end, abort }: Execution, next: Execution): boolean {
+  if (end === undefined || abort !== undefined) return false;
+  const beats = history.of("beat").filter(({ process, atMs }) => process === end.process && atMs < next.start.atMs);
+  const before = beats.filter(({ atMs }) => atMs <= end.atMs).slice(-BEATS.before);
+  const after = beats.filter(({ atMs }) => atMs > end.atMs).slice(0, BEATS.after);
+  const times = [...before, ...after].map(({ atMs }) => atMs);
+  const isPrompt = times.every((atMs, place) => atMs - (times[place - 1] ?? atMs) <= BEAT_GAP_MAX_MS);
+  return isPrompt && times.length === BEATS.before + BEATS.after;
 }
 
 function* checkStored(history: History, task: Task): Iterable<Finding> {

@@ -1,5 +1,6 @@
 /**
- * The promises of a singleton: two never run at once, its tokens only rise, and one runs whenever the run is calm.
+ * The promises of a singleton: two never run at once, its tokens only rise, also through a restore, and one runs
+ * whenever the run is calm.
  *
  * The first two have one excuse: a replica that is frozen beyond its lease keeps its singleton until it wakes. The rule
  * reads a freeze from the silence of that replica's journal, so a blocked event loop and a starved process count too,
@@ -9,7 +10,7 @@ import { CALM_MS, lengthOf, overlaps, type Span, without } from "../calm.js";
 import { groupBy } from "../check.js";
 import { broken, type Finding, held } from "../finding.js";
 import type { History } from "../history.js";
-import type { AppRecord, RecordOf } from "../records.js";
+import { type AppRecord, type RecordOf, recordsOf } from "../records.js";
 
 /** A replica that records nothing for this long is frozen. Its singleton alone writes ten times a second. */
 const FROZEN_MS = 500;
@@ -33,6 +34,7 @@ export function* singleton(history: History): Iterable<Finding> {
     yield runsAlone(history, run, runs.slice(0, place));
     yield tokenRises(history, run, runs.slice(0, place));
   }
+  yield* tokenRisesAfterRestore(history);
   yield* runsWhenCalm(history);
 }
 
@@ -54,6 +56,27 @@ function tokenRises(history: History, run: Run, earlier: readonly Run[]): Findin
   );
   if (rival === undefined) return held(situation);
   return broken(situation, `the token ${token} followed the token ${rival.first.token}`, [rival.first, run.first]);
+}
+
+/**
+ * The singleton may not have moved since the backup. Locks and tasks get their tokens from the same counter, so theirs
+ * show which token it could have had.
+ */
+function* tokenRisesAfterRestore(history: History): Iterable<Finding> {
+  const situation = "a token of the singleton after a restore";
+  const earlier = [...history.of("granted"), ...history.of("started"), ...history.of("singletonWrote")];
+  const writes = recordsOf(history.restore?.records ?? [], "singletonWrote");
+  // The old replicas write until they are killed.
+  const restored = writes.filter(({ process }) => !history.processes.some(({ id }) => id === process));
+  for (const [token, [first]] of groupBy(restored, (write) => write.token)) {
+    const rival = earlier.findLast((record) => record.token !== undefined && record.token >= token);
+    if (rival === undefined) yield held(situation);
+    else
+      yield broken(situation, `after the restore, the token ${token} followed the token ${rival.token}`, [
+        rival,
+        first,
+      ]);
+  }
 }
 
 /** Whether `stale` wrote after its successor's start only because its replica was frozen beyond its lease. */
