@@ -1,17 +1,19 @@
-/** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
+/** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app [--hosts [SETUP]]] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
 import { inspect, parseArgs } from "node:util";
+import { whyNoHosts } from "../support/hosts.js";
 import { compilePrograms } from "../support/programs.js";
 import { type ActorChaosOptions, runActorChaos } from "./actors/run.js";
 import { ACTOR_ENGINES } from "./actors/servers.js";
 import { type AgreementOptions, runAgreement } from "./agreement/run.js";
 import { isClean, printJudgement, runSeeds } from "./app/command.js";
-import { STORAGES, type StorageKind } from "./app/plan.js";
+import { SET_UPS, type SetUp, STORAGES, type StorageKind } from "./app/plan.js";
 import { type DeploysOptions, runDeploys } from "./deploys/run.js";
 import type { Pace } from "./plan.js";
 import { explain, toReport, toText } from "./report.js";
 import { runChaos } from "./run.js";
+import { UsageError } from "./usage-error.js";
 
-const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app] [--minutes N] [--seed N] [--fast] [--keep] [--json]
+const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app [--hosts [SETUP]]] [--minutes N] [--seed N] [--fast] [--keep] [--json]
 
   --agreement   counts under locks, in a file and in PostgreSQL, instead of a tree under load
   --raft        the same with three processes that keep the log by Raft, instead of JetStream
@@ -19,7 +21,9 @@ const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --depl
   --deploys N   so many rolling deploys of a pool of four under 1,000 calls a second, instead of faults
   --direct      with --deploys: the pool is a direct pool, and its root is killed twice meanwhile
   --actors      durable actors on four hosts, in postgres (the default) or jetstream; accounts for every event and timer
-  --app         replicas of startApp under faults and an operator; judges the application's promises 1 to 9
+  --app         replicas of startApp under faults and an operator; judges the application's promises
+  --hosts       with --app: drops packets between network namespaces, on postgres, nats or jetstream (default: the seed chooses)
+  --faults A,B  with --app: only these kinds of fault, each at least once
   --seeds N     with --app: so many seeds in a row, counting up from --seed
   --storage S   with --app: postgres or folder (default: the seed chooses)
   --library DIR with --app: the replicas use the built package in this folder, such as an earlier release
@@ -32,11 +36,11 @@ const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --depl
 
 const EXIT_ABORTED = 130;
 
-class UsageError extends Error {}
-
 async function main(args: readonly string[]): Promise<void> {
   const { actors, app, deploys, direct, engine, minutes, seed, pace, keeps, json } = parse(args);
   if (app?.journals !== undefined) return conclude(isClean(printJudgement(app.journals, json)));
+  const obstacle = app?.hosts === undefined ? null : whyNoHosts();
+  if (obstacle !== null) return console.error(`chaos: skipped, because ${obstacle}`);
   if (deploys !== null) return await deploy({ deploys, direct }, json);
   console.error(`chaos: seed ${seed}, ${minutes} minutes`);
   const tell = (line: string): void => console.error(`chaos: ${line}`);
@@ -93,11 +97,13 @@ function parse(args: readonly string[]) {
   try {
     const { values, positionals } = parseArgs({
       args: [...args],
-      allowPositionals: args.includes("--actors"),
+      allowPositionals: args.includes("--actors") || args.includes("--hosts"),
       options: {
         actors: { type: "boolean" },
         agreement: { type: "boolean" },
         app: { type: "boolean" },
+        hosts: { type: "boolean" },
+        faults: { type: "string" },
         seeds: { type: "string" },
         storage: { type: "string" },
         library: { type: "string" },
@@ -122,9 +128,19 @@ function parse(args: readonly string[]) {
     } = values;
     if (values.direct === true && values.deploys === undefined) throw new UsageError("--direct needs --deploys");
     const { seeds, storage, library, judge: journals } = values;
-    if (values.app !== true && (seeds ?? storage ?? library ?? journals) !== undefined)
-      throw new UsageError("--seeds, --storage, --library and --judge need --app");
-    const app = { seeds: positive("--seeds", seeds ?? "1"), storage: storageKind(storage), library, journals };
+    const hosts = values.hosts === true ? setUp(positionals) : undefined;
+    const faults = values.faults?.split(",");
+    if (hosts !== undefined && storage !== undefined) throw new UsageError("--hosts cannot be combined with --storage");
+    if (values.app !== true && (hosts ?? faults ?? seeds ?? storage ?? library ?? journals) !== undefined)
+      throw new UsageError("--hosts, --faults, --seeds, --storage, --library and --judge need --app");
+    const app = {
+      seeds: positive("--seeds", seeds ?? "1"),
+      storage: storageKind(storage),
+      library,
+      journals,
+      hosts,
+      faults,
+    };
     const pace: Pace = fast ? "fast" : "default";
     const other = (["raft", "memory"] as const).find((name) => values[name]);
     return {
@@ -148,6 +164,13 @@ function actorEngine(given: readonly string[]): ActorChaosOptions["engine"] {
   const engine = ACTOR_ENGINES.find((name) => name === (given.join(" ") || "postgres"));
   if (engine === undefined) throw new UsageError(`--actors takes ${ACTOR_ENGINES.join(" or ")}`);
   return engine;
+}
+
+function setUp(given: readonly string[]): SetUp | "any" {
+  if (given.length === 0) return "any";
+  const found = SET_UPS.find((name) => name === given.join(" "));
+  if (found === undefined) throw new UsageError(`--hosts takes ${SET_UPS.join(" or ")}`);
+  return found;
 }
 
 function storageKind(given: string | undefined): StorageKind | null {

@@ -3,9 +3,10 @@ import { readFile } from "node:fs/promises";
 import { expect, it } from "vitest";
 import { applyEdit } from "./mutations/mutation.js";
 import { MUTATIONS } from "./mutations/run-mutations.js";
+import { APP_MUTATIONS } from "../chaos/app/mutations.js";
 import { AGREEMENT_MUTATIONS } from "../coordination/simulation/mutations/run-mutation.js";
 
-const ALL = [...MUTATIONS, ...AGREEMENT_MUTATIONS];
+const ALL = [...MUTATIONS, ...AGREEMENT_MUTATIONS, ...APP_MUTATIONS];
 
 it("mutations have names of their own and say what is wrong", () => {
   expect(new Set(ALL.map(({ name }) => name)).size).toBe(ALL.length);

@@ -98,6 +98,7 @@ export const LONG = [
 export const RELEASE = [
   "test/**/mutation-runs.test.ts",
   "test/benchmarks/smoke.test.ts",
+  "test/chaos/app/hosts-run.test.ts",
   "test/cli/{actors-demo,agreement,application,consensus-demo,demo,tasks,workflow}.test.ts",
   "test/compat/{released-programs,without-stacks}.test.ts",
   "test/examples/**/*.test.ts",

@@ -64,6 +64,19 @@ export const account = actorKind(
   }),
 );
 
+/** Sensors and echoes show whether a replica on a test host serves. */
+export const sensor = actorKind(
+  "sensor",
+  setup({
+    types: { context: {} as { count: number }, events: {} as { type: "measure"; text?: string } },
+  }).createMachine({
+    context: { count: 0 },
+    on: { measure: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
+  }),
+);
+export const echo = task("echo", operation<boolean, boolean>());
+const ECHO_SLOTS = 4;
+
 export const order = {
   name: "order",
   steps: sequential(...STEPS),
@@ -86,7 +99,7 @@ export function hostedBy(host: Host, { valueBytesMax, everyMs }: Release): Parti
   if (CAN_ENQUEUE) journal.write({ type: "enqueues" });
   return {
     ...declareSingleton(journal),
-    actors: [account, ledger, purchase],
+    actors: [account, ledger, purchase, ...(plan.hosts === undefined ? [] : [sensor])],
     tasks: handlersOf(host, executions),
     workflows: { definitions: [order, shipping, checkout], executors: executorsOf(host, executions) },
     schedules: { [TICK]: { everyMs, task: { type: TICK } } },
@@ -106,6 +119,7 @@ function handlersOf(host: Host, executions: Executions): NonNullable<AppOptions[
   return {
     ...Object.fromEntries([...TASK_TYPES, TICK].map((type) => [type, handle])),
     ...receipt.handler(handle, { slots: RECEIPT_SLOTS }),
+    ...(host.plan.hosts !== undefined && echo.handler(({ input }) => input, { slots: ECHO_SLOTS })),
     ...payment.handler(async (running) => {
       const execution = await handle(running);
       observe(host, running.input.work, host.app().tasks.result(running.id, { timeoutMs: OBSERVE_MS }));

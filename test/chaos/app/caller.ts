@@ -12,6 +12,8 @@ import type { AppEvent } from "./records.js";
 const REPEAT_MS = 250;
 /** The share of writes on PostgreSQL that go through `connectApp`. */
 const CONNECTED = 0.3;
+/** On test hosts, up to seven processes share the machine and waits are measured, so calls are this much rarer. */
+const SLOWDOWN_ON_HOSTS = 3;
 /** The codes with which a fault may reject a call. */
 const TRANSIENT: ReadonlySet<string> = new Set([
   "ACTOR_KIND_UNKNOWN",
@@ -63,7 +65,8 @@ export class Caller {
 
   /** Starts `call` again and again. All replicas together do so about every `meanMs`. */
   async every(meanMs: number, call: () => Promise<unknown>): Promise<void> {
-    const pause = (): Promise<void> => sleep(2 * this.random() * meanMs * this.plan.roles.length);
+    const slowdown = this.plan.hosts === undefined ? 1 : SLOWDOWN_ON_HOSTS;
+    const pause = (): Promise<void> => sleep(2 * this.random() * meanMs * slowdown * this.plan.roles.length);
     for (await pause(); this.#isRunning; await pause()) void this.track(call());
   }
 

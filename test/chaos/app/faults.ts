@@ -1,14 +1,18 @@
 /** The faults of the application's chaos run. Each resolves when its cause is over; the run then restarts replicas. */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { ProcessJournal } from "../process-journal.js";
 import type { Fleet, Victim } from "./fleet.js";
 import { type AppPlan, between, pick, type Random } from "./plan.js";
+import type { AppEvent } from "./records.js";
 import { Database, type Storage } from "./storage.js";
 import { upgradeBesideTransaction } from "./upgrade.js";
 
 export interface Target {
   readonly plan: AppPlan;
   readonly fleet: Fleet;
-  readonly storage: Storage;
+  /** Null on JetStream, of which the run takes no backup. */
+  readonly storage: Storage | null;
+  readonly journal: ProcessJournal<AppEvent>;
   readonly random: Random;
 }
 

@@ -1,11 +1,12 @@
 /** The replicas of the application's chaos run. They start one at a time, so the records tell which started last. */
-import { type ChildProcess, fork } from "node:child_process";
+import { type ChildProcess, spawn, type SpawnOptions } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { within } from "../../support/within.js";
 import { type ProcessJournal, readJournals } from "../process-journal.js";
+import { type Network, REPLICA_HOSTS } from "./network.js";
 import { between, pick, type Random, type Release, RELEASES, type Role } from "./plan.js";
 import { type AppEvent, recordsOf } from "./records.js";
 import type { Answer, Command, ReplicaSettings } from "./replica.js";
@@ -13,15 +14,24 @@ import type { Answer, Command, ReplicaSettings } from "./replica.js";
 export interface FleetOptions extends Pick<ReplicaSettings, "plan" | "storage" | "folder"> {
   /** Folder of the compiled programs. */
   readonly programs: string;
+  readonly network: Network | null;
   readonly random: Random;
   readonly journal: ProcessJournal<AppEvent>;
 }
 
 export type Victim = "root" | "standby";
 
+/** Where a replica runs. Without test hosts, `host` is empty. */
+export interface Placement {
+  readonly id: string;
+  readonly host: string;
+  readonly pid: number;
+}
+
 interface Replica {
   readonly id: string;
   readonly role: Role;
+  readonly host: string;
   readonly child: ChildProcess;
 }
 
@@ -41,6 +51,10 @@ export class Fleet implements Disposable {
     process.once("exit", this.#killAll);
   }
 
+  get placements(): Placement[] {
+    return this.#replicas.map(({ id, host, child }) => ({ id, host, pid: child.pid as number }));
+  }
+
   /** Starts the replicas that the plan has and that do not run. Each worker gets any release. */
   async fill(): Promise<void> {
     const running = this.#replicas.map(({ role }) => role);
@@ -51,9 +65,14 @@ export class Fleet implements Disposable {
   }
 
   async add(role: Role, release: Release = pick(this.#options.random, RELEASES)): Promise<string> {
-    const { journal } = this.#options;
-    const replica = this.#spawn(role, role === "worker" ? release : null);
-    await within(PATIENCE_MS, `the start of ${replica.id}`, answerOf(replica, 0));
+    const { journal, network } = this.#options;
+    const host = network === null ? "" : this.#freeHost();
+    const start = async (): Promise<Replica> => {
+      const spawned = this.#spawn(role, role === "worker" ? release : null, host);
+      await within(PATIENCE_MS, `the start of ${spawned.id}`, answerOf(spawned, 0));
+      return spawned;
+    };
+    const replica = await (network === null ? start() : network.startInZone(host, start));
     journal.write({ type: "ready", replica: replica.id });
     this.#replicas = [...this.#replicas, replica];
     if (this.#isLoaded) await this.#ask(replica, "startLoad");
@@ -70,6 +89,12 @@ export class Fleet implements Disposable {
     await this.askAll("stopLoad");
   }
 
+  async ask(id: string, command: Command): Promise<void> {
+    const replica = this.#replicas.find((each) => each.id === id);
+    if (replica === undefined) throw new Error(`${id} does not run`);
+    await this.#ask(replica, command);
+  }
+
   async askAll(command: Command, limitMs?: number): Promise<void> {
     await Promise.all(this.#replicas.map((replica) => this.#ask(replica, command, limitMs)));
   }
@@ -80,12 +105,16 @@ export class Fleet implements Disposable {
     return await this.#ask(pick(Math.random, this.#replicas), command);
   }
 
-  /** While the root is being elected, or without a standby, any replica stands in. */
   find(victim: Victim): string {
+    return this.locate(victim).id;
+  }
+
+  /** While the root is being elected, or without a standby, any replica stands in. */
+  locate(victim: Victim): Placement {
     const logged = recordsOf(readJournals<AppEvent>(this.#options.folder), "logged");
     const root = logged.findLast(({ event }) => event === "app.leading")?.process;
-    const matching = this.#replicas.filter(({ id }) => (id === root) === (victim === "root"));
-    return pick(this.#options.random, matching.length > 0 ? matching : this.#replicas).id;
+    const matching = this.placements.filter(({ id }) => (id === root) === (victim === "root"));
+    return pick(this.#options.random, matching.length > 0 ? matching : this.placements);
   }
 
   async freeze(id: string, forMs: number): Promise<void> {
@@ -124,12 +153,24 @@ export class Fleet implements Disposable {
     this.#killAll();
   }
 
-  #spawn(role: Role, release: Release | null): Replica {
-    const { programs, plan, storage, folder, random, journal } = this.#options;
+  #freeHost(): string {
+    const free = REPLICA_HOSTS.find((host) => this.#replicas.every((replica) => replica.host !== host));
+    if (free === undefined) throw new Error("every host has a replica");
+    return free;
+  }
+
+  #spawn(role: Role, release: Release | null, host: string): Replica {
+    const { programs, plan, storage, folder, random, journal, network } = this.#options;
     const id = `r${++this.#count}`;
-    const settings: ReplicaSettings = { id, plan, release, seed: between(random, 1, 1e9), storage, folder };
+    const nats = network?.cluster?.urls.join(",");
+    const settings: ReplicaSettings = { id, plan, release, seed: between(random, 1, 1e9), storage, nats, folder };
     journal.write({ type: "spawned", replica: id, release });
-    const child = fork(join(programs, "test/chaos/app/replica.js"), [JSON.stringify(settings)], { execArgv: [] });
+    const args = [join(programs, "test/chaos/app/replica.js"), JSON.stringify(settings)];
+    const options: SpawnOptions = { stdio: ["ignore", "inherit", "inherit", "ipc"] };
+    const child =
+      network === null
+        ? spawn(process.execPath, args, options)
+        : network.hosts.spawn(host, [process.execPath, ...args], options);
     this.#children.add(child);
     child.once("exit", (code) => {
       this.#children.delete(child);
@@ -138,7 +179,7 @@ export class Fleet implements Disposable {
       if (code !== null && code !== 0)
         journal.write({ type: "failed", what: `${id} ended with the exit code ${code}` });
     });
-    return { id, role, child };
+    return { id, role, host, child };
   }
 
   #forget(id: string): void {

@@ -1,5 +1,6 @@
 /** Judges the records of a chaos run of an application, with one rule for each promise of `guarantees.md`. */
 import { groupBy } from "./check.js";
+import { type CutFigures, figuresOf } from "./cuts.js";
 import type { Finding, Rule, Violation } from "./finding.js";
 import { History } from "./history.js";
 import type { AppPlan } from "./plan.js";
@@ -12,6 +13,7 @@ import { hungHandlers } from "./rules/hung-handlers.js";
 import { inTimeCounts } from "./rules/in-time-counts.js";
 import { keyKeepsOrder } from "./rules/key-keeps-order.js";
 import { liveActors } from "./rules/live-actors.js";
+import { majorityServes } from "./rules/majority-serves.js";
 import { nobodyWaitsForNothing } from "./rules/nobody-waits.js";
 import { nothingLost } from "./rules/nothing-lost.js";
 import { repeatedForAReason } from "./rules/repeated-for-a-reason.js";
@@ -35,6 +37,8 @@ const RULES: readonly (readonly [title: string, rule: Rule])[] = [
   ["Rooms keep their promises", rooms],
 ];
 
+const RULES_ON_HOSTS: typeof RULES = [...RULES, ["A majority serves", majorityServes]];
+
 export interface Verdict {
   readonly promise: number;
   readonly title: string;
@@ -51,18 +55,21 @@ export interface Judgement {
   readonly lengthMs: number;
   readonly calmMs: number;
   readonly verdicts: readonly Verdict[];
+  readonly cuts: readonly CutFigures[];
 }
 
 export function judge(records: readonly AppRecord[]): Judgement {
   const history = new History(records);
   const startedMs = records[0]?.atMs ?? 0;
+  const rules = history.plan.hosts === undefined ? RULES : RULES_ON_HOSTS;
   return {
     plan: history.plan,
     faults: history.of("fault").map(({ what }) => what),
     startedMs,
     lengthMs: (records.at(-1)?.atMs ?? 0) - startedMs,
     calmMs: history.calm.totalMs,
-    verdicts: RULES.map(([title, rule], place) => ({ promise: place + 1, title, ...summarize([...rule(history)]) })),
+    cuts: figuresOf(history),
+    verdicts: rules.map(([title, rule], place) => ({ promise: place + 1, title, ...summarize([...rule(history)]) })),
   };
 }
 

@@ -4,12 +4,18 @@ import type { Pace } from "../plan.js";
 export const STORAGES = ["postgres", "folder"] as const;
 export type StorageKind = (typeof STORAGES)[number];
 
+/** The servers of a run with `--hosts`: PostgreSQL alone, PostgreSQL with a NATS cluster, or a cluster with JetStream. */
+export const SET_UPS = ["postgres", "nats", "jetstream"] as const;
+export type SetUp = (typeof SET_UPS)[number];
+
 /** A web replica has no actors, handlers, schedules or options of its own. It may still become the root. */
 export type Role = "worker" | "web";
 
 export interface AppPlan {
   readonly seed: number;
-  readonly storage: StorageKind;
+  readonly storage: StorageKind | "jetstream";
+  /** Present if each replica and server has a host of its own. */
+  readonly hosts?: SetUp;
   readonly roles: readonly Role[];
   readonly failoverMs: number;
   readonly slots: number;
@@ -64,9 +70,26 @@ export interface PlanOptions {
   readonly pace: Pace;
   /** Null lets the seed choose. */
   readonly storage: StorageKind | null;
+  /** Runs on test hosts. With "any", consecutive seeds take the set-ups in turn. */
+  readonly hosts?: SetUp | "any" | undefined;
 }
 
-export function planOf({ seed, pace, storage: given }: PlanOptions, random: Random): AppPlan {
+export function planOf(options: PlanOptions, random: Random): AppPlan {
+  const plan = planOnOneHost(options, random);
+  if (options.hosts === undefined) return plan;
+  const hosts = options.hosts === "any" ? (SET_UPS[options.seed % SET_UPS.length] as SetUp) : options.hosts;
+  return {
+    ...plan,
+    hosts,
+    storage: hosts === "jetstream" ? "jetstream" : "postgres",
+    roles: ["worker", "worker", "worker"],
+    failoverMs: Math.max(...FAILOVERS_MS[options.pace]),
+    // A full queue would reject the calls that show whether a replica serves.
+    tasks: { ...plan.tasks, tasksMax: 100_000 },
+  };
+}
+
+function planOnOneHost({ seed, pace, storage: given }: PlanOptions, random: Random): AppPlan {
   const chosen = random() < 0.25 ? "folder" : "postgres";
   const storage = given ?? chosen;
   const roles = pick(random, FLEETS);

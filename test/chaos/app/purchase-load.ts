@@ -25,7 +25,7 @@ async function shop(caller: Caller): Promise<void> {
   await caller.repeat(() => purchases.create(actor));
   const waitsFor = pick(random, [...WAITS, "task", "run"] as const);
   for (let left = between(random, 1, 3); left > 0 && caller.isRunning; left--) {
-    const visit = visitOf(caller, actor, waitsFor === "post" && plan.storage === "folder" ? "task" : waitsFor);
+    const visit = visitOf(caller, actor, waitsFor === "post" && plan.storage !== "postgres" ? "task" : waitsFor);
     if ((await send({ type: "begin", visit })) === null) return;
     if (visit.waitsFor === "post") await pay(caller, visit);
     await sleep(pick(random, [300, 1_000, 3_000]));

@@ -14,6 +14,9 @@ export const NAMES_A_BOUND = /\b(?:tasksMax|reserveMax|keysMax|windowSize|window
 /** How often a task that waits for its limit is explained again, until the explanation names a bound. */
 export const EXPLAIN_AGAIN_MS = 3_000;
 
+/** How often a replica on a test host records its health. */
+export const HEALTH_MS = 500;
+
 /** The slots that each worker has for the tasks that accounts enqueue. */
 export const RECEIPT_SLOTS = 2;
 
@@ -124,7 +127,7 @@ type CallerEvent =
   | { readonly type: "operated"; readonly action: Action; readonly target: string; readonly calledMs: number }
   /** A call was rejected with this code. */
   | { readonly type: "rejected"; readonly code: string }
-  | { readonly type: "logged"; readonly event: string; readonly message: string }
+  | { readonly type: "logged"; readonly event: string; readonly message: string; readonly code?: string }
   | { readonly type: "failed"; readonly what: string };
 
 type HostEvent =
@@ -180,7 +183,24 @@ type SingletonEvent =
   /** `generation` tells the runs on one replica apart. */
   | { readonly type: "singletonWrote"; readonly generation: number; readonly token: number };
 
-export type AppEvent = DriverEvent | CallerEvent | HostEvent | LiveEvent | RoomEvent | SingletonEvent;
+type NetworkEvent =
+  /** A network fault has begun. The replicas `majority` still reach the storage and each other. */
+  | { readonly type: "cut"; readonly majority: readonly string[] }
+  | { readonly type: "healing" }
+  /** A client of a silent NATS server has connected to another. */
+  | { readonly type: "moved"; readonly replica: string }
+  /** A round of calls has ended. `servesSome` says that the store and at least one actor have answered. */
+  | {
+      readonly type: "called";
+      readonly calledMs: number;
+      readonly failures: readonly string[];
+      readonly servesSome: boolean;
+    }
+  | { readonly type: "health"; readonly ready: boolean; readonly why: string }
+  /** The replica has lost a lock that no other replica asks for. */
+  | { readonly type: "lockLost" };
+
+export type AppEvent = DriverEvent | CallerEvent | HostEvent | LiveEvent | RoomEvent | SingletonEvent | NetworkEvent;
 export type AppRecord = Journaled<AppEvent>;
 export type RecordOf<Type extends AppEvent["type"]> = AppRecord & { readonly type: Type };
 

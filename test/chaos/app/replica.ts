@@ -14,6 +14,7 @@ import { startPurchaseLoad } from "./purchase-load.js";
 import { purchaseKind } from "./purchase.js";
 import type { Action, AppEvent } from "./records.js";
 import { startRoomLoad } from "./room-load.js";
+import { sendLargeEvents, startServiceLoad } from "./service-load.js";
 import { readStored } from "./stored.js";
 import { createBlocking, startTaskLoad } from "./task-load.js";
 
@@ -26,6 +27,7 @@ export interface ReplicaSettings {
   /** The seed of its calls. */
   readonly seed: number;
   readonly storage: string;
+  readonly nats: string | undefined;
   /** Where the journals are. */
   readonly folder: string;
 }
@@ -45,17 +47,19 @@ const LOOK_MS = 2_500;
 
 process.on("disconnect", () => process.exit());
 
-const { id, plan, release, seed, storage, folder } = JSON.parse(process.argv[2] ?? "") as ReplicaSettings;
+const { id, plan, release, seed, storage, nats, folder } = JSON.parse(process.argv[2] ?? "") as ReplicaSettings;
 const journal = new ProcessJournal<AppEvent>(folder, id);
 const host: Host = { id, plan, journal, purchase: purchaseKind(journal), app: () => app };
 
 function log(fields: object, message: string): void {
-  journal.write({ type: "logged", event: (fields as { readonly event?: string }).event ?? "", message });
+  const { event = "", err } = fields as { readonly event?: string; readonly err?: { readonly code?: string } };
+  journal.write({ type: "logged", event, message, ...(err?.code !== undefined && { code: err.code }) });
 }
 
 const app: App = await startApp({
   name: "shop",
   storage,
+  nats,
   failoverMs: plan.failoverMs,
   // So short that a stop aborts the long handlers.
   shutdownTimeoutMs: plan.failoverMs,
@@ -77,10 +81,12 @@ const COMMANDS = {
     // The option --library may name a release without live actors.
     if ("live" in app) startLiveLoad(caller, id);
     startRoomLoad(caller, id);
+    if (plan.hosts !== undefined) startServiceLoad(caller, id);
     void caller.every(LOOK_MS, () => lookAtSettings(caller));
   },
   stopLoad: () => caller.stop(),
   probe: () => probe(caller),
+  sendLargeEvents: () => caller.track(sendLargeEvents(caller)),
   block: () => caller.track(createBlocking(caller)),
   lookAtSettings: () => caller.track(lookAtSettings(caller)),
   readStored: () => caller.repeat(() => readStored(caller, readJournals<AppEvent>(folder))),

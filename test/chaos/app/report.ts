@@ -1,5 +1,6 @@
 /** The judgement of a chaos run of an application, as text. */
 import { groupBy } from "./check.js";
+import type { CutFigures } from "./cuts.js";
 import type { Violation } from "./finding.js";
 import type { Judgement, Verdict } from "./judge.js";
 import type { AppRecord } from "./records.js";
@@ -7,11 +8,12 @@ import type { AppRecord } from "./records.js";
 /** How many violations of each situation are shown. */
 const SHOWN_MAX = 2;
 
-export function toText({ plan, faults, startedMs, lengthMs, calmMs, verdicts }: Judgement): string {
+export function toText({ plan, faults, startedMs, lengthMs, calmMs, verdicts, cuts }: Judgement): string {
   return [
     `seed ${plan.seed}: ${JSON.stringify(plan)}`,
     `${seconds(lengthMs)} s, of which ${seconds(calmMs)} s were calm; faults: ${faults.join(", ")}`,
     ...verdicts.map(summaryOf),
+    ...cuts.map(describeCut),
     ...verdicts.flatMap(({ promise, violations }) =>
       [...groupBy(violations, ({ situation }) => situation).values()].flatMap((group) =>
         group.slice(0, SHOWN_MAX).map((violation) => describe(promise, violation, group.length, startedMs)),
@@ -23,6 +25,17 @@ export function toText({ plan, faults, startedMs, lengthMs, calmMs, verdicts }: 
 function summaryOf({ promise, title, exercised, undecided, violations }: Verdict): string {
   const situations = Object.entries(exercised).map(([situation, count]) => `${count} × ${situation}`);
   return `${promise}. ${title}: ${violations.length} broken, ${undecided} undecided; ${situations.join(", ") || "not exercised"}`;
+}
+
+function describeCut({ what, count, waitMs, moveMs, locksLost, lagMs }: CutFigures): string {
+  if (waitMs === null) return `${count} × ${what}: no majority`;
+  const figures = [
+    `longest wait for service ${seconds(waitMs)} s`,
+    ...(moveMs === null ? [] : [`longest move to another NATS server ${seconds(moveMs)} s`]),
+    `${locksLost} locks lost in the majority`,
+    `timers late by up to ${seconds(lagMs ?? 0)} s`,
+  ];
+  return `${count} × ${what}: ${figures.join(", ")}`;
 }
 
 function describe(promise: number, { situation, what, records }: Violation, count: number, startedMs: number): string {

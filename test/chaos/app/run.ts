@@ -12,12 +12,15 @@ import { seededRandom } from "fractal-tree/testing";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { ProcessJournal, readJournals } from "../process-journal.js";
 import { sharedNowMs } from "../records.js";
+import { UsageError } from "../usage-error.js";
 import { CALM_MS } from "./calm.js";
-import { faultsOf, type Target } from "./faults.js";
+import { type Faults, faultsOf, type Target } from "./faults.js";
 import { Fleet } from "./fleet.js";
 import { unfinishedIn } from "./judge.js";
+import { networkFaultsOf } from "./network-faults.js";
+import { Network } from "./network.js";
 import { between, pick, planOf, type PlanOptions, shuffled } from "./plan.js";
-import type { Action, AppEvent, Stored } from "./records.js";
+import { type Action, type AppEvent, recordsOf, type Stored } from "./records.js";
 import { Database, Folder } from "./storage.js";
 
 export interface AppChaosOptions extends PlanOptions {
@@ -25,14 +28,20 @@ export interface AppChaosOptions extends PlanOptions {
   readonly programs: string;
   /** How long new faults begin, in milliseconds. */
   readonly forMs: number;
+  /** Only these kinds of fault come, each at least once. */
+  readonly faults?: readonly string[] | undefined;
   readonly tell: (line: string) => void;
 }
 
 interface World extends Target, Pick<AppChaosOptions, "forMs" | "tell"> {
   readonly folder: string;
-  readonly journal: ProcessJournal<AppEvent>;
+  readonly faults: Faults;
+  /** So many faults come even if that takes longer than `forMs`. */
+  readonly faultsMin: number;
 }
 
+/** From this length on, a run on test hosts has every kind of fault. */
+const EVERY_FAULT_MS = 10 * 60_000;
 /** The share of faults after which the application gets time to work undisturbed. The others pile up. */
 const RESTED = 0.5;
 const OPERATOR_PAUSE_MAX_MS = 4_000;
@@ -52,10 +61,25 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
   const journal = new ProcessJournal<AppEvent>(folder, "driver");
   journal.write({ type: "planned", plan });
   tell(JSON.stringify(plan));
-  await using storage =
-    plan.storage === "postgres" ? await Database.start(folder) : new Folder(programs, folder, random);
-  using fleet = new Fleet({ programs, plan, storage: storage.address, folder, random, journal });
-  const world = { plan, fleet, storage, random, forMs, tell, folder, journal };
+  await using network = plan.hosts === undefined ? null : await Network.start(plan.hosts);
+  await using storage = await {
+    postgres: () => Database.start(folder, network),
+    folder: () => new Folder(programs, folder, random),
+    jetstream: () => null,
+  }[plan.storage]();
+  using fleet = new Fleet({
+    programs,
+    plan,
+    storage: storage?.address ?? "jetstream",
+    network,
+    folder,
+    random,
+    journal,
+  });
+  const target = { plan, fleet, storage, random, journal };
+  const faults = chosen(network === null ? faultsOf(target) : networkFaultsOf({ ...target, network }), options.faults);
+  const needsAll = options.faults !== undefined || (network !== null && forMs >= EVERY_FAULT_MS);
+  const world = { ...target, forMs, tell, folder, faults, faultsMin: needsAll ? Object.keys(faults).length : 1 };
   try {
     await work(world);
     await settle(world);
@@ -65,6 +89,13 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
   }
   await fleet.endAll("SIGKILL");
   return folder;
+}
+
+function chosen(faults: Faults, names: readonly string[] = Object.keys(faults)): Faults {
+  const known = Object.keys(faults);
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new UsageError(`this run has no fault "${unknown}", only ${known.join(", ")}`);
+  return Object.fromEntries(Object.entries(faults).filter(([name]) => names.includes(name)));
 }
 
 async function work(world: World): Promise<void> {
@@ -81,17 +112,15 @@ async function work(world: World): Promise<void> {
 
 async function injectFaults(world: World): Promise<void> {
   const { plan, fleet, forMs, random, tell, journal } = world;
-  const faults = Object.entries(faultsOf(world));
+  const faults = Object.entries(world.faults);
   const startedMs = performance.now();
   const elapsedMs = (): number => performance.now() - startedMs;
   let backupAtMs = (0.2 + 0.8 * random()) * forMs;
   await sleep(plan.failoverMs);
-  // Each kind of fault comes once before any comes again.
-  for (
-    let next = shuffled(random, faults);
-    elapsedMs() < forMs;
-    next = next.length > 0 ? next : shuffled(random, faults)
-  ) {
+  let next: typeof faults = [];
+  for (let count = 0; count < world.faultsMin || elapsedMs() < forMs; count++) {
+    // Each kind of fault comes once before any comes again.
+    if (next.length === 0) next = shuffled(random, faults);
     const [what, inject] = next.pop() as (typeof faults)[number];
     tell(`${Math.round(elapsedMs() / 1_000)} s: ${what}`);
     journal.write({ type: "fault", what });
@@ -99,7 +128,9 @@ async function injectFaults(world: World): Promise<void> {
     journal.write({ type: "recovered", what });
     const rests = random() < RESTED;
     const isBackupDue = elapsedMs() >= backupAtMs;
-    if (rests || isBackupDue) await restartIfStalled(world, () => fleet.askAll("probe", RESUME_MS));
+    // A network fault begins only when all replicas serve, so that the wait for service is its own.
+    if (rests || isBackupDue || plan.hosts !== undefined)
+      await restartIfStalled(world, () => fleet.askAll("probe", RESUME_MS));
     const pause = sleep(rests ? plan.failoverMs + CALM_MS + 1_000 : random() * plan.failoverMs);
     if (isBackupDue) await backUp(world);
     if (isBackupDue) backupAtMs = Infinity;
@@ -131,6 +162,7 @@ async function operate({ plan, fleet }: World, signal: AbortSignal): Promise<voi
 }
 
 async function backUp({ storage, journal }: World): Promise<void> {
+  if (storage === null) return;
   journal.write({ type: "backingUp", how: storage.backupMethod });
   await storage.backUp();
   journal.write({ type: "backedUp", how: storage.backupMethod });
@@ -138,12 +170,23 @@ async function backUp({ storage, journal }: World): Promise<void> {
 
 async function restore(world: World): Promise<void> {
   const { fleet, storage, journal, tell } = world;
+  if (storage === null) return;
   tell(`restoring the backup (${storage.backupMethod})`);
   journal.write({ type: "restoring", how: storage.backupMethod });
   await fleet.endAll("SIGKILL");
   await storage.restore();
-  await fleet.add("worker");
+  const replica = await fleet.add("worker");
   await settle(world);
+  await untilSingletonRuns(world, replica);
+}
+
+/** The restored lease of its former holder must end first. */
+async function untilSingletonRuns({ folder }: World, replica: string): Promise<void> {
+  for (const limitMs = sharedNowMs() + RESUME_MS; sharedNowMs() < limitMs; await sleep(READ_PAUSE_MS)) {
+    const own = readJournals<AppEvent>(folder).filter(({ process }) => process === replica);
+    if (recordsOf(own, "singletonDeclared").length === 0 || recordsOf(own, "singletonWrote").length > 0) return;
+  }
+  throw new Error("the singleton did not start after the restore");
 }
 
 /**

@@ -6,7 +6,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
 import { MovableAddress, queryOnce, startReplica } from "../../support/postgres-replica.js";
+import { postgresOn } from "../../support/servers-on-hosts.js";
 import { COMMITS_TABLE, EFFECTS_TABLE } from "./application.js";
+import { DATABASE_HOST, type Network } from "./network.js";
 import { between, pick, type Random } from "./plan.js";
 
 const run = promisify(execFile);
@@ -31,26 +33,29 @@ export class Database implements Storage {
   readonly #programs: string;
   readonly #dump: string;
   readonly #address = new MovableAddress();
+  readonly #url: string;
   #primary: Postgres;
   #former: Postgres | null = null;
 
-  static async start(folder: string): Promise<Database> {
+  static async start(folder: string, network: Network | null): Promise<Database> {
     const programs = await findPostgres();
-    const database = new Database(programs, await startPostgres(programs), folder);
+    const server = await (network === null ? startPostgres(programs) : postgresOn(network.hosts, DATABASE_HOST));
+    const database = new Database(programs, server, folder);
     await database.#query(`create role ${ROLE} login; grant all on database postgres to ${ROLE}`);
     await database.#query(`${EFFECTS_TABLE}; ${COMMITS_TABLE}; grant all on effects, commits to ${ROLE}`);
     return database;
   }
 
-  private constructor(programs: string, primary: Postgres, folder: string) {
+  private constructor(programs: string, primary: Postgres & { readonly url?: string }, folder: string) {
     this.#programs = programs;
     this.#primary = primary;
+    this.#url = primary.url ?? this.#address.connectionString;
     this.#dump = join(folder, "backup.sql");
     this.#address.pointTo(primary);
   }
 
   get address(): string {
-    return this.#address.connectionString.replace("//test@", `//${ROLE}@`);
+    return this.#url.replace("//test@", `//${ROLE}@`);
   }
 
   crash(downMs: number): Promise<void> {

@@ -1,0 +1,83 @@
+/** Bugs that the chaos run of an application must notice, and builds of the package that have them. */
+import { execFile } from "node:child_process";
+import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { applyEdit, type Mutation } from "../../simulation/mutations/mutation.js";
+import { compilePrograms, type Programs } from "../../support/programs.js";
+
+const PACKAGE = fileURLToPath(new URL("../../..", import.meta.url));
+
+interface AppMutation extends Pick<Mutation, "name" | "bug" | "edits"> {
+  /** A part of the violation that a run must report if it kills the root. */
+  readonly violation: string;
+}
+
+export const APP_MUTATIONS: readonly AppMutation[] = [
+  {
+    name: "forgotten-completions",
+    bug: "The root confirms a completion and stores it only ten seconds later, so a new root runs the task again.",
+    violation: "ran again, although its result had reached the root",
+    edits: [
+      {
+        file: "machines/tasks/ends.ts",
+        find: "const FAILURES_MAX = 10;",
+        replace: "const FAILURES_MAX = 10;\nexport const unstored = new Map<string, Ending>();",
+      },
+      {
+        file: "machines/tasks/ends.ts",
+        find: "  board.move(id, EVENTS[state]);",
+        replace: `  if (state === "completed" && stand.state === "running") {
+    unstored.set(id, { state, message, by, result });
+    takeBack(board, task, {});
+    return board.wakeAfter(board.alarmOf("due", id), 10_000);
+  }
+  board.move(id, EVENTS[state]);`,
+      },
+      {
+        file: "machines/tasks/alarms.ts",
+        find: 'import { becomeDue } from "./backlog/inbox-order.js";',
+        replace: `import * as order from "./backlog/inbox-order.js";
+import { unstored } from "./ends.js";
+function becomeDue(board, task) {
+  const { id } = task;
+  return unstored.has(id) ? endTask(board, id, unstored.get(id)) : order.becomeDue(board, task);
+}`,
+      },
+    ],
+  },
+  {
+    name: "tokens-repeat-after-restore",
+    bug: "A new root does not lift the fencing tokens to the clock, so a restored log issues old tokens again.",
+    violation: "after the restore, the token",
+    edits: [
+      {
+        file: "machines/log/record.ts",
+        find: "Math.max(place.token, wholeMs * TOKENS_PER_MS)",
+        replace: "place.token",
+      },
+    ],
+  },
+];
+
+/** Compiles the run's programs against a copy of the package that has the bug. */
+export async function programsWith({ edits }: AppMutation): Promise<Programs> {
+  const cache = join(PACKAGE, ".vitest-cache");
+  await mkdir(cache, { recursive: true });
+  const folder = await mkdtemp(join(cache, "mutant-"));
+  try {
+    for (const path of ["machines", "src", "package.json", "tsconfig.json"])
+      await cp(join(PACKAGE, path), join(folder, path), { recursive: true });
+    for (const edit of edits) {
+      const file = join(folder, edit.file);
+      await writeFile(file, applyEdit(await readFile(file, "utf8"), edit));
+    }
+    // The bundler expects the folders that the type check leaves.
+    for (const path of ["machines", "src"]) await mkdir(join(folder, "dist/modules", path), { recursive: true });
+    await promisify(execFile)(process.execPath, ["src/build.mjs"], { cwd: folder });
+    return await compilePrograms(folder);
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+}

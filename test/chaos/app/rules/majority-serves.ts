@@ -1,0 +1,48 @@
+/** Promise 14: a majority serves while a network fault lasts, and a replica that cannot serve is not ready and says why. */
+import { lengthOf } from "../calm.js";
+import { type Cut, cutsIn, during, roundsIn, splitAt, waitsIn } from "../cuts.js";
+import { broken, type Finding, held } from "../finding.js";
+import type { History } from "../history.js";
+
+/** The majority must serve again within so many `failoverMs` of a cut. */
+export const RECOVERY_FAILOVERS = 3;
+/** A replica has so many `failoverMs` to notice that it cannot serve. */
+const NOTICE_FAILOVERS = 2;
+
+export function* majorityServes(history: History): Iterable<Finding> {
+  for (const cut of cutsIn(history)) {
+    for (const replica of cut.start.majority) yield servesAgain(history, cut, replica);
+    for (const { id } of history.processes) yield* isNotReady(history, cut, id);
+  }
+  // No fault destroys more than one copy.
+  for (const logged of history.of("logged").filter(({ code }) => code === "LOG_RECORDS_LOST"))
+    yield broken("the log after a fault", `${logged.process} reported lost records`, [logged]);
+}
+
+/** A replica may serve at first and stop later, so any long wait that reaches beyond the deadline counts. */
+function servesAgain(history: History, cut: Cut, replica: string): Finding {
+  const situation = `the majority during ${cut.what}`;
+  const { failoverMs } = history.plan;
+  const deadlineMs = cut.span[0] + RECOVERY_FAILOVERS * failoverMs;
+  const outage = waitsIn(history, cut, replica).find((wait) => wait[1] > deadlineMs && lengthOf(wait) > failoverMs);
+  if (outage === undefined) return held(situation);
+  const failed = roundsIn(history, cut, replica).findLast(({ atMs }) => atMs < outage[1]);
+  return broken(situation, `${replica} did not serve again in time`, [cut.start, failed]);
+}
+
+function* isNotReady(history: History, cut: Cut, replica: string): Iterable<Finding> {
+  const situation = `a replica that cannot serve during ${cut.what}`;
+  const rounds = roundsIn(history, cut, replica);
+  const served = rounds.filter(({ servesSome }) => servesSome);
+  for (const outage of splitAt(cut.span, served)) {
+    // The service may have returned at any time after the last failed round began.
+    const failed = during(outage, rounds, replica).findLast(({ servesSome }) => !servesSome);
+    const noticedMs = outage[0] + NOTICE_FAILOVERS * history.plan.failoverMs;
+    const reports = during([noticedMs, failed?.calledMs ?? outage[1]], history.of("health"), replica);
+    if (reports.length === 0) continue;
+    const wrong = reports.find(({ ready, why }) => ready || why === "");
+    if (wrong === undefined) yield held(situation);
+    else
+      yield broken(situation, `${replica} ${wrong.ready ? "was ready" : "gave no reason"}`, [cut.start, wrong, failed]);
+  }
+}
