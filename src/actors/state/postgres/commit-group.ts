@@ -1,14 +1,21 @@
 /** Writes the commits of several shards of one kind with one call of `actors_write`. Each shard gets its own outcome. */
+import { functionCall } from "../../../base/postgres/cached-statements.js";
 import type { ActorKey, Commit, CommitOutcome } from "../state.js";
-import { fromText } from "./encoding.js";
+import { fromText, toJsonList } from "./encoding.js";
 import { GroupRows, type ShardCommit } from "./group-rows.js";
 import { historyArguments } from "./history.js";
-import { isCausedByData, type Statements } from "./statements.js";
+import { isCausedByData, LOCKED_ANSWER_BYTES, type Statements } from "./statements.js";
 
 interface Answer {
   /** The shards whose token was right. */
   readonly held: readonly number[];
   readonly repeated: readonly (readonly [shard: number, id: string, key: string])[] | null;
+  /** The shards that repeat a key, if `repeated` is too large to be sent while they are locked. */
+  readonly repeating?: readonly number[];
+}
+
+interface StoredKeys {
+  readonly keys: readonly (readonly [id: string, key: string])[] | null;
 }
 
 const COMMITTED = { status: "committed" } as const;
@@ -17,6 +24,8 @@ const FENCED = { status: "fenced" } as const;
 /** A statement takes about this many bytes, unless one shard's commit is larger. */
 const GROUP_BYTES = 4_000_000;
 const ROW_BYTES = 200;
+/** What an entry of `repeated` takes besides its id and its key. */
+const KEY_JSON_BYTES = 16;
 /** Beyond this many actors, two statements are faster than one: the host runs steps while the server writes others. */
 const GROUP_ACTORS = 128;
 
@@ -43,10 +52,50 @@ export async function writeGroup(
   const rows = new GroupRows(group);
   const history = historyArguments(group);
   const name = history === null ? "actors_write" : "actors_write_history";
-  const written = await sql.write<Answer>(name, [kind, ...rows.toArguments(), ...(history ?? [])]);
-  if (written.status === "written") return group.map(({ claim }) => outcomeOf(claim.shard, written.row));
+  const values = [kind, ...rows.toArguments(), ...(history ?? [])];
+  const written = await (mayAnswerMuch(group)
+    ? sql.writeStatement<Answer>(withShortAnswer(functionCall(sql.schema, name, values.length)), values)
+    : sql.write<Answer>(name, values));
+  if (written.status === "written") {
+    const { row } = written;
+    const { repeating } = row;
+    if (repeating === undefined) return group.map(({ claim }) => outcomeOf(claim.shard, row));
+    const outcomes = group.map(async ({ claim, changes }) =>
+      repeating.includes(claim.shard) ? readDuplicates(sql, kind, changes) : outcomeOf(claim.shard, row),
+    );
+    return Promise.all(outcomes);
+  }
   if (group.length === 1 || !isCausedByData(written)) return group.map(() => written);
   return (await Promise.all(group.map((commit) => writeGroup(sql, kind, [commit])))).flat();
+}
+
+/** The answer lists each key that is stored already. */
+function mayAnswerMuch(group: readonly ShardCommit[]): boolean {
+  let bytes = 0;
+  for (const { changes } of group) {
+    for (const { id, key } of changes.keys ?? [])
+      bytes += KEY_JSON_BYTES + Buffer.byteLength(id) + Buffer.byteLength(key);
+  }
+  return bytes > LOCKED_ANSWER_BYTES;
+}
+
+function withShortAnswer(call: string): string {
+  return `select case when octet_length(answer) <= ${LOCKED_ANSWER_BYTES} or answer::json ->> 'repeated' is null then answer
+      else json_build_object('held', answer::json -> 'held', 'repeated', null, 'repeating', array(
+        select distinct (r ->> 0)::integer from json_array_elements(answer::json -> 'repeated') r))::text end as json
+    from (${call}) written (answer)`;
+}
+
+/** Finds the keys for which a commit was rejected. Nothing of that commit is stored. */
+async function readDuplicates(sql: Statements, kind: string, { keys = [] }: Commit): Promise<CommitOutcome> {
+  const wanted = toJsonList(keys.map(({ id, key }) => ({ i: id, k: key })));
+  try {
+    const stored = await sql.call<StoredKeys>("actors_load", [kind, null, wanted, null]);
+    if (stored.keys === null) return { status: "failed", error: new Error("the repeated keys have expired meanwhile") };
+    return { status: "duplicate", keys: stored.keys.map(([id, key]) => ({ id: fromText(id), key: fromText(key) })) };
+  } catch (error) {
+    return { status: "failed", error: error as Error };
+  }
 }
 
 function outcomeOf(shard: number, { held, repeated }: Answer): CommitOutcome {

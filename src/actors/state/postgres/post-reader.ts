@@ -8,6 +8,7 @@ import type { PostListener, PostPage, PostQuery, ShardPosts } from "../posts.js"
 import type { ClaimStatements } from "./claim-statements.js";
 import { fromBase64, fromText, toJsonList, toTime } from "./encoding.js";
 import { INBOX_LEDGER, POSTS_FLOOR, TAKES_CREATE_OPTION, TAKES_CREATIONS } from "./inbox-schema.js";
+import { LOCKED_ANSWER_BYTES } from "./statements.js";
 
 export interface PostClaim {
   readonly kind: string;
@@ -19,7 +20,9 @@ export interface PostClaim {
 interface Take extends PostQuery, Omit<PostClaim, "ended"> {}
 
 type PostedShards = readonly (readonly [kind: string, shard: number, firstOrdinal: number])[];
-type PageRow = readonly [hasMore: boolean, posts: readonly (readonly [sequence: number, id: string, data: string])[]];
+type PostRows = readonly (readonly [sequence: number, id: string, data: string])[];
+/** The posts are null if they are too large to be sent while their shard is locked. */
+type PageRow = readonly [hasMore: boolean, posts: PostRows | null];
 
 /** While the database has never had a post. */
 const TABLE_POLL_MS = 1_000;
@@ -27,7 +30,7 @@ const TABLE_POLL_MS = 1_000;
 const TAKES_MAX = 16;
 /** A page can end with a post of megabytes. Pages beyond this size of an answer come empty, and are taken again. */
 const ANSWER_BYTES_MAX = 12_000_000;
-const NOTHING: PostPage = { messages: [], hasMore: false };
+const FENCED: PageRow = [false, []];
 
 export class PostReader {
   readonly #sql: ClaimStatements;
@@ -108,11 +111,23 @@ export class PostReader {
   }
 
   async #take(group: readonly Take[]): Promise<readonly PostPage[]> {
+    const pages = await this.#number(group);
+    const large = group.filter((_, place) => pages[place]?.[1] === null);
+    const read = large.length === 0 ? [] : await this.#readNumbered(large);
+    return group.map((take, place) => {
+      const [hasMore, posts] = pages[place] ?? FENCED;
+      return pageOf(hasMore, posts ?? read[large.indexOf(take)] ?? []);
+    });
+  }
+
+  /** Locks the shards, and numbers a page of each. The page of a fenced claim is null. */
+  async #number(group: readonly Take[]): Promise<readonly (PageRow | null)[]> {
     const { mark, number } = this.#inbox.floor;
     const floor = floorSql(`${this.#sql.schema}.actor_inbox`, "ordinal", "$2::text", "$3::bigint");
     const [pages] = (await this.#sql.rows(
-      `select json_agg(case when earlier_bytes > ${ANSWER_BYTES_MAX} and page is not null then '[true, []]'::json else page end
-           order by ordinality)::text as json
+      `select json_agg(case when page is null or earlier_bytes + octet_length(page::text) <= ${LOCKED_ANSWER_BYTES} then page
+           when earlier_bytes > ${ANSWER_BYTES_MAX} then '[true, []]'::json
+           else json_build_array(page -> 0, null) end order by ordinality)::text as json
        from (select *, sum(octet_length(page::text)) over (order by ordinality) - octet_length(page::text) as earlier_bytes from (
          select ordinality,
            ${this.#sql.schema}.actors_take_posts(kind, shard, token, "limit", "bytesMax", "keysExpireAtMs") as page
@@ -123,7 +138,23 @@ export class PostReader {
            and set_config('${POSTS_FLOOR}', ${floor}::text, true) is not null) taken) sized`,
       [toJsonList(group), mark, number],
     )) as [readonly (PageRow | null)[]];
-    return pages.map((page) => (page === null ? NOTHING : pageOf(page)));
+    return pages;
+  }
+
+  /** Reads the posts that have a number and are not stored yet, without a lock. A fenced claim gets none. */
+  async #readNumbered(group: readonly Take[]): Promise<readonly PostRows[]> {
+    const s = this.#sql.schema;
+    const ofShard = "kind = q.kind and shard = q.shard";
+    const [pages] = (await this.#sql.rows(
+      `select json_agg(to_json(array(
+           select json_build_array(sequence, id, encode(data, 'base64')) from ${s}.actor_inbox
+           where ${ofShard} and exists (select from ${s}.actor_shards where ${ofShard} and token = q.token)
+             and sequence > coalesce((select value from ${s}.actor_counters where ${ofShard} and name = 'from:posts'), 0)
+           order by sequence)) order by ordinality)::text as json
+       from rows from (json_to_recordset($1) as (kind text, shard integer, token bigint)) with ordinality q`,
+      [toJsonList(group)],
+    )) as [readonly PostRows[]];
+    return pages;
   }
 }
 
@@ -142,7 +173,7 @@ function nameOf(kind: string, shard: number): string {
   return `${kind}/${shard}`;
 }
 
-function pageOf([hasMore, posts]: PageRow): PostPage {
+function pageOf(hasMore: boolean, posts: PostRows): PostPage {
   return {
     hasMore,
     messages: posts.map(([sequence, id, data]) => ({ sequence, id: fromText(id), data: fromBase64(data) })),

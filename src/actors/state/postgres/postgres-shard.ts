@@ -20,7 +20,7 @@ import { fromBase64, fromText, toLimit, toText, toTime } from "./encoding.js";
 import { PostgresHistory } from "./history.js";
 import type { ShardRead, ShardReading } from "./read-group.js";
 import type { ShardChecks } from "./shard-checks.js";
-import type { Statements } from "./statements.js";
+import { LOCKED_ANSWER_BYTES, type Statements } from "./statements.js";
 
 /** What `actors_claim` returns. */
 export interface ClaimRow {
@@ -121,7 +121,10 @@ export class PostgresShard implements ShardStore {
       return { status: "failed", error: error as Error };
     }
     const values = [kind, shard, token, now, EXPIRY_BATCH];
-    const written = await sql.write<{ ids: readonly string[]; hasMore: boolean } | null>("actors_expire", values);
+    const written = await sql.writeStatement<{ ids: readonly string[]; hasMore: boolean } | null>(
+      expireSql(sql.schema),
+      values,
+    );
     if (written.status !== "written") return this.#noted(written);
     if (written.row === null) return this.#noted(FENCED);
     return { status: "committed", ids: written.row.ids.map(fromText), hasMore: written.row.hasMore };
@@ -174,4 +177,15 @@ export class PostgresShard implements ShardStore {
     if (outcome.status === "fenced" || outcome.status === "unknown") void this.release();
     return outcome;
   }
+}
+
+/** The answer lists the deleted actors, so the batch ends with the id that fills it. */
+function expireSql(s: string): string {
+  return `select ${s}.actors_expire($1::text, $2::integer, $3::bigint, $4::bigint, (
+    select coalesce(min(place), $5::integer)::integer from (
+      select row_number() over due as place, sum(octet_length(id)) over due as bytes
+      from (select id, expires_at_ms from ${s}.actors where kind = $1 and shard = $2 and expires_at_ms <= $4
+        order by expires_at_ms limit $5::integer) batch
+      window due as (order by expires_at_ms rows unbounded preceding)) sized
+    where bytes >= ${LOCKED_ANSWER_BYTES})) as json`;
 }

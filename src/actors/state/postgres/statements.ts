@@ -19,6 +19,12 @@ const ROLLED_BACK = /^(?:0A|2[0-9A-F]|3[0-9A-F]|4000[012]|40P01|42|5[345]|57014|
 /** The classes that one shard's data can cause: a bad value, a violated constraint, a value beyond a limit. */
 const CAUSED_BY_DATA = /^(?:22|23|21|54)/;
 
+/**
+ * About the most that a statement may answer while it locks a shard. The server commits only after it has sent the answer,
+ * so one that exceeds the socket's buffer keeps the lock for as long as the client does not read.
+ */
+export const LOCKED_ANSWER_BYTES = 16_384;
+
 export class Statements {
   /** Quoted. */
   readonly schema: string;
@@ -60,10 +66,19 @@ export class Statements {
   }
 
   /** As `call`, for a function that writes. Never rejects. */
-  async write<Row>(name: string, values: unknown[]): Promise<Written<Row>> {
+  write<Row>(name: string, values: unknown[]): Promise<Written<Row>> {
+    return this.#written((onSend) => this.call<Row>(name, values, onSend));
+  }
+
+  /** As `write`, for a statement that returns one row. */
+  writeStatement<Row>(statement: string, values: unknown[]): Promise<Written<Row>> {
+    return this.#written(async (onSend) => (await this.rows<Row>(statement, values, onSend))[0] as Row);
+  }
+
+  async #written<Row>(run: (onSend: () => void) => Promise<Row>): Promise<Written<Row>> {
     let wasSent = false;
     try {
-      return { status: "written", row: await this.call<Row>(name, values, () => (wasSent = true)) };
+      return { status: "written", row: await run(() => (wasSent = true)) };
     } catch (error) {
       const isUnknown = wasSent && !ROLLED_BACK.test(sqlStateOf(error));
       return { status: isUnknown ? "unknown" : "failed", error: error as Error };
