@@ -14,13 +14,13 @@ export interface PgBouncer extends AsyncDisposable {
 const PORT = 6432;
 
 /** Each transaction gets another of the open server connections, and what it has left in its session is discarded. */
-export async function startPgBouncer({ folder }: Postgres): Promise<PgBouncer> {
+export async function startPgBouncer({ folder }: Postgres, database = `host=${folder}`): Promise<PgBouncer> {
   const [settings, users] = [join(folder, "pgbouncer.ini"), join(folder, "pgbouncer-users")];
   await writeFile(users, '"test" ""\n');
   await writeFile(
     settings,
     `[databases]
-postgres = host=${folder}
+postgres = ${database}
 [pgbouncer]
 listen_port = ${PORT}
 unix_socket_dir = ${folder}

@@ -1,6 +1,7 @@
 /** Checks connections out of any pool so that no event of the database ends the process, and no silence lasts for ever. */
 import { StateManagerError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
+import { limitSession } from "./client-timeout.js";
 import { type ConnectRequest, type ServerLimit, serverLimitOf } from "./server-limit.js";
 import type { SqlConnection, SqlPool, SqlSession } from "./session.js";
 import { within } from "./within.js";
@@ -27,6 +28,13 @@ function ignoreErrors(emitter: Emitter): void {
   if (guarded.has(emitter)) return;
   guarded.add(emitter);
   emitter.on("error", ignore);
+}
+
+function noAnswer(when: string): Error {
+  return new StateManagerError(
+    `PostgreSQL did not answer ${when}`,
+    "check the server's load and locks, and the network",
+  );
 }
 
 /** A connection whose statements have a time limit. After a statement was given up, all later ones fail at once. */
@@ -57,7 +65,7 @@ export class Checkout implements SqlSession {
     const limit = serverLimitOf(pool);
     const request: ConnectRequest = { isUrgent, isAbandoned: false };
     const connecting = limit.connect(request).then((connection) => new Checkout(connection, limit, silenceMs, signal));
-    return within(connecting, silenceMs, undefined, () => {
+    const checkout = await within(connecting, silenceMs, undefined, () => {
       request.isAbandoned = true;
       connecting.then((late) => late.release(false)).catch(ignore);
       if (limit.rejection instanceof Error) return limit.rejection;
@@ -66,6 +74,18 @@ export class Checkout implements SqlSession {
         "check that the server runs, and that the pool has a free connection",
       );
     });
+    const limiting = limitSession(pool, checkout.connection);
+    if (limiting !== undefined) await checkout.#awaitSetup(limiting);
+    return checkout;
+  }
+
+  async #awaitSetup(setup: Promise<unknown>): Promise<void> {
+    try {
+      await within(setup, this.#silenceMs, undefined, () => noAnswer(`within ${this.#silenceMs} ms`));
+    } catch (error) {
+      this.release(true);
+      throw error;
+    }
   }
 
   /** Whether a statement was given up, which the server may still be running. */
@@ -77,8 +97,7 @@ export class Checkout implements SqlSession {
     if (this.#givenUp !== null) return Promise.reject(this.#givenUp);
     return within(this.connection.query(text, values), limitMs, this.#signal, () => {
       const when = this.#signal?.aborted === true ? "before its caller gave up" : `within ${limitMs} ms`;
-      const remedy = "check the server's load and locks, and the network";
-      return (this.#givenUp = new StateManagerError(`PostgreSQL did not answer ${when}`, remedy));
+      return (this.#givenUp = noAnswer(when));
     });
   }
 

@@ -14,10 +14,11 @@ export class Connections {
   readonly #address: Address;
   /** Without the reservation, the kept connection would be the one that work leaves free for heartbeats. */
   readonly #endReservation: () => void;
+  readonly #clientTimeoutMs: number | undefined;
   #ownPool: Promise<SqlPool> | null = null;
 
   /** @throws InvalidOptionError */
-  constructor(address: Address) {
+  constructor(address: Address, clientTimeoutMs?: number) {
     checkAddress(address);
     const { pool } = address;
     if (pool !== undefined && sizeOf(pool) < POOL_SIZE_MIN)
@@ -27,13 +28,16 @@ export class Connections {
         `at least ${POOL_SIZE_MIN}, because one connection listens`,
       );
     this.#address = address;
+    this.#clientTimeoutMs = clientTimeoutMs;
     this.#endReservation = limitOf(pool).reserve();
   }
 
   /** End the connection with `release(true)`: it has session state that a pool's next user must not get. */
   async open(silenceMs: number): Promise<Checkout> {
     const { pool, connectionString } = this.#address;
-    return Checkout.from(pool ?? (await (this.#ownPool ??= createPool(connectionString, Infinity))), silenceMs);
+    if (pool !== undefined) return Checkout.from(pool, silenceMs);
+    this.#ownPool ??= createPool(connectionString, Infinity, this.#clientTimeoutMs);
+    return Checkout.from(await this.#ownPool, silenceMs);
   }
 
   /** Returns the error with a remedy and without the password. */

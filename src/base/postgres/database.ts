@@ -14,8 +14,10 @@ import { unwrapSetting } from "../text-input.js";
 import { AbandonedStatements } from "./abandoned-statements.js";
 import { type CachedStatement, CachedStatements } from "./cached-statements.js";
 import { Checkout } from "./checkout.js";
+import { CLIENT_TIMEOUT_MS, clientTimeoutOf, setClientTimeout } from "./client-timeout.js";
 import { ConnectionLimit, limitOf } from "./connection-limit.js";
 import { serverUrlsOf } from "./connection-url.js";
+import { DatabaseHost } from "./database-host.js";
 import { isLockTimeout, secretsIn, toStateError } from "./errors.js";
 import { FailoverPool } from "./failover-pool.js";
 import { heartbeatPoolOf } from "./kept-connection.js";
@@ -44,6 +46,8 @@ type Statement = string | CachedStatement;
 type Work<Result> = (session: Checkout) => Promise<Result>;
 
 const CONNECT_MS = 10_000;
+/** Finds a vanished server during a statement that has no time limit. The kernel's default is two hours. */
+const KEEPALIVE_MS = 30_000;
 const SILENCE_MIN_MS = 30_000;
 /** Between two attempts to create the optional objects. */
 const COMPLETION_PAUSE_MS = 5_000;
@@ -60,6 +64,7 @@ export class Database {
   readonly poll: WorkPoll;
   readonly #options: DatabaseOptions;
   readonly #ledger: Ledger;
+  readonly #clientTimeoutMs: number;
   readonly #cached: CachedStatements;
   readonly #optional: OptionalObjects;
   readonly #reports: SchemaReports | undefined;
@@ -80,7 +85,13 @@ export class Database {
   #isStrict = false;
 
   /** A lower `silenceMinMs` suits a user whose statements are all short. It does not apply to migrations. */
-  constructor(options: DatabaseOptions, ledger: Ledger, writeTimeoutMs: number, silenceMinMs = SILENCE_MIN_MS) {
+  constructor(
+    options: DatabaseOptions,
+    ledger: Ledger,
+    writeTimeoutMs: number,
+    silenceMinMs = SILENCE_MIN_MS,
+    clientTimeoutMs: number = CLIENT_TIMEOUT_MS,
+  ) {
     const { schema = "fractal_tree", autoMigrate = true } = options;
     checkAddress(options);
     if (options.schema === undefined) warnOfSchemaInUrl(options.connectionString ?? "");
@@ -88,6 +99,7 @@ export class Database {
     this.silenceMs = Math.min(Math.max(silenceMinMs, writeTimeoutMs + 1_000), DELAY_MAX_MS);
     this.#options = { ...options, autoMigrate: flag("autoMigrate", autoMigrate) };
     this.#ledger = ledger;
+    this.#clientTimeoutMs = options.pool === undefined ? Math.ceil(clientTimeoutMs) : clientTimeoutOf(options.pool);
     this.#cached = new CachedStatements(this.schema, ledger.statements);
     this.#optional = new OptionalObjects(this.schema, ledger.optional);
     this.#reports = schemaReportsOf(options.pool);
@@ -312,8 +324,10 @@ export class Database {
       if (codeOf(error) !== "40001") throw error;
       this.#isStrict = true;
     }
+    // Behind a pooler, only this timeout frees the locks of a client that vanishes before its commit.
+    const idleMs = Math.min(this.silenceMs, this.#clientTimeoutMs);
     await session.query(
-      `begin isolation level read committed; set local idle_in_transaction_session_timeout = ${this.silenceMs}`,
+      `begin isolation level read committed; set local idle_in_transaction_session_timeout = ${idleMs}`,
     );
     const rows = await queryJson<Row>(session, statement, values);
     await session.query("commit");
@@ -351,7 +365,8 @@ export class Database {
     try {
       const max = lane === "work" ? this.#limit.max : 1;
       const pool =
-        this.#options.pool ?? (await (this.#pools[lane] ??= createPool(this.#options.connectionString, max)));
+        this.#options.pool ??
+        (await (this.#pools[lane] ??= createPool(this.#options.connectionString, max, this.#clientTimeoutMs)));
       const isHeartbeat = lane === "heartbeat";
       return await Checkout.from(isHeartbeat ? heartbeatPoolOf(pool) : pool, this.silenceMs, signal, isHeartbeat);
     } catch (thrown) {
@@ -368,8 +383,19 @@ export function explainError(error: unknown, address: DatabaseOptions): StateMan
   return toStateError(error, secretsIn(connectionString));
 }
 
+/** The server ends a session of this pool when the client's machine has not answered for `clientTimeoutMs`. */
+export async function createPool(
+  connectionString: string | undefined,
+  max: number,
+  clientTimeoutMs: number = CLIENT_TIMEOUT_MS,
+): Promise<SqlPool> {
+  const pool = await createPgPool(connectionString, max);
+  setClientTimeout(pool, clientTimeoutMs);
+  return pool;
+}
+
 /** Loads `pg` only now, so that programs without PostgreSQL need not install it. */
-export async function createPool(connectionString: string | undefined, max: number): Promise<SqlPool> {
+async function createPgPool(connectionString: string | undefined, max: number): Promise<SqlPool> {
   // Without a `catch` here, esbuild refuses to bundle a project that has not installed this optional dependency.
   const { default: pg } = await import("pg").catch((error: unknown) => Promise.reject(error));
   const options = {
@@ -378,11 +404,15 @@ export async function createPool(connectionString: string | undefined, max: numb
     max,
     connectionTimeoutMillis: CONNECT_MS,
     keepAlive: true,
+    keepAliveInitialDelayMillis: KEEPALIVE_MS,
     allowExitOnIdle: true,
   };
   if (options.connectionString === undefined) return new pg.Pool(options);
-  const pools = serverUrlsOf(options.connectionString).map((url) => new pg.Pool({ ...options, connectionString: url }));
-  return pools.length === 1 ? (pools[0] as SqlPool) : new FailoverPool(pools, options, CONNECT_MS);
+  const urls = serverUrlsOf(options.connectionString);
+  if (urls.length === 1) return new pg.Pool({ ...options, connectionString: urls[0] });
+  const hostAt = (url: string): DatabaseHost =>
+    new DatabaseHost((stream) => new pg.Pool({ ...options, connectionString: url, stream }), CONNECT_MS);
+  return new FailoverPool(urls.map(hostAt), options);
 }
 
 /** These errors name the type of a wrong value, and not the value: it may contain the password. */

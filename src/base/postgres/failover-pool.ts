@@ -1,86 +1,99 @@
 /**
  * A pool over the hosts of one cluster, which `pg` does not offer. It lends connections to a server that accepts writes,
  * as libpq does with `target_session_attrs=read-write`, and stays with that server until it fails.
+ *
+ * Attempts are staggered: when a host fails or is silent, the next one is tried beside it, and the first to succeed wins.
  */
 import { codeOf } from "../mishaps.js";
+import { realClock } from "../time/real-clock.js";
+import { whenSilent } from "../time/silence.js";
+import { type DatabaseHost, type HostPool, READ_ONLY } from "./database-host.js";
 import { isTooManyConnections, isWrongLogin } from "./errors.js";
-import { queryJson, type SqlConnection, type SqlPool } from "./session.js";
-import { within } from "./within.js";
+import type { SqlConnection } from "./session.js";
 
-/** The part of a `Pool` of `pg` that `Checkout` and `ServerLimit` look for. */
-export interface HostPool extends SqlPool {
-  readonly totalCount: number;
-  readonly idleCount: number;
-  on(event: "error" | "acquire", listener: (subject: unknown) => void): unknown;
+/** Several silent hosts must fit into the five seconds that the log and the listener wait for a connection. */
+const STAGGER_MS = 750;
+
+interface Success {
+  readonly host: DatabaseHost;
+  readonly connection: SqlConnection;
 }
 
-const READ_ONLY = "25006";
+const ignore = (): void => {};
 
 export class FailoverPool implements HostPool {
   /** Those of each host's pool, with the URL of all hosts. */
   readonly options: object;
-  readonly #pools: readonly HostPool[];
-  readonly #checkMs: number;
-  readonly #writable = new WeakSet<SqlConnection>();
-  #current: HostPool;
+  readonly #hosts: readonly DatabaseHost[];
+  /** One for each call of `connect` in flight. */
+  readonly #searches = new Set<AbortController>();
+  #current: DatabaseHost;
 
-  /** `checkMs` limits the statement that asks a new connection whether it can write. */
-  constructor(pools: readonly HostPool[], options: object, checkMs: number) {
+  constructor(hosts: readonly DatabaseHost[], options: object) {
     this.options = options;
-    this.#pools = pools;
-    this.#checkMs = checkMs;
-    this.#current = pools[0] as HostPool;
+    this.#hosts = hosts;
+    this.#current = hosts[0] as DatabaseHost;
   }
 
   get totalCount(): number {
-    return this.#current.totalCount;
+    return this.#current.pool.totalCount;
   }
 
   get idleCount(): number {
-    return this.#current.idleCount;
+    return this.#current.pool.idleCount;
   }
 
   on(event: "error" | "acquire", listener: (subject: unknown) => void): void {
-    for (const pool of this.#pools) pool.on(event, listener);
+    for (const { pool } of this.#hosts) pool.on(event, listener);
   }
 
   async connect(): Promise<SqlConnection> {
-    const errors: unknown[] = [];
-    for (const pool of new Set([this.#current, ...this.#pools])) {
-      try {
-        const connection = await this.#connectTo(pool);
-        this.#current = pool;
-        return connection;
-      } catch (error) {
-        errors.push(error);
-      }
+    const search = new AbortController();
+    this.#searches.add(search);
+    try {
+      const attempts = await this.#stagger(search.signal);
+      const winner = await Promise.any(attempts).catch(throwBestReason);
+      this.#current = winner.host;
+      if (attempts.length > 1) search.abort();
+      for (const attempt of attempts) releaseUnless(winner, attempt).catch(ignore);
+      return winner.connection;
+    } finally {
+      this.#searches.delete(search);
     }
-    // A standby's answer says nothing about why the primary cannot be used.
-    const reasons = errors.filter((error) => codeOf(error) !== READ_ONLY);
-    throw reasons.find(isTooManyConnections) ?? reasons.find(isWrongLogin) ?? reasons[0] ?? errors[0];
   }
 
   async end(): Promise<void> {
-    await Promise.all(this.#pools.map((pool) => pool.end()));
+    for (const search of this.#searches) search.abort();
+    await Promise.all(this.#hosts.map(({ pool }) => pool.end()));
   }
 
-  async #connectTo(pool: HostPool): Promise<SqlConnection> {
-    const connection = await pool.connect();
-    if (this.#writable.has(connection)) return connection;
-    try {
-      await this.#checkWritable(connection);
-    } catch (error) {
-      connection.release(true);
-      throw error;
+  /** Starts attempts until one has succeeded or no host is left. */
+  async #stagger(signal: AbortSignal): Promise<readonly Promise<Success>[]> {
+    const attempts: Promise<Success>[] = [];
+    for (const host of new Set([this.#current, ...this.#hosts])) {
+      const attempt = host.connect(signal).then((connection) => ({ host, connection }));
+      attempts.push(attempt);
+      if (await succeedsBeforeSilence(host, Promise.race([attempt, Promise.any(attempts)]))) break;
     }
-    this.#writable.add(connection);
-    return connection;
+    return attempts;
   }
+}
 
-  async #checkWritable(connection: SqlConnection): Promise<void> {
-    const statement = "select to_json(current_setting('transaction_read_only') = 'off')::text as json";
-    const late = (): Error => new Error(`the server did not answer within ${this.#checkMs} ms`);
-    const [isWritable] = await within(queryJson<boolean>(connection, statement), this.#checkMs, undefined, late);
-    if (isWritable !== true) throw Object.assign(new Error("no host of the URL accepts writes"), { code: READ_ONLY });
-  }
+function succeedsBeforeSilence(host: DatabaseHost, outcome: Promise<unknown>): Promise<boolean> {
+  return new Promise((resolve) => {
+    const moveOn = (): void => resolve(false);
+    const endWatch = whenSilent(realClock, STAGGER_MS, () => host.bytesRead, moveOn);
+    outcome.finally(endWatch).then(() => resolve(true), moveOn);
+  });
+}
+
+async function releaseUnless(winner: Success, attempt: Promise<Success>): Promise<void> {
+  const success = await attempt;
+  if (success !== winner) success.connection.release(true);
+}
+
+function throwBestReason({ errors }: { readonly errors: readonly unknown[] }): never {
+  // A standby's answer says nothing about why the primary cannot be used.
+  const reasons = errors.filter((error) => codeOf(error) !== READ_ONLY);
+  throw reasons.find(isTooManyConnections) ?? reasons.find(isWrongLogin) ?? reasons[0] ?? errors[0];
 }

@@ -3,6 +3,7 @@
  * it, and hold the whole pool for longer than a lease.
  */
 import type { Settlers } from "../async/settlers.js";
+import { clientTimeoutOf, setClientTimeout } from "./client-timeout.js";
 import type { SqlConnection, SqlPool } from "./session.js";
 
 const byPool = new WeakMap<SqlPool, { readonly kept: KeptConnection; users: number }>();
@@ -11,6 +12,7 @@ const byPool = new WeakMap<SqlPool, { readonly kept: KeptConnection; users: numb
 export function keepConnection(pool: SqlPool): { close(): Promise<void> } {
   const entry = byPool.get(pool) ?? { kept: new KeptConnection(pool), users: 0 };
   byPool.set(pool, entry);
+  setClientTimeout(entry.kept, clientTimeoutOf(pool));
   entry.users += 1;
   return {
     close: async () => {
@@ -72,8 +74,9 @@ class KeptConnection implements SqlPool {
     connection.on("error", this.#dropIdle);
   }
 
-  #lend(connection: SqlConnection): SqlConnection {
+  #lend(connection: SqlConnection): SqlConnection & { readonly kept: SqlConnection } {
     return {
+      kept: connection,
       query: (text, values) => connection.query(text, values),
       on: (event, listener) => connection.on(event, listener),
       off: (event, listener) => connection.off(event, listener),

@@ -49,7 +49,7 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
   const { silenceMs = 3_000, leaseMs = 10_000, onWarning, ...address } = options;
   const warn = onWarning === undefined ? surface : warnerOf(callable("onWarning", onWarning));
   atLeast("silenceMs", delay("silenceMs", silenceMs), "the minimum for PostgreSQL", SILENCE_MIN_MS);
-  const database = new Database(address, LOG_LEDGER, 0, Math.max(STATEMENT_TIMEOUT_MIN_MS, silenceMs));
+  const database = new Database(address, LOG_LEDGER, 0, Math.max(STATEMENT_TIMEOUT_MIN_MS, silenceMs), leaseMs);
   const opened = new Set<OpenLog>();
   const close = async (): Promise<void> => {
     await Promise.all(Array.from(opened, (log) => log.close()));

@@ -71,13 +71,21 @@ const CONTROL = {
  * const transport = await postgresTransport({ connectionString: "postgresql://localhost/shop", tree: "shop" });
  * ```
  */
-export async function postgresTransport(options: PostgresTransportOptions): Promise<Transport> {
+export function postgresTransport(options: PostgresTransportOptions): Promise<Transport> {
+  return openPostgresTransport(options);
+}
+
+/** As `postgresTransport`. The server ends the session when this machine has not answered for `clientTimeoutMs`. */
+export async function openPostgresTransport(
+  options: PostgresTransportOptions,
+  clientTimeoutMs?: number,
+): Promise<Transport> {
   knownOptions(options, ["connectionString", "pool", "tree", "namespace", "onError"]);
   const { tree, namespace = "ft", onError = () => {}, ...address } = options;
   assertToken("tree", tree);
   assertToken("namespace", namespace);
   callable("onError", onError);
-  const connections = new Connections(address);
+  const connections = new Connections(address, clientTimeoutMs);
   const transport = new PostgresTransport(connections, { tree, namespace, onError });
   try {
     await probeListen(connections);
