@@ -1,11 +1,13 @@
 /** Opens a NATS connection with the settings that a supervisor needs, and closes it with the transport. */
-import { type Authenticator, connect, type NodeConnectionOptions } from "@nats-io/transport-node";
+import type { Authenticator, NodeConnectionOptions } from "@nats-io/transport-node";
+import { whenAborted } from "../../base/async/abort.js";
 import { InvalidOptionError, TransportUnavailableError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { abortSignal, flag } from "../../base/option-checks.js";
 import { assertPath } from "../protocol/path.js";
 import { connectFirst } from "./first-connection.js";
 import { NatsTransport, type NatsTransportSettings, type ResolvedNatsSettings, resolveNatsSettings } from "./nats.js";
+import { NatsDialer } from "./nats-dialer.js";
 import { parseServers } from "./server-list.js";
 import type { Transport } from "./transport.js";
 
@@ -49,9 +51,6 @@ const SUPERVISION_SETTINGS = {
   reconnect: true,
   maxReconnectAttempts: -1,
   ignoreAuthErrorAbort: true,
-  reconnectTimeWait: 250,
-  reconnectJitter: 250,
-  reconnectJitterTLS: 1_000,
   pingInterval: 5_000,
   maxPingOut: 2,
   noAsyncTraces: true,
@@ -68,7 +67,7 @@ export async function connectNats(options: NatsOptions): Promise<Transport> {
   const connectionOptions = toConnectionOptions(options);
   const { signal } = options;
   if (signal !== undefined) abortSignal("signal", signal);
-  return connectFirst(() => connectOnce(connectionOptions, settings, options.authenticator), {
+  return connectFirst(() => connectOnce(connectionOptions, settings, options), {
     waits: flag("waitOnFirstConnect", options.waitOnFirstConnect ?? false),
     signal,
     onWaiting: options.onError ?? ((error) => process.emitWarning(error)),
@@ -78,11 +77,16 @@ export async function connectNats(options: NatsOptions): Promise<Transport> {
 async function connectOnce(
   connectionOptions: NodeConnectionOptions,
   settings: ResolvedNatsSettings,
-  authenticator: NatsOptions["authenticator"],
+  { authenticator, signal }: NatsOptions,
 ): Promise<Transport> {
+  const dialer = new NatsDialer();
+  const forgetSignal = signal && whenAborted(signal, () => dialer.close());
   try {
-    const connection = await connect(connectionOptions);
-    return new NatsTransport(connection, settings, () => connection.close());
+    const connection = await dialer.connect(connectionOptions).finally(forgetSignal);
+    return new NatsTransport(connection, settings, {
+      hurry: (lost) => dialer.hurry(lost),
+      close: () => connection.close().finally(() => dialer.close()),
+    });
   } catch (cause) {
     noteExpiry(cause, authenticator);
     throw new TransportUnavailableError([connectionOptions.servers].flat().join(", "), cause);

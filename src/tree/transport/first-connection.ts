@@ -28,7 +28,7 @@ export function connectFirst(connect: () => Promise<Transport>, options: FirstCo
   const connecting = keepTrying(connect, options);
   const wait = { clock: realClock, what: "the first connection" };
   return withDeadline({ signal }, wait, () => connecting).catch((error: unknown) => {
-    // An attempt in flight cannot be cancelled, and may still succeed.
+    // The attempt may have succeeded at the same moment.
     connecting.then((transport) => transport.close()).catch(() => {});
     throw error;
   });

@@ -2,10 +2,15 @@
  * What a supervisor needs of the NATS clients and their types do not offer. Each of these does nothing where a client has
  * no such member: then what its comment says takes as long as the client takes.
  */
+import { isIP, type Socket } from "node:net";
 
 interface PooledServer {
   /** Host and port. */
   readonly listen: string;
+  readonly hostname: string;
+  readonly port: number;
+  /** The addresses that its name had when it was last dialled. */
+  readonly resolves?: readonly PooledServer[];
   /** The cluster has announced it. The client forgets such a server when the announcements end. */
   gossiped: boolean;
 }
@@ -17,14 +22,21 @@ interface ServerPool {
 }
 
 interface ClientInternals {
-  readonly options?: { readonly ignoreAuthErrorAbort?: boolean; readonly servers?: string | readonly string[] };
+  readonly options?: {
+    readonly reconnect?: boolean;
+    readonly ignoreAuthErrorAbort?: boolean;
+    readonly servers?: string | readonly string[];
+  };
   readonly protocol?: {
     readonly servers?: ServerPool;
+    readonly server?: PooledServer;
+    /** One for each PING that is not answered yet. */
+    readonly pongs?: readonly Promise<void>[];
     /** There while a handshake is under way. */
     readonly connectError?: (error: Error) => void;
     readonly lastError?: Error;
     readonly sendSubscriptions?: () => void;
-    readonly transport?: { readonly isClosed?: boolean; readonly socket?: { destroy?: () => void } };
+    readonly transport?: { readonly isClosed?: boolean; readonly socket?: Partial<Socket> };
   };
 }
 
@@ -59,6 +71,42 @@ export function restoreListedServers(connection: object): void {
     if (known === undefined) dialled.push(listed);
     else known.gossiped = false;
   }
+}
+
+/** Whether the client could reconnect to another server than its current one. */
+export function knowsAnotherServer(connection: object): boolean {
+  const { options, protocol } = connection as ClientInternals;
+  if (options?.reconnect !== true) return false;
+  // A name with one address of each IP version, such as localhost, is one server.
+  const versions = protocol?.server?.resolves?.map(({ hostname }) => isIP(hostname)) ?? [];
+  if (versions.length > new Set(versions).size) return true;
+  return protocol?.servers?.getServers?.().some((server) => !isCurrent(connection, server)) ?? false;
+}
+
+/** Drops the connection, and puts its server last: the client's first reconnect would dial the same one again. */
+export function leaveServer(connection: object): void {
+  const dialled = (connection as ClientInternals).protocol?.servers?.getServers?.();
+  dialled?.sort((one, other) => Number(isCurrent(connection, one)) - Number(isCurrent(connection, other)));
+  destroySocket(connection);
+}
+
+/** A server that is listed by its name is also announced by its address. */
+function isCurrent(connection: object, server: PooledServer): boolean {
+  const { protocol } = connection as ClientInternals;
+  const socket = protocol?.transport?.socket;
+  return (
+    server === protocol?.server || (server.hostname === socket?.remoteAddress && server.port === socket.remotePort)
+  );
+}
+
+/** The bytes that the current socket has received, which include those of an incomplete message. */
+export function bytesReadBy(connection: object): number {
+  return (connection as ClientInternals).protocol?.transport?.socket?.bytesRead ?? 0;
+}
+
+/** Resolves when the server answers the latest PING. Undefined if it owes no answer. */
+export function pendingPong(connection: object): Promise<void> | undefined {
+  return (connection as ClientInternals).protocol?.pongs?.at(-1);
 }
 
 /** Sends all subscriptions of the connection again. The server ignores those that it already has. */

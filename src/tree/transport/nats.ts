@@ -7,7 +7,7 @@
  * NA3. An error of the connection, or of one subscription, is reported to `onError` and never thrown into the runtime.
  * NA4. A subscription that the server refuses is tried again, so that a node is not deaf once its permissions are mended.
  * NA5. A server that owes an answer for seconds counts as disconnected until it answers: the client itself notices after 15 s,
- *      and until then its silence would be taken for that of others.
+ *      and until then its silence would be taken for that of others. If the client knows another server, it moves there.
  * NA6. No error of the server is dropped: see `ServerErrors`.
  * NA7. The status "no responders" arrives on any one matching subscription. It goes to `onNoListener`, never to a subscriber.
  */
@@ -25,10 +25,14 @@ import { callUser, surface, toError, withCode } from "../../base/mishaps.js";
 import { assertToken } from "../protocol/path.js";
 import { ConnectionListeners } from "./connection-listeners.js";
 import {
+  bytesReadBy,
   destroySocket,
   endDeadHandshake,
   givesUpOnCredentials,
+  knowsAnotherServer,
   lastErrorOf,
+  leaveServer,
+  pendingPong,
   resendSubscriptions,
   restoreListedServers,
   stopIteration,
@@ -111,11 +115,18 @@ export function resolveNatsSettings(options: NatsTransportSettings): ResolvedNat
   return { tree, namespace, outboxMax, outboxMaxBytes, onError };
 }
 
+/** What the transport can do with a connection that was opened for it alone. */
+interface OwnedConnection {
+  /** One of several servers is lost, so the next attempts should not wait for a silent one. */
+  hurry(lost: "silent" | "closed"): void;
+  close(): Promise<void>;
+}
+
 export class NatsTransport implements Transport {
   readonly namespace: string;
   readonly tree: string;
   readonly #connection: NatsConnectionLike;
-  readonly #closeConnection: () => Promise<void>;
+  readonly #owned: OwnedConnection | undefined;
   readonly #onError: (error: Error) => void;
   readonly #statuses: AsyncIterable<NatsStatusLike>;
   readonly #outbox: Outbox;
@@ -138,9 +149,9 @@ export class NatsTransport implements Transport {
   #retryTimer: Timer | null = null;
   readonly #check = new ServerCheck({
     clock: realClock,
-    ask: () => this.#connection.flush(),
-    received: () => this.#connection.stats?.().inMsgs ?? this.#delivered,
-    silent: () => this.#disconnected(), // NA5
+    ask: () => this.#ask(),
+    received: () => (this.#connection.stats?.().inMsgs ?? this.#delivered) + bytesReadBy(this.#connection),
+    silent: () => this.#fellSilent(), // NA5
     answered: () => this.#reconnected(),
   });
   #connected: boolean;
@@ -153,16 +164,11 @@ export class NatsTransport implements Transport {
   #closedBy: Error | undefined;
   #closing: Promise<void> | null = null;
 
-  /** `closeConnection` is for whoever opened the connection together with the transport. */
-  constructor(
-    connection: NatsConnectionLike,
-    settings: ResolvedNatsSettings,
-    closeConnection: () => Promise<void> = async () => {},
-  ) {
+  constructor(connection: NatsConnectionLike, settings: ResolvedNatsSettings, owned?: OwnedConnection) {
     this.namespace = settings.namespace;
     this.tree = settings.tree;
     this.#connection = connection;
-    this.#closeConnection = closeConnection;
+    this.#owned = owned;
     this.#onError = settings.onError;
     if (settings.onError === warnOfRefusal) this.onRejection((error) => this.#warn(error)); // NA6
     this.#outbox = new Outbox({ messagesMax: settings.outboxMax, bytesMax: settings.outboxMaxBytes });
@@ -218,8 +224,9 @@ export class NatsTransport implements Transport {
     return this.#hintListeners.add(listener);
   }
 
-  check(): void {
-    if (this.#connected) this.#check.begin();
+  check(deadMs?: number): void {
+    // With one server, an earlier verdict would gain nothing.
+    if (this.#connected) this.#check.begin(knowsAnotherServer(this.#connection) ? deadMs : undefined);
   }
 
   close(): Promise<void> {
@@ -231,7 +238,7 @@ export class NatsTransport implements Transport {
     stopIteration(this.#statuses);
     this.#shut();
     if (wasConnected) await this.#flush();
-    await this.#closeConnection();
+    await this.#owned?.close();
   }
 
   async #flush(): Promise<void> {
@@ -328,6 +335,7 @@ export class NatsTransport implements Transport {
     if (status.type === "reconnect") this.#accepted();
     else if (status.type === "disconnect") this.#lostServer();
     else if (status.type === "staleConnection") this.#wentStale();
+    else if (status.type === "ping" || status.type === "pingTimer") this.#pinged();
     else if (status.type === "error") this.#onErrorStatus(status);
   }
 
@@ -363,6 +371,25 @@ export class NatsTransport implements Transport {
     if (reason) this.#report(reason);
   }
 
+  /** A process without peers calls no `check`, so the client's own pings are watched too. */
+  #pinged(): void {
+    if (knowsAnotherServer(this.#connection)) this.check();
+  }
+
+  /** The client resolves its own PING when it calls the connection stale, so only a check that ends sooner can share it. */
+  #ask(): Promise<void> {
+    const shared = knowsAnotherServer(this.#connection) ? pendingPong(this.#connection) : undefined;
+    return shared ?? this.#connection.flush();
+  }
+
+  #fellSilent(): void {
+    if (knowsAnotherServer(this.#connection)) {
+      this.#owned?.hurry("silent");
+      leaveServer(this.#connection);
+    }
+    this.#disconnected();
+  }
+
   /** Unanswered pings: the client drops the connection and dials again. */
   #wentStale(): void {
     this.#disconnected();
@@ -370,6 +397,8 @@ export class NatsTransport implements Transport {
   }
 
   #lostServer(): void {
+    this.#check.end();
+    if (this.#connected && knowsAnotherServer(this.#connection)) this.#owned?.hurry("closed");
     this.#disconnected();
     endDeadHandshake(this.#connection);
   }

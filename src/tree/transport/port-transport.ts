@@ -129,8 +129,8 @@ export class PortTransport implements Transport {
     return this.#hintListeners.add(listener);
   }
 
-  check(): void {
-    this.#flow.control("check");
+  check(deadMs?: number): void {
+    this.#flow.control("check", deadMs);
   }
 
   async close(): Promise<void> {
@@ -201,7 +201,7 @@ interface Loan {
 
 const LENDING: Readonly<Record<string, (loan: Loan, args: readonly unknown[]) => void>> = {
   "connected?": ({ flow, transport }) => flow.control("connected", transport.connected),
-  check: ({ transport }) => transport.check?.(),
+  check: ({ transport }, [deadMs]) => transport.check?.(typeof deadMs === "number" && deadMs > 0 ? deadMs : undefined),
   ack: ({ flow }, [messages, bytes]) => flow.acknowledged(messages, bytes),
   publish: ({ transport }, [subject, payload, ttlMs, hint]) => {
     if (typeof subject !== "string" || !isBytes(payload)) return;

@@ -3,14 +3,14 @@
  *
  * SK1. Whatever arrives proves it: an answer may wait behind seconds of messages that a busy process has not read yet.
  */
-import type { Clock, Timer } from "../../base/time/clock.js";
-import { readFirst } from "../../base/time/late-timer.js";
+import type { Clock } from "../../base/time/clock.js";
+import { whenSilent } from "../../base/time/silence.js";
 
 export interface ServerCheckPort {
   readonly clock: Clock;
   /** Resolves once the server has answered; rejects when the connection breaks. */
   ask(): Promise<void>;
-  /** Messages that have arrived since the connection was opened. */
+  /** A count that changes whenever something arrives. */
   received(): number;
   /** It owes an answer for too long. */
   silent(): void;
@@ -19,24 +19,30 @@ export interface ServerCheckPort {
 }
 
 /** How long the server may take to answer, milliseconds. */
-const SERVER_ANSWER_MS = 2_000;
+const ANSWER_MAX_MS = 2_000;
+/** Leaves time for TCP to send a lost packet again. */
+const ANSWER_MIN_MS = 500;
+/** Noticing a silent peer takes about a quarter of `deadMs`, and the move to another server should end within half. */
+const ANSWER_SHARE = 0.15;
 
 export class ServerCheck {
   readonly #port: ServerCheckPort;
   /** The question that is not answered yet. */
   #question: object | null = null;
-  #timer: Timer | null = null;
+  #limitMs = Infinity;
+  #endWatch: (() => void) | null = null;
 
   constructor(port: ServerCheckPort) {
     this.#port = port;
   }
 
-  /** Asks, unless an answer is awaited already. */
-  begin(): void {
+  /** Asks, unless an answer is awaited already. `deadMs` is the silence after which peers give this process up. */
+  begin(deadMs: number = Infinity): void {
+    const limitMs = Math.min(Math.max(deadMs * ANSWER_SHARE, ANSWER_MIN_MS), ANSWER_MAX_MS);
+    if (limitMs < this.#limitMs) this.#watch(limitMs);
     if (this.#question !== null) return;
     const question = {};
     this.#question = question;
-    this.#wait();
     const settle = (isThere: boolean): void => {
       if (this.#question !== question) return;
       this.end();
@@ -51,21 +57,15 @@ export class ServerCheck {
   /** Whatever comes of it, nobody wants to know. */
   end(): void {
     this.#question = null;
-    if (this.#timer !== null) this.#port.clock.clearTimeout(this.#timer);
-    this.#timer = null;
+    this.#endWatch?.();
+    this.#endWatch = null;
+    this.#limitMs = Infinity;
   }
 
-  #wait(): void {
-    const { clock } = this.#port;
-    const before = this.#port.received();
-    const dueAtMs = clock.now() + SERVER_ANSWER_MS;
-    const timer = clock.setTimeout(() => {
-      readFirst(clock, dueAtMs, () => {
-        if (this.#timer !== timer) return;
-        if (this.#port.received() === before) this.#port.silent();
-        else this.#wait(); // SK1
-      });
-    }, SERVER_ANSWER_MS);
-    this.#timer = timer;
+  #watch(limitMs: number): void {
+    this.#endWatch?.();
+    this.#limitMs = limitMs;
+    const received = (): number => this.#port.received(); // SK1
+    this.#endWatch = whenSilent(this.#port.clock, limitMs, received, () => this.#port.silent());
   }
 }

@@ -91,8 +91,8 @@ class SubtreeTransport implements Transport {
     };
   }
 
-  check(): void {
-    this.#outer.check?.();
+  check(deadMs?: number): void {
+    this.#outer.check?.(deadMs);
   }
 
   onConnection(listener: (connected: boolean) => void): Subscription {

@@ -41,9 +41,10 @@ export interface Transport {
   collect?(subject: string, listener: LetterListener): Subscription;
   /**
    * Somebody is silent: has the transport look whether its own connection is at fault, which no broken socket tells while a
-   * server stands still or packets get lost. `connected` is false then within seconds.
+   * server stands still or packets get lost. `connected` is false then within seconds. `deadMs` is the silence after which
+   * the caller's peers give it up: a transport that knows another server moves there well before that.
    */
-  check?(): void;
+  check?(deadMs?: number): void;
   /** Calls back at each change of `connected`, and when it is closed. */
   onConnection(listener: (connected: boolean) => void): Subscription;
   /**

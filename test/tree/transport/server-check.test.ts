@@ -51,6 +51,14 @@ test("one whose messages still arrive is there, however late its answer", async 
   expect(seen).toEqual(["asked", "silent"]);
 });
 
+test("a caller whose peers give up early shortens a check in flight", async () => {
+  const { clock, seen, check } = asked();
+  check.begin(4_000);
+  await clock.advance(600);
+  expect(seen).toEqual(["asked", "silent"]);
+  expect(clock.pending).toBe(0);
+});
+
 test("a broken connection and an end say nothing", async () => {
   const broken = asked();
   broken.server.breakOff();

@@ -227,7 +227,7 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
     if (this.channel === null) this.#connect();
     else if (silentMs >= pauseMs / CHECKS_PER_PAUSE) this.channel.probe();
     if (silentMs < pauseMs) return;
-    transport.check?.();
+    transport.check?.(deadMs);
     this.#port.setSilent(true);
     this.calls.recall(why);
   }

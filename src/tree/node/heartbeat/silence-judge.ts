@@ -91,7 +91,7 @@ export class SilenceJudge {
   /** Asks them all, or so many of them that all have their turn. */
   #ask(overdue: readonly ChildLink[]): void {
     this.#overdue = overdue.length;
-    if (overdue.length > 0) this.#core.options.transport.check?.(); // J4
+    if (overdue.length > 0) this.#core.options.transport.check?.(this.#core.options.failureDetector.deadMs); // J4
     const turns = Math.ceil(overdue.length / ASKED_MAX); // J2
     const turn = this.#looks++ % Math.max(1, turns);
     for (let place = turn; place < overdue.length; place += turns) overdue[place]?.channel?.probe();

@@ -253,7 +253,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
 
   #ask(): void {
     this.channel?.probe();
-    this.core.options.transport.check?.();
+    this.core.options.transport.check?.(this.core.options.failureDetector.deadMs);
   }
 
   forgive(nowMs: number): void {

@@ -1,0 +1,112 @@
+/**
+ * Opens the sockets of a connection that `connectNats` owns. The NATS client leaves the socket of an attempt that has timed
+ * out to the kernel, which keeps the process alive for minutes. It also gives each silent server its whole connect timeout.
+ *
+ * Call `connect` once, `hurry` when the connection has lost one of several servers, and `close` to give up.
+ */
+import { createConnection, type Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
+import { connect, type NatsConnection, type NodeConnectionOptions, setTransportFactory } from "@nats-io/transport-node";
+import { NodeTransport, nodeResolveHost } from "@nats-io/transport-node/lib/node_transport.js";
+import { propertyOf } from "../../base/mishaps.js";
+import { realClock } from "../../base/time/real-clock.js";
+import { whenSilent } from "../../base/time/silence.js";
+
+interface Address {
+  readonly hostname: string;
+  readonly port: number;
+}
+
+/** After this time every address gets the whole connect timeout again, so that a slow server is reached too. */
+const HURRY_MS = 3_000;
+/** How long a server may take to send its first byte while the dialer hurries. */
+const GREETING_MS = 500;
+/** The least pause between two attempts at one server, and the most that is added at random. */
+const REDIAL_MS = 250;
+const JITTER_MS = 250;
+const TLS_JITTER_MS = 1_000;
+
+export class NatsDialer {
+  #latest: { readonly address: Address; readonly socket: Socket } | undefined;
+  #avoided: Address | undefined;
+  #hurriesUntilMs = -Infinity;
+  #isClosed = false;
+
+  connect(options: NodeConnectionOptions): Promise<NatsConnection> {
+    const jitterMs = options.tls === undefined ? JITTER_MS : TLS_JITTER_MS;
+    // The client calls this before each attempt. Its factory is global, and every `connect` in the process resets it.
+    const reconnectDelayHandler = (): number => {
+      setTransportFactory({ factory: () => new DialedTransport(), dnsResolveFn: nodeResolveHost });
+      return REDIAL_MS + Math.round(Math.random() * jitterMs);
+    };
+    const extended = { ...options, reconnectDelayHandler, dialer: this };
+    return connect(extended);
+  }
+
+  /** For a few seconds, gives up on servers that do not greet at once, and skips the lost server if it is silent. */
+  hurry(lost: "silent" | "closed"): void {
+    this.#hurriesUntilMs = realClock.now() + HURRY_MS;
+    this.#avoided = lost === "silent" ? this.#latest?.address : undefined;
+  }
+
+  /** Closes the socket, and fails all further attempts. */
+  close(): void {
+    this.#isClosed = true;
+    this.#latest?.socket.destroy();
+  }
+
+  /** The client has resolved the address, so a silent server is skipped under each of its names. */
+  open(address: Address): Socket {
+    if (this.#isClosed) throw new Error("the connection is closed");
+    const isAvoided = address.hostname === this.#avoided?.hostname && address.port === this.#avoided.port;
+    if (isAvoided && this.#isHurrying) throw new Error("the server was silent a moment ago");
+    const socket = createConnection({ host: address.hostname, port: address.port, noDelay: true });
+    this.#latest = { address, socket };
+    return socket;
+  }
+
+  /** An attempt has made no progress for `GREETING_MS`. */
+  stalled(socket: Socket | undefined): void {
+    if (this.#isHurrying && socket?.bytesRead === 0) socket.destroy();
+  }
+
+  get #isHurrying(): boolean {
+    return realClock.now() < this.#hurriesUntilMs;
+  }
+}
+
+/** One attempt. The application's own connections may get this class too: without a dialer it acts as its base class. */
+class DialedTransport extends NodeTransport {
+  #dialer: NatsDialer | undefined;
+
+  override connect(...[address, options]: Parameters<NodeTransport["connect"]>): Promise<void> {
+    const dialer = propertyOf(options, "dialer") as NatsDialer | undefined;
+    this.#dialer = dialer;
+    const connecting = super.connect(address, options);
+    if (dialer === undefined) return connecting;
+    const received = (): number => this.socket?.bytesRead ?? 0;
+    return connecting.finally(whenSilent(realClock, GREETING_MS, received, () => dialer.stalled(this.socket)));
+  }
+
+  override dial(address: Address): Promise<Socket> {
+    if (this.#dialer === undefined) return super.dial(address);
+    const socket = this.#dialer.open(address);
+    this.socket = socket;
+    return new Promise((resolve, reject) => {
+      socket.on("error", reject);
+      socket.once("close", () => reject(new Error("the attempt to connect was given up")));
+      socket.once("connect", () => resolve(socket));
+    });
+  }
+
+  /** The base class runs TLS over `socket` if there is one. */
+  override async tlsFirst(address: Address): Promise<TLSSocket> {
+    if (this.#dialer !== undefined) await this.dial(address);
+    return super.tlsFirst(address);
+  }
+
+  override close(error?: Error): Promise<void> {
+    if (this.#dialer !== undefined && !this.connected) this.socket?.destroy();
+    return super.close(error);
+  }
+}

@@ -1,0 +1,105 @@
+/** A client that knows several servers leaves a silent one, and an attempt that is given up leaves no socket. */
+import { expect, onTestFinished, test, vi } from "vitest";
+import { createNode } from "../../src/index.js";
+import { connectNats, natsTransport } from "../../src/nats.js";
+import { connect as connect3 } from "@nats-io/transport-node";
+import { connect as connect2 } from "nats";
+import type { Transport } from "../../src/tree/transport/transport.js";
+import { startNatsServer } from "../support/nats-server.js";
+import { PATIENCE_MS, PATIENTLY } from "../support/patience.js";
+import { freePort } from "../support/ports.js";
+import { startSilentServer } from "../support/silent-server.js";
+import { startTcpProxy, type TcpProxy } from "../support/tcp-proxy.js";
+import { settled } from "../tree/transport/conformance.js";
+
+/** A test fails if the client waits for this connect timeout. */
+const NEVER_MS = 10 * PATIENCE_MS;
+const DEAD_MS = 4_000;
+
+const addressOf = ({ port }: { readonly port: number }): string => `127.0.0.1:${port}`;
+
+function changesOf(transport: Transport): boolean[] {
+  const seen: boolean[] = [];
+  transport.onConnection((connected) => seen.push(connected));
+  return seen;
+}
+
+/** Connects through the first proxy, which is listed under two names. */
+async function connectThrough(port: number, first: TcpProxy, ...others: readonly TcpProxy[]): Promise<Transport> {
+  for (const proxy of others) proxy.moveTo(await freePort());
+  const servers = [`localhost:${first.port}`, ...[first, ...others].map(addressOf)];
+  const transport = await connectNats({ servers, tree: "test", connectTimeoutMs: NEVER_MS });
+  for (const proxy of others) proxy.moveTo(port);
+  onTestFinished(() => transport.close());
+  return transport;
+}
+
+test("a child moves past silent servers before its parent gives it up", async () => {
+  await using server = await startNatsServer();
+  await using first = await startTcpProxy(server.port);
+  await using second = await startTcpProxy(server.port);
+  await using third = await startTcpProxy(server.port);
+  const transport = await connectThrough(server.port, first, second, third);
+  const direct = await connectNats({ servers: server.url, tree: "test" });
+  onTestFinished(() => direct.close());
+  const heartbeat = { minMs: 100, maxMs: 200 };
+  await using root = createNode({ path: "t", transport: direct, heartbeat, children: [{ id: "a", remote: true }] });
+  await using child = createNode({ path: "t.a", transport, heartbeat, commands: { ping: () => "pong" } });
+  await Promise.all([root.start(), child.start()]);
+  await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+  const seen = changesOf(transport);
+  first.pause();
+  second.pause();
+  expect(await root.call("t.a", "ping", null, { timeoutMs: PATIENCE_MS })).toBe("pong");
+  expect(seen).toEqual([false, true]);
+});
+
+test("a process that was blocked stays with its server", async () => {
+  await using server = await startNatsServer();
+  await using first = await startTcpProxy(server.port);
+  await using second = await startTcpProxy(server.port);
+  const transport = await connectThrough(server.port, first, second);
+  const seen = changesOf(transport);
+  // The proxy is blocked too, so the answer has not even arrived when the process goes on.
+  transport.check?.(10_000);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_100);
+  await settled({ publisher: transport, subscriber: transport });
+  expect(seen).toEqual([]);
+});
+
+test.each([
+  ["@nats-io/transport-node 3", connect3],
+  ["nats 2", connect2],
+] as const)("a user's connection of %s leaves a silent server for another one", async (_client, connect) => {
+  await using server = await startNatsServer();
+  await using proxy = await startTcpProxy(server.port);
+  const connection = await connect({ servers: [proxy, server].map(addressOf), noRandomize: true, timeout: NEVER_MS });
+  onTestFinished(() => connection.close());
+  const transport = natsTransport({ connection, tree: "test" });
+  const seen = changesOf(transport);
+  proxy.pause();
+  transport.check?.(DEAD_MS);
+  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
+  expect(connection.getServer()).toBe(addressOf(server));
+});
+
+test.each([{}, { tls: { handshakeFirst: true } }])(
+  "an attempt with %j closes its socket at its timeout",
+  async (more) => {
+    await using silent = await startSilentServer();
+    const connecting = connectNats({ servers: addressOf(silent), tree: "test", connectTimeoutMs: 500, ...more });
+    await expect(connecting).rejects.toMatchObject({ code: "TRANSPORT_UNAVAILABLE" });
+    await expect.poll(() => silent.counts).toEqual({ opened: 1, closed: 1 });
+  },
+);
+
+test("an attempt closes its socket when its signal aborts", async () => {
+  await using silent = await startSilentServer();
+  const unwanted = new AbortController();
+  const { signal } = unwanted;
+  const connecting = connectNats({ servers: addressOf(silent), tree: "test", connectTimeoutMs: NEVER_MS, signal });
+  await expect.poll(() => silent.counts.opened).toBe(1);
+  unwanted.abort(new Error("unwanted"));
+  await expect(connecting).rejects.toThrow("unwanted");
+  await expect.poll(() => silent.counts).toEqual({ opened: 1, closed: 1 });
+});
