@@ -75,7 +75,8 @@ export const sensor = actorKind(
   }),
 );
 export const echo = task("echo", operation<boolean, boolean>());
-const ECHO_SLOTS = 4;
+/** Enough for all that pile up during an outage. */
+const ECHO_SLOTS = 50;
 
 export const order = {
   name: "order",

@@ -21,8 +21,7 @@ export function networkFaultsOf(target: OnHosts): Faults {
   const { hosts, cluster } = network;
   const isolate = (victim: Victim, drop: (host: string) => void): Promise<void> => {
     const { host } = fleet.locate(victim);
-    drop(host);
-    return hold(target, [host]);
+    return hold(target, [host], () => drop(host));
   };
   const split = async (sideOf: (host: string) => string[], among: readonly string[]): Promise<void> => {
     await returnToZones(target);
@@ -37,16 +36,10 @@ export function networkFaultsOf(target: OnHosts): Faults {
     cutStandby: () => isolate("standby", (host) => hosts.cut([host])),
     dropToRoot: () => isolate("root", (host) => hosts.drop(hosts.except([host]), [host])),
     dropFromRoot: () => isolate("root", (host) => hosts.drop([host], hosts.except([host]))),
-    packetLoss: () => {
-      hosts.drop(hosts.names, hosts.names, LOSS_PERCENT);
-      return hold(target, []);
-    },
+    packetLoss: () => hold(target, [], () => hosts.drop(hosts.names, hosts.names, LOSS_PERCENT)),
     vanishDuringAnswer: () => vanishDuringAnswer(target),
     ...(plan.storage === "postgres" && {
-      cutDatabase: () => {
-        hosts.cut([DATABASE_HOST]);
-        return hold(target, REPLICA_HOSTS);
-      },
+      cutDatabase: () => hold(target, REPLICA_HOSTS, () => hosts.cut([DATABASE_HOST])),
     }),
     ...(plan.hosts === "nats" && {
       cutRootFromDatabase: () => isolate("root", (host) => hosts.cut([host], [DATABASE_HOST])),
@@ -60,17 +53,17 @@ export function networkFaultsOf(target: OnHosts): Faults {
   };
 }
 
-/** Keeps the fault that has just begun, and then heals it. The replicas on the hosts `minority` need not serve. */
+/** Injects a fault, keeps it, and then heals it. The replicas on the hosts `minority` need not serve. */
 async function hold(
   { plan, fleet, network, journal }: OnHosts,
   minority: readonly string[],
-  meanwhile?: (healed: AbortSignal) => Promise<unknown>,
+  inject: (healed: AbortSignal) => unknown,
 ): Promise<void> {
   const majority = fleet.placements.filter(({ host }) => !minority.includes(host)).map(({ id }) => id);
   const forMs = FAULT_FAILOVERS * plan.failoverMs;
   journal.write({ type: "cut", majority });
   try {
-    await Promise.all([sleep(forMs), meanwhile?.(AbortSignal.timeout(forMs))]);
+    await Promise.all([sleep(forMs), inject(AbortSignal.timeout(forMs))]);
   } finally {
     journal.write({ type: "healing" });
     network.hosts.heal();
@@ -97,8 +90,10 @@ async function vanishDuringAnswer(target: OnHosts): Promise<void> {
   // A replica that hosts none of the receivers vanishes without a large answer.
   const limit = AbortSignal.timeout(plan.failoverMs);
   while (!limit.aborted && !hosts.hasDropped(host)) await sleep(POLL_MS);
-  hosts.cut([host]);
-  await hold(target, [host], () => fleet.end(id, "SIGKILL"));
+  await hold(target, [host], async () => {
+    hosts.cut([host]);
+    await fleet.end(id, "SIGKILL");
+  });
 }
 
 /** Cuts off a NATS server that has clients, and records when each client has connected to another. */
@@ -111,14 +106,16 @@ async function silenceServer(target: OnHosts): Promise<void> {
     for (; !healed.aborted; await sleep(POLL_MS))
       if (network.serversOf(pid).some((each) => each !== server)) return journal.write({ type: "moved", replica: id });
   };
-  network.hosts.cut([server]);
-  await hold(target, [], (healed) => Promise.all(clients.map((client) => recordMove(client, healed))));
+  await hold(target, [], async (healed) => {
+    network.hosts.cut([server]);
+    await Promise.all(clients.map((client) => recordMove(client, healed)));
+  });
 }
 
 async function replaceDisk(target: OnHosts, cluster: NatsOnHosts): Promise<void> {
   const server = pick(target.random, NATS_HOSTS);
-  await cluster.end(server);
   await hold(target, [], async () => {
+    await cluster.end(server);
     await rm(cluster.storeOf(server), { recursive: true });
     await sleep(target.plan.failoverMs);
     await cluster.start(server);

@@ -84,8 +84,9 @@ export function planOf(options: PlanOptions, random: Random): AppPlan {
     storage: hosts === "jetstream" ? "jetstream" : "postgres",
     roles: ["worker", "worker", "worker"],
     failoverMs: Math.max(...FAILOVERS_MS[options.pace]),
-    // A full queue would reject the calls that show whether a replica serves.
+    // A full queue or a tiny window would hold back the calls that show whether a replica serves.
     tasks: { ...plan.tasks, tasksMax: 100_000 },
+    backlog: { ...plan.backlog, windowSize: 1_000 },
   };
 }
 

@@ -184,7 +184,7 @@ type SingletonEvent =
   | { readonly type: "singletonWrote"; readonly generation: number; readonly token: number };
 
 type NetworkEvent =
-  /** A network fault has begun. The replicas `majority` still reach the storage and each other. */
+  /** A network fault begins. The replicas `majority` still reach the storage and each other. */
   | { readonly type: "cut"; readonly majority: readonly string[] }
   | { readonly type: "healing" }
   /** A client of a silent NATS server has connected to another. */

@@ -14,7 +14,7 @@ import { startPurchaseLoad } from "./purchase-load.js";
 import { purchaseKind } from "./purchase.js";
 import type { Action, AppEvent } from "./records.js";
 import { startRoomLoad } from "./room-load.js";
-import { sendLargeEvents, startServiceLoad } from "./service-load.js";
+import { sendLargeEvents, startServiceLoad, untilServing } from "./service-load.js";
 import { readStored } from "./stored.js";
 import { createBlocking, startTaskLoad } from "./task-load.js";
 
@@ -85,7 +85,10 @@ const COMMANDS = {
     void caller.every(LOOK_MS, () => lookAtSettings(caller));
   },
   stopLoad: () => caller.stop(),
-  probe: () => probe(caller),
+  probe: async () => {
+    await probe(caller);
+    if (plan.hosts !== undefined) await untilServing(caller, id);
+  },
   sendLargeEvents: () => caller.track(sendLargeEvents(caller)),
   block: () => caller.track(createBlocking(caller)),
   lookAtSettings: () => caller.track(lookAtSettings(caller)),

@@ -24,7 +24,12 @@ async function callInRounds(caller: Caller, replica: string): Promise<void> {
   for (; caller.isRunning; await sleep(ROUND_MS)) void caller.track(callEverything(caller, replica));
 }
 
-async function callEverything({ app, journal }: Caller, replica: string): Promise<void> {
+export async function untilServing(caller: Caller, replica: string): Promise<void> {
+  while (!(await callEverything(caller, replica))) await sleep(ROUND_MS);
+}
+
+/** Resolves with whether every call has succeeded. */
+async function callEverything({ app, journal }: Caller, replica: string): Promise<boolean> {
   const calledMs = sharedNowMs();
   const failures = new Set<string>();
   const succeeds = async (what: string, call: Promise<unknown>): Promise<boolean> => {
@@ -52,6 +57,7 @@ async function callEverything({ app, journal }: Caller, replica: string): Promis
     failures: [...failures],
     servesSome: hasWritten && answers.includes(true),
   });
+  return failures.size === 0;
 }
 
 async function recordHealth(caller: Caller): Promise<void> {
