@@ -34,6 +34,11 @@ export const APP_LEDGER: Ledger = {
       oldestReader: 1,
       sql: (s) => `alter table ${s}.replicas add standby_since timestamptz`,
     },
+    {
+      name: "replicas without a root",
+      oldestReader: 1,
+      sql: (s) => `alter table ${s}.replicas add rootless_since timestamptz`,
+    },
   ],
 };
 

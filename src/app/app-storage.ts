@@ -7,6 +7,7 @@ import type { TaskBacklog } from "../tasks/backlog/table.js";
 import type { Endpoint } from "../tree/node/node.js";
 import type { Transport } from "../tree/transport/transport.js";
 import type { StateManager } from "../workflows/state/state-manager.js";
+import type { RootVotes } from "./root-votes.js";
 import type { StandbyList } from "./standby.js";
 
 export interface AppStorage {
@@ -27,6 +28,8 @@ export interface AppStorage {
   readonly findDead?: () => Promise<readonly string[]>;
   /** Without it, every candidate for the root follows the log. */
   readonly standbys?: StandbyList;
+  /** Only where replicas can reach the storage without reaching each other. */
+  readonly votes?: RootVotes;
   /** Rejects unless the storage answers in time. */
   readonly ping?: (timeoutMs: number) => Promise<unknown>;
   /** Whether an error of the storage may pass, so that the start should try again. */

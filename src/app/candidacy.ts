@@ -1,31 +1,36 @@
 /**
  * Decides when a replica is a candidate for the root.
  *
- * AX1. A root that can write its log but has lost its transport resigns, because no replica can reach it. It is a
- *      candidate again when it has reconnected.
+ * AX1. A replica whose root has resigned is a candidate again when its transport is connected.
  * AX2. Once the replica has started, a database that rejects its candidate does not end it: the candidate tries again.
  */
 import { whenAborted } from "../base/async/abort.js";
 import { sleep } from "../base/async/sleep.js";
 import { StateManagerError } from "../base/errors.js";
 import { propertyOf } from "../base/mishaps.js";
+import type { Node } from "../tree/node/node.js";
 import type { Transport } from "../tree/transport/transport.js";
 import type { ResolvedAppOptions } from "./options.js";
+import { type Resignation, ResignationCheck } from "./resignation.js";
 import type { RootCandidate } from "./root-candidate.js";
+import type { RootVotes } from "./root-votes.js";
 import type { Standby } from "./standby.js";
+import type { Succession } from "./succession.js";
+import { timeoutsOf } from "./timeouts.js";
 
 export interface CandidacyPort {
   readonly candidate: RootCandidate;
   readonly transport: Transport;
   /** Null where every candidate follows the log. */
   readonly standby: Standby | null;
+  /** Null on a storage that only one process can use. */
+  readonly succession: Succession | null;
+  readonly votes: RootVotes | undefined;
   hasStarted(): boolean;
 }
 
-/** How often a disconnected transport and the need for a standby are looked at, in milliseconds. */
-const TICK_MS = 250;
-/** A root without a transport gets no answers while it stops, so it does not wait long for them. In milliseconds. */
-const STOP_MS = 1_000;
+/** A root that is cut off gets no answers while it stops, and leases run out meanwhile. In milliseconds. */
+const STOP_MS = 250;
 const RETRY_MS = 1_000;
 /** The shortest time between two warnings of a rejected candidate, in milliseconds. */
 const WARNING_MS = 30_000;
@@ -33,11 +38,13 @@ const WARNING_MS = 30_000;
 export class Candidacy {
   readonly #port: CandidacyPort;
   readonly #options: ResolvedAppOptions;
+  readonly #tickMs: number;
   #warnedAtMs = -Infinity;
 
   constructor(port: CandidacyPort, options: ResolvedAppOptions) {
     this.#port = port;
     this.#options = options;
+    this.#tickMs = timeoutsOf(options).tickMs;
   }
 
   /** Runs until the signal aborts. @throws NodeNotStartedError when the log cannot be used */
@@ -45,7 +52,7 @@ export class Candidacy {
     while (!signal.aborted) {
       const mayStand = !this.#shouldRest() && this.#port.transport.connected; // AX1
       if (mayStand) await this.#stand(signal).catch((error) => this.#failed(error, signal));
-      else await sleep(this.#options.clock, TICK_MS, signal);
+      else await sleep(this.#options.clock, this.#tickMs, signal);
     }
   }
 
@@ -55,42 +62,47 @@ export class Candidacy {
     return standby?.isResting === true;
   }
 
-  async #endWhenSpare(round: AbortController): Promise<void> {
-    do await sleep(this.#options.clock, TICK_MS, round.signal);
-    while (!round.signal.aborted && !this.#shouldRest());
-    round.abort();
-  }
-
   async #stand(signal: AbortSignal): Promise<void> {
-    const { candidate, transport } = this.#port;
+    const { candidate, succession } = this.#port;
     const round = new AbortController();
     const forget = whenAborted(signal, () => round.abort());
-    const changes = transport.onConnection((isConnected) => void (isConnected || this.#resignIfCutOff(round)));
-    if (this.#port.standby !== null) void this.#endWhenSpare(round);
+    if (succession !== null) void this.#watch(round.signal).then(() => round.abort());
     try {
       await candidate.run(round.signal);
     } finally {
       round.abort();
       forget();
-      changes.unsubscribe();
+      succession?.forgetSuccessor();
     }
   }
 
-  /** After half of a lease, so that the other replicas can renew theirs at the next root. */
-  async #resignIfCutOff(round: AbortController): Promise<void> {
-    const { candidate, transport } = this.#port;
-    const { name: app, clock, failoverMs, logger } = this.#options;
-    for (let cutOffMs = 0; cutOffMs < failoverMs / 2;) {
-      await sleep(clock, TICK_MS, round.signal);
-      if (round.signal.aborted || transport.connected) return;
-      cutOffMs = candidate.root !== null && candidate.isSure ? cutOffMs + TICK_MS : 0;
+  /** Resolves when this replica should no longer be a candidate. */
+  async #watch(signal: AbortSignal): Promise<void> {
+    const { candidate, votes } = this.#port;
+    let watched: ResignationCheck | undefined;
+    for (;;) {
+      await sleep(this.#options.clock, this.#tickMs, signal);
+      if (signal.aborted || this.#shouldRest()) return;
+      const { root, isSure } = candidate;
+      if (root === null) {
+        watched = undefined;
+        continue;
+      }
+      if (watched?.root !== root) watched = new ResignationCheck(root, votes, this.#options);
+      const resignation = watched.check(isSure);
+      if (resignation !== null) return this.#resign(resignation, root);
     }
-    logger.warn(
-      { event: "app.resigned", app },
-      "this replica stops being the root, because its transport is disconnected",
-    );
-    void candidate.root?.stop({ reason: "its transport is disconnected", timeoutMs: STOP_MS }); // AX1
-    round.abort();
+  }
+
+  async #resign({ reason, successor }: Resignation, root: Node): Promise<void> {
+    const { succession, standby } = this.#port;
+    const { name: app, logger } = this.#options;
+    logger.warn({ event: "app.resigned", app }, `this replica stops being the root, because ${reason}`);
+    if (successor !== null) {
+      standby?.standBack();
+      await succession?.yieldTo(successor, root);
+    }
+    void root.stop({ reason, timeoutMs: STOP_MS });
   }
 
   async #failed(error: unknown, signal: AbortSignal): Promise<void> {

@@ -1,6 +1,8 @@
 /** The two nodes of a replica: a candidate for the root, and a member of the root's one pool, which runs all user code. */
+import { runtimeOf } from "../actors/cluster/directory-client.js";
 import { createNode } from "../actors/directory/create-node.js";
 import type { DeathHints } from "../actors/directory/death-hints.js";
+import type { OpenLink } from "../tree/node/children/pool-entrance.js";
 import type { Node, NodeExtension } from "../tree/node/node.js";
 import type { NodeOptions } from "../tree/node/options/options.js";
 import { pool } from "../tree/node/pool.js";
@@ -72,6 +74,11 @@ export function createCandidate(
         );
     },
   });
+}
+
+/** Returns the replicas that have a session with the root's pool, including silent ones. */
+export function replicaLinksOf(root: Node): readonly OpenLink[] {
+  return runtimeOf(root).children.get(REPLICAS)?.pool?.memberLinks ?? [];
 }
 
 function sharedOptions(options: ResolvedAppOptions): Partial<NodeOptions> & NodeExtension {

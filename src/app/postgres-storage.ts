@@ -88,6 +88,7 @@ export async function openPostgres(
     backlog,
     findDead: () => registration.findDead(),
     standbys: registration,
+    votes: registration,
     ping: (timeoutMs) => database.heartbeat("select 'true' as json", [], timeoutMs),
     isDown,
     revoked: registration.revoked,

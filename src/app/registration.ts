@@ -4,10 +4,12 @@
  *
  * Each renewal also lists the replica's pooled connections. Once all of them have closed, the replica has probably died.
  * A candidate that is not the root has a `standby_since`, and each renewal counts the live candidates that are older.
+ * A replica that reaches no root has a `rootless_since`, and each renewal counts those votes. Replicas of 0.4.0 never vote.
  *
  * AY1. Connections through a pooler are not listed: the server's end of them says nothing about the replica.
  * AY2. A live replica whose pool has closed all listed connections withdraws the list at once.
  * AY3. A list from before a restart or a failover of the database is ignored.
+ * AY4. A vote and a count expire after a quarter of a lease, so a replica that votes renews more often.
  */
 import { hostname } from "node:os";
 import { sleep } from "../base/async/sleep.js";
@@ -18,6 +20,7 @@ import { PoolBackends } from "../base/postgres/pool-backends.js";
 import { queryJson, type SqlPool, type SqlSession } from "../base/postgres/session.js";
 import { realClock } from "../base/time/real-clock.js";
 import type { ResolvedAppOptions } from "./options.js";
+import type { RootVotes } from "./root-votes.js";
 import type { StandbyList } from "./standby.js";
 
 /** A replica on the other transport whose row has not expired. */
@@ -30,9 +33,11 @@ interface Rival {
 interface Renewed {
   readonly database: DatabaseIdentity;
   readonly olderStandbys: number;
+  readonly successor: string | null;
 }
 
 const RENEWALS_PER_LEASE = 4;
+const VOTING_RENEWALS_PER_LEASE = 10;
 const POLL_MS = 250;
 /** How many candidates follow the log beside the root. */
 const STANDBYS = 2;
@@ -42,7 +47,18 @@ const HAS_DIED = `(pids is not null and not exists (select from pg_stat_activity
   and server_started_at = pg_postmaster_start_time()
   and exists (select from pg_stat_activity where backend_type = 'client backend' and backend_start < renewed_at))`;
 
-export class Registration implements StandbyList {
+const HAS_VOTED = `(rootless_since is not null and renewed_at > clock_timestamp() - lease / ${RENEWALS_PER_LEASE})`; // AY4
+
+/** The oldest standby among the voters, if they are the majority. That one is the likeliest to have read the log. */
+function successorQuery(s: string): string {
+  return `select (array_agg(id order by standby_since) filter (where ${HAS_VOTED} and standby_since is not null))[1]
+    from ${s}.replicas
+    where exists (select from ${s}.replicas where rootless_since is not null)
+      and renewed_at between clock_timestamp() - lease and clock_timestamp() + lease and not ${HAS_DIED}
+    having 2 * count(*) filter (where ${HAS_VOTED}) > count(*)`;
+}
+
+export class Registration implements StandbyList, RootVotes {
   /** Resolves if replicas on the other transport have started while this one was silent. */
   readonly revoked: Promise<Error>;
   readonly #database: Database;
@@ -60,8 +76,12 @@ export class Registration implements StandbyList {
   #pause = new AbortController();
   /** The next renewal lists no connections. */
   #mustWithdraw = false;
-  #isRoot = false;
+  #isStandby = true;
   #isSpare = false;
+  #isRootless = false;
+  #successor: string | null = null;
+  /** When the latest answered renewal was sent. */
+  #countedAtMs = -Infinity;
 
   /** `pool` is the one that `database` uses. `onRenewed` learns which database has taken each renewal. */
   constructor(
@@ -96,12 +116,27 @@ export class Registration implements StandbyList {
   }
 
   get isSpare(): boolean {
-    return this.#isSpare;
+    return this.#isSpare && this.successor !== this.#id;
   }
 
-  setRoot(isRoot: boolean): void {
-    if (isRoot === this.#isRoot) return;
-    this.#isRoot = isRoot;
+  setStandby(isStandby: boolean): void {
+    if (isStandby === this.#isStandby) return;
+    this.#isStandby = isStandby;
+    this.#pause.abort();
+  }
+
+  get successor(): string | null {
+    const isFresh = realClock.now() - this.#countedAtMs < this.#options.failoverMs / RENEWALS_PER_LEASE; // AY4
+    return isFresh ? this.#successor : null;
+  }
+
+  setRootless(isRootless: boolean): void {
+    if (isRootless === this.#isRootless) return;
+    this.#isRootless = isRootless;
+    this.#pause.abort();
+  }
+
+  countSoon(): void {
     this.#pause.abort();
   }
 
@@ -174,28 +209,34 @@ export class Registration implements StandbyList {
         return null;
       });
       if (conflict !== null) return this.#revoke(conflict);
-      await sleep(realClock, this.#options.failoverMs / RENEWALS_PER_LEASE, this.#pause.signal);
+      const renewals = this.#isRootless ? VOTING_RENEWALS_PER_LEASE : RENEWALS_PER_LEASE; // AY4
+      await sleep(realClock, this.#options.failoverMs / renewals, this.#pause.signal);
     }
   }
 
   async #renew(): Promise<Error | null> {
     const { schema: s } = this.#database;
+    const sentAtMs = realClock.now();
     // The ids are the server's own if they include that of this session, or one that was accepted before (AY1).
-    // A standby counts until it has missed a renewal.
+    // A standby counts until it has missed a renewal, or has reached no root for longer than a failover takes.
     const [renewed] = await this.#database.heartbeat<Renewed>(
       `update ${s}.replicas as own
        set renewed_at = clock_timestamp(), server_started_at = pg_postmaster_start_time(),
          pids = case when pg_backend_pid() = any ($2::integer[]) or pids && $2::integer[] then $2::integer[] end,
-         standby_since = case when $3::boolean then coalesce(standby_since, clock_timestamp()) end
+         standby_since = case when $3::boolean then coalesce(standby_since, clock_timestamp()) end,
+         rootless_since = case when $4::boolean then coalesce(rootless_since, clock_timestamp()) end
        where id = $1
-       returning json_build_object('database', ${IDENTITY}, 'olderStandbys', (
+       returning json_build_object('database', ${IDENTITY}, 'successor', (${successorQuery(s)}), 'olderStandbys', (
          select count(*) from ${s}.replicas
          where standby_since < own.standby_since and not ${HAS_DIED}
+           and (rootless_since is null or rootless_since > clock_timestamp() - lease)
            and renewed_at between clock_timestamp() - lease / 2 and clock_timestamp() + lease))::text as json`,
-      [this.#id, this.#listed, this.#options.canBeRoot && !this.#isRoot],
+      [this.#id, this.#listed, this.#options.canBeRoot && this.#isStandby, this.#isRootless],
       Math.ceil(this.#options.failoverMs),
     );
     this.#isSpare = renewed !== undefined && renewed.olderStandbys >= STANDBYS;
+    this.#successor = renewed?.successor ?? null;
+    this.#countedAtMs = sentAtMs;
     if (renewed === undefined) return this.#join(this.#closed.signal);
     this.#onRenewed(renewed.database);
     return null;

@@ -37,6 +37,7 @@ import { type ResolvedAppOptions, workOptionsOf } from "./options.js";
 import { OutageCutoff } from "./outage-cutoff.js";
 import { ReplicaSettings } from "./replica-settings.js";
 import type { RootCandidate } from "./root-candidate.js";
+import { RootContact } from "./root-contact.js";
 import { Standby } from "./standby.js";
 import { StartGate } from "./start-gate.js";
 import { Succession } from "./succession.js";
@@ -51,6 +52,8 @@ export class Replica implements App {
   readonly #storage: AppStorage;
   readonly #candidate: RootCandidate;
   readonly #standby: Standby | null;
+  readonly #succession: Succession | null;
+  readonly #contact: RootContact;
   readonly #settings: ReplicaSettings;
   readonly #stopStanding = new AbortController();
   readonly #gate = new StartGate();
@@ -76,11 +79,14 @@ export class Replica implements App {
     setWorkDefaults(this.node, { slots, finishOnStop, wrap: (handlers) => this.#cutoff.track(handlers) });
     const hints = storage.findDead === undefined ? null : new DeathHints(storage.findDead, this.node.clock);
     hints?.attach(this.node);
-    if ("open" in storage.log) setLeaderHint(storage.log, () => hearsParent(this.node));
+    this.#contact = new RootContact(this.node, storage.votes, options);
+    const hearsRoot = (): boolean => this.#contact.hearsRoot;
+    if ("open" in storage.log) setLeaderHint(storage.log, hearsRoot);
     const isShared = options.address.kind === "postgres" || options.address.kind === "jetstream";
     const { standbys } = storage;
-    this.#standby = standbys === undefined ? null : new Standby(standbys, () => hearsParent(this.node), options);
+    this.#standby = standbys === undefined ? null : new Standby(standbys, hearsRoot, options);
     const succession = isShared ? new Succession(this.node, storage.transport, this.#standby, options) : null;
+    this.#succession = succession;
     this.#settings = new ReplicaSettings(this.node, options, isShared);
     this.#candidate = createCandidate(options, storage, hints, succession, this.#settings);
     this.ended = this.node.ended.then(async (reason) => {
@@ -135,6 +141,7 @@ export class Replica implements App {
     void this.#storage.revoked?.then((error) => this.#fail(error));
     try {
       await this.node.start({ signal });
+      if (this.#settings.isShared) void this.#contact.watch();
       await this.node.until("SYNCHRONIZED", { signal });
       await this.#settings.join(signal);
       await this.#runWorkflows(signal);
@@ -163,6 +170,8 @@ export class Replica implements App {
       candidate: this.#candidate,
       transport: this.#storage.transport,
       standby: this.#standby,
+      succession: this.#succession,
+      votes: this.#storage.votes,
       hasStarted: () => this.#hasStarted,
     };
     try {
@@ -222,11 +231,4 @@ export class Replica implements App {
     if (Object.keys(handlers).length > 0)
       await this.tasks.work(this.#gate.hold(handlers), workOptionsOf(this.#options), { signal });
   }
-}
-
-/** Whether the parent is in another process, and its next heartbeat is not overdue. */
-function hearsParent(node: Node): boolean {
-  const { uplink, core } = runtimeOf(node);
-  const overdueAtMs = uplink?.overdueAtMs ?? Infinity;
-  return core.options.transport.connected && overdueAtMs < Infinity && core.now() < overdueAtMs;
 }

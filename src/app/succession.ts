@@ -12,6 +12,7 @@ import { lastToken } from "../tree/protocol/path.js";
 import { endSubject } from "../tree/protocol/subjects.js";
 import type { HostingReplica } from "../root/hosting.js";
 import type { Transport } from "../tree/transport/transport.js";
+import { replicaLinksOf } from "./nodes.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
 import type { Standby } from "./standby.js";
 
@@ -25,8 +26,12 @@ const replicaContract = contract("ft-replica", 1, {
   caughtUpCandidateForMs: operation<null, number | null>(),
   /** The same time if the replica is a candidate that does not follow the log, and else null. */
   restingForMs: operation<null, number | null>(),
+  /** The root was voted out, so the replica should not compete in the next election. A replica of 0.4.0 rejects it. */
+  standBack: operation<null, null>(),
 });
 
+/** How long a root that was voted out waits for the minority to stand back, in milliseconds. */
+const STAND_BACK_MS = 100;
 /** How long a stopping root waits for the replicas' answers, in milliseconds. It serves meanwhile. */
 const ANSWER_MS = 500;
 /** How long it waits for a replica that has answered, but still reads the log, in milliseconds. */
@@ -65,6 +70,10 @@ export class Succession implements HostingReplica {
         return candidateForMs();
       },
       restingForMs: () => (standby?.isResting === true ? clock.now() - sinceMs : null),
+      standBack: () => {
+        standby?.standBack();
+        return null;
+      },
     });
   }
 
@@ -79,6 +88,20 @@ export class Succession implements HostingReplica {
 
   successor(): string {
     return this.#successor;
+  }
+
+  /** Call it instead of `choose` for a root that was voted out. Never rejects. */
+  async yieldTo(successor: string, root: Node): Promise<void> {
+    this.#successor = lastToken(successor);
+    using answers = deadlineOf({ timeoutMs: STAND_BACK_MS }, { clock: root.clock, what: "the minority's answers" });
+    const soon = { signal: answers.signal, urgent: true };
+    const others = replicaLinksOf(root).filter(({ path }) => path !== successor);
+    await Promise.allSettled(others.map(({ path }) => root.call(path, replicaContract.standBack, null, soon)));
+  }
+
+  /** Call it when the root has stopped, because this replica may lead again. */
+  forgetSuccessor(): void {
+    this.#successor = "";
   }
 
   /** Call it before the root stops. Never rejects: without a successor, the first candidate takes over. */

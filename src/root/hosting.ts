@@ -7,6 +7,7 @@ import { createSettings } from "../../machines/settings/settings.js";
 import { createStore } from "../../machines/store/store.js";
 import { tasksMachine } from "../../machines/tasks/tasks.js";
 import { createWorkstreams } from "../../machines/workstreams/workstreams.js";
+import { atMost } from "../base/async/sleep.js";
 import { InvalidOptionError, WrongStateError } from "../base/errors.js";
 import { checkLog, elect, type Election, type ElectOptions } from "../log/elect.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
@@ -45,6 +46,9 @@ const HOSTING_OPTIONS: readonly (keyof HostingOptions)[] = [
   "machines",
   "onSurety",
 ];
+
+/** How long a replica waits for its resignation in a log that confirms no writes, in milliseconds. */
+const UNSURE_FAREWELL_MS = 400;
 
 /** Options of a root that hosts services. */
 export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtension, "extend">>;
@@ -127,8 +131,10 @@ export function hostingIn(
       surety.unsubscribe();
       setOwnHost(node, null);
       host.close();
+      const isCutOff = replica !== null && term?.isSure === false;
       if (replica !== null) term?.resign({ to: replica.successor() });
-      await election?.close();
+      if (election === null) return;
+      await (isCutOff ? atMost(node.clock, UNSURE_FAREWELL_MS, election.close()) : election.close());
     });
     node.serve(hostContractAt(node.path), host.handlers);
     // Supervisors tell the nearest that serves it, and the root must hear them.

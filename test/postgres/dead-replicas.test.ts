@@ -83,7 +83,7 @@ it("does not report a replica whose connections have the made-up process ids of 
 it("calls a candidate spare while two older ones live that are not the root", async () => {
   const [root, first, second] = [await register("root"), await register("first"), await register("second")];
   await eventually(() => expect(second.registration.isSpare).toBe(true));
-  root.registration.setRoot(true);
+  root.registration.setStandby(false);
   await expectRows("fractal_tree.replicas where id = 'root' and standby_since is null and pids is not null", 1);
   const isSpare = async (path: string): Promise<boolean> => {
     const { registration } = await register(path);
@@ -98,6 +98,35 @@ it("calls a candidate spare while two older ones live that are not the root", as
   expect(await isSpare("beside two again")).toBe(true);
   await admin.query("update fractal_tree.replicas set renewed_at = now() - interval '40 minutes' where id = 'third'");
   expect(await isSpare("beside a silent one")).toBe(false);
+});
+
+it("names a successor only while most live replicas freshly reach no root, and one of them is a candidate", async () => {
+  const { registration: root } = await register("root");
+  const [first, second, third] = [await register("first"), await register("second"), await register("third")];
+  const expectSuccessor = (path: string | null): Promise<void> =>
+    eventually(async () => {
+      root.countSoon();
+      expect(root.successor).toBe(path);
+    });
+  for (const { registration } of [first, second, third]) registration.setRootless(true);
+  await expectSuccessor("first");
+  third.registration.setRootless(false);
+  await expectSuccessor(null);
+  await third.kill();
+  await expectSuccessor("first");
+  first.registration.setStandby(false);
+  await expectSuccessor("second");
+  second.registration.setStandby(false);
+  await expectSuccessor(null);
+  second.registration.setStandby(true);
+  await expectSuccessor("second");
+  // The row of a replica of 0.4.0.
+  await admin.query("insert into fractal_tree.replicas values ('old', 'host', 'postgres', now(), '1 hour')");
+  await expectSuccessor(null);
+  await admin.query("update fractal_tree.replicas set renewed_at = now() - interval '2 hours' where id = 'old'");
+  await expectSuccessor("second");
+  await admin.query("update fractal_tree.replicas set renewed_at = now() - interval '20 minutes' where id = 'first'");
+  await expectSuccessor(null);
 });
 
 it.each([
