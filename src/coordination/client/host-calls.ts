@@ -8,6 +8,8 @@ import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js
 import { sleep } from "../../base/async/sleep.js";
 import { NotHostedError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
+import { onAbort } from "../../base/shared-listeners.js";
+import { onParentSession } from "../../tree/node/core/background-work.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import type { RequestOptions } from "../../tree/node/options/calls.js";
 import type { Callable, Given } from "../../tree/node/options/operation.js";
@@ -76,6 +78,7 @@ export class HostCalls {
     input: () => Given<Input>,
     { signal, urgent = false, isLast = false }: HostCallOptions,
   ): Promise<Answered<Exclude<Output, Unsure>>> {
+    let pauses = 0;
     for (let failures = 0; ; failures++) {
       signal.throwIfAborted();
       const sentMs = this.#node.clock.now();
@@ -88,8 +91,24 @@ export class HostCalls {
       this.#took(this.#node.clock.now() - sentMs);
       if (!isUnsure(answer)) return { answer: answer as Exclude<Output, Unsure>, sentMs, isRepeated: failures > 0 };
       if (isLast && this.#node.path === this.#host) throw new NotHostedError(this.#host);
-      await sleep(this.#node.clock, exponentialDelayMs(20, 1_000, failures), signal);
+      const hasNewSession = await this.#pause(exponentialDelayMs(20, 1_000, pauses), signal);
+      pauses = hasNewSession ? 0 : pauses + 1;
     }
+  }
+
+  /**
+   * Waits before the next attempt, and returns true as soon as the node has a new session. That may be with a new root,
+   * and after an election a lease can have less time left than the pause takes.
+   */
+  async #pause(delayMs: number, signal: AbortSignal): Promise<boolean> {
+    signal.throwIfAborted();
+    const interrupted = new AbortController();
+    const forgetSession = onParentSession(this.#node, () => interrupted.abort());
+    const forgetSignal = onAbort(signal, () => interrupted.abort());
+    await sleep(this.#node.clock, delayMs, interrupted.signal);
+    forgetSession();
+    forgetSignal();
+    return interrupted.signal.aborted;
   }
 
   get #attemptMs(): number {
