@@ -317,10 +317,10 @@ export class NodeFencedError extends FractalTreeError {
   readonly path: string;
   readonly byEpoch: string;
 
-  constructor(path: string, byEpoch: string) {
+  constructor(path: string, byEpoch: string, explanation = "check for two deployments of this path") {
     super(
       "NODE_FENCED",
-      `node ${path} was superseded by another process with epoch ${byEpoch} and has stopped; check for two deployments of this path`,
+      `node ${path} was superseded by another process with epoch ${byEpoch} and has stopped; ${explanation}`,
     );
     this.path = path;
     this.byEpoch = byEpoch;

@@ -3,6 +3,7 @@
  *
  * PN1. It is SYNCHRONIZED while `membersMin` members are ready, and DEGRADED otherwise. No member can fail it.
  * PN2. Its members outlive it, unless its parent shuts the tree down.
+ * PN3. The pool of an elected root joins only that root. A replaced root may still run, and its stop would end the pool.
  */
 import { type ChildCounts, NO_CHILDREN } from "../../../machines/node/thresholds.js";
 import type { Subscription } from "../transport/transport.js";
@@ -35,6 +36,8 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
     super(pool.path, optionsWithin(parent.core.options, pool.options.membersMax));
     this.pool = pool;
     this.#parent = parent;
+    const isOfElectedRoot = parent.isRoot && parent.core.options.epochStore?.isElected === true;
+    if (isOfElectedRoot && this.uplink !== null) this.uplink.electedRootBoot = parent.core.boot; // PN3
     this.#members = new Members(this, pool.options);
     this.#hints = this.core.options.transport.onNoListener?.((subject) => this.#members.noListener(subject));
     this.ticketKey = issuer?.key;

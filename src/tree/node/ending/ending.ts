@@ -114,7 +114,13 @@ export class Ending implements End {
   }
 
   fenced(epoch: Epoch): void {
-    this.#stopLoudly("fenced", new NodeFencedError(this.#port.core.path, formatEpoch(epoch)));
+    const { core, uplink } = this.#port;
+    const isElected = uplink === null ? core.options.epochStore?.isElected === true : uplink.electedRootBoot !== null;
+    if (!isElected) return this.#stopLoudly("fenced", new NodeFencedError(core.path, formatEpoch(epoch)));
+    const explanation = "a newer root has taken over, as happens after a stall or a network partition";
+    // The root warns for its pools too.
+    const level = uplink === null ? "warn" : "info";
+    this.#stopLoudly("fenced", new NodeFencedError(core.path, formatEpoch(epoch), explanation), level);
   }
 
   duplicate(): void {
@@ -184,10 +190,14 @@ export class Ending implements End {
   }
 
   /** Nobody may miss that a process stopped itself. */
-  #stopLoudly(reason: "fenced" | "duplicatePath", error: NodeFencedError | DuplicatePathError): void {
+  #stopLoudly(
+    reason: "fenced" | "duplicatePath",
+    error: NodeFencedError | DuplicatePathError,
+    level: "info" | "warn" | "error" = "error",
+  ): void {
     const { core, uplink, children } = this.#port;
     if (core.isOver) return;
-    core.log.error({ event: "node.fenced", path: core.path, code: error.code }, error.message);
+    core.log[level]({ event: "node.fenced", path: core.path, code: error.code }, error.message);
     if (core.options.logger === null && !core.emitter.hasListeners("node.fenced")) process.emitWarning(error);
     core.emitter.emit("node.fenced", { error });
     this.#port.endCalls("the node was superseded");

@@ -107,6 +107,8 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
   /** Null unless the parent is a direct pool. */
   #parentClock: PeerClock | null = null;
   parentBoot = "";
+  /** For the pool of an elected root, the boot id of that root: it accepts no other parent. Otherwise null. */
+  electedRootBoot: string | null = null;
   /** The parent starts this node again when it ends. */
   isOwned = false;
   parentEpoch: Epoch = [];
@@ -434,6 +436,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
       this.core.drop(this.#parentPath, "foreign tree");
       return false;
     }
+    if (this.electedRootBoot !== null) return message.parentBoot === this.electedRootBoot;
     return message.parentBoot === this.parentBoot || !this.isOpen || this.#rivals.allows(message);
   }
 
