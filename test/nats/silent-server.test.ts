@@ -93,6 +93,18 @@ test.each([{}, { tls: { handshakeFirst: true } }])(
   },
 );
 
+test("the first reconnect goes to another server", async () => {
+  await using server = await startNatsServer();
+  await using proxy = await startTcpProxy(server.port);
+  const servers = [proxy, server].map(addressOf);
+  const connection = await connect3({ servers, noRandomize: true, reconnectDelayHandler: () => 0 });
+  onTestFinished(() => connection.close());
+  const seen = changesOf(natsTransport({ connection, tree: "test" }));
+  await connection.reconnect();
+  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
+  expect(connection.getServer()).toBe(addressOf(server));
+});
+
 test("an attempt closes its socket when its signal aborts", async () => {
   await using silent = await startSilentServer();
   const unwanted = new AbortController();

@@ -83,11 +83,10 @@ export function knowsAnotherServer(connection: object): boolean {
   return protocol?.servers?.getServers?.().some((server) => !isCurrent(connection, server)) ?? false;
 }
 
-/** Drops the connection, and puts its server last: the client's first reconnect would dial the same one again. */
-export function leaveServer(connection: object): void {
+/** Puts the current server last: the client's first reconnect would dial the same one again. */
+export function preferOtherServers(connection: object): void {
   const dialled = (connection as ClientInternals).protocol?.servers?.getServers?.();
   dialled?.sort((one, other) => Number(isCurrent(connection, one)) - Number(isCurrent(connection, other)));
-  destroySocket(connection);
 }
 
 /** A server that is listed by its name is also announced by its address. */

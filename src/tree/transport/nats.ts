@@ -31,8 +31,8 @@ import {
   givesUpOnCredentials,
   knowsAnotherServer,
   lastErrorOf,
-  leaveServer,
   pendingPong,
+  preferOtherServers,
   resendSubscriptions,
   restoreListedServers,
   stopIteration,
@@ -175,6 +175,7 @@ export class NatsTransport implements Transport {
     // The client forgets the server's info when it starts to dial again.
     this.#connected = connection.info !== undefined;
     restoreListedServers(connection);
+    preferOtherServers(connection);
     this.#statuses = connection.status();
     void this.#followStatuses();
     void this.#followEnd();
@@ -385,7 +386,8 @@ export class NatsTransport implements Transport {
   #fellSilent(): void {
     if (knowsAnotherServer(this.#connection)) {
       this.#owned?.hurry("silent");
-      leaveServer(this.#connection);
+      preferOtherServers(this.#connection);
+      destroySocket(this.#connection);
     }
     this.#disconnected();
   }
