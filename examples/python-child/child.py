@@ -20,6 +20,7 @@ STOP_SECONDS = 5
 QUEUED_MAX = 16
 ANSWERS_MAX = 1000
 FRAME_OVERHEAD_BYTES = 512
+AS_DATETIME = 3  # How msgpack decodes a JavaScript Date.
 
 
 class Session:
@@ -154,7 +155,8 @@ class Child:
         if name not in self.commands:
             return ERROR, NOT_STARTED, "UNKNOWN_COMMAND", f"{self.path} has no command {name}", ""
         try:
-            result = packb(self.commands[name](unpackb(payload) if payload else None))
+            argument = unpackb(payload, timestamp=AS_DATETIME) if payload else None
+            result = packb(self.commands[name](argument), datetime=True)
             if len(result) + FRAME_OVERHEAD_BYTES > self.nats.max_payload:
                 raise ValueError("the result is too large for one message")
             return COMPLETE, result

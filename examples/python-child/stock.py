@@ -12,6 +12,8 @@ stock = {"tea": 5}
 
 def reserve(order):
     sku, quantity = order["sku"], order["quantity"]
+    if quantity < 0:
+        raise ValueError("quantity must not be negative")
     if stock.get(sku, 0) < quantity:
         raise ValueError(f"not enough {sku}")
     stock[sku] -= quantity

@@ -1,6 +1,7 @@
 /** The example in `examples/python-child`, as a process below a real node on a real NATS server. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createNode, type Node } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
@@ -12,12 +13,15 @@ import { requiredProgram } from "../support/required-programs.js";
 
 const SCRIPT = fileURLToPath(new URL("../../examples/python-child/stock.py", import.meta.url));
 
-async function setUp() {
+async function setUp(program: readonly string[] = [SCRIPT]) {
   const python = await requiredProgram("Python with msgpack");
   const nats = await startNatsServer();
   onTestFinished(() => nats[Symbol.asyncDispose]());
   const startChild = () => {
-    const child = spawn(python, ["-B", SCRIPT, nats.url], { stdio: ["ignore", "ignore", "inherit"] });
+    const child = spawn(python, ["-B", ...program, nats.url], {
+      cwd: dirname(SCRIPT),
+      stdio: ["ignore", "ignore", "inherit"],
+    });
     onTestFinished(() => void child.kill("SIGKILL"));
     return { child, exited: once(child, "exit") };
   };
@@ -40,10 +44,22 @@ test("answers commands, reports errors, and ends with the tree", async () => {
   const { shop, exited } = await setUp();
   expect(await reserve(shop, 2)).toEqual({ left: 3 });
   await expect(reserve(shop, 4)).rejects.toMatchObject({ code: "HANDLER_FAILED", handlerCode: "ValueError" });
+  await expect(reserve(shop, -1)).rejects.toThrow("must not be negative");
   await expect(shop.command("stock", "sell")).rejects.toMatchObject({ code: "UNKNOWN_COMMAND" });
   await expect(shop.command("stock.x", "reserve")).rejects.toMatchObject({ code: "UNKNOWN_CHILD" });
   await shop.shutdownTree();
   expect(await exited).toEqual([0, null]);
+});
+
+test("converts between Date and datetime", async () => {
+  const program = `
+import datetime, sys
+from child import Child
+from nats_socket import NatsSocket
+commands = {"nextDay": lambda day: day + datetime.timedelta(days=1)}
+Child(NatsSocket(sys.argv[1]), "acme", "shop.stock", commands).run()`;
+  const { shop } = await setUp(["-c", program]);
+  expect(await shop.command("stock", "nextDay", new Date("2030-01-31"))).toEqual(new Date("2030-02-01"));
 });
 
 test("answers a broadcast, and more commands at once than its credit", async () => {
