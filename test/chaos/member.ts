@@ -14,6 +14,7 @@ import { Load } from "./load.js";
 import { childrenOf, nodeOptions, type PlannedNode, ROOT } from "./plan.js";
 import { JournalWriter, type Phase, type SharedDocument, type Work, type WorkDone } from "./records.js";
 import type { ChaosSettings } from "./settings.js";
+import { isDefaultLogLine } from "../support/failure-warnings.js";
 
 const PHASE_MS = 100;
 const REST_MS = 500;
@@ -53,8 +54,7 @@ export class Member {
     };
     process.on("uncaughtException", surfaced);
     process.on("warning", (warning) => {
-      // A warning without a cause is a line of the default log, about a fault that the run has injected.
-      if (warning.name === "FractalTreeWarning" && "cause" in warning) surfaced(warning.cause as Error);
+      if (warning.name === "FractalTreeWarning" && !isDefaultLogLine(warning)) surfaced(warning.cause as Error);
     });
   }
 

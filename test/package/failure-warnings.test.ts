@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { unexpectedStderr } from "../support/failure-warnings.js";
+import { isDefaultLogLine, unexpectedStderr } from "../support/failure-warnings.js";
 
 const FAILURE = "(node:7) [step.failed] FractalTreeWarning: step a failed: busy\nError: busy\n    at a (a.js:1:1)\n";
 const BUG = "(node:7) [BACKGROUND_ERROR] FractalTreeWarning: a listener failed\n";
@@ -11,4 +11,19 @@ it("excuses the failures that an example causes", () => {
 it("excuses no other warning, and no failure of a healthy example", () => {
   expect(unexpectedStderr("workflow-patterns", FAILURE + BUG)).toBe(BUG);
   expect(unexpectedStderr("rolling-deploy", FAILURE)).toBe(FAILURE);
+});
+
+const warning = (fields: object) => Object.assign(new Error("text"), { name: "FractalTreeWarning" }, fields);
+
+it("excuses the log events of a node without a logger", () => {
+  expect(isDefaultLogLine(warning({ code: "child.lost" }))).toBe(true);
+});
+
+it.each([
+  { code: "child.lost", cause: new Error("uncaught") },
+  { code: "BACKGROUND_ERROR" },
+  { code: "child.lost", name: "MaxListenersExceededWarning" },
+  {},
+])("takes no other process warning for a log event: %o", (fields) => {
+  expect(isDefaultLogLine(warning(fields))).toBe(false);
 });

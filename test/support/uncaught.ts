@@ -1,4 +1,5 @@
 import { WARNING_NAME } from "../../src/base/mishaps.js";
+import { isDefaultLogLine } from "./failure-warnings.js";
 
 /**
  * Collects what surfaces while `run` is under way, as an uncaught exception or as a warning of this package, instead of
@@ -8,8 +9,7 @@ export async function collectUncaught(run: () => Promise<void>): Promise<unknown
   const collected: unknown[] = [];
   const usual = process.listeners("uncaughtException");
   const warned = (warning: Error): void => {
-    // A warning without a cause is a line of the default log.
-    if (warning.name === WARNING_NAME && "cause" in warning) collected.push(warning.cause);
+    if (warning.name === WARNING_NAME && !isDefaultLogLine(warning)) collected.push(warning.cause);
   };
   process.removeAllListeners("uncaughtException");
   process.on("uncaughtException", (error) => collected.push(error));

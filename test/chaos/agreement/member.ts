@@ -22,6 +22,7 @@ import type { KeyOperation } from "../../simulation/linearizability/models.js";
 import { ProcessJournal } from "../process-journal.js";
 import { sharedNowMs } from "../records.js";
 import type { AgreementEvent, Counter } from "./records.js";
+import { isDefaultLogLine } from "../../support/failure-warnings.js";
 
 export interface MemberSettings {
   /** In memory, the first process is the root. */
@@ -227,9 +228,8 @@ async function work(): Promise<void> {
   ]);
 }
 
-process.on("warning", ({ message, code = "" }: NodeJS.ErrnoException) => {
-  // A code with a dot names a log event, as the injected faults cause them.
-  if (!code.includes(".")) journal.write({ type: "failed", what: message });
+process.on("warning", (warning) => {
+  if (!isDefaultLogLine(warning)) journal.write({ type: "failed", what: warning.message });
 });
 const leading = lead().catch((error: unknown) => journal.write({ type: "failed", what: `as root: ${String(error)}` }));
 await work();
