@@ -6,6 +6,7 @@
  */
 
 import { types } from "node:util";
+import { deliverIfExiting } from "./logging/last-warnings.js";
 import { safeLine, safeStack } from "./logging/safe-text.js";
 import { userCodeObserver } from "./user-code-observer.js";
 
@@ -33,6 +34,7 @@ export function surface(thrown: unknown, where = "an uncaught error"): void {
   const cause = toError(thrown);
   const warning = warningOf(cause, safeLine(`${where}: ${cause.message}`));
   const detail = safeStack(cause.stack ?? "", cause.message);
+  deliverIfExiting(() => warning);
   // Node prints the detail below the message, and a stack only where it is asked to.
   process.emitWarning(Object.assign(warning, { name: WARNING_NAME, detail })); // MH2
 }
@@ -40,7 +42,10 @@ export function surface(thrown: unknown, where = "an uncaught error"): void {
 /** Creates a warning with the code of its cause, or with `BACKGROUND_ERROR` if the cause has none. */
 export function warningOf(cause: unknown, message: string): Error {
   const code = propertyOf(cause, "code");
-  return withCode(new Error(message, { cause }), typeof code === "string" && code !== "" ? code : "BACKGROUND_ERROR");
+  return withCode(
+    new Error(message, { cause }),
+    typeof code === "string" && code !== "" ? safeLine(code) : "BACKGROUND_ERROR",
+  );
 }
 
 /** Adds a code to one of the library's own errors, unless the error has a code already. */

@@ -75,10 +75,12 @@ export function splitList(text: string): string[] {
 
 const SECRETS: readonly (readonly [pattern: RegExp, replacement: string])[] = [
   // Up to the last @ of the word, because passwords are often pasted into URLs without escaping.
-  [/(:\/\/)(?!\/)(?:(?!:\/\/)\S){1,2048}@/g, "$1***@"],
+  // An @ in the path of a web address is no credential.
+  [/(:\/\/)(?!\/)(?!(?<=https?:\/\/)[\w-]+\.[\w.-]+\/)(?:(?!:\/\/)\S){1,2048}@/g, "$1***@"],
   [/((?:password|passwd|pwd)=)(?:'[^']*'|[^\s&;]+)/gi, "$1***"],
   [/\bS[ACNOUX][A-Z2-7]{56}\b/g, "***"],
-  [/\beyJ[\w-]+\.[\w-]+\.[\w-]+/g, "***"],
+  // The search ends where the next one would start. Otherwise a long word takes quadratic time.
+  [/\beyJ(?:(?!-eyJ)[\w-]){1,16384}\.[\w-]+\.[\w-]+/g, "***"],
   [/(-----BEGIN [A-Z ]*PRIVATE KEY-----)[^-]*/g, "$1***"],
 ];
 

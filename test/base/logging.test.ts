@@ -49,7 +49,44 @@ describe("a logged error", () => {
     expect(logged(new DOMException("late", "TimeoutError")).err).toMatchObject({ name: "TimeoutError", code: 23 });
   });
 
+  it("can be formatted although its class reads a dropped field", () => {
+    class ClientError extends HttpError {
+      toJSON(): object {
+        return this.config.headers;
+      }
+      [inspect.custom](): object {
+        return this.config.headers;
+      }
+      override toString(): string {
+        return this.config.headers["x-partner"];
+      }
+    }
+    const { err } = logged(new ClientError("bad gateway"));
+    for (const text of [JSON.stringify(err), inspect(err), String(err)]) expect(text).toContain("bad gateway");
+  });
+
+  it("may have a megabyte of text that resembles the start of a JWT", () => {
+    expect(logged(null, "eyJ-".repeat(250_000)).text).toHaveLength(1_000_000);
+  });
+
+  it("keeps a cause that is no error", () => {
+    const cause = { message: "no row", code: "P116", header: SECRET };
+    expect(logged(new Error("outer", { cause })).err).toHaveProperty("cause", { message: "no row", code: "P116" });
+    expect(JSON.stringify(logged(new Error("outer", { cause: "no row" })))).toContain("no row");
+  });
+
+  it.each(["https://api.example/users/ann@mail.example", "the flag --token is missing"])("keeps the text %s", (text) =>
+    expect(logged(null, text).text).toBe(text),
+  );
+
   it.each([
+    `{"user":"ann","password":"${SECRET}"}`,
+    `Command failed: tool --password ${SECRET}`,
+    `PARTNER_API_KEY=${SECRET} tool`,
+    `key-eyJa.b.${SECRET}`,
+    `X-Api-Key: ${SECRET}`,
+    `https://files.example/a?X-Amz-Signature=${SECRET}`,
+    `https://ann.lee:a/${SECRET}@files.example/a`,
     `postgres://ann:${SECRET}@db/shop`,
     `password=${SECRET}`,
     `Bearer ${SECRET}`,
@@ -75,6 +112,12 @@ describe("a process warning", () => {
       ["failed: a\\n\\u001b[2J (kind order, id o\\r1)", { code: "task.failed", detail }],
       [{ message: "a listener failed: a\\n\\u001b[2J" }],
     ]);
+  });
+
+  it("escapes the code of an error", () => {
+    using warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+    surface(Object.assign(new Error("failed"), { code: "A\nB" }));
+    expect(warn.mock.calls).toMatchObject([[{ code: "A\\nB" }]]);
   });
 
   it("is counted when it repeats, and printed again after a minute", () => {

@@ -1,5 +1,4 @@
 /** Loads pino on first use, so that a program without a level does not pay for it. */
-import { Console } from "node:console";
 import { createRequire } from "node:module";
 import { isMainThread } from "node:worker_threads";
 import type pino from "pino";
@@ -9,10 +8,16 @@ import type { Logger, LogLevel } from "./logger.js";
 export function createPino(level: LogLevel): Logger {
   const create = loadPino();
   if (!isMainThread) return create({ level }, create.destination({ dest: 1, sync: true }));
-  // A console keeps the order with the program's other output, and survives a closed pipe.
-  const stdout = new Console(process.stdout);
-  return create({ level }, { write: (line) => stdout.log(line.trimEnd()) });
+  // `process.stdout` keeps the order with the program's other output.
+  return create({ level }, { write: (line) => void process.stdout.write(line, afterWrite) });
 }
+
+/** After a failed write, as to a closed pipe, the stream emits `error`. Without a listener, that ends the process. */
+function afterWrite(error?: Error | null): void {
+  if (error && !process.stdout.listeners("error").includes(ignore)) process.stdout.on("error", ignore);
+}
+
+function ignore(): void {}
 
 function loadPino(): typeof pino {
   try {

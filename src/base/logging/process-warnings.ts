@@ -1,5 +1,6 @@
 /** The output of nodes, clients and applications without a `logger`: failures that reach no caller become process warnings. */
 import { codeOf, propertyOf, textOf, WARNING_NAME } from "../mishaps.js";
+import { deliverIfExiting } from "./last-warnings.js";
 import { type Logger, loggerFrom } from "./logger.js";
 import type { Repeats } from "./repeats.js";
 import { safeLine } from "./safe-text.js";
@@ -29,7 +30,9 @@ export function processWarnings(repeats: Repeats): Logger {
     // The stack of an outage shows only the library's attempts to connect.
     const isOutage = OUTAGE_CODES.has(codeOf(err)) && !FAILURE_EVENT.test(event) && hasReason;
     const detail = isOutage || err === undefined ? undefined : stacksOf(err);
-    process.emitWarning(withSubject(text, fields), { type: WARNING_NAME, code: event, detail });
+    const line = withSubject(text, fields);
+    deliverIfExiting(() => Object.assign(new Error(line), { name: WARNING_NAME, code: event, detail }));
+    process.emitWarning(line, { type: WARNING_NAME, code: event, detail });
   });
 }
 

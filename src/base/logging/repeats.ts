@@ -29,7 +29,7 @@ export class Repeats {
     }
     window.omitted += 1;
     window.lastOmitted = message;
-    if (unreported.size === 0) process.on("beforeExit", reportAll);
+    if (unreported.size === 0) process.on("beforeExit", reportAll).on("exit", reportAtExit);
     unreported.add(window);
     return false;
   }
@@ -56,10 +56,21 @@ function reportAll(): void {
   for (const window of unreported) report(window);
 }
 
+/** `process.exit()` skips `beforeExit`, and leaves no tick for `process.emitWarning`. */
+function reportAtExit(): void {
+  for (const window of unreported) {
+    process.emit("warning", Object.assign(new Error(summaryOf(window)), { name: WARNING_NAME, code: window.event }));
+  }
+}
+
+function summaryOf({ omitted, lastOmitted }: Window): string {
+  return `${omitted} more not printed (set the option logger to see all); the last: ${lastOmitted}`;
+}
+
 function report(window: Window): void {
   if (!unreported.delete(window)) return;
-  if (unreported.size === 0) process.off("beforeExit", reportAll);
-  const message = `${window.omitted} more not printed (set the option logger to see all); the last: ${window.lastOmitted}`;
+  if (unreported.size === 0) process.off("beforeExit", reportAll).off("exit", reportAtExit);
+  const message = summaryOf(window);
   window.omitted = 0;
   process.emitWarning(message, { type: WARNING_NAME, code: window.event });
 }

@@ -3,9 +3,9 @@
  * one of this package also its `details`. Its other objects are dropped, because an HTTP client's error carries the
  * headers of its request.
  */
-import { types } from "node:util";
+import { inspect, types } from "node:util";
 import { FractalTreeError } from "../errors.js";
-import { propertyOf } from "../mishaps.js";
+import { codeOf, propertyOf } from "../mishaps.js";
 import { safeStack, withoutSecrets } from "./safe-text.js";
 
 const DEPTH_MAX = 12;
@@ -14,6 +14,12 @@ const SECRET_NAME = /(?:authorization|cookie|password|passwd|secret|token|(?:api
 const STANDARD_FIELDS: readonly string[] = ["name", "message", "stack", "code", "cause", "errors"];
 /** The class is in a higher layer, so it is recognized by the mark of `brandClasses`. */
 const HANDLER_ERROR = Symbol.for("fractal-tree.HandlerError");
+/** The methods through which loggers format an error, each with its fallback. */
+const FORMATTERS: readonly (readonly [name: string | symbol, fallback: (error: Error) => unknown])[] = [
+  ["toJSON", plainFields],
+  [inspect.custom, plainFields],
+  ["toString", (error) => Error.prototype.toString.call(error)],
+];
 
 export function safeFields(fields: object): object {
   return new Copier().record(fields);
@@ -60,17 +66,51 @@ class Copier {
     for (const name of new Set([...STANDARD_FIELDS, ...own, ...inheritedGetters(error)])) {
       const value = this.#value(keptField(error, name), name);
       if (value === undefined && !(name in copy)) continue;
-      Object.defineProperty(copy, name, { value, enumerable: own.has(name), writable: true, configurable: true });
+      // pino finds a cause that is no error only among the enumerable fields.
+      const enumerable = own.has(name) || (name === "cause" && !isObject(value));
+      Object.defineProperty(copy, name, { value, enumerable, writable: true, configurable: true });
     }
+    guardFormatters(copy);
     return copy;
   }
+}
+
+/** The class's own formatters may read a private or dropped field. Their exception would cost the whole line. */
+function guardFormatters(copy: Error): void {
+  for (const [name, fallback] of FORMATTERS) {
+    const format: unknown = Reflect.get(copy, name);
+    if (typeof format !== "function" || format === Reflect.get(Error.prototype, name)) continue;
+    const value = (...args: unknown[]): unknown => {
+      try {
+        return Reflect.apply(format, copy, args);
+      } catch {
+        return fallback(copy);
+      }
+    };
+    Object.defineProperty(copy, name, { value, writable: true, configurable: true });
+  }
+}
+
+function plainFields(error: Error): object {
+  const names = [...STANDARD_FIELDS, ...Object.keys(error)];
+  return Object.fromEntries(names.map((name) => [name, propertyOf(error, name)]));
+}
+
+/** Many clients report a failure as a plain object. Of such a cause, only the message and the code are kept. */
+function keptCause(cause: unknown): unknown {
+  if (isErrorOrPrimitive(cause)) return cause;
+  const message = propertyOf(cause, "message");
+  if (typeof message !== "string") return undefined;
+  const code = codeOf(cause);
+  return code === "" ? { message } : { message, code };
 }
 
 function keptField(error: Error, name: string): unknown {
   const value = propertyOf(error, name);
   if (name === "stack" && typeof value === "string") return safeStack(value, String(propertyOf(error, "message")));
   if (name === "details" && (error instanceof FractalTreeError || HANDLER_ERROR in error)) return value;
-  if (name === "errors" && Array.isArray(value)) return value.filter(isErrorOrPrimitive);
+  if (name === "errors" && Array.isArray(value)) return value.map(keptCause).filter((each) => each !== undefined);
+  if (name === "cause") return keptCause(value);
   return isErrorOrPrimitive(value) ? value : undefined;
 }
 

@@ -6,8 +6,14 @@ const CREDENTIALS: readonly RegExp[] = [
   /(\bauthorization["']?[:=] ?["']?(?:basic|bearer|token) )[\w.~+/=-]+/gi,
   /(\bBearer )(?![a-z]+(?![\w-]))[\w.~+/=-]+/g,
   // The link that `serve` logs for its dashboard has the token in the fragment, on purpose.
-  /(?<!#\/)([?&](?:\w{1,20}[_-])?(?:api[_-]?key|token|secret|signature)=)[^\s&"']+/gi,
-  /(--(?:api-key|token|secret)=)\S+/g,
+  /(?<!#\/)([?&](?:[\w-]{1,30}[_-])?(?:api[_-]?key|token|secret|signature)=)[^\s&"']+/gi,
+  /(--(?:[a-z]{1,20}-)?(?:api-key|token|secret)=)\S+/g,
+  // The message of a failed `exec` has the whole command. Elsewhere, the word after a flag's name is prose.
+  /( --(?:[a-z]{1,20}-)?(?:api-key|token|secret|password) )(?<=Command failed.{1,1000})(?:"[^"]*"|'[^']*'|\S+)/g,
+  // An environment variable, a field of a form, a header, and a field in JSON.
+  /((?:TOKEN|SECRET|(?:API|ACCESS|SECRET|PRIVATE)_KEY|client_secret|(?:access|refresh)_token)=["']?)[^\s&"']+/g,
+  /(\bx-(?:api-key|auth-token): ?)[^\s"']+/gi,
+  /((?:password|secret|token|cookie|api[_-]?key)": ?")(?:[^"\\\n]|\\.){1,4096}/gi,
 ];
 
 /** Control characters, line separators, and the characters that reverse the direction of text. */

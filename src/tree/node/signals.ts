@@ -2,6 +2,7 @@
 import { constants } from "node:os";
 import { withDeadline } from "../../base/async/deadline.js";
 import { InvalidOptionError } from "../../base/errors.js";
+import { surface } from "../../base/mishaps.js";
 import { callable, delay, known, list, record, withMethods } from "../../base/option-checks.js";
 import { ignoreRepeats, onceSignal } from "../../base/repeated-signals.js";
 import { SharedListeners } from "../../base/shared-listeners.js";
@@ -53,7 +54,7 @@ export function stopOnSignals(
     try {
       await before();
     } catch (error) {
-      process.emitWarning(error instanceof Error ? error : String(error));
+      surface(error, "the option before of stopOnSignals failed");
     }
     await node.stop({ reason: signal, ...stop });
   };

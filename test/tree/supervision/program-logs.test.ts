@@ -1,5 +1,5 @@
 /** What a program prints with each value of the option `logger`. */
-import { execFile } from "node:child_process";
+import { execFile, type PromiseWithChild } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +15,7 @@ const commands = { reserve() { throw new Error("closed"); } };
 const leaf = async ({ path, transport }) => { await null; return createNode({ path, transport, commands }); };
 `;
 
-function run(source: string): Promise<{ readonly stdout: string; readonly stderr: string }> {
+function run(source: string): PromiseWithChild<{ readonly stdout: string; readonly stderr: string }> {
   const file = join(inject("programs"), `logging-${randomUUID()}.mjs`);
   writeFileSync(file, PRELUDE + source);
   onTestFinished(() => rmSync(file));
@@ -37,6 +37,44 @@ it("prints why children cannot start, and counts the repeats", async () => {
     expect.stringContaining("STRIPE_KEY is not set (path shop.c0)"),
     expect.stringContaining("199 more"),
   ]);
+});
+
+it("prints a failure and the count of repeats although the program exits at once", async () => {
+  const { stderr } = await run(`
+    const shop = createNode({ path: "shop", transport });
+    await shop.start();
+    const start = () => { throw new Error("no key"); };
+    for (const id of ["c1", "c2"]) await shop.startChild({ id, start, restart: "temporary" }).catch(() => {});
+    const failed = shop.until("FAILED");
+    shop.fail("disk full");
+    await failed;
+    process.exit();`);
+  expect(stderr.match(/disk full/g)).toHaveLength(1);
+  expect(stderr).toContain("1 more not printed");
+});
+
+it("keeps running at a level after the reader of stdout has gone", async () => {
+  const running = run(`
+    for (let round = 0; round < 5; round++) {
+      const shop = createNode({ path: "shop", transport, logger: "info" });
+      await shop.start();
+      await shop.stop();
+      await new Promise(setImmediate);
+    }
+    console.error("done");`);
+  running.child.stdout?.destroy();
+  expect((await running).stderr).toBe("done\n");
+});
+
+it("hides a secret in the error of the hook before a stop", async () => {
+  const { stderr } = await run(`
+    import { stopOnSignals } from "fractal-tree";
+    const shop = createNode({ path: "shop", transport });
+    await shop.start();
+    stopOnSignals(shop, { before() { throw new Error("postgres://ann:s3cret@db"); } });
+    process.emit("SIGTERM");`);
+  expect(stderr).toContain("postgres://***@db");
+  expect(stderr).not.toContain("s3cret");
 });
 
 it("prints nothing at the level silent", async () => {
