@@ -3,6 +3,7 @@ import { postgresActors } from "../actors/state/postgres/postgres-actors.js";
 import { InvalidOptionError } from "../base/errors.js";
 import { postgresLog } from "../log/postgres/postgres-log.js";
 import { codeOf, propertyOf, textOf } from "../base/mishaps.js";
+import { setClientTimeout } from "../base/postgres/client-timeout.js";
 import { POOL_SIZE } from "../base/postgres/connection-limit.js";
 import { type Address, Connections } from "../base/postgres/connections.js";
 import { createPool, Database } from "../base/postgres/database.js";
@@ -14,7 +15,7 @@ import { workSubject } from "../tree/protocol/subjects.js";
 import { postgresBacklog } from "../tasks/backlog/postgres-backlog.js";
 import { partsOf } from "../tasks/backlog/table.js";
 import { notificationArrives } from "../tree/transport/postgres/listen-probe.js";
-import { PostgresTransport, postgresTransport } from "../tree/transport/postgres/postgres-transport.js";
+import { openPostgresTransport, PostgresTransport } from "../tree/transport/postgres/postgres-transport.js";
 import type { Transport } from "../tree/transport/transport.js";
 import { postgresState } from "../workflows/state/postgres-state.js";
 import { schemaInUrl } from "../base/postgres/schema-name.js";
@@ -47,6 +48,7 @@ export async function openPostgres(
   const { silenceMs, leaseMs } = timeoutsOf(options);
   // Actors, workflows and the backlog share one pool. The log and the transport have a connection each beside it.
   const pool = address.pool ?? (await createPool(address.connectionString, POOL_SIZE));
+  setClientTimeout(pool, options.failoverMs);
   closers.add(address.pool === undefined ? { close: () => pool.end() } : keepConnection(pool));
   const shared = { pool, schema, autoMigrate };
   const schemaLog = new SchemaLog(options);
@@ -107,7 +109,9 @@ async function openTransport(
   const onError = transportErrorLogger(options);
   const listening = listenUrl === undefined ? address : { connectionString: listenUrl };
   const connect = async (): Promise<Transport> =>
-    closers.add(await postgresTransport({ ...listening, tree: name, namespace: schema, onError }));
+    closers.add(
+      await openPostgresTransport({ ...listening, tree: name, namespace: schema, onError }, options.failoverMs),
+    );
   const transport = await untilReachable(connect, isDown, options, signal);
   if (listenUrl !== undefined) await untilReachable(() => checkListenUrl(address, listenUrl), isDown, options, signal);
   return transport;

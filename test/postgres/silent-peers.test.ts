@@ -1,7 +1,7 @@
 /** A silent database host holds up no client, and a silent client keeps no session and no shard. */
 import { spawn } from "node:child_process";
-import { Pool } from "pg";
-import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { Client, Pool } from "pg";
+import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { createMachine } from "xstate";
 import { postgresActors } from "../../src/actors/state/postgres/postgres-actors.js";
 import { LOCKED_ANSWER_BYTES } from "../../src/actors/state/postgres/statements.js";
@@ -48,6 +48,16 @@ describe.runIf(process.platform === "linux")("the server's timeouts for a vanish
   it("cover a session that sends and one that is idle", async () => {
     const keepalives = { tcp_keepalives_idle: 2, tcp_keepalives_interval: 1, tcp_keepalives_count: 5 };
     expect(await tcpSettingsOf(urlOf(port))).toEqual({ tcp_user_timeout: 4_000, ...keepalives });
+  });
+
+  it("follow the failoverMs of an application on each of its connections", async () => {
+    const query = vi.spyOn(Client.prototype, "query");
+    onTestFinished(() => query.mockRestore());
+    await (await startApp({ name: "shop", storage: urlOf(port), schema: "timeouts", failoverMs: 20_000 })).stop();
+    const { calls, contexts } = query.mock;
+    const firstValues = Array.from(new Set(contexts), (client) => calls[contexts.indexOf(client)]?.[1]);
+    expect(firstValues.length).toBeGreaterThan(2);
+    for (const values of firstValues) expect(values).toContain(20_000);
   });
 
   it("stay if they are lower", async () => {
