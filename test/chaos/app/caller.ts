@@ -13,7 +13,7 @@ const REPEAT_MS = 250;
 /** The share of writes on PostgreSQL that go through `connectApp`. */
 const CONNECTED = 0.3;
 /** On test hosts, up to seven processes share the machine and waits are measured, so calls are this much rarer. */
-const SLOWDOWN_ON_HOSTS = 3;
+const SLOWDOWN_ON_HOSTS = 5;
 /** The codes with which a fault may reject a call. */
 const TRANSIENT: ReadonlySet<string> = new Set([
   "ACTOR_KIND_UNKNOWN",
@@ -63,11 +63,17 @@ export class Caller {
     return `${this.#replica}-${what}-${++this.#count}`;
   }
 
-  /** Starts `call` again and again. All replicas together do so about every `meanMs`. */
+  /**
+   * Starts `call` again and again. All replicas together do so about every `meanMs`. On test hosts each call waits for the
+   * one before it, because the calls that pile up during a long cut would delay the return of service.
+   */
   async every(meanMs: number, call: () => Promise<unknown>): Promise<void> {
     const slowdown = this.plan.hosts === undefined ? 1 : SLOWDOWN_ON_HOSTS;
     const pause = (): Promise<void> => sleep(2 * this.random() * meanMs * slowdown * this.plan.roles.length);
-    for (await pause(); this.#isRunning; await pause()) void this.track(call());
+    for (await pause(); this.#isRunning; await pause()) {
+      const tracked = this.track(call());
+      if (this.plan.hosts !== undefined) await tracked;
+    }
   }
 
   /** Resolves when every call has been answered. */

@@ -103,6 +103,7 @@ async function work(world: World): Promise<void> {
   await fleet.fill();
   await fleet.askAny("createActors");
   await fleet.startLoad();
+  if (world.plan.hosts !== undefined) await fleet.askAll("probe");
   const over = new AbortController();
   const operating = operate(world, over.signal);
   await injectFaults(world).finally(() => over.abort());
