@@ -48,6 +48,14 @@ export async function findLostLogs(
   return lost;
 }
 
+/**
+ * Whether the root's stream has come back empty. A cluster remembers a stream and its age when its only server loses its
+ * disk, whereas a new stream gets a root within `failoverMs`. This shows a loss that no stream has survived.
+ */
+export function isEmptied(root: StreamState | null, { failoverMs }: ResolvedAppOptions): boolean {
+  return root !== null && root.isClustered && root.replicas === 1 && root.last === 0 && root.ageMs > failoverMs;
+}
+
 function inspectShards(streams: Streams, kind: string): Promise<{ name: string; state: StreamState | null }[]> {
   const names = shardLogs(DEFAULT_PREFIX, kind, DEFAULT_SHARDS);
   return Promise.all(names.map(async (name) => ({ name, state: await streams.inspect(name) })));

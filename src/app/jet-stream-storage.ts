@@ -1,6 +1,5 @@
 /** Opens everything that an application keeps in JetStream. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { NatsConnection } from "@nats-io/transport-node";
 import { logActors } from "../actors/state/log/log-actors.js";
 import { DEFAULT_PREFIX, DEFAULT_SHARDS, shardLogs } from "../actors/state/log/names.js";
 import type { ActorState } from "../actors/state/state.js";
@@ -17,10 +16,11 @@ import { jetStreamLogWith } from "../log/jet-stream-log.js";
 import type { Log } from "../log/log.js";
 import { streamOfLog } from "../tree/protocol/subjects.js";
 import { apiPrefixOf } from "../tree/transport/jet-stream-prefix.js";
+import { knowsAnotherServer, leaveServer } from "../tree/transport/nats-client.js";
 import type { Transport } from "../tree/transport/transport.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
-import { findLostLogs } from "./jet-stream-losses.js";
+import { findLostLogs, isEmptied } from "./jet-stream-losses.js";
 import { AppStreamPolicy } from "./jet-stream-policy.js";
 import { openNats } from "./nats.js";
 import type { ResolvedAppOptions } from "./options.js";
@@ -38,7 +38,9 @@ export async function openJetStream(
   const transport = await openNats(options, closers, signal);
   const { silenceMs, leaseMs } = timeoutsOf(options);
   const { connection } = transport as Transport & { readonly connection: JetStreamConnection };
-  const policy = new AppStreamPolicy(options, () => leaveServer(connection));
+  const policy = new AppStreamPolicy(options, () => {
+    if (transport.connected && knowsAnotherServer(connection)) leaveServer(connection);
+  });
   const log = jetStreamLogWith(policy, transport, { silenceMs, leaseMs, replicas: policy.replicas });
   const actors = closers.add(logActors(log));
   const api = { transport, connection, policy, apiPrefix: apiPrefixOf({}), clock: options.clock, random: Math.random };
@@ -47,12 +49,6 @@ export async function openJetStream(
   // This only saves time. The root or the host of actors meets the same failure later, and reports it.
   await createActorStreams(log, actors, options, signal).catch(() => signal.throwIfAborted());
   return { transport, log, actors, workflows: undefined };
-}
-
-/** The client dials the servers of its cluster in turn. */
-function leaveServer(connection: JetStreamConnection): void {
-  const client = connection as unknown as NatsConnection;
-  if (client.info?.cluster !== undefined) client.reconnect().catch(() => {});
 }
 
 /** Logs where the data is, and which streams are lost. The policy sees each stream, and warns of too few copies. */
@@ -67,7 +63,12 @@ function reportStreams(
     const inspect = (name: string): Promise<StreamState | null> => inspectPatiently({ ...api, name }, deadline);
     const root = await inspect(options.name);
     logStorage(options, `the JetStream stream ${streamOfLog(transport, options.name)}`, root?.isEmpty ?? true);
-    for (const name of await findLostLogs({ log, inspect }, options, deadline)) {
+    const lost = await findLostLogs({ log, inspect }, options, deadline);
+    if (isEmptied(root, options) && !lost.includes(options.name)) {
+      const evidence = "it is old but empty, so its server has a new disk, unless no start has ever finished";
+      policy?.lost(streamOfLog(transport, options.name), evidence);
+    }
+    for (const name of lost) {
       policy?.lost(streamOfLog(transport, name), "it is missing or empty, but other streams show that it was in use");
     }
   });

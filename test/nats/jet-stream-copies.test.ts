@@ -1,4 +1,5 @@
 /** The copies of an application's streams: how many there are, and what the start and `doctor` say about them. */
+import { rm } from "node:fs/promises";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import type { Transport } from "../../src/index.js";
 import { recorder, type SetUp, startShop, useShop, type Warning } from "../app/shop.js";
@@ -59,7 +60,7 @@ it("keeps three copies in a cluster, and serves while its own server is split fr
   expect(warnings.filter(({ event }) => event?.startsWith("app.stream"))).toEqual([]);
 });
 
-it("leaves streams with one copy unchanged, and names each of them", async () => {
+it("leaves streams with one copy unchanged, names each of them, and notices their loss", async () => {
   const { cluster, nats } = await startCluster(3);
   expect(await warningsOfStart({ nats, parts: { jetStream: { replicas: 1 } } })).toEqual([]);
   const warnings = await warningsOfStart({ nats });
@@ -70,9 +71,16 @@ it("leaves streams with one copy unchanged, and names each of them", async () =>
   const said = await doctor(nats);
   for (const stream of STREAMS) expect(said).toContain(`nats stream edit ${stream} --replicas 3`);
 
-  const server = (await ask(operator, `STREAM.INFO.${ROOT}`)).cluster?.leader;
-  await cluster.servers[Number(server?.slice(1))]?.kill();
+  const leader = (await ask(operator, `STREAM.INFO.${ROOT}`)).cluster?.leader;
+  const server = cluster.servers[Number(leader?.slice(1))];
+  expect.assert(server !== undefined);
+  await server.kill();
   await eventually(async () => expect(await doctor(nats)).toMatch(/log-shop: .* start the server that stores this/));
+
+  await rm(server.storeDir, { recursive: true });
+  await server.restart();
+  await eventually(async () => expect((await ask(operator, `STREAM.INFO.${ROOT}`, {}, 2_000)).state).toBeDefined());
+  expect(streamsIn(await warningsOfStart({ nats }), "app.streamLost")).toContain(ROOT);
 });
 
 it("creates one copy and warns in a cluster of two", async () => {
