@@ -83,7 +83,7 @@ export const LONG = [
   "test/app/{children-outage,slow-folder}.test.ts",
   "test/benchmarks/harness.test.ts",
   "test/cli/{actor-commands,compose,runbook}.test.ts",
-  "test/nats/{fuzz,jet-stream-{accounts,damage,faults},raft-recovery,workflow-features}.test.ts",
+  "test/nats/{fuzz,jet-stream-{accounts,copies,damage,faults,split},raft-recovery,workflow-features}.test.ts",
   "test/nats/processes/{restarts,rolling,stalls}.test.ts",
   "test/operations/dashboard/{inspector,live-actors,machines,nodes,overview,programs,services}.test.ts",
   "test/package/required-programs.test.ts",
