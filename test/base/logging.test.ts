@@ -92,6 +92,8 @@ describe("a logged error", () => {
     `Bearer ${SECRET}`,
     `Authorization: Basic ${SECRET}`,
     `https://partner.example/charges?page=2&api_key=${SECRET}`,
+    `https://maps.example/geocode?key=${SECRET}`,
+    `https://files.example/a.pdf?sp=r&sig=${SECRET}`,
   ])("hides the secret in %s", (text) => {
     const line = inspect(logged(new Error(text), text));
     expect(line).toContain("***");

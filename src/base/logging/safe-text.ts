@@ -7,6 +7,8 @@ const CREDENTIALS: readonly RegExp[] = [
   /(\bBearer )(?![a-z]+(?![\w-]))[\w.~+/=-]+/g,
   // The link that `serve` logs for its dashboard has the token in the fragment, on purpose.
   /(?<!#\/)([?&](?:[\w-]{1,30}[_-])?(?:api[_-]?key|token|secret|signature)=)[^\s&"']+/gi,
+  // Google's API keys and Azure's signed URLs. With a prefix, as in `sort_key`, these names hold no secret.
+  /([?&](?:key|sig)=)[^\s&"']+/gi,
   /(--(?:[a-z]{1,20}-)?(?:api-key|token|secret)=)\S+/g,
   // The message of a failed `exec` has the whole command. Elsewhere, the word after a flag's name is prose.
   /( --(?:[a-z]{1,20}-)?(?:api-key|token|secret|password) )(?<=Command failed.{1,1000})(?:"[^"]*"|'[^']*'|\S+)/g,
