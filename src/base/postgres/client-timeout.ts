@@ -28,7 +28,7 @@ const REJECTED = /^(?:0A|22|42|55)/;
 const byPool = new WeakMap<SqlPool, number>();
 const limited = new WeakSet<object>();
 
-/** Sets how long the server waits for the pool's connections. Call it before their first use. */
+/** Sets how long the server waits for the pool's connections. Without this call, their settings stay as they are. */
 export function setClientTimeout(pool: SqlPool, timeoutMs: number): void {
   byPool.set(pool, Math.ceil(timeoutMs));
 }
@@ -39,12 +39,13 @@ export function clientTimeoutOf(pool: SqlPool): number {
 
 /** Applies the pool's timeout to a connection of `pg`, once. Returns undefined if there is nothing to wait for. */
 export function limitSession(pool: SqlPool, connection: SqlConnection): Promise<unknown> | undefined {
+  const timeoutMs = byPool.get(pool);
+  if (timeoutMs === undefined) return undefined;
   // A kept connection is lent in a new wrapper each time.
   const client = (propertyOf(connection, "kept") ?? connection) as SqlConnection;
   const pid = propertyOf(client, "processID");
   if (typeof pid !== "number" || limited.has(client)) return undefined;
   limited.add(client);
-  const timeoutMs = clientTimeoutOf(pool);
   const idleS = Math.min(Math.ceil(timeoutMs / 2_000), KEEPALIVE_MAX_S);
   return client.query(LIMIT_SESSION, [pid, timeoutMs, idleS, Math.ceil(idleS / PROBES)]).catch((error: unknown) => {
     if (!REJECTED.test(codeOf(error))) throw error;

@@ -387,10 +387,10 @@ export function explainError(error: unknown, address: DatabaseOptions): StateMan
 export async function createPool(
   connectionString: string | undefined,
   max: number,
-  clientTimeoutMs: number = CLIENT_TIMEOUT_MS,
+  clientTimeoutMs?: number,
 ): Promise<SqlPool> {
   const pool = await createPgPool(connectionString, max);
-  setClientTimeout(pool, clientTimeoutMs);
+  if (clientTimeoutMs !== undefined) setClientTimeout(pool, clientTimeoutMs);
   return pool;
 }
 

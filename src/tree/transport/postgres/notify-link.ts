@@ -41,7 +41,7 @@ export const SILENCE_MS = 5_000;
 const WAITING_BYTES_MAX = 32 * 1_048_576;
 /** A run takes no more messages beyond this size, and a statement no more runs. */
 const BATCH_BYTES = 1_048_576;
-/** In milliseconds. Only a session behind a pooler still lacks the first setting. The second needs version 14. */
+/** In milliseconds. A `tcp_user_timeout` that is set already stays. Servers before version 14 lack the second setting. */
 const LIMIT_SESSION = `select set_config(name, '30000', false) from pg_settings
   where (name = 'tcp_user_timeout' and setting = '0') or name = 'idle_session_timeout'`;
 const READ_ONLY = "current_setting('transaction_read_only') as read_only";
