@@ -10,7 +10,7 @@ export type Span = readonly [fromMs: number, toMs: number];
 /** What takes "moments" must have happened after a calm time of this length. */
 export const CALM_MS = 3_000;
 /** A longer time between two beats of a replica is a disturbance. */
-export const BEAT_GAP_MAX_MS = 1_200;
+const BEAT_GAP_MAX_MS = 1_200;
 
 export class Calm {
   readonly #spans: readonly Span[];

@@ -8,7 +8,8 @@ import type { AppEvent } from "./records.js";
 import { toText } from "./report.js";
 import { runAppChaos } from "./run.js";
 
-const PLAN = { seed: 7, pace: "fast", storage: "postgres", faults: ["killRoot"], forMs: 20_000 } as const;
+/** This seed chooses one replica and the longest leases, which a busy machine disturbs least. */
+const PLAN = { seed: 7, pace: "default", storage: "postgres", faults: ["killRoot"], forMs: 20_000 } as const;
 
 it.for(APP_MUTATIONS)("the run notices $name", async (mutation) => {
   await using programs = await programsWith(mutation);

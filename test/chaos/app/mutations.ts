@@ -17,7 +17,7 @@ interface AppMutation extends Pick<Mutation, "name" | "bug" | "edits"> {
 export const APP_MUTATIONS: readonly AppMutation[] = [
   {
     name: "forgotten-completions",
-    bug: "The root confirms a completion and stores it only ten seconds later, so a new root runs the task again.",
+    bug: "The root confirms the end of a receipt and stores it ten seconds later, so a new root runs the task again.",
     violation: "ran again, although its result had reached the root",
     edits: [
       {
@@ -28,7 +28,7 @@ export const APP_MUTATIONS: readonly AppMutation[] = [
       {
         file: "machines/tasks/ends.ts",
         find: "  board.move(id, EVENTS[state]);",
-        replace: `  if (state === "completed" && stand.state === "running") {
+        replace: `  if (state === "completed" && stand.state === "running" && task.type === "receipt") {
     unstored.set(id, { state, message, by, result });
     takeBack(board, task, {});
     return board.wakeAfter(board.alarmOf("due", id), 10_000);

@@ -1,5 +1,5 @@
 /** Promise 2: work is repeated only for a reason, one process runs one copy, and an outage is no task's crash. */
-import { BEAT_GAP_MAX_MS, type Span } from "../calm.js";
+import type { Span } from "../calm.js";
 import { groupBy, repeated } from "../check.js";
 import { broken, type Finding, held, undecided } from "../finding.js";
 import { type Execution, type History, indexBy, type Task } from "../history.js";
@@ -84,7 +84,8 @@ function hasReachedRoot(history: History, { end, abort }: Execution, next: Execu
   const before = beats.filter(({ atMs }) => atMs <= end.atMs).slice(-BEATS.before);
   const after = beats.filter(({ atMs }) => atMs > end.atMs).slice(0, BEATS.after);
   const times = [...before, ...after].map(({ atMs }) => atMs);
-  const isPrompt = times.every((atMs, place) => atMs - (times[place - 1] ?? atMs) <= BEAT_GAP_MAX_MS);
+  // A lease is renewed several times in its length, so it outlasts these gaps.
+  const isPrompt = times.every((atMs, place) => atMs - (times[place - 1] ?? atMs) < history.plan.failoverMs / 2);
   return isPrompt && times.length === BEATS.before + BEATS.after;
 }
 
