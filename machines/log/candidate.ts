@@ -4,6 +4,10 @@
  *
  * L5. Others claim a log only after a silence, an own question that came back, and a random wait. Holders answer a question
  *     at once. Who stood still himself begins to wait anew. A resignation ends the wait.
+ * L10. A suspected holder is replaced without that wait. It may live, so its successor decides through the log at once, but
+ *      is not sure until the suspect cannot be. A successor that resigns before then passes the wait on.
+ * L11. A claim counts only directly behind the last record that its writer had read. So the silence that the writer has
+ *      measured since that record is a time in which no request was sent that a record has answered.
  */
 import { type CandidacyEvent, type CandidacyState, candidacyTable } from "./candidacy.js";
 import { Holding, type Sent } from "./holding.js";
@@ -57,6 +61,18 @@ export interface Wake {
   readonly random: number;
 }
 
+/** How a holder that had not resigned was replaced. */
+export interface Takeover {
+  /** How long it had been silent, in milliseconds. An outage of the log counts for at most 1.5 times `silenceMs`. */
+  readonly silentMs: number;
+  /** How much longer an election without a suspicion would have taken at least, in milliseconds. */
+  readonly savedMs: number;
+}
+
+const UNMEASURED: Takeover = { silentMs: 0, savedMs: 0 };
+/** Follows the heir's name while an earlier holder may be sure. Candidates of 0.4.0 then let the others go first. */
+const UNSURE_MARK = "?";
+
 const NONE: readonly never[] = [];
 const VOID: Reading<never> = { verdict: "void", returned: null, lost: NONE };
 const ODD: Reading<never> = { verdict: "odd", returned: null, lost: NONE };
@@ -83,6 +99,13 @@ export class Candidate<Content> {
   #waitMs: number | null = null;
   /** The place whose last record is of a writer that is certainly not sure any more. */
   #deserted: Place | null = null;
+  /** The present holder's own `silenceMs` while it is suspected, and else null. */
+  #suspectSilenceMs: number | null = null;
+  /** Until when a holder that was replaced on a suspicion may be sure. */
+  #contestedUntilMs = -Infinity;
+  /** Since when the holder's silence counts, as of the latest question. */
+  #silentSinceMs = 0;
+  #takeover = UNMEASURED;
   /** When each claim was sent that may still count, by its term. */
   readonly #claims = new Map<number, number>();
 
@@ -104,8 +127,18 @@ export class Candidate<Content> {
     return this.#holding;
   }
 
-  /** Nobody else holds the log. */
+  /** As of its latest claim. */
+  get takeover(): Takeover {
+    return this.#takeover;
+  }
+
+  /** No other candidate is sure. */
   isSure(nowMs: number): boolean {
+    return this.isConfirmed(nowMs) && nowMs >= this.#contestedUntilMs; // L10
+  }
+
+  /** The log has lately confirmed this candidate as its holder. */
+  isConfirmed(nowMs: number): boolean {
     return this.#state === "leading" && this.#holding !== null && nowMs < this.#holding.sureUntilMs; // L4
   }
 
@@ -123,6 +156,11 @@ export class Candidate<Content> {
   deserted(): void {
     this.#deserted = this.#place;
     if (this.#holding?.sent.length === 0) this.#holding.asked();
+  }
+
+  /** Takes the holder's own `silenceMs` if it has probably died, and else null. Call it again after each record. */
+  suspect(silenceMs: number | null): void {
+    this.#suspectSilenceMs = silenceMs;
   }
 
   /** The log is read anew. Returns own records of which nobody knows whether they count. */
@@ -162,7 +200,8 @@ export class Candidate<Content> {
 
   /** Gives the log back. */
   resign(content: Content, heir: string, nowMs: number): ResignRecord | null {
-    const record = this.#holding?.resign(content, heir, nowMs) ?? null;
+    const named = nowMs < this.#contestedUntilMs ? heir + UNSURE_MARK : heir; // L10
+    const record = this.#holding?.resign(content, named, nowMs) ?? null;
     this.#move("resign");
     return record;
   }
@@ -176,6 +215,7 @@ export class Candidate<Content> {
     }
     if (!this.#isStanding || this.#state === "reading") return Infinity;
     if (this.#state === "following") return this.#isVacant ? this.#vacantFromMs : this.#heardMs + silenceMs;
+    if (this.#state === "waiting" && this.#suspectSilenceMs !== null) return this.#sinceMs;
     return this.#sinceMs + (this.#state === "waiting" ? (this.#waitMs ?? 0) : silenceMs / 2);
   }
 
@@ -201,13 +241,15 @@ export class Candidate<Content> {
   #campaign(wake: Wake): readonly CandidateAction<Content>[] {
     if (this.#state === "following" && this.#isVacant) return this.#claim("log.vacant", wake);
     if (this.#state !== "waiting") return this.#ask(wake.nowMs);
-    if (this.#waitMs !== null) return this.#claim("wait.over", wake);
+    if (this.#waitMs !== null || this.#suspectSilenceMs !== null) return this.#claim("wait.over", wake);
     // The lag takes the place of some of the random wait, so that the claim is no later after the holder's last record.
     this.#waitMs = this.#options.silenceMs * (0.5 + wake.random / 2) - this.#lagMs * wake.random; // L5
     return NONE;
   }
 
   #ask(nowMs: number): readonly CandidateAction<Content>[] {
+    // A repeated question follows an outage, in which a living holder could not write either.
+    this.#silentSinceMs = this.#state === "following" ? this.#heardMs : nowMs;
     this.#move(this.#state === "claiming" ? "claim.late" : "holder.silent");
     this.#sinceMs = nowMs;
     return [{ type: "write", record: { kind: "ask", by: this.#options.id } }];
@@ -216,13 +258,28 @@ export class Candidate<Content> {
   #claim(event: "log.vacant" | "wait.over", { nowMs, wallMs }: Wake): readonly CandidateAction<Content>[] {
     const record = claim(this.#place, { by: this.#options.id, wallMs, termMin: this.#termMin });
     this.#claims.set(record.term, nowMs);
+    this.#takeover = this.#measure(nowMs);
+    if (this.#suspectSilenceMs !== null) this.#contest(nowMs, this.#suspectSilenceMs); // L10
     this.#sinceMs = nowMs;
     this.#move(event);
     return [{ type: "write", record }];
   }
 
-  /** Nobody holds the log, or only this one did before the log was read anew. */
+  #measure(nowMs: number): Takeover {
+    const { silenceMs } = this.#options;
+    const hasAsked = this.#state === "waiting";
+    const silentMs = hasAsked ? nowMs - this.#silentSinceMs : Math.min(nowMs - this.#heardMs, silenceMs); // L11
+    if (this.#suspectSilenceMs !== null) return { silentMs, savedMs: Math.max(0, 1.5 * silenceMs - silentMs) };
+    return hasAsked ? { silentMs, savedMs: 0 } : UNMEASURED;
+  }
+
+  #contest(nowMs: number, forMs = 0): void {
+    this.#contestedUntilMs = Math.max(this.#contestedUntilMs, nowMs + Math.max(forMs, this.#options.silenceMs));
+  }
+
+  /** Nobody holds the log, or a suspect does, or only this one did before the log was read anew. */
   get #isVacant(): boolean {
+    if (this.#suspectSilenceMs !== null) return true;
     const { holder } = this.#place;
     return holder === "" || holder === this.#options.id || this.#deserted === this.#place;
   }
@@ -277,7 +334,9 @@ export class Candidate<Content> {
     if (nowMs < holding.sureUntilMs) this.#move("record.returned"); // L4
   }
 
-  #leave({ by, heir }: ResignRecord, nowMs: number): void {
+  #leave({ by, heir: named }: ResignRecord, nowMs: number): void {
+    const heir = named.replace(UNSURE_MARK, "");
+    if (heir !== named && this.#options.silenceMs < Infinity) this.#contest(nowMs); // L10
     const { id, name, courtesyMs } = this.#options;
     const isFirst = by !== id && (heir === "" || heir === name);
     this.#vacantFromMs = Math.max(this.#vacantFromMs, isFirst ? nowMs : nowMs + courtesyMs);

@@ -9,6 +9,7 @@
  *     was answered. A host ends the lease only after a whole length of listening time since the last request arrived.
  *     Listening time is measured on monotonic clocks, excludes stalls, outages and the gaps between hosts, and passes to
  *     the next host only through the log. It never exceeds real time, so no host ends a lease that its client trusts.
+ *     For the former host's own process, the election counts as listening time too (L11).
  *     An ended lease stays ended.
  */
 import { CLOCK_DRIFT } from "./holding.js";
@@ -26,6 +27,7 @@ interface Lease {
   /** True until this host receives a request for it. */
   isInherited: boolean;
   isEnding: boolean;
+  isBackdated?: true;
 }
 
 /** The part of the count that the log keeps. */
@@ -85,6 +87,14 @@ export class LeaseBook {
     if (lengths.size > 0) this.#intervalMs = FIRST_LOOK_MS;
   }
 
+  /** Adds the time before `inherit` in which an inherited lease is known to have been silent. */
+  backdate(id: string, silentMs: number): void {
+    const lease = this.#leases.get(id);
+    if (lease?.isInherited !== true) return;
+    lease.sinceMs -= silentMs;
+    lease.isBackdated = true;
+  }
+
   /** A lease was opened. */
   open(id: string, lengthMs: number, nowMs: number): void {
     if (this.#leases.size === 0) this.#lookedMs = nowMs;
@@ -119,6 +129,7 @@ export class LeaseBook {
     this.#intervalMs = Math.min(2 * this.#intervalMs, LOOK_MS);
     const over: string[] = [];
     for (const [id, lease] of this.#leases) {
+      if (lease.isBackdated && lease.isInherited) this.#lookAtEndOf(lease);
       if (lease.isEnding || this.#listenedMs - lease.sinceMs <= lease.lengthMs) continue;
       lease.isEnding = true;
       over.push(id);
@@ -129,6 +140,12 @@ export class LeaseBook {
   /** It is not in the log any more. */
   forget(id: string): void {
     this.#leases.delete(id);
+  }
+
+  /** A failover waits for this lease, so it should not end a whole interval late. */
+  #lookAtEndOf({ sinceMs, lengthMs }: Lease): void {
+    const leftMs = sinceMs + lengthMs - this.#listenedMs;
+    if (leftMs >= 0) this.#intervalMs = Math.min(this.#intervalMs, leftMs + FIRST_LOOK_MS);
   }
 
   #isOverdue({ sinceMs, lengthMs }: Lease): boolean {

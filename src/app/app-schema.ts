@@ -39,6 +39,11 @@ export const APP_LEDGER: Ledger = {
       oldestReader: 1,
       sql: (s) => `alter table ${s}.replicas add rootless_since timestamptz`,
     },
+    {
+      name: "replica processes",
+      oldestReader: 1,
+      sql: (s) => `alter table ${s}.replicas add fingerprint text, add has_exited boolean`,
+    },
   ],
 };
 

@@ -4,6 +4,7 @@ import type { ActorState } from "../actors/state/state.js";
 import type { Log } from "../log/log.js";
 import type { FolderLockKind } from "../root/restart.js";
 import type { TaskBacklog } from "../tasks/backlog/table.js";
+import type { Suspect } from "../tree/node/core/death-evidence.js";
 import type { Endpoint } from "../tree/node/node.js";
 import type { Transport } from "../tree/transport/transport.js";
 import type { StateManager } from "../workflows/state/state-manager.js";
@@ -24,8 +25,8 @@ export interface AppStorage {
   readonly workflows: StateManager | undefined;
   /** Creates a state in the root's store that replaces the usual one. */
   readonly workflowsInStore?: (node: Endpoint) => StateManager;
-  /** Returns the paths of the replicas whose connections to the storage have closed. */
-  readonly findDead?: () => Promise<readonly string[]>;
+  /** Returns the other replicas that may have died. */
+  readonly findSuspects?: () => Promise<readonly Suspect[]>;
   /** Without it, every candidate for the root follows the log. */
   readonly standbys?: StandbyList;
   /** Only where replicas can reach the storage without reaching each other. */

@@ -88,7 +88,7 @@ export async function openPostgres(
     actors: closers.add(postgresActors(shared)),
     workflows,
     backlog,
-    findDead: () => registration.findDead(),
+    findSuspects: () => registration.suspects.find(),
     standbys: registration,
     votes: registration,
     ping: (timeoutMs) => database.heartbeat("select 'true' as json", [], timeoutMs),

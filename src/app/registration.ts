@@ -8,8 +8,9 @@
  *
  * AY1. Connections through a pooler are not listed: the server's end of them says nothing about the replica.
  * AY2. A live replica whose pool has closed all listed connections withdraws the list at once.
- * AY3. A list from before a restart or a failover of the database is ignored.
+ * AY3. A list from before a restart or a failover of the database is ignored, and so are connections to a former server.
  * AY4. A vote and a count expire after a quarter of a lease, so a replica that votes renews more often.
+ * AY5. However long the lease is, a connection that the list lacks brings the next renewal forward.
  */
 import { hostname } from "node:os";
 import { sleep } from "../base/async/sleep.js";
@@ -19,9 +20,11 @@ import { type DatabaseIdentity, IDENTITY } from "../base/postgres/identity.js";
 import { PoolBackends } from "../base/postgres/pool-backends.js";
 import { queryJson, type SqlPool, type SqlSession } from "../base/postgres/session.js";
 import { realClock } from "../base/time/real-clock.js";
+import { processFingerprint } from "../tree/supervision/exit-proof.js";
 import type { ResolvedAppOptions } from "./options.js";
 import type { RootVotes } from "./root-votes.js";
 import type { StandbyList } from "./standby.js";
+import { IS_CLOSED, REPLICA_ROW, type ReplicaRow, SuspectFinder } from "./suspects.js";
 
 /** A replica on the other transport whose row has not expired. */
 interface Rival {
@@ -32,6 +35,9 @@ interface Rival {
 
 interface Renewed {
   readonly database: DatabaseIdentity;
+  /** The server process that has run the renewal. */
+  readonly pid: number;
+  readonly listed: readonly number[] | null;
   readonly olderStandbys: number;
   readonly successor: string | null;
 }
@@ -39,13 +45,10 @@ interface Renewed {
 const RENEWALS_PER_LEASE = 4;
 const VOTING_RENEWALS_PER_LEASE = 10;
 const POLL_MS = 250;
+/** How often a replica compares its list with its pool between two renewals, in milliseconds. */
+const LIST_CHECK_MS = 2_500;
 /** How many candidates follow the log beside the root. */
 const STANDBYS = 2;
-
-/** The crash of one server process ends all sessions and keeps the start time, so an older session must be left (AY3). */
-const HAS_DIED = `(pids is not null and not exists (select from pg_stat_activity where pid = any (pids))
-  and server_started_at = pg_postmaster_start_time()
-  and exists (select from pg_stat_activity where backend_type = 'client backend' and backend_start < renewed_at))`;
 
 const HAS_VOTED = `(rootless_since is not null and renewed_at > clock_timestamp() - lease / ${RENEWALS_PER_LEASE})`; // AY4
 
@@ -54,13 +57,14 @@ function successorQuery(s: string): string {
   return `select (array_agg(id order by standby_since) filter (where ${HAS_VOTED} and standby_since is not null))[1]
     from ${s}.replicas
     where exists (select from ${s}.replicas where rootless_since is not null)
-      and renewed_at between clock_timestamp() - lease and clock_timestamp() + lease and not ${HAS_DIED}
+      and renewed_at between clock_timestamp() - lease and clock_timestamp() + lease and not ${IS_CLOSED}
     having 2 * count(*) filter (where ${HAS_VOTED}) > count(*)`;
 }
 
 export class Registration implements StandbyList, RootVotes {
   /** Resolves if replicas on the other transport have started while this one was silent. */
   readonly revoked: Promise<Error>;
+  readonly suspects: SuspectFinder;
   readonly #database: Database;
   readonly #options: ResolvedAppOptions;
   readonly #id: string;
@@ -70,8 +74,10 @@ export class Registration implements StandbyList, RootVotes {
   #revoke: (error: Error) => void = () => {};
   /** Null until the row is written. */
   #renewing: Promise<void> | null = null;
-  /** The connections that the last renewal has sent. */
+  /** The connections that the last renewal has sent, or stored once it is answered. */
   #listed: readonly number[] = [];
+  /** False behind a pooler. */
+  #isDirect = false;
   /** Ends the wait for the next renewal. */
   #pause = new AbortController();
   /** The next renewal lists no connections. */
@@ -92,12 +98,8 @@ export class Registration implements StandbyList, RootVotes {
   ) {
     this.#onRenewed = onRenewed;
     this.#id = options.path;
-    this.#backends = new PoolBackends(pool, () => {
-      const { pids } = this.#backends;
-      if (this.#listed.length === 0 || this.#listed.some((pid) => pids.has(pid))) return;
-      this.#mustWithdraw = true; // AY2
-      this.#pause.abort();
-    });
+    this.#backends = new PoolBackends(pool, () => this.#withdrawIfClosed());
+    this.suspects = new SuspectFinder(database, options.path, Math.ceil(options.failoverMs));
     this.#database = database;
     this.#options = options;
     this.revoked = new Promise((resolve) => void (this.#revoke = resolve));
@@ -140,15 +142,6 @@ export class Registration implements StandbyList, RootVotes {
     this.#pause.abort();
   }
 
-  /** Returns the paths of the replicas whose listed connections have all closed. @throws StateManagerError */
-  findDead(): Promise<readonly string[]> {
-    return this.#database.heartbeat<string>(
-      `select to_json(id)::text as json from ${this.#database.schema}.replicas where ${HAS_DIED}`,
-      [],
-      Math.ceil(this.#options.failoverMs),
-    );
-  }
-
   /** A row that cannot be deleted expires. */
   async close(): Promise<void> {
     this.#closed.abort();
@@ -158,6 +151,13 @@ export class Registration implements StandbyList, RootVotes {
     await this.#renewing;
     const statement = `delete from ${this.#database.schema}.replicas where id = $1`;
     await this.#database.heartbeat(statement, [this.#id]).catch(() => {});
+  }
+
+  #withdrawIfClosed(): void {
+    const { pids } = this.#backends;
+    if (this.#listed.length === 0 || this.#listed.some((pid) => pids.has(pid))) return;
+    this.#mustWithdraw = true; // AY2
+    this.#pause.abort();
   }
 
   async #join(signal: AbortSignal): Promise<Error | null> {
@@ -177,11 +177,15 @@ export class Registration implements StandbyList, RootVotes {
     const { schema: s } = this.#database;
     const { nats, failoverMs } = this.#options;
     const transport = nats === undefined ? "postgres" : "nats";
-    // A row from the future is from before the server's clock was set back.
     await session.query(`begin isolation level read committed;
       set local idle_in_transaction_session_timeout = ${Math.ceil(failoverMs)};
-      select from ${s}.application for update;
-      delete from ${s}.replicas where renewed_at not between clock_timestamp() - lease and clock_timestamp() + lease`);
+      select from ${s}.application for update`);
+    // A row from the future is from before the server's clock was set back.
+    const expired = await queryJson<ReplicaRow>(
+      session,
+      `delete from ${s}.replicas where renewed_at not between clock_timestamp() - lease and clock_timestamp() + lease
+       returning ${REPLICA_ROW}`,
+    );
     const rivals = await queryJson<Rival>(
       session,
       `select json_build_object('id', id, 'host', host, 'renewedAt', extract(epoch from renewed_at)::text)::text as json
@@ -190,16 +194,18 @@ export class Registration implements StandbyList, RootVotes {
     );
     if (rivals.length === 0)
       await session.query(
-        `insert into ${s}.replicas values ($1, $2, $3, clock_timestamp(), $4::interval) on conflict (id) do nothing`,
-        [this.#id, hostname(), transport, `${failoverMs} milliseconds`],
+        `insert into ${s}.replicas (id, host, transport, renewed_at, lease, fingerprint)
+         values ($1, $2, $3, clock_timestamp(), $4::interval, $5) on conflict (id) do nothing`,
+        [this.#id, hostname(), transport, `${failoverMs} milliseconds`, processFingerprint()],
       );
     await session.query("commit");
+    await this.suspects.keepProofs(expired);
     return rivals;
   }
 
   async #keepRenewing(): Promise<void> {
     while (!this.#closed.signal.aborted) {
-      // A withdrawal is followed by a whole pause, however often the pool closes connections.
+      // A withdrawal is followed by a pause, however often the pool closes connections.
       this.#listed = this.#mustWithdraw ? [] : [...this.#backends.pids];
       this.#mustWithdraw = false;
       this.#pause = new AbortController();
@@ -210,25 +216,37 @@ export class Registration implements StandbyList, RootVotes {
       });
       if (conflict !== null) return this.#revoke(conflict);
       const renewals = this.#isRootless ? VOTING_RENEWALS_PER_LEASE : RENEWALS_PER_LEASE; // AY4
-      await sleep(realClock, this.#options.failoverMs / renewals, this.#pause.signal);
+      await this.#untilNextRenewal(this.#options.failoverMs / renewals);
+    }
+  }
+
+  async #untilNextRenewal(pauseMs: number): Promise<void> {
+    const { signal } = this.#pause;
+    const dueAtMs = realClock.now() + pauseMs;
+    while (!signal.aborted && realClock.now() < dueAtMs) {
+      await sleep(realClock, Math.min(dueAtMs - realClock.now(), LIST_CHECK_MS), signal);
+      if (this.#isDirect && [...this.#backends.pids].some((pid) => !this.#listed.includes(pid))) return; // AY5
     }
   }
 
   async #renew(): Promise<Error | null> {
     const { schema: s } = this.#database;
     const sentAtMs = realClock.now();
-    // The ids are the server's own if they include that of this session, or one that was accepted before (AY1).
+    // The ids are the server's own if they include that of this session, or one that it has accepted before (AY1, AY3).
     // A standby counts until it has missed a renewal, or has reached no root for longer than a failover takes.
     const [renewed] = await this.#database.heartbeat<Renewed>(
       `update ${s}.replicas as own
        set renewed_at = clock_timestamp(), server_started_at = pg_postmaster_start_time(),
-         pids = case when pg_backend_pid() = any ($2::integer[]) or pids && $2::integer[] then $2::integer[] end,
+         pids = case when pg_backend_pid() = any ($2::integer[])
+             or (pids && $2::integer[] and server_started_at = pg_postmaster_start_time())
+           then (select array_agg(pid) from pg_stat_activity where pid = any ($2::integer[])) end,
          standby_since = case when $3::boolean then coalesce(standby_since, clock_timestamp()) end,
          rootless_since = case when $4::boolean then coalesce(rootless_since, clock_timestamp()) end
        where id = $1
-       returning json_build_object('database', ${IDENTITY}, 'successor', (${successorQuery(s)}), 'olderStandbys', (
+       returning json_build_object('database', ${IDENTITY}, 'pid', pg_backend_pid(), 'listed', pids,
+         'successor', (${successorQuery(s)}), 'olderStandbys', (
          select count(*) from ${s}.replicas
-         where standby_since < own.standby_since and not ${HAS_DIED}
+         where standby_since < own.standby_since and not ${IS_CLOSED}
            and (rootless_since is null or rootless_since > clock_timestamp() - lease)
            and renewed_at between clock_timestamp() - lease / 2 and clock_timestamp() + lease))::text as json`,
       [this.#id, this.#listed, this.#options.canBeRoot && this.#isStandby, this.#isRootless],
@@ -238,6 +256,9 @@ export class Registration implements StandbyList, RootVotes {
     this.#successor = renewed?.successor ?? null;
     this.#countedAtMs = sentAtMs;
     if (renewed === undefined) return this.#join(this.#closed.signal);
+    this.#isDirect = this.#backends.pids.has(renewed.pid);
+    this.#listed = renewed.listed ?? [];
+    this.#withdrawIfClosed();
     this.#onRenewed(renewed.database);
     return null;
   }

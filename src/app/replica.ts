@@ -15,7 +15,6 @@ import { outboxOf } from "../actors/live/outbox.js";
 import { unlessAborted } from "../base/async/abort.js";
 import { setLeaderHint } from "../log/leader-hints.js";
 import { codeOf, textOf, toError } from "../base/mishaps.js";
-import { DeathHints } from "../actors/directory/death-hints.js";
 import { markOnFolder } from "../actors/shard/invocations/invocation-host.js";
 import type { Node, StopOptions } from "../tree/node/node.js";
 import type { Health } from "../tree/node/obstacles.js";
@@ -42,6 +41,7 @@ import { Standby } from "./standby.js";
 import { StartGate } from "./start-gate.js";
 import { Succession } from "./succession.js";
 import { untilReachable } from "./waiting.js";
+import { watchDeaths } from "./watch-deaths.js";
 import type { AppStorage } from "./app-storage.js";
 
 export class Replica implements App {
@@ -77,8 +77,6 @@ export class Replica implements App {
     this.#cutoff = new OutageCutoff(this.node, options, storage.ping);
     const { slots, finishOnStop } = workOptionsOf(options);
     setWorkDefaults(this.node, { slots, finishOnStop, wrap: (handlers) => this.#cutoff.track(handlers) });
-    const hints = storage.findDead === undefined ? null : new DeathHints(storage.findDead, this.node.clock);
-    hints?.attach(this.node);
     this.#contact = new RootContact(this.node, storage.votes, options);
     const hearsRoot = (): boolean => this.#contact.hearsRoot;
     if ("open" in storage.log) setLeaderHint(storage.log, hearsRoot);
@@ -87,8 +85,9 @@ export class Replica implements App {
     this.#standby = standbys === undefined ? null : new Standby(standbys, hearsRoot, options);
     const succession = isShared ? new Succession(this.node, storage.transport, this.#standby, options) : null;
     this.#succession = succession;
+    const deaths = watchDeaths(this.node, storage, succession, options, this.#stopStanding.signal);
     this.#settings = new ReplicaSettings(this.node, options, isShared);
-    this.#candidate = createCandidate(options, storage, hints, succession, this.#settings);
+    this.#candidate = createCandidate(options, storage, deaths, succession, this.#settings);
     this.ended = this.node.ended.then(async (reason) => {
       const { root } = this.#candidate;
       if (root !== null) await succession?.choose(root);

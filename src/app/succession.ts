@@ -16,7 +16,7 @@ import { replicaLinksOf } from "./nodes.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
 import type { Standby } from "./standby.js";
 
-const replicaContract = contract("ft-replica", 1, {
+export const replicaContract = contract("ft-replica", 1, {
   /**
    * How long the replica has been a candidate, in milliseconds, because wall clocks may disagree. Null if it is none, or
    * still reads the log.
@@ -42,6 +42,7 @@ const TICK_MS = 25;
 export class Succession implements HostingReplica {
   readonly id: string;
   readonly onRootEnd: HostingReplica["onRootEnd"];
+  readonly #pool: string;
   #election: Election | null = null;
   #successor = "";
 
@@ -56,6 +57,7 @@ export class Succession implements HostingReplica {
     const { clock } = member;
     const sinceMs = clock.now();
     const candidateForMs = (): number | null => (this.#isCaughtUp ? clock.now() - sinceMs : null);
+    this.#pool = `${name}.${REPLICAS}`;
     this.id = lastToken(member.path);
     member.serve(replicaContract, {
       candidateForMs: () => {
@@ -80,6 +82,15 @@ export class Succession implements HostingReplica {
   /** A candidate knows the leader only when it has read the log. */
   get #isCaughtUp(): boolean {
     return this.#election !== null && this.#election.leader !== null;
+  }
+
+  pathOf(id: string): string {
+    return `${this.#pool}.${id}`;
+  }
+
+  /** Makes the candidate read the log now, and reconsider its leader. */
+  checkLog(): void {
+    if (this.#election !== null) checkLog(this.#election);
   }
 
   setElection(election: Election | null): void {
@@ -109,7 +120,7 @@ export class Succession implements HostingReplica {
     const wait = { clock: root.clock, what: "the choice of the next root" };
     using answers = deadlineOf({ timeoutMs: ANSWER_MS }, wait);
     using catchingUp = deadlineOf({ timeoutMs: CATCH_UP_MS }, wait);
-    const pool = `${root.path}.${REPLICAS}`;
+    const pool = this.#pool;
     const rows = await root.tree(pool, { depth: 1, signal: answers.signal }).catch(() => []);
     const members = rows.filter(({ path, link, draining }) => path !== pool && link === "alive" && !draining);
     const { candidateForMs, caughtUpCandidateForMs, restingForMs } = replicaContract;

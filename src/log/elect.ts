@@ -213,7 +213,7 @@ class RunningElection implements Election {
     if (member === null) return;
     if (this.#waiting === null) this.#rest(member);
     else if (member.error !== null) this.#fail(this.#waiting, member.error);
-    else if (member.isHolder && member.isSure) this.#lead(this.#waiting, member);
+    else if (member.isHolder && member.isConfirmed) this.#lead(this.#waiting, member);
   }
 
   /** Whoever has lost a term does not lead again before the next one is asked for. */

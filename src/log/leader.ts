@@ -8,7 +8,7 @@ import type { Clock } from "../base/time/clock.js";
 import { realClock } from "../base/time/real-clock.js";
 import { steadyClock } from "../base/time/steady-clock.js";
 import type { Log } from "./log.js";
-import { Member } from "./member.js";
+import { candidateOf, Member } from "./member.js";
 
 /** Who leads, as far as this process has read. */
 export interface Leader {
@@ -30,7 +30,7 @@ export interface WatchLeaderOptions {
 /** Null for nobody. */
 export function leaderOf({ place, isCaughtUp }: Pick<Member, "place" | "isCaughtUp">): Leader | null {
   if (!isCaughtUp || place.holder === "") return null;
-  return { id: place.holder.slice(0, place.holder.lastIndexOf(":")), term: place.term };
+  return { id: candidateOf(place.holder), term: place.term };
 }
 
 /**

@@ -1,5 +1,5 @@
 /** One process's part in a log: reads it, keeps its state, and holds it when it is its turn. */
-import { Candidate, type CandidateAction, type Reading } from "../../machines/log/candidate.js";
+import { Candidate, type CandidateAction, type Reading, type Takeover } from "../../machines/log/candidate.js";
 import { Footprint } from "../../machines/log/footprint.js";
 import type { Sent } from "../../machines/log/holding.js";
 import type { LogRecord, Place } from "../../machines/log/record.js";
@@ -10,6 +10,7 @@ import type { Decide } from "./decisions.js";
 import { Erasure } from "./erasure.js";
 import { footprintsOf } from "./footprints.js";
 import { Holder, type HolderPort, type Outgoing } from "./holder.js";
+import { leaderSuspicionOf } from "./leader-hints.js";
 import type { Author, Log, LogReader, OpenLog } from "./log.js";
 import { type Content, decodeRecord, encodeRecord } from "./record-codec.js";
 import { Replica } from "./replica.js";
@@ -28,6 +29,16 @@ export interface MemberOptions {
   readonly decisionsMax: number;
   /** Called after anything may have changed that can be asked for here. */
   readonly changed: () => void;
+}
+
+/** A leader that was replaced without having resigned. */
+export interface Predecessor extends Takeover {
+  readonly id: string;
+}
+
+/** Returns the `id` under which a log's holder has stood for election. */
+export function candidateOf(holder: string): string {
+  return holder.slice(0, holder.lastIndexOf(":"));
 }
 
 /** How long a resigned log is left to others where nobody can be silent, milliseconds. */
@@ -51,7 +62,8 @@ export class Member implements LogReader {
   /** What it knows is wrong, until the log begins anew. */
   #isStale = false;
   #isStanding = false;
-  #followsSilence = false;
+  /** The holder before the latest claim that counts; empty after a resignation. */
+  #formerHolder = "";
   #error: Error | null = null;
 
   constructor(options: MemberOptions) {
@@ -97,6 +109,11 @@ export class Member implements LogReader {
     return this.#candidate.isSure(this.#options.clock.now()) && this.#author?.isSure !== false; // LG2
   }
 
+  /** Whether the log confirms its writes. That precedes `isSure` after it has replaced a suspect (L10). */
+  get isConfirmed(): boolean {
+    return this.#candidate.isConfirmed(this.#options.clock.now()) && this.#author?.isSure !== false;
+  }
+
   /** Whether it has read all that there was. */
   get isCaughtUp(): boolean {
     return this.#candidate.state !== "reading";
@@ -111,9 +128,12 @@ export class Member implements LogReader {
     return this.#isStanding;
   }
 
-  /** Whether the present term replaced a leader that had not resigned. */
-  get followsSilence(): boolean {
-    return this.#followsSilence;
+  /** Null unless its present term replaced a leader that had not resigned. */
+  get predecessor(): Predecessor | null {
+    if (this.#formerHolder === "") return null;
+    const id = candidateOf(this.#formerHolder);
+    // With `confirm`, as on Raft, a leader also answers without a record (L11).
+    return this.#log.confirm === undefined ? { id, ...this.#candidate.takeover } : { id, silentMs: 0, savedMs: 0 };
   }
 
   /** Wants to hold the log, or not any more. */
@@ -129,6 +149,7 @@ export class Member implements LogReader {
 
   checkLog(): void {
     if (!this.#isStale) this.#log.check();
+    this.reconsider();
   }
 
   decide<Result>(decide: Decide<Result>): Promise<Result> {
@@ -167,7 +188,7 @@ export class Member implements LogReader {
     if (this.isCaughtUp) this.#error = null;
     const { holder } = this.place;
     const reading = this.#candidate.read(record, this.#options.clock.now(), this.#log.lagMs);
-    if (reading.verdict === "counts" && record.kind === "lead") this.#followsSilence = holder !== "";
+    if (reading.verdict === "counts" && record.kind === "lead") this.#formerHolder = holder;
     if (reading.verdict === "odd") this.#log.check();
     if (reading.verdict === "counts") this.#author = author;
     if (reading.verdict === "counts") this.#counted(record, content, { sequence, bytes: bytes.length, reading });
@@ -306,11 +327,18 @@ export class Member implements LogReader {
     const { clock, changed } = this.#options;
     if (this.#holder !== null && !this.#isStanding) this.resign();
     if (this.#author?.isGone === true) this.#candidate.deserted();
+    this.#updateSuspicion();
     const nowMs = clock.now();
     this.#alarm.coverUntil(
       this.#candidate.wakeAtMs(nowMs) <= nowMs ? this.#wake(nowMs) : this.#candidate.wakeAtMs(nowMs),
     );
     changed();
+  }
+
+  #updateSuspicion(): void {
+    const { holder } = this.place;
+    const suspicion = holder === "" || this.#holder !== null ? undefined : leaderSuspicionOf(this.#options.log);
+    this.#candidate.suspect(suspicion?.(candidateOf(holder)) ?? null);
   }
 
   /** Does what is due, and returns when to look again. */

@@ -5,7 +5,7 @@ import { callUser, surface } from "../base/mishaps.js";
 import { assertToken } from "../tree/protocol/path.js";
 import type { Subscription } from "../tree/transport/transport.js";
 import type { Decide } from "./decisions.js";
-import type { Member } from "./member.js";
+import type { Member, Predecessor } from "./member.js";
 
 /** While it lasts, this process leads: at most one does at a time. */
 export interface Term {
@@ -67,9 +67,17 @@ export function endRequested(term: Term): Promise<void> {
   return term instanceof HeldTerm ? Promise.race([term.ended, term.endRequested]) : term.ended;
 }
 
-/** Whether the leader before this term was replaced without having resigned, so that its process may have died. */
-export function followsSilence(term: Term): boolean {
-  return term instanceof HeldTerm && term.followsSilence;
+/** Returns the leader before this term if it was replaced without having resigned, so that its process may have died. */
+export function predecessorOf(term: Term): Predecessor | null {
+  return term instanceof HeldTerm ? term.predecessor : null;
+}
+
+/**
+ * Whether the log confirms the term's writes. It differs from `isSure` only after a suspected root was replaced (L10).
+ * The `signal` and `onSurety` of such a term follow this value.
+ */
+export function isConfirmed(term: Term): boolean {
+  return term instanceof HeldTerm ? term.isConfirmed : term.isSure;
 }
 
 export class HeldTerm implements Term {
@@ -80,7 +88,7 @@ export class HeldTerm implements Term {
   readonly holder: string;
   readonly ended: Promise<void>;
   readonly endRequested: Promise<void>;
-  readonly followsSilence: boolean;
+  readonly predecessor: Predecessor | null;
   readonly #member: Member;
   readonly #controller = guardedController("a term");
   readonly #listeners = new Set<(isSure: boolean) => void>();
@@ -96,7 +104,7 @@ export class HeldTerm implements Term {
     this.follows = member.place.follows ?? 0;
     this.token = member.place.token;
     this.holder = member.candidate;
-    this.followsSilence = member.followsSilence;
+    this.predecessor = member.predecessor;
     this.ended = new Promise((resolve) => (this.#end = resolve));
     this.endRequested = new Promise((resolve) => (this.#requestEnd = resolve));
   }
@@ -115,6 +123,10 @@ export class HeldTerm implements Term {
 
   get isSure(): boolean {
     return this.#isHeld && this.#member.isSure;
+  }
+
+  get isConfirmed(): boolean {
+    return this.#isHeld && this.#member.isConfirmed;
   }
 
   onSurety(listener: (isSure: boolean) => void): Subscription {
@@ -145,7 +157,7 @@ export class HeldTerm implements Term {
   /** Looks at what has become of it. */
   look(): void {
     if (this.#isOver) return;
-    const isSure = this.isSure;
+    const isSure = this.isConfirmed;
     if (!isSure) this.#controller.abort(new TermOverError(this.log));
     this.#isOver = !this.#isHeld;
     if (isSure !== this.#wasSure) this.#tell((this.#wasSure = isSure));

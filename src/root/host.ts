@@ -2,10 +2,10 @@
  * The host of services during one term: decides on the log, hears its clients and tells them, and ends the leases of those who
  * are silent.
  *
- * HS1. It answers only what a record has confirmed that was written after the question came. Whoever is not sure answers nothing but its `status`.
- * HS2. It decides that a lease has ended only while it is sure, and never for a silence in which it could hear nobody.
- * HS4. Among replicas, a worker that may have died gets no new task until it answers: after half a lease of silence, and
- *      after a root was replaced without having resigned. It keeps its tasks until its lease ends.
+ * HS1. It answers only what a record has confirmed that was written after the question came. An unconfirmed host answers nothing but its `status`.
+ * HS2. It decides that a lease has ended only while the log confirms it, and never for a silence in which it could hear nobody.
+ * HS4. Among replicas, a worker that may have died gets no new task until it answers: after half a lease of silence, when its
+ *      connections have closed, and after a root was replaced without having resigned. It keeps its tasks until its lease ends.
  * HS5. After a restart on a folder, the leases of the earlier process end at once. Other inherited workers are suspected.
  */
 import { hostname } from "node:os";
@@ -18,7 +18,7 @@ import type { MemoryFacts } from "../../machines/state/memory-facts.js";
 import type { TaskRequest } from "../../machines/tasks/requests.js";
 import type { Decide, Decided } from "../log/decisions.js";
 import { BUSY_MS, MachineAlarms } from "../log/machine-alarms.js";
-import { followsSilence, type Term } from "../log/term.js";
+import { isConfirmed, predecessorOf, type Term } from "../log/term.js";
 import { codeOf, surface } from "../base/mishaps.js";
 import { RELEASE } from "../base/release.js";
 import type { exits } from "../tree/node/caller/exits.js";
@@ -60,6 +60,7 @@ import { QueueMonitor } from "./queue-monitor.js";
 import { ReadAnswers } from "./read-answers.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { NodeCore } from "../tree/node/core/core.js";
+import { deathEvidenceOf, type FormerRoot, setFormerRoot, type Suspect } from "../tree/node/core/death-evidence.js";
 import { expectReplicas } from "../tree/node/core/expected-replicas.js";
 import { type FolderLockKind, Restart } from "./restart.js";
 import type { RootSettings } from "./root-settings.js";
@@ -74,6 +75,7 @@ export interface HostPort {
   readonly store: StoreOptions;
   /** Whether the clients are the replicas of an application, which promises a bound on the time of a failover. */
   readonly isAmongReplicas: boolean;
+  readonly formerRoot: FormerRoot | null;
   readonly backlog?: BacklogParts | undefined;
   readonly ignoreBacklog?: boolean;
   /** For the root of an application. Its values replace `leaseMs`, `store` and the limits of the machines. */
@@ -147,6 +149,7 @@ export class Host {
     const lengths = new Map(estate.leases.map(([name, { leaseMs }]) => [name, leaseMs]));
     this.#leases.inherit(lengths, estate.silence, node.clock.now());
     this.#restart?.inherit(estate.leases);
+    this.#countElection(estate);
     for (const lease of this.#heardEarly ?? []) this.#leases.hear(lease, node.clock.now());
     this.#heardEarly = null;
     for (const [name, { path }] of estate.leases) this.#messenger.add(name, path);
@@ -164,11 +167,32 @@ export class Host {
         if (state === "dead") this.#doubt(boot, node.path).catch(unlessOver);
       }),
     );
-    const isSuspicious = this.#port.isAmongReplicas && followsSilence(term);
+    const isSuspicious = this.#port.isAmongReplicas && predecessorOf(term) !== null;
     const suspects = estate.leases.filter(([lease]) => isSuspicious || this.#restart?.isInherited(lease) === true);
     const suspecting = suspects.map(([lease]) => this.#suspectWorkers(lease)); // HS4
     for (const [lease] of suspects) if (this.#restart?.isGone(lease) === true) this.#expire(lease); // HS5
+    const deaths = this.#isOpen ? deathEvidenceOf(coreOf(node) as NodeCore) : undefined;
+    if (deaths !== undefined)
+      this.#forget.push(deaths.listen((verdict) => void this.#actOn(verdict).catch(unlessBusyOrOver)));
     await Promise.all([opening, ...suspecting]);
+  }
+
+  /** The other replicas had no root to renew their leases with, so the election does not count against them. */
+  #countElection({ leases }: Estate): void {
+    const { node, formerRoot } = this.#port;
+    if (formerRoot === null) return;
+    setFormerRoot(coreOf(node) as NodeCore, formerRoot);
+    for (const [lease, { path }] of leases) {
+      if (`${path}.`.startsWith(`${formerRoot.path}.`)) this.#leases.backdate(lease, formerRoot.silentMs); // EV2
+    }
+  }
+
+  /** Only the replica's own lease: a node below it may be in a process that outlives it. */
+  async #actOn({ path, evidence }: Suspect): Promise<void> {
+    for (const lease of await this.#port.term.decide(this.#decisions.leasesAt(path))) {
+      if (evidence === "exited") this.#expire(lease); // EV3
+      else await this.#suspectWorkers(lease); // EV1, HS4
+    }
   }
 
   /** If it throws, the host answers no request while its node stops. */
@@ -190,7 +214,7 @@ export class Host {
       const request = settings.beginRequest(tables, this.#feeder !== null);
       const own = this.#decisions.own({ service: SETTINGS, request })(tables, facts);
       const replicas = request.leases.map(([, path]) => path);
-      expectReplicas(coreOf(this.#port.node) as NodeCore, replicas);
+      expectReplicas(coreOf(this.#port.node) as NodeCore, replicas, predecessorOf(this.#port.term)?.savedMs);
       const { consequences: added, result: outcome } = own.result;
       settings.apply((outcome as { readonly answer: Joined }).answer.applied);
       const { notices, alarms } = estate.consequences;
@@ -226,7 +250,7 @@ export class Host {
 
   /** Call it before `close` when the root stops in order. */
   async finish(signal: AbortSignal): Promise<void> {
-    if (this.#isOpen && this.#port.term.isSure) await this.#feeder?.finish(signal);
+    if (this.#isOpen && isConfirmed(this.#port.term)) await this.#feeder?.finish(signal);
   }
 
   /** What its own node held is given back: that is decided before the term is. */
@@ -274,7 +298,8 @@ export class Host {
     const leaseMs = this.#leaseMs;
     const { log, holder, number: term, index, isSure } = this.#port.term;
     const own = { path: node.path, hostname: hostname(), pid: process.pid };
-    const status = { ...own, log, holder, term, index, isSure, leaseMs };
+    const isTakingOver = !isSure && isConfirmed(this.#port.term);
+    const status = { ...own, log, holder, term, index, isSure, leaseMs, ...(isTakingOver && { isTakingOver }) };
     return settings === undefined ? status : { ...status, recordsSettings: true };
   }
 
@@ -353,7 +378,7 @@ export class Host {
   }
 
   async #ifSure<Answer>(answer: () => Promise<Answer>): Promise<Answer | Unsure> {
-    if (!this.#isOpen || !this.#port.term.isSure) return UNSURE; // HS1
+    if (!this.#isOpen || !isConfirmed(this.#port.term)) return UNSURE; // HS1
     try {
       return await answer();
     } catch (error) {
@@ -415,7 +440,7 @@ export class Host {
 
   /** Returns when to look again. */
   #endSilent(nowMs: number): number {
-    if (!this.#port.term.isSure || !this.#port.node.status.connected) return nowMs + DEAF_MS;
+    if (!isConfirmed(this.#port.term) || !this.#port.node.status.connected) return nowMs + DEAF_MS;
     for (const lease of this.#leases.look(nowMs)) this.#expire(lease);
     this.#logSilence();
     if (this.#port.isAmongReplicas) this.#suspectOverdue(); // HS4

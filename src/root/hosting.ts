@@ -10,10 +10,11 @@ import { createWorkstreams } from "../../machines/workstreams/workstreams.js";
 import { atMost } from "../base/async/sleep.js";
 import { InvalidOptionError, WrongStateError } from "../base/errors.js";
 import { checkLog, elect, type Election, type ElectOptions } from "../log/elect.js";
+import type { FormerRoot } from "../tree/node/core/death-evidence.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { Log } from "../log/log.js";
 import { processOfLog } from "../log/memory-log.js";
-import { endRequested, type Term } from "../log/term.js";
+import { endRequested, isConfirmed, predecessorOf, type Term } from "../log/term.js";
 import { ignoring } from "../base/mishaps.js";
 import { callable, delay, flag, known, list, record, withMethods } from "../base/option-checks.js";
 import { exits } from "../tree/node/caller/exits.js";
@@ -57,6 +58,8 @@ export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtens
 export interface HostingReplica {
   /** Its id in the election. */
   readonly id: string;
+  /** Returns the path of the replica that has this id in the election. */
+  pathOf(id: string): string;
   /** Called at each candidacy, so that the replica can tell whether it has read the log. Null frees what it has read. */
   setElection(election: Election | null): void;
   /** The id of the replica that is to lead when this root has stopped; empty for any. */
@@ -122,6 +125,7 @@ export function hostingIn(
       whyFull,
       folderLock,
       isAmongReplicas: replica !== null,
+      formerRoot: replica === null ? null : replacedReplica(term, replica),
     });
     setOwnHost(node, host.handlers);
     const surety = term.onSurety(onSurety);
@@ -131,7 +135,7 @@ export function hostingIn(
       surety.unsubscribe();
       setOwnHost(node, null);
       host.close();
-      const isCutOff = replica !== null && term?.isSure === false;
+      const isCutOff = replica !== null && term !== null && !isConfirmed(term);
       if (replica !== null) term?.resign({ to: replica.successor() });
       if (election === null) return;
       await (isCutOff ? atMost(node.clock, UNSURE_FAREWELL_MS, election.close()) : election.close());
@@ -151,6 +155,12 @@ export function hostingIn(
       node.onStart("host", ({ signal }) => begin(node, signal));
     },
   };
+}
+
+function replacedReplica(term: Term, replica: HostingReplica): FormerRoot | null {
+  const former = predecessorOf(term);
+  if (former === null || former.id === replica.id) return null;
+  return { path: replica.pathOf(former.id), silentMs: former.silentMs };
 }
 
 function candidacyOf(node: Node, replica: HostingReplica | null): Omit<ElectOptions, "log"> {

@@ -18,12 +18,12 @@ async function longestTaskDuringStop(fleet: Fleet, caller: Process, stopping: Pr
   return Math.max(...(await fleet.within(10_000, Promise.all(waits))));
 }
 
-it("resumes events and new tasks within 8 s after the root's replica is killed", async () => {
+it("resumes events and new tasks within 1 s after the root's replica is killed", async () => {
   const fleet = new Fleet();
   const [root, caller] = await fleet.startThree();
   await fleet.occupy(caller);
   root.host.kill();
-  await fleet.within(8_000, Promise.all([sendEvents(caller), runTasks(caller)]));
+  await fleet.within(1_000, Promise.all([sendEvents(caller), runTasks(caller)]));
   await fleet.world.run(4_000);
   expect(fleet.attempts.filter(({ host, signal }) => host.isAlive && signal.aborted)).toEqual([]);
 });
@@ -43,7 +43,7 @@ it("moves another killed replica's shards and avoids its worker, but keeps its l
   expect(await fleet.world.until(() => isLocked, { withinMs: 5_000 })).toBe(true);
 });
 
-it("runs an interrupted task again within 20 s, at each of two kills of the root", async () => {
+it("runs an interrupted task again within 11 s, at each of two kills of the root", async () => {
   const fleet = new Fleet();
   await fleet.occupy((await fleet.startThree())[1]);
   for (let kill = 0; kill < 2; kill++) {
@@ -53,9 +53,9 @@ it("runs an interrupted task again within 20 s, at each of two kills of the root
     const held = fleet.attempts.slice(0, 3).filter(({ host }) => host === root);
     const hasRunAgain = (id: string): boolean => fleet.attempts.slice(before).some((each) => each.id === id);
     root.kill();
-    await fleet.world.run(10_000);
+    await fleet.world.run(8_500);
     expect(held.filter(({ id }) => hasRunAgain(id))).toEqual([]);
-    expect(await fleet.world.until(() => held.every(({ id }) => hasRunAgain(id)), { withinMs: 10_000 })).toBe(true);
+    expect(await fleet.world.until(() => held.every(({ id }) => hasRunAgain(id)), { withinMs: 2_500 })).toBe(true);
     await fleet.world.run(5_000);
   }
 });
@@ -79,8 +79,9 @@ it.each([0, 2] as const)("leaves shards and tasks with replica %i while it stall
 it("looks for dead replicas and for votes only while a replica is late", async () => {
   const fleet = new Fleet();
   await fleet.startThree();
+  const { lookups } = fleet;
   await fleet.world.run(12_000);
-  expect(fleet.lookups).toBe(0);
+  expect(fleet.lookups).toBe(lookups);
 });
 
 it("moves the root once in a rolling deploy, and pauses no call for a second", async () => {

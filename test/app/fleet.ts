@@ -1,4 +1,4 @@
-/** Replicas in simulated processes, with the default timeouts. The storage reports a killed process as dead. */
+/** Replicas in simulated processes, with the default timeouts. The storage sees a killed process's connections close. */
 import { assert } from "vitest";
 import { Closers } from "../../src/app/closers.js";
 import { resolveAppOptions } from "../../src/app/options.js";
@@ -8,6 +8,7 @@ import { memoryActors } from "../../src/actors/state/memory.js";
 import { sleep } from "../../src/base/async/sleep.js";
 import type { Log } from "../../src/log/log.js";
 import { type SimulatedHost, SimulatedWorld } from "../../src/testing/index.js";
+import type { Suspect } from "../../src/tree/node/core/death-evidence.js";
 import { simulatedLog } from "../log/simulation/simulated-log.js";
 import { SimulatedServer } from "../log/simulation/simulated-server.js";
 import { counter, double, recorder } from "./shop.js";
@@ -57,6 +58,8 @@ export class Fleet {
   readonly rootless = new Set<SimulatedHost>();
   /** Oldest first. */
   readonly #standbys = new Set<SimulatedHost>();
+  /** What the storage says of a process, whether or not that is true. */
+  readonly evidence = new Map<SimulatedHost, Suspect["evidence"]>();
   lookups = 0;
   isStorageDown = false;
   readonly #server: SimulatedServer;
@@ -110,7 +113,7 @@ export class Fleet {
         setStandby: (isStandby: boolean) => setMember(this.#standbys, host, isStandby),
       },
       votes: this.#votesOf(host),
-      findDead: () => this.#findDead(),
+      findSuspects: () => this.#findSuspects(host),
       ping: () => (this.isStorageDown ? Promise.reject(new Error("down")) : Promise.resolve()),
     };
     const path = `shop.replicas.r${this.processes.length}`;
@@ -179,9 +182,15 @@ export class Fleet {
     return 2 * voters.length > live.length ? (oldest?.app.node.path ?? null) : null;
   }
 
-  #findDead(): Promise<readonly string[]> {
+  #findSuspects(asker: SimulatedHost): Promise<readonly Suspect[]> {
     this.lookups++;
-    return Promise.resolve(this.processes.filter(({ host }) => !host.isAlive).map(({ app }) => app.node.path));
+    const suspects = this.processes.flatMap(({ app, host }): Suspect[] => {
+      const evidence = this.evidence.get(host) ?? (host.isAlive ? null : "closed");
+      return evidence === null || host === asker
+        ? []
+        : [{ path: app.node.path, evidence, renewal: "", failoverMs: 10_000 }];
+    });
+    return Promise.resolve(suspects);
   }
 }
 

@@ -61,9 +61,11 @@ async function expectRows(from: string, count: number): Promise<void> {
 
 it("reports a replica whose connections have closed, and no idle one", async () => {
   const [{ registration }, victim] = [await register("observer"), await register("victim"), await register("idle")];
-  expect(await registration.findDead()).toEqual([]);
+  expect(await registration.suspects.find()).toEqual([]);
   await victim.kill();
-  expect(await registration.findDead()).toEqual(["victim"]);
+  expect(await registration.suspects.find()).toMatchObject([
+    { path: "victim", evidence: "closed", failoverMs: 3_600_000 },
+  ]);
 });
 
 it("does not report a replica whose pool has closed its idle connections", async () => {
@@ -71,13 +73,13 @@ it("does not report a replica whose pool has closed its idle connections", async
   await register("thrifty", { idleTimeoutMillis: 50 });
   await expectRows("fractal_tree.replicas where id = 'thrifty' and pids is null", 1);
   await expectRows("pg_stat_activity where application_name = 'thrifty'", 0);
-  expect(await registration.findDead()).toEqual([]);
+  expect(await registration.suspects.find()).toEqual([]);
 });
 
 it("does not report a replica whose connections have the made-up process ids of a pooler", async () => {
   const { registration } = await register("observer");
   await register("pooled", {}, (pool) => pool.on("connect", (client) => Object.assign(client, { processID: -7 })));
-  expect(await registration.findDead()).toEqual([]);
+  expect(await registration.suspects.find()).toEqual([]);
 });
 
 it("calls a candidate spare while two older ones live that are not the root", async () => {
@@ -136,7 +138,7 @@ it.each([
   const [{ registration }, victim] = [await register("observer"), await register("victim")];
   await victim.kill();
   await disrupt();
-  await eventually(async () => expect(await registration.findDead()).toEqual([]));
+  await eventually(async () => expect(await registration.suspects.find()).toEqual([]));
   await expectRows("fractal_tree.replicas where id = 'victim' and pids is not null", 1);
 });
 

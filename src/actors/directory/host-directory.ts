@@ -4,7 +4,7 @@
  *
  * HD1. An entry ends when its host leaves, when the host's end is announced, or after its lease. Time in which the root
  *      was stalled or disconnected makes a host overdue at most.
- *      The entry of an overdue host also ends at a hint that its process has died.
+ *      An entry also ends at a verdict that its process has died.
  * HD2. Kinds and hosts are bounded.
  */
 import { type HostEntry, rejectionOf } from "../../../machines/actors/hosts.js";
@@ -17,7 +17,7 @@ import type { Caller } from "../../tree/node/caller/caller.js";
 import { exits } from "../../tree/node/caller/exits.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { type Executor, InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
-import { deathHintsOf } from "./death-hints.js";
+import { deathEvidenceOf, formerRootOf } from "../../tree/node/core/death-evidence.js";
 import {
   directoryEvents,
   type KindListing,
@@ -72,12 +72,15 @@ class HostDirectory {
   /** The paths to notify at the end of this turn, by kind. */
   readonly #unnotified = new Map<string, Set<string>>();
   readonly #alarm: Alarm;
-  #isAwaitingHints = false;
 
   constructor(port: HostDirectoryPort) {
     this.#port = port;
     this.#alarm = new Alarm({ clock: port.core.options.clock, wake: (nowMs) => this.#tick(nowMs) });
     port.core.emitter.on("node.ended", () => this.#close());
+    const forget = deathEvidenceOf(port.core)?.listen(({ path }) => {
+      for (const [kind, hosts] of this.#kinds) if (hosts.has(path)) this.#expire(kind, path, "has died"); // HD1, EV1
+    });
+    if (forget !== undefined) port.core.emitter.on("node.ended", forget);
   }
 
   /** @throws InvalidInput */
@@ -103,7 +106,11 @@ class HostDirectory {
     const wasListed = this.#kinds.get(kind)?.get(entry.path)?.entry.boot === entry.boot;
     if (rejection === null && !core.isOver) this.#admit(kind, entry, needsRenewal);
     const ageMs = core.now() - (this.#listedSinceMs.get(this.#kinds.get(kind) ?? {}) ?? core.now());
-    return { rejection, hosts: this.#listing(kind).hosts, wasListed, ageMs, needsRenewal };
+    const registration = { rejection, hosts: this.#listing(kind).hosts, wasListed, ageMs, needsRenewal };
+    const former = wasListed ? undefined : formerRootOf(core, entry.leaseMs);
+    if (former === undefined) return registration;
+    const hasDied = deathEvidenceOf(core)?.verdictOn(former.path) !== undefined;
+    return { ...registration, formerRoot: { path: former.path, usedMs: hasDied ? entry.leaseMs : former.silentMs } };
   }
 
   #admit(kind: string, entry: HostEntry, needsRenewal: boolean): void {
@@ -154,7 +161,7 @@ class HostDirectory {
    */
   #tick(nowMs: number): number {
     const { connected } = this.#port.core.options.transport;
-    let isAnyOverdue = false;
+    const deaths = deathEvidenceOf(this.#port.core);
     let delayMs = Infinity;
     for (const [kind, hosts] of this.#kinds) {
       for (const [path, host] of hosts) {
@@ -163,23 +170,12 @@ class HostDirectory {
         const limitMs = overdueMs(host.entry);
         host.silentMs = Math.min(nowMs - host.heardMs, Math.max(host.silentMs + TICK_MS, limitMs));
         if (host.silentMs > host.entry.leaseMs) this.#expire(kind, path, "is silent");
+        else if (isOverdue(host) && deaths?.verdictOn(path) !== undefined) this.#expire(kind, path, "has died");
         else delayMs = Math.min(delayMs, connected ? limitMs - host.silentMs : 0);
-        isAnyOverdue ||= isOverdue(host);
+        if (isOverdue(host)) deaths?.look(); // EV4
       }
     }
-    if (isAnyOverdue && !this.#isAwaitingHints) void this.#expireDead(); // DH2
     return nowMs + Math.max(delayMs, TICK_MS);
-  }
-
-  async #expireDead(): Promise<void> {
-    this.#isAwaitingHints = true;
-    const dead = (await deathHintsOf(this.#port.core)?.dead()) ?? [];
-    this.#isAwaitingHints = false;
-    for (const [kind, hosts] of this.#kinds) {
-      for (const [path, host] of hosts) {
-        if (dead.includes(path) && isOverdue(host)) this.#expire(kind, path, "has died"); // HD1, DH1
-      }
-    }
   }
 
   #expire(kind: string, host: string, why: string): void {

@@ -15,6 +15,7 @@ import type { Caller } from "../../tree/node/caller/caller.js";
 import type { Children } from "../../tree/node/children/children.js";
 import type { OpenLink } from "../../tree/node/children/pool-entrance.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
+import { deathEvidenceOf } from "../../tree/node/core/death-evidence.js";
 import { type ExpectedReplicas, onExpectedReplicas } from "../../tree/node/core/expected-replicas.js";
 import { lastReconnectionMs, noteLateness } from "../../tree/node/core/outages.js";
 import { InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
@@ -91,6 +92,13 @@ class LiveDirectory implements ListedReplicaPort {
     this.caller = caller;
     this.#incompleteUntilMs = core.now() + rebuildMsOf(core);
     onExpectedReplicas(core, (expected) => this.#expect(expected));
+    const forget = deathEvidenceOf(core)?.listen(({ path, evidence }) => {
+      if (evidence !== "exited") return; // EV3
+      const replica = this.#replicas.get(path);
+      if (replica !== undefined) this.#remove(replica);
+      this.#endCall(path);
+    });
+    if (forget !== undefined) core.emitter.on("node.ended", forget);
     core.emitter.on("node.ended", () =>
       [...this.#replicas.values(), ...this.#called.values()].forEach((replica) => replica.close()),
     );
@@ -101,7 +109,7 @@ class LiveDirectory implements ListedReplicaPort {
     const leftMs = expected.sinceMs + rebuildMsOf(this.core) - this.core.now();
     this.#incompleteUntilMs = -Infinity;
     for (const path of expected.paths) {
-      if (this.#replicas.has(path)) continue;
+      if (this.#replicas.has(path) || deathEvidenceOf(this.core)?.verdictOn(path)?.evidence === "exited") continue;
       const replica = new ListedReplica(this, path, null, Math.max(1, leftMs));
       this.#replicas.set(path, replica);
       replica.check();

@@ -37,6 +37,8 @@ export interface Registration {
   readonly wasListed: boolean;
   /** For how long the kind has had a listed host without a break, in milliseconds. */
   readonly ageMs: number;
+  /** The former root's replica, and how much of its lease was used up before `ageMs`. A root of 0.4.0 omits it. */
+  readonly formerRoot?: { readonly path: string; readonly usedMs: number };
   /** False for a host in the root's thread, which cannot end unnoticed. */
   readonly needsRenewal: boolean;
 }

@@ -102,6 +102,8 @@ export interface HostStatus {
   readonly index: number;
   /** Whether no other process can hold the log now. While it is false, the services answer nobody. */
   readonly isSure: boolean;
+  /** True while the root serves although `isSure` is false, because the root that it replaced may not know that yet. */
+  readonly isTakingOver?: boolean;
   /** How long what a silent process holds is kept for it at least, milliseconds. */
   readonly leaseMs: number;
   /** True for a root of `startApp` that records the settings of its application. */

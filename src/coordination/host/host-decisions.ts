@@ -233,6 +233,12 @@ export class HostDecisions {
     };
   }
 
+  leasesAt(path: string): Decide<readonly string[]> {
+    return (tables) => ({
+      result: [...allLeases(tables)].flatMap(([name, lease]) => (lease.path === path ? name : [])),
+    });
+  }
+
   ring({ service, key }: ServiceAlarm): Decide<With<null>> {
     return (tables, facts) =>
       decisionOf(followed(tables, service, this.#stepsOf(service).rang(tables, key, facts), facts), null);

@@ -49,8 +49,10 @@ function concernsOf(source: Source, { part, screen, check }: (typeof CHECKS)[num
 }
 
 async function checkStorage(source: Source): Promise<Concern[]> {
-  const { isSure } = await AGREEMENT_READINGS.host.read(source, {});
-  return isSure ? [] : [{ state: "blocked", text: "The storage confirms no writes", link: ["agreement"] }];
+  const { isSure, isTakingOver = false } = await AGREEMENT_READINGS.host.read(source, {});
+  return isSure || isTakingOver
+    ? []
+    : [{ state: "blocked", text: "The storage confirms no writes", link: ["agreement"] }];
 }
 
 async function checkActors(source: Source): Promise<Concern[]> {

@@ -51,6 +51,8 @@ export interface ChannelPort {
   awaitAck?(channel: Channel, atMs: number): void;
   /** Whether other calls over this link are under way, so that a message has company if it waits. */
   isBusy(): boolean;
+  /** A message is sent again, because the peer has not acknowledged it. */
+  onRetransmit?(): void;
   /** The peer acknowledged or granted credit. */
   onHeader?(frame: Frame): void;
   /** The peer speaks and acknowledges nothing: the session is to end. */
@@ -409,6 +411,7 @@ export class Channel implements AlarmPort, SequenceSenderPort {
 
   /** Of the sender. */
   repeat(message: Message): void {
+    this.#port.onRetransmit?.();
     this.#enqueue(message);
   }
 

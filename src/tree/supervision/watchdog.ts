@@ -8,6 +8,7 @@
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import type { Socket } from "node:net";
+import { watchdogLabel } from "./exit-proof.js";
 
 /**
  * What the watchdog does first to a group. It kills the group once that has had its time.
@@ -125,7 +126,7 @@ export class Watchdog {
   #spawn(): void {
     const hasShell = existsSync(this.#shell);
     const args = hasShell ? ["-c", SHELL_PROGRAM] : ["-e", NODE_PROGRAM];
-    const child = spawn(hasShell ? this.#shell : process.execPath, args, {
+    const child = spawn(hasShell ? this.#shell : process.execPath, [...args, watchdogLabel()], {
       cwd: "/",
       env: helperEnvironment(),
       detached: true,

@@ -5,6 +5,7 @@
  * AR2. Each shard backs off by itself, so a moving shard delays no other.
  * AR3. An attempt counts as not started only if the tree or the host says so.
  * AR4. After a timeout, an attempt ends as soon as its shard has another owner, however long it may take otherwise.
+ * AR5. So does an attempt at a replica that has died. Either the caller or the root may be the first to know that.
  */
 import { type HostEntry, ownersOf } from "../../../../machines/actors/hosts.js";
 import { placeShards } from "../../../../machines/actors/placement.js";
@@ -14,6 +15,7 @@ import { unlessAborted } from "../../../base/async/abort.js";
 import { sleep } from "../../../base/async/sleep.js";
 import { propertyOf, textOf, toError } from "../../../base/mishaps.js";
 import { actorOperation, type KindListing } from "../../directory/protocol.js";
+import { type DeathEvidence, deathEvidenceOf } from "../../../tree/node/core/death-evidence.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { Shard } from "../../shard/shard.js";
@@ -57,6 +59,14 @@ interface Route {
   why: string;
 }
 
+/** An attempt in flight that may end early. */
+interface MovableAttempt {
+  readonly route: Route;
+  readonly path: string;
+  /** Ends the attempt if its shard has moved. Otherwise it keeps asking the root while the host is suspected. */
+  check(): void;
+}
+
 /** How long an attempt may take, and the pauses between attempts, in milliseconds. Both double. */
 const ATTEMPT_MIN_MS = 2_000;
 const ATTEMPT_MAX_MS = 16_000;
@@ -77,6 +87,8 @@ export class Router {
   local: LocalHost | null = null;
   /** True while the root says that the kind has never had a host. */
   isUnknown = false;
+  readonly #deaths: DeathEvidence | undefined;
+  readonly #movable = new Set<MovableAttempt>();
   #hosts: readonly HostEntry[] = [];
   #routes: readonly Route[] = [];
   #why = "the root has not answered yet";
@@ -90,6 +102,11 @@ export class Router {
     this.kind = kind;
     this.runtime = runtime;
     this.ended = ended;
+    this.#deaths = deathEvidenceOf(runtime.core);
+    this.#deaths?.listen(({ path }) => {
+      for (const route of this.#routes) if (route.path === path) route.timeouts ||= 1;
+      for (const attempt of this.#movable) if (attempt.path === path) attempt.check(); // AR5
+    });
   }
 
   get clock(): Clock {
@@ -136,6 +153,9 @@ export class Router {
       if (owner === undefined && route.path !== null && route.failures === 0) continue;
       route.path = owner ?? (placement ??= placeShards(hosts, shards, compareVersions))[shard] ?? route.path;
     }
+    for (const attempt of this.#movable) {
+      if (attempt.route.path !== attempt.path && !hosts.some(({ path }) => path === attempt.path)) attempt.check(); // AR5
+    }
   }
 
   /** Asks the root for the hosts once, and pauses if there are none. Call it while `shards` is 0. @throws a final error */
@@ -155,7 +175,8 @@ export class Router {
     if (route === undefined || path === null) return Promise.resolve({ mayHaveBegun: false });
     // Not an async function, which would keep the input alive until the answer.
     const call = this.#call<Value>(route, path, operation, input, options);
-    return (route.timeouts === 0 ? call : this.#unlessMoved(route, path, call)).then(
+    const isMovable = route.timeouts > 0 || (this.#deaths !== undefined && path !== this.runtime.core.path);
+    return (isMovable ? this.#unlessMoved(route, path, call) : call).then(
       (reply) => (reply === null ? { mayHaveBegun: true } : this.#answered(route, path, reply)),
       (error: unknown) =>
         options.signal?.aborted === true ? { mayHaveBegun: true } : this.#failed(route, path, error),
@@ -215,10 +236,16 @@ export class Router {
         // A poll of a watch is held on purpose, and any answer of the host ends the suspicion.
         if (route.timeouts === 0) return;
         this.#refresh();
+        if (timer !== null) this.clock.clearTimeout(timer);
         timer = this.clock.setTimeout(check, MOVE_CHECK_MS);
       };
-      let timer = this.clock.setTimeout(check, MOVE_CHECK_MS);
-      void call.then(resolve, reject).finally(() => this.clock.clearTimeout(timer));
+      let timer = route.timeouts === 0 ? null : this.clock.setTimeout(check, MOVE_CHECK_MS);
+      const attempt = { route, path, check };
+      this.#movable.add(attempt);
+      void call.then(resolve, reject).finally(() => {
+        this.#movable.delete(attempt);
+        if (timer !== null) this.clock.clearTimeout(timer);
+      });
     });
   }
 

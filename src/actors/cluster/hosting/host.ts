@@ -6,9 +6,11 @@ import {
   onCallFailure,
   onDrain,
   onEndingCalls,
+  onParentSession,
   onPrepareStop,
   onRefusingCommands,
 } from "../../../tree/node/core/background-work.js";
+import { deathEvidenceOf } from "../../../tree/node/core/death-evidence.js";
 import { directoryOf } from "../../directory/host-directory.js";
 import { directoryEvents } from "../../directory/protocol.js";
 import type { Endpoint } from "../../../tree/node/node.js";
@@ -87,6 +89,10 @@ export class Hosts {
     node.on("state.changed", refreshAll);
     node.on("transport.changed", refreshAll);
     onRefusingCommands(runtime.core, refreshAll);
+    const deaths = deathEvidenceOf(runtime.core);
+    deaths?.listen(refreshAll);
+    // A suspected root is replaced before the node's state changes.
+    if (deaths !== undefined) onParentSession(node, refreshAll);
     // An invocation may catch the error, and its result would then be one that the stop has caused.
     onCallFailure(node, (code) => {
       if (runtime.core.isLeaving || (runtime.work.isDraining && code === "DRAINING"))

@@ -3,11 +3,12 @@
  *
  * AM1. Without the root, the last list stays in force.
  * AM2. A root that did not know this host may be new, or may have been cut off from all hosts. Hosts that it does not
- *      list yet are then assumed to live until the list is one lease old, or a hint says that they have died.
+ *      list yet are then assumed to live until the list is one lease old, or there is a verdict on their death. For
+ *      the former root's replica, that lease began with the election.
  */
 import type { HostEntry, HostRejection, HostReport } from "../../../../machines/actors/hosts.js";
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
-import { deathHintsOf } from "../../directory/death-hints.js";
+import { deathEvidenceOf } from "../../../tree/node/core/death-evidence.js";
 import { actorOperation, type Registration, RENEWALS_PER_LEASE } from "../../directory/protocol.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
 import { rootOf } from "../../../tree/protocol/path.js";
@@ -122,16 +123,21 @@ export class Membership {
     }
   }
 
-  #accept({ rejection, hosts, wasListed, ageMs, needsRenewal }: Registration): void {
+  #accept({ rejection, hosts, wasListed, ageMs, needsRenewal, formerRoot }: Registration): void {
     const { core } = this.#port.runtime;
     const nowMs = core.now();
     if (!wasListed && this.isAdmitted) {
-      for (const host of this.others) this.#assumed.set(host.path, { host, untilMs: nowMs + host.leaseMs - ageMs }); // AM2
+      for (const host of this.others) {
+        const usedMs = host.path === formerRoot?.path ? formerRoot.usedMs : 0; // EV2
+        this.#assumed.set(host.path, { host, untilMs: nowMs + host.leaseMs - ageMs - usedMs }); // AM2
+      }
     }
+    const deaths = deathEvidenceOf(core);
     for (const [path, { untilMs }] of this.#assumed) {
-      if (untilMs <= nowMs || hosts.some((host) => host.path === path)) this.#assumed.delete(path);
+      const isGone = untilMs <= nowMs || deaths?.verdictOn(path) !== undefined; // EV1
+      if (isGone || hosts.some((host) => host.path === path)) this.#assumed.delete(path);
     }
-    if (this.#assumed.size > 0) void this.#forgetDead(); // DH2
+    if (this.#assumed.size > 0) deaths?.look(); // EV4
     const assumed = Array.from(this.#assumed.values(), ({ host }) => host);
     this.others = [...hosts.filter(({ path }) => path !== core.path), ...assumed];
     this.isAdmitted = rejection === null;
@@ -142,18 +148,16 @@ export class Membership {
     this.#rootEnds ??= transport.subscribe(endSubject(transport, rootOf(core.path)), () => this.renew());
   }
 
-  async #forgetDead(): Promise<void> {
-    const dead = (await deathHintsOf(this.#port.runtime.core)?.dead()) ?? [];
-    for (const path of dead) if (this.#assumed.delete(path)) this.renew(); // AM2, DH1
-  }
-
   /** Null if only the root's notification or an event of the node can bring news. */
   #nextDelayMs(): number | null {
     const renewalMs = Math.ceil(this.#port.leaseMs / RENEWALS_PER_LEASE);
     const isWaiting = this.isOutOfTouch || !this.isAdmitted || this.#assumed.size > 0 || this.#port.isMoving();
     // At multiples of the interval, the renewals of all kinds travel in one message.
     if (!isWaiting) return this.#needsRenewal ? renewalMs - (this.#port.runtime.core.now() % renewalMs) : null;
-    return Math.min(exponentialDelayMs(20, PAUSE_MAX_MS, this.#pauses++), renewalMs);
+    const nowMs = this.#port.runtime.core.now();
+    const expiriesMs = Array.from(this.#assumed.values(), ({ untilMs }) => Math.ceil(untilMs - nowMs));
+    const pauseMs = exponentialDelayMs(20, PAUSE_MAX_MS, this.#pauses++);
+    return Math.min(pauseMs, renewalMs, ...expiriesMs.filter((leftMs) => leftMs > 0));
   }
 
   #clearTimer(): void {

@@ -23,6 +23,7 @@ import { Channel, type ChannelPort, silenceOf } from "../../session/channel.js";
 import type { FrameLetter } from "../../session/frame-letter.js";
 import { type Clock, NEVER_MS } from "../../../base/time/clock.js";
 import { type NodeCore, type Outlet, UNJUDGED } from "../core/core.js";
+import { deathEvidenceOf } from "../core/death-evidence.js";
 import { toCommandRun } from "./command-run.js";
 import type { Offer } from "./offer.js";
 import type { Speaker } from "./expected-speakers.js";
@@ -386,6 +387,10 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   #broadcastsAcknowledged(seq: number): void {
     this.broadcastAck = seq;
     if (this.refills > 0) this.#port.broadcaster.refilled(this);
+  }
+
+  onRetransmit(): void {
+    deathEvidenceOf(this.#port.core)?.look(); // EV4
   }
 
   overrun(): void {

@@ -9,9 +9,12 @@ export interface ExpectedReplicas {
 const expectations = new WeakMap<NodeCore, ExpectedReplicas>();
 const listeners = new WeakMap<NodeCore, (expected: ExpectedReplicas) => void>();
 
-/** Without this call, a new root waits for all of the time that replicas have to reach it. */
-export function expectReplicas(root: NodeCore, paths: readonly string[]): void {
-  const expected = { paths, sinceMs: root.now() };
+/**
+ * Without this call, a new root waits for all of the time that replicas have to reach it. That time begins after
+ * `savedMs`, so that an election which a suspicion has shortened takes no live actors from a living replica (EV1).
+ */
+export function expectReplicas(root: NodeCore, paths: readonly string[], savedMs = 0): void {
+  const expected = { paths, sinceMs: root.now() + savedMs };
   expectations.set(root, expected);
   listeners.get(root)?.(expected);
 }

@@ -25,6 +25,7 @@ import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
 import type { Clock } from "../../../base/time/clock.js";
 import { toCommandRun } from "../children/command-run.js";
 import type { NodeCore, Outlet } from "../core/core.js";
+import { deathEvidenceOf } from "../core/death-evidence.js";
 
 /** `left`: the member stopped in order. `silent`: it did not answer. `refused`: it opened no session. `closed`: anything else. */
 export type SessionEnd = "left" | "silent" | "refused" | "closed";
@@ -202,6 +203,10 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
     this.calls.grant(credit);
   }
 
+  onRetransmit(): void {
+    deathEvidenceOf(this.#core)?.look(); // EV4
+  }
+
   overrun(): void {
     this.end("silent", `${this.#port.path} acknowledges nothing`);
   }
@@ -224,6 +229,7 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
     const { pauseMs, deadMs } = failureDetector;
     const why = `${this.#port.path} has been silent for ${Math.round(silentMs)} ms`;
     if (silentMs >= deadMs) return this.end("silent", why);
+    if (this.channel === null) this.onRetransmit();
     if (this.channel === null) this.#connect();
     else if (silentMs >= pauseMs / CHECKS_PER_PAUSE) this.channel.probe();
     if (silentMs < pauseMs) return;

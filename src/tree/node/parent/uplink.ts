@@ -45,6 +45,7 @@ import { PeerClock } from "../../session/peer-clock.js";
 import type { Clock, Random } from "../../../base/time/clock.js";
 import type { Subscription } from "../../transport/transport.js";
 import { type NodeCore, type Outlet, UNJUDGED } from "../core/core.js";
+import { deathEvidenceOf } from "../core/death-evidence.js";
 import { Announcer, type AnnouncerPort } from "./announcer.js";
 import { Claims, type ClaimsPort } from "./claims.js";
 
@@ -219,6 +220,10 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
   onHeader(frame: Frame): void {
     this.#port.granted(frame.credit);
     this.onAcknowledged?.();
+  }
+
+  onRetransmit(): void {
+    deathEvidenceOf(this.core)?.look(); // EV4
   }
 
   overrun(): void {

@@ -21,7 +21,7 @@ export function AgreementScreen({ query: { q: prefix = "" } }: Route) {
       <Hosted live={live}>
         {(host) => (
           <>
-            {!host.isSure && (
+            {!host.isSure && host.isTakingOver !== true && (
               <Notice tone="bad">
                 The host cannot confirm that it holds the log {host.log}. The services do not answer until it can, or
                 another root takes over. Check the servers that keep the log.
@@ -46,10 +46,11 @@ export function AgreementScreen({ query: { q: prefix = "" } }: Route) {
   );
 }
 
-function Holder({ host: { isSure, path, hostname, pid } }: { host: Read<"host"> }) {
+function Holder({ host: { isSure, isTakingOver = false, path, hostname, pid } }: { host: Read<"host"> }) {
+  const holdsLog = isSure || isTakingOver;
   return (
     <>
-      <Badge tone={isSure ? "good" : "bad"}>{isSure ? "Holds the log" : "Not confirmed"}</Badge>
+      <Badge tone={holdsLog ? "good" : "bad"}>{holdsLog ? "Holds the log" : "Not confirmed"}</Badge>
       <NodeLink path={path} />
       <span>
         on {hostname}, process {pid}
