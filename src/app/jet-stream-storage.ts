@@ -16,7 +16,7 @@ import { jetStreamLogWith } from "../log/jet-stream-log.js";
 import type { Log } from "../log/log.js";
 import { streamOfLog } from "../tree/protocol/subjects.js";
 import { apiPrefixOf } from "../tree/transport/jet-stream-prefix.js";
-import { knowsAnotherServer, leaveServer } from "../tree/transport/nats-client.js";
+import { destroySocket, knowsAnotherServer, preferOtherServers } from "../tree/transport/nats-client.js";
 import type { Transport } from "../tree/transport/transport.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
@@ -39,7 +39,9 @@ export async function openJetStream(
   const { silenceMs, leaseMs } = timeoutsOf(options);
   const { connection } = transport as Transport & { readonly connection: JetStreamConnection };
   const policy = new AppStreamPolicy(options, () => {
-    if (transport.connected && knowsAnotherServer(connection)) leaveServer(connection);
+    if (!transport.connected || !knowsAnotherServer(connection)) return;
+    preferOtherServers(connection);
+    destroySocket(connection);
   });
   const log = jetStreamLogWith(policy, transport, { silenceMs, leaseMs, replicas: policy.replicas });
   const actors = closers.add(logActors(log));
