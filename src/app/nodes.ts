@@ -1,7 +1,6 @@
 /** The two nodes of a replica: a candidate for the root, and a member of the root's one pool, which runs all user code. */
 import { runtimeOf } from "../actors/cluster/directory-client.js";
 import { createNode } from "../actors/directory/create-node.js";
-import type { DeathEvidence } from "../tree/node/core/death-evidence.js";
 import type { OpenLink } from "../tree/node/children/pool-entrance.js";
 import type { Node, NodeExtension } from "../tree/node/node.js";
 import type { NodeOptions } from "../tree/node/options/options.js";
@@ -49,11 +48,11 @@ export function createRoot(
   return createNode({ ...sharedOptions(options), ...root, path: options.name, transport, children, ...hosted });
 }
 
-/** `deaths` and `replica` speed up a change of the root. A storage that only one process can use has neither. */
+/** `prepare` gets each root before it starts. `replica` is null on a storage that only one process can use. */
 export function createCandidate(
   options: ResolvedAppOptions,
   parts: Parts,
-  deaths: DeathEvidence | null,
+  prepare: (root: Node) => void,
   replica: HostingReplica | null,
   settings: SettingsSource,
 ): RootCandidate {
@@ -61,7 +60,7 @@ export function createCandidate(
   return new RootCandidate({
     create: (onSurety) => {
       const root = createRoot(options, parts, replica, onSurety, settings);
-      deaths?.attach(runtimeOf(root).core);
+      prepare(root);
       return root;
     },
     leading: ({ epoch }) => logger.info({ event: "app.leading", app, epoch }, `this replica is the root of ${app}`),

@@ -24,7 +24,7 @@ import { processFingerprint } from "../tree/supervision/exit-proof.js";
 import type { ResolvedAppOptions } from "./options.js";
 import type { RootVotes } from "./root-votes.js";
 import type { StandbyList } from "./standby.js";
-import { IS_CLOSED, REPLICA_ROW, type ReplicaRow, SuspectFinder } from "./suspects.js";
+import { isClosedSince, replicaRow, type ReplicaRow, SuspectFinder } from "./suspects.js";
 
 /** A replica on the other transport whose row has not expired. */
 interface Rival {
@@ -50,6 +50,7 @@ const LIST_CHECK_MS = 2_500;
 /** How many candidates follow the log beside the root. */
 const STANDBYS = 2;
 
+const IS_CLOSED = isClosedSince("renewed_at");
 const HAS_VOTED = `(rootless_since is not null and renewed_at > clock_timestamp() - lease / ${RENEWALS_PER_LEASE})`; // AY4
 
 /** The oldest standby among the voters, if they are the majority. That one is the likeliest to have read the log. */
@@ -184,7 +185,7 @@ export class Registration implements StandbyList, RootVotes {
     const expired = await queryJson<ReplicaRow>(
       session,
       `delete from ${s}.replicas where renewed_at not between clock_timestamp() - lease and clock_timestamp() + lease
-       returning ${REPLICA_ROW}`,
+       returning ${replicaRow("renewed_at")}`,
     );
     const rivals = await queryJson<Rival>(
       session,

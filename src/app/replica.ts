@@ -41,7 +41,7 @@ import { Standby } from "./standby.js";
 import { StartGate } from "./start-gate.js";
 import { Succession } from "./succession.js";
 import { untilReachable } from "./waiting.js";
-import { watchDeaths } from "./watch-deaths.js";
+import { shareWithRoot, watchDeaths } from "./watch-deaths.js";
 import type { AppStorage } from "./app-storage.js";
 
 export class Replica implements App {
@@ -87,7 +87,8 @@ export class Replica implements App {
     this.#succession = succession;
     const deaths = watchDeaths(this.node, storage, succession, options, this.#stopStanding.signal);
     this.#settings = new ReplicaSettings(this.node, options, isShared);
-    this.#candidate = createCandidate(options, storage, deaths, succession, this.#settings);
+    const prepareRoot = (root: Node): void => (deaths === null ? undefined : shareWithRoot(deaths, root));
+    this.#candidate = createCandidate(options, storage, prepareRoot, succession, this.#settings);
     this.ended = this.node.ended.then(async (reason) => {
       const { root } = this.#candidate;
       if (root !== null) await succession?.choose(root);

@@ -10,21 +10,32 @@ export interface ReplicaRow extends Omit<Suspect, "evidence"> {
   readonly fingerprint: string | null;
   readonly hasExited: boolean | null;
   readonly isClosed: boolean | null;
+  /** When its connections were last known to be open, by the server's clock. */
+  readonly openAt: string;
   /** The server ends an idle session as soon as its client has exited, so such a session contradicts a proof. */
   readonly hasIdleSession: boolean | null;
 }
 
-/** The crash of one server process ends all sessions and keeps the start time, so an older session must be left (AY3). */
-export const IS_CLOSED = `(pids is not null and not exists (select from pg_stat_activity where pid = any (pids))
-  and server_started_at = pg_postmaster_start_time()
-  and exists (select from pg_stat_activity where backend_type = 'client backend' and backend_start < renewed_at))`;
+const IS_SAME_SERVER = "server_started_at = pg_postmaster_start_time()";
+const ITS_SESSIONS = "select from pg_stat_activity where pid = any (pids)";
+
+/**
+ * Whether all listed connections of a row have closed since they were known to be open. The crash of one server process
+ * ends all sessions and keeps the start time, so a session from before then must be left (AY3).
+ */
+export function isClosedSince(openAt: string): string {
+  return `(pids is not null and not exists (${ITS_SESSIONS}) and ${IS_SAME_SERVER}
+    and exists (select from pg_stat_activity where backend_type = 'client backend' and backend_start < ${openAt}))`;
+}
 
 /** Selects a `ReplicaRow`. */
-export const REPLICA_ROW = `json_build_object(
-  'path', id, 'renewal', extract(epoch from renewed_at)::text, 'failoverMs', 1000 * extract(epoch from lease),
-  'fingerprint', fingerprint, 'hasExited', has_exited, 'isClosed', ${IS_CLOSED},
-  'hasIdleSession', server_started_at = pg_postmaster_start_time()
-    and exists (select from pg_stat_activity where pid = any (pids) and state = 'idle'))::text as json`;
+export function replicaRow(openAt: string): string {
+  return `json_build_object(
+    'path', id, 'renewal', extract(epoch from renewed_at)::text, 'failoverMs', 1000 * extract(epoch from lease),
+    'fingerprint', fingerprint, 'hasExited', has_exited, 'isClosed', ${isClosedSince(openAt)},
+    'openAt', case when ${IS_SAME_SERVER} and exists (${ITS_SESSIONS}) then now() else ${openAt} end,
+    'hasIdleSession', ${IS_SAME_SERVER} and exists (${ITS_SESSIONS} and state = 'idle'))::text as json`;
+}
 
 export class SuspectFinder {
   readonly #database: Database;
@@ -32,6 +43,8 @@ export class SuspectFinder {
   readonly #timeoutMs: number;
   /** The proofs about replicas whose rows this one has deleted. Their leases may still be in the log. */
   #deleted: readonly Suspect[] = [];
+  /** By path. A replica that has joined after another one's last renewal has no session from before that renewal. */
+  #openAt: Readonly<Record<string, string>> = {};
 
   constructor(database: Database, ownPath: string, timeoutMs: number) {
     this.#database = database;
@@ -50,8 +63,12 @@ export class SuspectFinder {
   async find(): Promise<readonly Suspect[]> {
     const database = this.#database;
     const table = `${database.schema}.replicas`;
-    const select = `select ${REPLICA_ROW} from ${table} where id <> $1`;
-    const rows = await database.heartbeat<ReplicaRow>(select, [this.#ownPath], this.#timeoutMs);
+    const rows = await database.heartbeat<ReplicaRow>(
+      `select ${replicaRow("greatest(renewed_at, ($2::text::json ->> id)::timestamptz)")} from ${table} where id <> $1`,
+      [this.#ownPath, JSON.stringify(this.#openAt)],
+      this.#timeoutMs,
+    );
+    this.#openAt = Object.fromEntries(rows.map(({ path, openAt }) => [path, openAt]));
     const suspects = await suspectsAmong(rows);
     const stored = new Set(rows.filter(({ hasExited }) => hasExited === true).map(({ path }) => path));
     for (const { path, evidence } of suspects) {

@@ -4,11 +4,17 @@ import { codeOf } from "../base/mishaps.js";
 import { setLeaderSuspicion } from "../log/leader-hints.js";
 import { DeathEvidence } from "../tree/node/core/death-evidence.js";
 import type { Node } from "../tree/node/node.js";
+import { contract, operation } from "../tree/node/options/contract.js";
 import type { StateManager } from "../workflows/state/state-manager.js";
 import type { AppStorage } from "./app-storage.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { replicaContract, type Succession } from "./succession.js";
 import { timeoutsOf } from "./timeouts.js";
+
+/** Served by the root. One of 0.4.0 rejects it, and looks when a host of actors is overdue. */
+const suspectsContract = contract("ft-suspects", 1, { look: operation<null, void>() });
+
+const ALERTING = { timeoutMs: 500, urgent: true } as const;
 
 /** Rejections of a ping that come from a living replica. */
 const SIGNS_OF_LIFE: ReadonlySet<string> = new Set(["DRAINING", "UNKNOWN_COMMAND", "FORBIDDEN"]);
@@ -31,7 +37,8 @@ export function watchDeaths(
       return transport.connected && !SIGNS_OF_LIFE.has(codeOf(error));
     }
   };
-  const deaths = new DeathEvidence({ clock, signal, failoverMs, findSuspects, isSilent });
+  const alertRoot = (): void => void askRootToLook(member);
+  const deaths = new DeathEvidence({ clock, signal, failoverMs, findSuspects, isSilent, alertRoot });
   deaths.attach(runtimeOf(member).core);
   setLeaderSuspicion(log, (id) => {
     const verdict = deaths.verdictOn(succession.pathOf(id));
@@ -44,6 +51,20 @@ export function watchDeaths(
   });
   deaths.look();
   return deaths;
+}
+
+/** Lets a candidate for the root use the evidence of its replica. */
+export function shareWithRoot(deaths: DeathEvidence, root: Node): void {
+  deaths.attach(runtimeOf(root).core);
+  root.serve(suspectsContract, { look: () => deaths.look() });
+}
+
+async function askRootToLook(member: Node): Promise<void> {
+  try {
+    await member.request(suspectsContract.look, null, ALERTING);
+  } catch {
+    // The root also looks when its own messages go unanswered.
+  }
 }
 
 async function releaseRuns(state: StateManager, path: string): Promise<void> {

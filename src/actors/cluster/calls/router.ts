@@ -11,7 +11,7 @@ import { type HostEntry, ownersOf } from "../../../../machines/actors/hosts.js";
 import { placeShards } from "../../../../machines/actors/placement.js";
 import { compareVersions } from "../../../../machines/actors/versions.js";
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
-import { unlessAborted } from "../../../base/async/abort.js";
+import { unlessAborted, whenAborted } from "../../../base/async/abort.js";
 import { sleep } from "../../../base/async/sleep.js";
 import { propertyOf, textOf, toError } from "../../../base/mishaps.js";
 import { actorOperation, type KindListing } from "../../directory/protocol.js";
@@ -103,10 +103,11 @@ export class Router {
     this.runtime = runtime;
     this.ended = ended;
     this.#deaths = deathEvidenceOf(runtime.core);
-    this.#deaths?.listen(({ path }) => {
+    const forget = this.#deaths?.listen(({ path }) => {
       for (const route of this.#routes) if (route.path === path) route.timeouts ||= 1;
       for (const attempt of this.#movable) if (attempt.path === path) attempt.check(); // AR5
     });
+    if (forget !== undefined) whenAborted(ended, forget);
   }
 
   get clock(): Clock {

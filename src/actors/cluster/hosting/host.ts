@@ -90,9 +90,11 @@ export class Hosts {
     node.on("transport.changed", refreshAll);
     onRefusingCommands(runtime.core, refreshAll);
     const deaths = deathEvidenceOf(runtime.core);
-    deaths?.listen(refreshAll);
-    // A suspected root is replaced before the node's state changes.
-    if (deaths !== undefined) onParentSession(node, refreshAll);
+    if (deaths !== undefined) {
+      node.on("node.ended", deaths.listen(refreshAll));
+      // A suspected root is replaced before the node's state changes.
+      onParentSession(node, refreshAll);
+    }
     // An invocation may catch the error, and its result would then be one that the stop has caused.
     onCallFailure(node, (code) => {
       if (runtime.core.isLeaving || (runtime.work.isDraining && code === "DRAINING"))

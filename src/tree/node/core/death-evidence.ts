@@ -14,6 +14,7 @@
  */
 import { sleep } from "../../../base/async/sleep.js";
 import type { Clock } from "../../../base/time/clock.js";
+import type { Transport } from "../../transport/transport.js";
 import type { NodeCore } from "./core.js";
 
 /** What the storage knows about a replica that may have died. */
@@ -32,6 +33,8 @@ export interface DeathEvidencePort {
   readonly signal: AbortSignal;
   readonly failoverMs: number;
   findSuspects(): Promise<readonly Suspect[]>;
+  /** Asks the root to look too. After a call over a direct route, only the caller knows that a replica is late. */
+  alertRoot(): void;
   /** Pings the replica. Resolves with false if it has answered, or could not be asked. Never rejects. */
   isSilent(path: string, timeoutMs: number): Promise<boolean>;
 }
@@ -50,12 +53,12 @@ const GRACE_SHARE = 0.04;
 /** Long enough to reconnect, in milliseconds. */
 const GRACE_MIN_MS = 400;
 
-const byCore = new WeakMap<NodeCore, DeathEvidence>();
+const byTransport = new WeakMap<Transport, DeathEvidence>();
 const formerRoots = new WeakMap<NodeCore, FormerRoot & { readonly replacedAtMs: number }>();
 
 /** Undefined unless the node belongs to a replica whose storage can name suspects. */
 export function deathEvidenceOf(core: NodeCore): DeathEvidence | undefined {
-  return byCore.get(core);
+  return byTransport.get(core.options.transport);
 }
 
 export function setFormerRoot(root: NodeCore, former: FormerRoot): void {
@@ -84,9 +87,9 @@ export class DeathEvidence {
     this.#port = port;
   }
 
-  /** Makes the node's sessions, services and actors use this evidence. */
+  /** Makes the node use this evidence, and the nodes that share its transport, such as a root's pool. */
   attach(core: NodeCore): void {
-    byCore.set(core, this);
+    byTransport.set(core.options.transport, this);
   }
 
   /** Returns the suspect if its evidence counts, which is then `closed` or `exited`. */
@@ -125,9 +128,10 @@ export class DeathEvidence {
     const { clock, signal, failoverMs } = this.#port;
     const found = await this.#port.findSuspects().catch(() => null);
     if (found === null || signal.aborted) return [];
+    const news = found.filter(({ path, evidence }) => this.#suspects.get(path)?.evidence !== evidence);
+    if (news.length > 0) this.#port.alertRoot();
     // A proof may follow, or the replica may return.
-    const hasNews = found.some(({ path, evidence }) => evidence !== "exited" && !this.#suspects.has(path));
-    if (hasNews) this.#followUntilMs = clock.now() + failoverMs; // EV4
+    if (news.some(({ evidence }) => evidence !== "exited")) this.#followUntilMs = clock.now() + failoverMs; // EV4
     this.#suspects = new Map(found.map((suspect) => [suspect.path, suspect]));
     this.#foundAtMs = clock.now();
     for (const [path, verdict] of this.#verdicts) {
