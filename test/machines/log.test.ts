@@ -61,6 +61,35 @@ describe("a candidate", () => {
   const options = { id: "b:1", name: "b", silenceMs: 3_000, courtesyMs: 300 };
   const at = (nowMs: number) => ({ nowMs, wallMs: 10_000 + nowMs, random: 0.5 });
 
+  function replacingSuspect(itsSilenceMs: number): Candidate<null> {
+    const candidate = new Candidate<null>(options);
+    candidate.stand(true);
+    candidate.read(lead, 0);
+    candidate.caughtUp(0, 0);
+    candidate.suspect(itsSilenceMs);
+    for (const action of candidate.wake(at(500))) if (action.type === "write") candidate.read(action.record, 500);
+    candidate.suspect(null);
+    return candidate;
+  }
+
+  it.each([3_000, 9_000])("replaces a suspect at once, and is sure after the suspect's silence of %i ms", (itsMs) => {
+    const candidate = replacingSuspect(itsMs);
+    expect([candidate.isConfirmed(500), candidate.takeover.silentMs]).toEqual([true, 500]);
+    candidate.read(candidate.holding?.write(null, candidate.place, itsMs) as LogRecord, itsMs);
+    expect([candidate.isSure(itsMs), candidate.isSure(itsMs + 500)]).toEqual([false, true]);
+  });
+
+  it("passes that wait on to its heir", () => {
+    const first = replacingSuspect(3_000);
+    const heir = new Candidate<null>({ ...options, id: "c:1", name: "c" });
+    heir.stand(true);
+    heir.beginWith({ ...write, by: options.id, term: first.place.term, after: first.place.index });
+    heir.caughtUp(600, 0);
+    heir.read(first.resign(null, "c", 600) as LogRecord, 600);
+    for (const action of heir.wake(at(600))) if (action.type === "write") heir.read(action.record, 600);
+    expect([heir.isConfirmed(2_900), heir.isSure(2_900)]).toEqual([true, false]);
+  });
+
   it.each([
     [0, 0],
     [0, 0.999],

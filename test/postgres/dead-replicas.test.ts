@@ -33,7 +33,7 @@ interface Registered {
   kill(): Promise<void>;
 }
 
-/** Only the first renewal happens while a test runs. */
+/** No regular renewal but the first happens while a test runs. */
 async function register(path: string, config: PoolConfig = {}, prepare?: (pool: Pool) => void): Promise<Registered> {
   const proxy = await startTcpProxy(`${postgres.folder}/.s.PGSQL.5432`);
   const address = { host: "127.0.0.1", port: proxy.port, user: "test", database: "postgres" };
@@ -80,6 +80,35 @@ it("does not report a replica whose connections have the made-up process ids of 
   const { registration } = await register("observer");
   await register("pooled", {}, (pool) => pool.on("connect", (client) => Object.assign(client, { processID: -7 })));
   expect(await registration.suspects.find()).toEqual([]);
+});
+
+it("reports a replica whose last renewal is older than all other sessions, if it was seen connected since", async () => {
+  const [victim, { registration }] = [await register("victim"), await register("observer")];
+  await admin.query("update fractal_tree.replicas set renewed_at = now() - interval '10 minutes'");
+  expect(await registration.suspects.find()).toEqual([]);
+  await victim.kill();
+  expect(await registration.suspects.find()).toMatchObject([{ path: "victim", evidence: "closed" }]);
+});
+
+it("lists a new connection without waiting for the next renewal", async () => {
+  let pool = admin;
+  await register("growing", {}, (own) => void (pool = own));
+  const clients = await Promise.all([pool.connect(), pool.connect(), pool.connect()]);
+  for (const client of clients) client.release();
+  expect(pool.totalCount).toBe(3);
+  await expectRows("fractal_tree.replicas where id = 'growing' and cardinality(pids) = 3", 1);
+});
+
+it("does not carry process ids over from another server", async () => {
+  const { rows } = await admin.query<{ pid: number }>("select pg_backend_pid() as pid");
+  const processID = rows[0]?.pid;
+  const moved = await register("moved", {}, (pool) =>
+    pool.on("connect", (client) => Object.assign(client, { processID })),
+  );
+  await admin.query("update fractal_tree.replicas set pids = $1, server_started_at = '2001-01-01'", [[processID]]);
+  moved.registration.countSoon();
+  await expectRows("fractal_tree.replicas where pids is null", 1);
+  expect(await (await register("observer")).registration.suspects.find()).toEqual([]);
 });
 
 it("calls a candidate spare while two older ones live that are not the root", async () => {

@@ -1,4 +1,5 @@
 /** Runs the seeds that it is sent, one at a time: a log by itself, and the services on one. */
+import { FailoverRun } from "../../log/simulation/failover-run.js";
 import { LogRun } from "../../log/simulation/log-run.js";
 import type { SeedOrder, SeedReport } from "../../simulation/seed-worker.js";
 import { extentOf, scenarioOf } from "./extent.js";
@@ -16,12 +17,13 @@ const NOT_RUN = { broken: null, steps: 0, decisions: 0, operations: 0, terms: 0,
 
 async function run({ seed }: SeedOrder): Promise<SeedReport> {
   complaint = null;
-  const { logFaultsMs, faultsMs } = extentOf(seed);
+  const { logFaultsMs, faultsMs, hasAllServices } = extentOf(seed);
   const log = logFaultsMs > 0 ? await new LogRun(seed).run(logFaultsMs) : NOT_RUN;
   const services = log.broken === null && faultsMs > 0 ? await new ServicesRun(seed).run() : NOT_RUN;
   const index = scenarioOf(seed);
   const scenario = index === null ? NOT_RUN : await runScenario(seed, index);
-  const broken = [log.broken, services.broken, scenario.broken, complaint].flatMap((what) =>
+  const failover = hasAllServices ? await new FailoverRun(seed).run() : null;
+  const broken = [log.broken, failover, services.broken, scenario.broken, complaint].flatMap((what) =>
     what === null ? [] : [{ invariant: "agreement", what, atMs: 0 }],
   );
   return {

@@ -1,4 +1,5 @@
 /** What happened with one seed, for people. */
+import { FailoverRun } from "../../log/simulation/failover-run.js";
 import { LogRun } from "../../log/simulation/log-run.js";
 import { extentOf, scenarioOf } from "./extent.js";
 import { runScenario } from "./scenarios/scenarios.js";
@@ -13,10 +14,13 @@ export async function tellServices(seed: number): Promise<{ readonly text: strin
   const services = await run.run();
   const index = scenarioOf(seed);
   const scenario = index === null ? null : (await runScenario(seed, index)).broken;
-  const isGood = scenario === null && log.broken === null && services.broken === null;
+  const failoverRun = new FailoverRun(seed);
+  const failover = extentOf(seed).hasAllServices ? await failoverRun.run() : null;
+  const isGood = failover === null && scenario === null && log.broken === null && services.broken === null;
   const told = `the log: ${log.broken ?? "broke nothing"}\nthe services: ${services.broken ?? "broke nothing"}\nthe scenario: ${scenario ?? "broke nothing"}`;
   const counts = `${services.operations} operations, ${services.terms} terms, ${services.faults} faults`;
   const failed = [...(log.broken === null ? [] : [logRun]), ...(services.broken === null ? [] : [run])];
   const journal = (isGood ? [run] : failed).flatMap((part) => part.journal.slice(-LINES_MAX));
+  if (failover !== null) journal.push(...failoverRun.journal, `the replicas: ${failover}`);
   return { isGood, text: [`seed ${seed}`, ...journal, told, counts].join("\n") };
 }

@@ -24,6 +24,24 @@ export const LOG_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
+    name: "lease-ends-on-closed-connections",
+    bug: "a living replica loses its lease because its connections have closed",
+    withinSeeds: 40,
+    edits: [{ file: "src/root/host.ts", find: 'if (evidence === "exited")', replace: 'if (evidence !== "exiting")' }],
+  },
+  {
+    name: "sure-beside-a-suspect",
+    bug: "the successor of a suspected root is sure at once",
+    withinSeeds: 60,
+    edits: [{ file: CANDIDATE, find: " && nowMs >= this.#contestedUntilMs", replace: "" }],
+  },
+  {
+    name: "election-counted-twice",
+    bug: "the former root's lease is backdated by more than its silence",
+    withinSeeds: 60,
+    edits: [{ file: "machines/log/lease-book.ts", find: "-= silentMs;", replace: "-= 2 * silentMs;" }],
+  },
+  {
     name: "no-chain",
     bug: "a record counts although the one before it was lost, or twice",
     withinSeeds: 20,

@@ -1,6 +1,7 @@
 /** Candidates under all faults in virtual time. More seeds, and all known bugs: `npm run simulate -- --agreement --seeds 1000 --mutations`. */
 import { expect, it } from "vitest";
 import { extentOf } from "../../coordination/simulation/extent.js";
+import { FailoverRun } from "./failover-run.js";
 import { LogRun } from "./log-run.js";
 
 const SEEDS = 60;
@@ -21,6 +22,10 @@ it(`keeps its promises with ${SEEDS} seeds`, async () => {
 
 it("accepts an old claim that counts after a loss of records, as long as its term is not used", async () => {
   expect((await new LogRun(7_340_298).run(extentOf(7_340_298).logFaultsMs)).broken).toBeNull();
+});
+
+it.each([1, 2, 3, 4])("keeps one sure root and one lock holder under false evidence, with seed %i", async (seed) => {
+  expect(await new FailoverRun(seed).run()).toBeNull();
 });
 
 it("says the same of a seed each time", async () => {

@@ -1,0 +1,8 @@
+/** A replica that holds a lock and a workflow step for ever. */
+import { startApp } from "fractal-tree/app";
+
+const pack = () => new Promise(() => console.log("holding"));
+const definitions = [{ name: "order", steps: [{ id: "pack", type: "pack" }] }];
+const app = await startApp({ ...JSON.parse(process.argv[2] ?? ""), workflows: { definitions, executors: { pack } } });
+await app.locks.acquire("till");
+await app.workflows.run("order");
