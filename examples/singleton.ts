@@ -42,7 +42,7 @@ if (process.argv[2] === "replica") {
   console.log("shop.feed runs in", await where());
   first.kill("SIGKILL");
   await once(first, "exit");
-  console.log(`killed process ${first.pid}; waiting for its lease to end`);
+  console.log(`killed process ${first.pid}; waiting for the singleton to move`);
   console.log("shop.feed runs in", await where());
 
   newest.disconnect();

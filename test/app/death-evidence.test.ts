@@ -1,7 +1,11 @@
 /** What each kind of evidence moves, in virtual time. */
 import { expect, it } from "vitest";
+import { createMachine } from "xstate";
+import { liveKind } from "../../src/actors/live/live-kind.js";
 import { hostStatus } from "../../src/coordination/client/host-status.js";
 import { Fleet, runTasks, sendEvents } from "./fleet.js";
+
+const session = liveKind("session", createMachine({}));
 
 it.each([0, 1] as const)("answers replica %i's calls in flight within 1 s of a standby's kill", async (place) => {
   const fleet = new Fleet();
@@ -27,6 +31,25 @@ it("replaces a living root whose connections have closed, and leaves it its lock
   await fleet.world.run(15_000);
   expect(await fleet.within(100, hostStatus(caller.app.node))).toMatchObject({ isSure: true });
   expect([lock.isHeld, fleet.attempts.length]).toEqual([true, 3]);
+});
+
+it.each([0, 2] as const)("reports the live actors of replica %i as gone once its exit is proved", async (place) => {
+  const fleet = new Fleet();
+  const three = await fleet.startThree();
+  const { app, host } = three[place];
+  await fleet.within(1_000, app.live.of(session).start("ann"));
+  host.kill();
+  fleet.evidence.set(host, "exited");
+  expect(await fleet.within(3_000, three[1].app.live.of(session).get("ann"))).toBeNull();
+});
+
+it("keeps the live actors of a living root that was replaced for its closed connections", async () => {
+  const fleet = new Fleet();
+  const [root, caller] = await fleet.startThree();
+  await fleet.within(1_000, root.app.live.of(session).start("ann"));
+  fleet.evidence.set(root.host, "closed");
+  root.host.pause(6_500);
+  expect(await fleet.within(10_000, caller.app.live.of(session).get("ann"))).not.toBeNull();
 });
 
 it("moves nothing of a replica that answers pings", async () => {

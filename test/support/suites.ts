@@ -32,7 +32,7 @@ export const SLOW = [
   "test/package/{chunks,docstrings,site}.test.ts",
   "test/postgres/{actor-state,connect-app,evicted-tasks,going-back,inbox-sizes,live,log}.test.ts",
   "test/postgres/{mixed-releases,moves,record-writes,server-limit,settings,transport,workflows}.test.ts",
-  "test/postgres/{shared-database,silent-peers,tasks-in-sql}.test.ts",
+  "test/postgres/{exit-proof,shared-database,silent-peers,tasks-in-sql}.test.ts",
   "test/schedules/schedules.test.ts",
   "test/simulation/clients/simulation.test.ts",
   "test/simulation/{determinism,rollouts,seeds-*}.test.ts",
@@ -75,7 +75,7 @@ export const SAMPLED_IN_REAL_TIME = ["test/compat/{stored-data,task-records}.tes
 /** Also in `npm run test:slow`: the public surface, stored data and rolling deploys of earlier releases. */
 export const COMPATIBILITY = [
   "test/compat/{actor-history,backlog,older-actor-hosts,older-pages,rolling-app,rolling-deploy,stored-data}.test.ts",
-  "test/compat/{older-roots,surface,task-records}.test.ts",
+  "test/compat/{mixed-failover,older-roots,surface,task-records}.test.ts",
 ];
 
 /** Slow files for which the gate has no time, even if `SLOW` names them. Only `npm run test:release` runs them. */

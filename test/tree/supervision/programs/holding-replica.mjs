@@ -1,5 +1,5 @@
-/** A replica that holds a lock and a workflow step for ever. */
-import { startApp } from "fractal-tree/app";
+/** A replica that holds a lock and a workflow step for ever. Takes its options, and the module of a release. */
+const { startApp } = await import(process.argv[3] ?? "fractal-tree/app");
 
 const pack = () => new Promise(() => console.log("holding"));
 const definitions = [{ name: "order", steps: [{ id: "pack", type: "pack" }] }];
