@@ -11,7 +11,7 @@ import type { StoredFormat } from "./stored-formats.js";
 
 type Kind = "book" | "author";
 
-export function kindOf(api: Release, name: Kind) {
+function kindOf(api: Release, name: Kind) {
   const tell = api.sendToActor("book", "told", { type: "note", note: "message" }, { create: { input: ["input"] } });
   const note = assign(({ context, event }) => ({ notes: [...context["notes"], event["note"]] }));
   const machine = createMachine({
