@@ -29,12 +29,25 @@ function markLoaded(id, entry, graph) {
   for (const imported of graph.getModuleInfo(id)?.importedIds ?? []) markLoaded(imported, entry, graph);
 }
 
-/** The module that loads the NATS client joins no group, so that an `import()` of its neighbours does not load it. */
+const natsLoaders = new Map();
+
+function loadsNats(id, graph) {
+  if (id.startsWith("@nats-io/")) return true;
+  if (!natsLoaders.has(id)) {
+    const imports = graph.getModuleInfo(id)?.importedIds ?? [];
+    natsLoaders.set(
+      id,
+      imports.some((imported) => loadsNats(imported, graph)),
+    );
+  }
+  return natsLoaders.get(id);
+}
+
+/** A module that loads the NATS client joins no group, so that an `import()` of its neighbours does not load it. */
 function entriesThatLoad(id, graph) {
   if (loadedBy.size === 0) for (const entry of PUBLIC_ENTRIES) markLoaded(resolve(entry), entry, graph);
-  const { isEntry, importedIds } = graph.getModuleInfo(id);
-  const loadsNats = importedIds.some((imported) => imported.startsWith("@nats-io/"));
-  return isEntry || loadsNats ? [] : [...(loadedBy.get(id) ?? [])];
+  const { isEntry } = graph.getModuleInfo(id);
+  return isEntry || loadsNats(id, graph) ? [] : [...(loadedBy.get(id) ?? [])];
 }
 
 /**
