@@ -8,7 +8,7 @@ import { FractalTreeError } from "../errors.js";
 import { codeOf, propertyOf } from "../mishaps.js";
 import { safeStack, withoutSecrets } from "./safe-text.js";
 
-const DEPTH_MAX = 12;
+const COPIED_DEPTH_MAX = 12;
 const OBJECTS_MAX = 1_000;
 const SECRET_NAME = /(?:authorization|cookie|password|passwd|secret|token|(?:api|access|private|secret)[_-]?key)$/i;
 const STANDARD_FIELDS: readonly string[] = ["name", "message", "stack", "code", "cause", "errors"];
@@ -37,7 +37,7 @@ class Copier {
   #value(value: unknown, name = ""): unknown {
     if (typeof value === "string") return SECRET_NAME.test(name) ? "***" : withoutSecrets(value);
     if (!isObject(value)) return value;
-    if (this.#ancestors.has(value) || this.#ancestors.size >= DEPTH_MAX || this.#objects >= OBJECTS_MAX)
+    if (this.#ancestors.has(value) || this.#ancestors.size >= COPIED_DEPTH_MAX || this.#objects >= OBJECTS_MAX)
       return undefined;
     this.#objects += 1;
     this.#ancestors.add(value);

@@ -197,7 +197,10 @@ export class Ending implements End {
   ): void {
     const { core, uplink, children } = this.#port;
     if (core.isOver) return;
-    core.log[level]({ event: "node.fenced", path: core.path, code: error.code }, error.message);
+    const fields = { event: "node.fenced", path: core.path, code: error.code };
+    if (level === "error") core.log.error(fields, error.message);
+    else if (level === "warn") core.log.warn(fields, error.message);
+    else core.log.info(fields, error.message);
     if (core.options.logger === null && !core.emitter.hasListeners("node.fenced")) process.emitWarning(error);
     core.emitter.emit("node.fenced", { error });
     this.#port.endCalls("the node was superseded");
