@@ -14,7 +14,7 @@ import { Load } from "./load.js";
 import { childrenOf, nodeOptions, type PlannedNode, ROOT } from "./plan.js";
 import { JournalWriter, type Phase, type SharedDocument, type Work, type WorkDone } from "./records.js";
 import type { ChaosSettings } from "./settings.js";
-import { isDefaultLogLine } from "../support/failure-warnings.js";
+import { isDefaultLogLine } from "../../src/base/logging/process-warnings.js";
 
 const PHASE_MS = 100;
 const REST_MS = 500;

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { isDefaultLogLine, unexpectedStderr } from "../support/failure-warnings.js";
+import { isDefaultLogLine } from "../../src/base/logging/process-warnings.js";
+import { unexpectedStderr } from "../support/failure-warnings.js";
 
 const FAILURE = "(node:7) [step.failed] FractalTreeWarning: step a failed: busy\nError: busy\n    at a (a.js:1:1)\n";
 const BUG = "(node:7) [BACKGROUND_ERROR] FractalTreeWarning: a listener failed\n";

@@ -9,8 +9,3 @@ const NODES_HINT = /^\(Use `node --trace-warnings.*\n/gm;
 export function unexpectedStderr(example: string, stderr: string): string {
   return CAUSING_FAILURES.test(example) ? stderr.replaceAll(FAILURE, "").replaceAll(NODES_HINT, "") : stderr;
 }
-
-/** Whether a process warning is a log event of a node without a logger. An error that nothing caught has a `cause`. */
-export function isDefaultLogLine(warning: NodeJS.ErrnoException): boolean {
-  return warning.name === "FractalTreeWarning" && !("cause" in warning) && /^\w+\.\w+$/.test(warning.code ?? "");
-}

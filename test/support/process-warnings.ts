@@ -4,7 +4,15 @@ import { beforeEach } from "vitest";
 const nodesPrinter = process.listeners("warning").find(({ name }) => name === "onWarning");
 if (nodesPrinter !== undefined) process.off("warning", nodesPrinter);
 
-beforeEach(({ onTestFailed, onTestFinished }) => {
+/** The default log reports its count of repeats after a minute of real time, which would be during some later test. */
+async function flushRepeats(): Promise<void> {
+  const reporters = process.listeners("beforeExit").filter(({ name }) => name === "reportRepeats");
+  for (const report of reporters) report(0);
+  if (reporters.length > 0) await new Promise((resolve) => process.nextTick(resolve));
+}
+
+beforeEach(async ({ onTestFailed, onTestFinished }) => {
+  await flushRepeats();
   const warnings: Error[] = [];
   const collect = (warning: Error): void => void warnings.push(warning);
   process.on("warning", collect);

@@ -1,5 +1,5 @@
 import { WARNING_NAME } from "../../src/base/mishaps.js";
-import { isDefaultLogLine } from "./failure-warnings.js";
+import { isDefaultLogLine } from "../../src/base/logging/process-warnings.js";
 
 /**
  * Collects what surfaces while `run` is under way, as an uncaught exception or as a warning of this package, instead of

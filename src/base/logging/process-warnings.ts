@@ -19,6 +19,11 @@ export function isPrinted(fields: object): boolean {
   return !isOrderedRestart && !UNPRINTED_EVENTS.has(String(event));
 }
 
+/** Whether a process warning is a log event of a node without a logger. An error that nothing caught has a `cause`. */
+export function isDefaultLogLine(warning: Error): boolean {
+  return warning.name === WARNING_NAME && !("cause" in warning) && /^\w+\.\w+$/.test(codeOf(warning));
+}
+
 /** Expects lines that have passed `safeLogger`. */
 export function processWarnings(repeats: Repeats): Logger {
   return loggerFrom(() => (fields, message) => {

@@ -29,7 +29,7 @@ export class Repeats {
     }
     window.omitted += 1;
     window.lastOmitted = message;
-    if (unreported.size === 0) process.on("beforeExit", reportAll).on("exit", reportAtExit);
+    if (unreported.size === 0) process.on("beforeExit", reportRepeats).on("exit", reportAtExit);
     unreported.add(window);
     return false;
   }
@@ -52,7 +52,7 @@ function withoutNumbers(message: string): string {
   return message.replaceAll(/[\w-]+/g, (word) => (/\d/.test(word) ? "#" : word));
 }
 
-function reportAll(): void {
+function reportRepeats(): void {
   for (const window of unreported) report(window);
 }
 
@@ -69,7 +69,7 @@ function summaryOf({ omitted, lastOmitted }: Window): string {
 
 function report(window: Window): void {
   if (!unreported.delete(window)) return;
-  if (unreported.size === 0) process.off("beforeExit", reportAll).off("exit", reportAtExit);
+  if (unreported.size === 0) process.off("beforeExit", reportRepeats).off("exit", reportAtExit);
   const message = summaryOf(window);
   window.omitted = 0;
   process.emitWarning(message, { type: WARNING_NAME, code: window.event });

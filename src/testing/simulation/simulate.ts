@@ -16,6 +16,7 @@ import { Workload } from "./workload.js";
 import { seededRandom } from "../world/prng.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { toError, WARNING_NAME } from "../../base/mishaps.js";
+import { isDefaultLogLine } from "../../base/logging/process-warnings.js";
 
 export interface SimulationOptions {
   /** Everything that happens follows from it. */
@@ -83,8 +84,10 @@ async function run(tree: SimulatedTree, schedule: FaultSchedule, faultsMs: numbe
   const { journal, plan } = tree;
   let recoveryMs = 0;
   const rejected = (error: unknown): void => journal.violated("no-uncaught", `unhandled rejection: ${String(error)}`);
-  const warned = ({ name, cause }: Error): void => {
-    if (name === WARNING_NAME) journal.violated("no-uncaught", `surfaced: ${toError(cause).stack}`);
+  const warned = (warning: Error): void => {
+    // Simulated nodes have no default log, so such a line is from another node of this process.
+    if (warning.name !== WARNING_NAME || isDefaultLogLine(warning)) return;
+    journal.violated("no-uncaught", `surfaced: ${toError(warning.cause).stack}`);
   };
   process.on("unhandledRejection", rejected);
   process.on("warning", warned);

@@ -22,7 +22,7 @@ import type { KeyOperation } from "../../simulation/linearizability/models.js";
 import { ProcessJournal } from "../process-journal.js";
 import { sharedNowMs } from "../records.js";
 import type { AgreementEvent, Counter } from "./records.js";
-import { isDefaultLogLine } from "../../support/failure-warnings.js";
+import { isDefaultLogLine } from "../../../src/base/logging/process-warnings.js";
 
 export interface MemberSettings {
   /** In memory, the first process is the root. */
