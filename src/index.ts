@@ -188,7 +188,7 @@ export type { NodeEnd } from "./tree/watch/watched-node.js";
 export type { Meta } from "./tree/protocol/messages.js";
 export type { ChildProcessOptions } from "./tree/supervision/child-process.js";
 export type { ExecutableOptions } from "./tree/node/executable.js";
-export type { ExecutableReady } from "./tree/supervision/executable-ready.js";
+export type { ExecutableHealthCheck, ExecutableReady } from "./tree/supervision/executable-ready.js";
 export type { ChildContext, RunChildOptions } from "./tree/supervision/run-child.js";
 export type { WorkerLimits, WorkerThreadOptions } from "./tree/supervision/worker-thread.js";
 export type { NodeFactory, StartableNode } from "./tree/supervision/in-process.js";

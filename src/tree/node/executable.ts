@@ -11,7 +11,8 @@ import { flag } from "../../base/option-checks.js";
 import { codeOfStart, exitOfEnd, gaveWay } from "../supervision/exit.js";
 import { inspectorVariables } from "../supervision/inspector-options.js";
 import { environment, known, optionsOf, strings } from "../supervision/program-options.js";
-import type { ExecutableReady } from "../supervision/executable-ready.js";
+import type { ExecutableHealthCheck, ExecutableReady } from "../supervision/executable-ready.js";
+import { type HealthCheck, resolveHealthCheck, untilUnhealthy } from "../supervision/program-health.js";
 import { type Readiness, resolveReadiness } from "../supervision/program-readiness.js";
 import { Program } from "../supervision/program.js";
 import type { InnerStartContext } from "../supervision/spawned.js";
@@ -31,6 +32,8 @@ export interface ExecutableOptions {
   readonly cwd?: string | URL;
   /** When the program is ready. It must be so within the child's `startTimeoutMs`. @default once it is spawned */
   readonly ready?: ExecutableReady;
+  /** Restarts the program when it hangs. @default none */
+  readonly healthCheck?: ExecutableHealthCheck;
   /** The signal that asks the program to stop. @default "SIGTERM" */
   readonly stopSignal?: SignalName;
   /**
@@ -63,11 +66,12 @@ export function executable(command: string, args: readonly string[] = [], option
   if (typeof command !== "string" || command === "") {
     throw new InvalidOptionError("command", command, "the name or path of a program");
   }
-  known(optionsOf("executable", options), ["env", "cwd", "ready", "stopSignal", "stopGroup"]);
+  known(optionsOf("executable", options), ["env", "cwd", "ready", "healthCheck", "stopSignal", "stopGroup"]);
   const { env = {}, stopSignal = "SIGTERM", stopGroup = true } = options;
   environment("env", env);
   const given = { file: command, args: strings("args", args), cwd: resolveCwd(options.cwd) };
   const readiness = resolveReadiness(options.ready);
+  const health = resolveHealthCheck(options.healthCheck);
   const stop = { signal: resolveStopSignal(stopSignal), isForGroup: flag("stopGroup", stopGroup) };
   const start = async (
     context: InnerStartContext,
@@ -86,7 +90,11 @@ export function executable(command: string, args: readonly string[] = [], option
     context.spawned?.(program);
     try {
       await untilReady(command, program, readiness, context.signal);
-      return bind(program, await startNode(context, shared));
+      const node = await startNode(context, shared);
+      const child = bind(program, node);
+      if (health === null) return child;
+      const failure = watchHealth(health, program, node, context);
+      return { ...child, exited: child.exited.then(async (exit) => (await failure) ?? exit) };
     } catch (error) {
       if (!program.isStopping) program.kill();
       await program.exited;
@@ -169,6 +177,22 @@ function bind(program: Program, node: Node): StartedChild {
     return exit;
   });
   return { exited, stop: () => program.stop(), kill: () => program.kill() };
+}
+
+/** Ends a program that fails its health check, and resolves with that failure. Resolves with null at any other end. */
+async function watchHealth(
+  health: HealthCheck,
+  program: Program,
+  node: Node,
+  context: InnerStartContext,
+): Promise<ChildExit | null> {
+  const failure = await untilUnhealthy(health, program.ending);
+  if (failure === null) return null;
+  // The node tells the watchers of its path. In an outage of the transport, it cannot tell the supervisor.
+  node.fail(failure.reason, { code: failure.code });
+  if (context.failed === undefined) program.kill();
+  else context.failed(failure);
+  return failure;
 }
 
 /** Ends the node as the program has ended, so that watchers of its path learn the cause. */

@@ -1,4 +1,4 @@
-/** The option `ready` of `executable`. It stands alone, so that the public types need none of Node's. */
+/** The options `ready` and `healthCheck` of `executable`. They stand alone, so that the public types need none of Node's. */
 
 /**
  * When a program is ready: once a TCP `port` on the loopback address accepts connections, once its standard output or
@@ -9,3 +9,13 @@ export type ExecutableReady =
   | { readonly port: number }
   | { readonly output: RegExp }
   | ((context: { readonly signal: AbortSignal }) => boolean | Promise<boolean>);
+
+/** Finds a program that runs but no longer works. Checks run one at a time, from its readiness until its stop. */
+export interface ExecutableHealthCheck {
+  /** Fails by returning false, by throwing, or by taking longer than `intervalMs`, which also aborts `signal`. */
+  readonly check: (context: { readonly signal: AbortSignal }) => boolean | Promise<boolean>;
+  /** The time from one check to the next, and the limit for each, in milliseconds. @default 10_000 */
+  readonly intervalMs?: number;
+  /** After this many failures in a row, the program is stopped and restarted as after a crash. @default 3 */
+  readonly failuresMax?: number;
+}

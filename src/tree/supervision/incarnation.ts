@@ -11,12 +11,12 @@ import { InvalidOptionError } from "../../base/errors.js";
 import { callUser, type Complain, withCode } from "../../base/mishaps.js";
 import { exitOfStartError, exitOfTold } from "./exit.js";
 import type { InnerStartContext, ProcessInfo, Spawned } from "./spawned.js";
-import type { ChildExit, StartContext, StartedChild, Starter } from "./starter.js";
+import type { ChildExit, StartedChild, Starter } from "./starter.js";
 
 export interface IncarnationPort {
   readonly starter: Starter;
   readonly logger: Logger | null;
-  readonly context: Omit<StartContext, "signal" | "booted">;
+  readonly context: Omit<InnerStartContext, "signal" | "booted" | "spawned">;
   readonly exited: (exit: ChildExit) => void;
   /** Told of what the starter throws where it must not. */
   readonly complain: Complain;

@@ -43,6 +43,7 @@ export class Program implements Spawned {
   readonly #group: ProcessGroup;
   readonly #stdout: ProgramOutput;
   readonly #stderr: ProgramOutput;
+  readonly #ending = new AbortController();
   #isStopping = false;
 
   /** Rejects with an error that names the program, or its directory if that is at fault. */
@@ -84,6 +85,7 @@ export class Program implements Spawned {
     };
     // A signal that could not be sent is no exit.
     child.on("error", () => {});
+    child.once("exit", () => this.#ending.abort());
     this.exited = this.#untilGone(child);
   }
 
@@ -96,12 +98,19 @@ export class Program implements Spawned {
     return this.#isStopping;
   }
 
+  /** Aborts when the program is stopped or killed, or has exited. */
+  get ending(): AbortSignal {
+    return this.#ending.signal;
+  }
+
   stop(): void {
+    this.#ending.abort();
     this.#isStopping = true;
     this.#group.terminate(this.#stop);
   }
 
   kill(): void {
+    this.#ending.abort();
     this.#group.kill();
   }
 

@@ -1,5 +1,5 @@
 /** What this package's starters tell a supervisor about a process or thread as soon as it exists, before it is ready. */
-import type { StartContext, StartedChild } from "./starter.js";
+import type { ChildExit, StartContext, StartedChild } from "./starter.js";
 
 export interface ProcessInfo {
   /** The file name of the program or script. */
@@ -19,4 +19,6 @@ export interface Spawned extends Pick<StartedChild, "stop" | "kill"> {
 export interface InnerStartContext extends StartContext {
   /** Absent from a context that a user has built. */
   readonly spawned?: (child: Spawned) => void;
+  /** Has the supervisor stop the child within its `shutdown`, and count this as its exit. Absent like `spawned`. */
+  readonly failed?: (exit: ChildExit) => void;
 }

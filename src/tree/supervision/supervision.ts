@@ -365,12 +365,19 @@ export class Supervision {
         clock,
         random,
         args: spec.args,
+        failed: (exit) => this.#failed(id, incarnation, exit),
         ...(token !== null && { token }),
       },
       exited: (exit) => this.#exited(id, incarnation, exit),
       complain: (thrown) => this.#port.complain(id, thrown),
     });
     this.#incarnations.set(id, incarnation);
+  }
+
+  #failed(id: string, incarnation: Incarnation, exit: ChildExit): void {
+    if (this.#incarnations.get(id) !== incarnation) return;
+    const kill = this.#machine.get(id)?.plan.shutdown === "brutal_kill";
+    this.#do(this.#machine.ending(id, exit, this.nowMs, { kill }));
   }
 
   #stop(id: string, timeoutMs: number): void {

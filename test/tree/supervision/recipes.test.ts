@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { promisify } from "node:util";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { createNode, executable, type ExecutableHealthCheck, memoryTransport } from "../../../src/index.js";
 import { type DebianPackage, unpack, unpackedPrograms } from "../../support/debian-package.js";
 import { freePort } from "../../support/ports.js";
 import { findPostgres, initialize, serverFolder, serverUser } from "../../support/postgres.js";
@@ -44,10 +45,11 @@ async function download(port: number, length: number): Promise<() => unknown> {
   return async () => expect(await received).toBe(length);
 }
 
-async function nginx(): Promise<Recipe> {
+async function nginx(): Promise<Recipe & ExecutableHealthCheck> {
   const cwd = scratchFolder();
   const port = await freePort();
   const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path tmp;`);
+  writeFileSync(`${cwd}/health`, "ok");
   writeFileSync(`${cwd}/file`, "x".repeat(200_000));
   writeFileSync(
     `${cwd}/nginx.conf`,
@@ -64,6 +66,7 @@ async function nginx(): Promise<Recipe> {
       stopGroup: false,
     },
     load: () => download(port, 200_000),
+    check: async ({ signal }) => (await fetch(`http://127.0.0.1:${port}/health`, { signal })).ok,
   };
 }
 
@@ -96,12 +99,14 @@ function redisAt(port: number, cwd: string): ProgramSpec {
   return { command: `${unpackedPrograms(REDIS)}/redis-server`, args, cwd, output: "Ready to accept" };
 }
 
-async function redis(): Promise<Recipe> {
+async function redis(): Promise<Recipe & ExecutableHealthCheck> {
   const cwd = scratchFolder();
   const port = await freePort();
-  const cli = (...args: string[]) =>
-    run(`${unpackedPrograms(REDIS)}/redis-cli`, ["-h", "127.0.0.1", "-p", String(port), ...args]);
+  const client = `${unpackedPrograms(REDIS)}/redis-cli`;
+  const server = ["-h", "127.0.0.1", "-p", String(port)];
+  const cli = (...args: string[]) => run(client, [...server, ...args]);
   return {
+    check: async ({ signal }) => (await run(client, [...server, "ping"], { signal })).stdout === "PONG\n",
     program: redisAt(port, cwd),
     load: async () => {
       // It counts until the server closes the connection.
@@ -179,5 +184,30 @@ test.each(RUNS)(
     expect(await once(child, "exit")).toEqual(signal === "SIGTERM" ? [0, null] : [null, signal]);
     await expect.poll(() => pids.filter(isRunning)).toEqual([]);
     await checkWork();
+  },
+);
+
+test.each([nginx, redis].map((recipe) => [recipe.name, recipe] as const))(
+  "%s is replaced when it hangs",
+  async (_, prepare) => {
+    const { program, check } = await prepare();
+    const { command, args, output, ...options } = program;
+    const start = executable(command, args, {
+      ...options,
+      ...(output !== undefined && { ready: { output: new RegExp(output) } }),
+      healthCheck: { check, intervalMs: 1_000 },
+    });
+    await using site = createNode({ path: "site", transport: memoryTransport(), children: [{ id: "server", start }] });
+    const reasons: string[] = [];
+    site.on("child.exited", ({ exit }) => reasons.push(exit.reason));
+    await site.start();
+    await site.until("SYNCHRONIZED");
+    const pid = Number(site.whichChildren()[0]?.pid);
+    process.kill(-pid, "SIGSTOP");
+
+    await expect.poll(() => reasons).toEqual(["healthCheck failed 3 times in a row: no answer within 1000 ms"]);
+    expect(isRunning(pid)).toBe(false);
+    await site.until("SYNCHRONIZED");
+    expect(await check({ signal: new AbortController().signal })).toBe(true);
   },
 );
