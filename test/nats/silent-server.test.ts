@@ -1,4 +1,7 @@
 /** A client that knows several servers leaves a silent one, and an attempt that is given up leaves no socket. */
+import { once } from "node:events";
+import { type AddressInfo, createConnection, createServer } from "node:net";
+import { pipeline } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createNode } from "../../src/index.js";
 import { connectNats, natsTransport } from "../../src/nats.js";
@@ -52,6 +55,35 @@ test("a child moves past silent servers before its parent gives it up", async ()
   second.pause();
   expect(await root.call("t.a", "ping", null, { timeoutMs: PATIENCE_MS })).toBe("pong");
   expect(seen).toEqual([false, true]);
+});
+
+test("a client returns to its server after a pause if all other addresses are out of reach", async () => {
+  await using server = await startNatsServer();
+  await using first = await startTcpProxy(server.port);
+  await using silent = await startSilentServer();
+  const others = await Promise.all(Array.from({ length: 8 }, () => startTcpProxy(silent.port)));
+  for (const proxy of others) onTestFinished(() => proxy.close());
+  const transport = await connectThrough(silent.port, first, ...others);
+  const seen = changesOf(transport);
+  first.freeze();
+  transport.check?.(DEAD_MS);
+  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
+});
+
+test("a client moves to a server that is slow to greet", async () => {
+  await using server = await startNatsServer();
+  await using first = await startTcpProxy(server.port);
+  await using second = await startTcpProxy(server.port);
+  const slow = createServer((client) => {
+    client.on("error", () => {});
+    setTimeout(() => pipeline(client, createConnection(server.port, "127.0.0.1"), client, () => {}), 700);
+  });
+  await once(slow.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void slow.close());
+  const seen = changesOf(await connectThrough((slow.address() as AddressInfo).port, first, second));
+  first.moveTo(await freePort());
+  first.cut();
+  await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
 });
 
 test("a process that was blocked stays with its server", async () => {

@@ -17,9 +17,7 @@ interface Address {
   readonly port: number;
 }
 
-/** After this time every address gets the whole connect timeout again, so that a slow server is reached too. */
-const HURRY_MS = 3_000;
-/** How long a server may take to send its first byte while the dialer hurries. */
+/** How long a server may take to send its first byte. Each miss adds as much, so that a slow server is reached too. */
 const GREETING_MS = 500;
 /** The least pause between two attempts at one server, and the most that is added at random. */
 const REDIAL_MS = 250;
@@ -29,7 +27,8 @@ const TLS_JITTER_MS = 1_000;
 export class NatsDialer {
   #latest: { readonly address: Address; readonly socket: Socket } | undefined;
   #avoided: Address | undefined;
-  #hurriesUntilMs = -Infinity;
+  /** How often each address has failed to greet since a server was lost. Undefined before the first loss. */
+  #misses: Map<string, number> | undefined;
   #isClosed = false;
 
   connect(options: NodeConnectionOptions): Promise<NatsConnection> {
@@ -43,9 +42,12 @@ export class NatsDialer {
     return connect(extended);
   }
 
-  /** For a few seconds, gives up on servers that do not greet at once, and skips the lost server if it is silent. */
+  /**
+   * Gives up early on servers that do not greet, and skips the lost server once if it is silent. Its address may be the
+   * only one within reach, as that of a load balancer is.
+   */
   hurry(lost: "silent" | "closed"): void {
-    this.#hurriesUntilMs = realClock.now() + HURRY_MS;
+    this.#misses = new Map();
     this.#avoided = lost === "silent" ? this.#latest?.address : undefined;
   }
 
@@ -55,24 +57,34 @@ export class NatsDialer {
     this.#latest?.socket.destroy();
   }
 
-  /** The client has resolved the address, so a silent server is skipped under each of its names. */
+  /** The client has resolved the address, so a silent server is recognized under each of its names. */
   open(address: Address): Socket {
     if (this.#isClosed) throw new Error("the connection is closed");
-    const isAvoided = address.hostname === this.#avoided?.hostname && address.port === this.#avoided.port;
-    if (isAvoided && this.#isHurrying) throw new Error("the server was silent a moment ago");
+    if (this.#avoided !== undefined && keyOf(address) === keyOf(this.#avoided)) {
+      this.#avoided = undefined;
+      throw new Error("the server was silent a moment ago");
+    }
     const socket = createConnection({ host: address.hostname, port: address.port, noDelay: true });
     this.#latest = { address, socket };
     return socket;
   }
 
-  /** An attempt has made no progress for `GREETING_MS`. */
-  stalled(socket: Socket | undefined): void {
-    if (this.#isHurrying && socket?.bytesRead === 0) socket.destroy();
+  /** Closes the socket of an attempt whose server does not greet in time. Returns a function that ends the watch. */
+  watchGreeting(address: Address, socket: Socket | undefined): () => void {
+    const misses = this.#misses;
+    if (misses === undefined || socket === undefined) return () => {};
+    const attempt = (misses.get(keyOf(address)) ?? 0) + 1;
+    const received = (): number => socket.bytesRead;
+    return whenSilent(realClock, attempt * GREETING_MS, received, () => {
+      if (received() > 0) return;
+      misses.set(keyOf(address), attempt);
+      socket.destroy();
+    });
   }
+}
 
-  get #isHurrying(): boolean {
-    return realClock.now() < this.#hurriesUntilMs;
-  }
+function keyOf({ hostname, port }: Address): string {
+  return `${hostname}:${port}`;
 }
 
 /** One attempt. The application's own connections may get this class too: without a dialer it acts as its base class. */
@@ -84,8 +96,7 @@ class DialedTransport extends NodeTransport {
     this.#dialer = dialer;
     const connecting = super.connect(address, options);
     if (dialer === undefined) return connecting;
-    const received = (): number => this.socket?.bytesRead ?? 0;
-    return connecting.finally(whenSilent(realClock, GREETING_MS, received, () => dialer.stalled(this.socket)));
+    return connecting.finally(dialer.watchGreeting(address, this.socket));
   }
 
   override dial(address: Address): Promise<Socket> {
