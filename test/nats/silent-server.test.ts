@@ -86,6 +86,33 @@ test("a client moves to a server that is slow to greet", async () => {
   await vi.waitFor(() => expect(seen).toEqual([false, true]), PATIENTLY);
 });
 
+test("a client stays with its server while a burst of small messages crosses a slow link", async () => {
+  await using server = await startNatsServer();
+  const bytesPerMs = 1_000;
+  const narrow = createServer((client) => {
+    const upstream = createConnection(server.port, "127.0.0.1");
+    pipeline(upstream, client, () => {});
+    client.on("data", (chunk) => {
+      upstream.write(chunk);
+      client.pause();
+      setTimeout(() => client.resume(), chunk.length / bytesPerMs);
+    });
+  });
+  await once(narrow.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void narrow.close());
+  await using first = await startTcpProxy((narrow.address() as AddressInfo).port);
+  await using second = await startTcpProxy(server.port);
+  const transport = await connectThrough(server.port, first, second);
+  const seen = changesOf(transport);
+  const last = vi.fn<() => void>();
+  transport.subscribe("last", last);
+  for (let sent = 0; sent < 1_250; sent++) transport.publish("burst", new Uint8Array(4_000));
+  transport.publish("last", new Uint8Array(1));
+  transport.check?.(10_000);
+  await vi.waitFor(() => expect(last.mock.calls.length + seen.length).toBeGreaterThan(0), PATIENTLY);
+  expect(seen).toEqual([]);
+});
+
 test("a process that was blocked stays with its server", async () => {
   await using server = await startNatsServer();
   await using first = await startTcpProxy(server.port);

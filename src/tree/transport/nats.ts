@@ -60,6 +60,9 @@ const RETRY_REFUSED_MS = 5_000;
 /** The receiver of so many bytes is to begin with them while we prepare the next message; that costs a PING. */
 const WRITE_AT_ONCE_BYTES = 8_192;
 
+/** A PING waits behind all that was sent before it. With one after so many bytes, a server answers during a long upload. */
+const PING_EVERY_BYTES = 131_072;
+
 /** What every NATS server allows unless told otherwise; used until the server has said its own. */
 const SERVER_DEFAULT_MAX_PAYLOAD_BYTES = 1_048_576;
 
@@ -157,6 +160,7 @@ export class NatsTransport implements Transport {
   #connected: boolean;
   /** Counts received messages for a connection that has no `stats`. */
   #delivered = 0;
+  #bytesSincePing = 0;
   #maxPayloadBytes = SERVER_DEFAULT_MAX_PAYLOAD_BYTES;
   /** Nothing gets through any more. */
   #isClosed = false;
@@ -268,8 +272,11 @@ export class NatsTransport implements Transport {
   #send(subject: string, payload: Uint8Array, reply?: string): void {
     try {
       this.#connection.publish(subject, payload, reply === undefined ? undefined : { reply }); // NA3
+      this.#bytesSincePing += subject.length + payload.length;
+      if (payload.length < WRITE_AT_ONCE_BYTES && this.#bytesSincePing < PING_EVERY_BYTES) return;
+      this.#bytesSincePing = 0;
       // The client would write at the end of the job, with all that follows. What becomes of the connection, its statuses tell.
-      if (payload.length >= WRITE_AT_ONCE_BYTES) this.#connection.flush().catch(() => {});
+      this.#connection.flush().catch(() => {});
     } catch (error) {
       this.#report(error);
     }
