@@ -12,7 +12,7 @@ export type ExecutableReady =
 
 /** Finds a program that runs but no longer works. Checks run one at a time, from its readiness until its stop. */
 export interface ExecutableHealthCheck {
-  /** Fails by returning false, by throwing, or by taking longer than `intervalMs`, which also aborts `signal`. */
+  /** Fails by returning false, by throwing, or by taking longer than `intervalMs`. After that time, `signal` aborts. */
   readonly check: (context: { readonly signal: AbortSignal }) => boolean | Promise<boolean>;
   /** The time from one check to the next, and the limit for each, in milliseconds. @default 10_000 */
   readonly intervalMs?: number;

@@ -4,8 +4,9 @@
  * Checks never overlap. So a check that ignores its signal counts as one more failure for each interval that it takes.
  */
 import { sleep } from "../../base/async/sleep.js";
+import { guardedController } from "../../base/guarded-signal.js";
 import { withoutSecrets } from "../../base/logging/safe-text.js";
-import { propertyOf, textOf } from "../../base/mishaps.js";
+import { propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { callable, delay, known, positiveInteger, record } from "../../base/option-checks.js";
 import { realClock } from "../../base/time/real-clock.js";
 import type { ExecutableHealthCheck } from "./executable-ready.js";
@@ -49,20 +50,23 @@ export async function untilUnhealthy(health: HealthCheck, stopped: AbortSignal):
 
 /** Yields null for each success, and the error of each failure. */
 async function* resultsOf({ check, intervalMs }: HealthCheck, stopped: AbortSignal): AsyncGenerator<string | null> {
-  let startedAtMs = realClock.now();
-  for (;;) {
-    await sleep(realClock, Math.max(1, startedAtMs + intervalMs - realClock.now()), stopped);
-    if (stopped.aborted) return;
-    startedAtMs = realClock.now();
-    const timeout = new AbortController();
-    const result = errorOf(check, timeout.signal);
-    while (!(await endsWithin(result, intervalMs, stopped))) {
+  await sleep(realClock, intervalMs, stopped);
+  while (!stopped.aborted) {
+    const nextAtMs = realClock.now() + intervalMs;
+    const timeout = guardedController("a healthCheck");
+    try {
+      const result = errorOf(check, timeout.signal);
+      while (!(await endsWithin(result, intervalMs, stopped))) {
+        timeout.abort();
+        yield `no answer within ${intervalMs} ms`;
+      }
+      if (!timeout.signal.aborted) yield await result;
+      await sleep(realClock, Math.max(1, nextAtMs - realClock.now()), stopped);
+    } finally {
+      // This frees what the check has left open, such as the unread body of a response. Directly after the check, it
+      // would destroy a socket that is still closing.
       timeout.abort();
-      yield `no answer within ${intervalMs} ms`;
     }
-    if (!timeout.signal.aborted) yield await result;
-    // This frees what the check has left open, such as the unread body of a response.
-    timeout.abort();
   }
 }
 
@@ -73,9 +77,14 @@ async function errorOf(check: HealthCheck["check"], signal: AbortSignal): Promis
   } catch (error) {
     // `fetch` has its reason only in the cause.
     const cause = propertyOf(error, "cause");
-    const text = cause instanceof Error ? `${textOf(error)}: ${textOf(cause)}` : textOf(error);
-    return withoutSecrets(text).slice(0, ERROR_LENGTH_MAX);
+    const text = cause instanceof Error ? `${messageOf(error)}: ${messageOf(cause)}` : messageOf(error);
+    return shortened(withoutSecrets(text), ERROR_LENGTH_MAX);
   }
+}
+
+/** A failed connection to a host with several addresses has its messages only in its parts. */
+function messageOf(error: unknown): string {
+  return error instanceof AggregateError && error.message === "" ? error.errors.map(textOf).join(", ") : textOf(error);
 }
 
 async function endsWithin(result: Promise<unknown>, limitMs: number, stopped: AbortSignal): Promise<boolean> {

@@ -1,7 +1,8 @@
 import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { type ChildFailure, createNode, executable, memoryTransport } from "../../../src/index.js";
+import { type ChildFailure, createNode, executable, memoryTransport, nodeOperations } from "../../../src/index.js";
 import type { ExecutableHealthCheck, OwnedChildSpec } from "../../../src/index.js";
 import { isRunning } from "./processes.js";
 
@@ -45,6 +46,65 @@ test("names the last error and its cause, without secrets", async () => {
   const { failures } = await supervise({ check: () => Promise.reject(new Error(`try ${++count}`, { cause })) });
   await expect.poll(() => failures[0]?.reason).toMatch(/in a row: try 3: redis:.*cache is down$/);
   expect(failures[0]?.reason).not.toContain("secret");
+});
+
+test("shows the check and its last error in the incident", async () => {
+  const { shop, pids } = await supervise({ check: () => Promise.reject(new Error("status 503")) });
+  await expect.poll(() => pids).toHaveLength(2);
+  const [first] = await shop.call("shop", nodeOperations.incidents, { path: "shop.web" });
+  expect(first).toMatchObject({ kind: "restart", path: "shop.web" });
+  expect(first?.text).toContain("healthCheck failed 3 times in a row: status 503");
+});
+
+// Node throws this for a host name with several addresses, such as localhost.
+const ALL_REFUSED = new AggregateError([new Error("ECONNREFUSED ::1"), new Error("ECONNREFUSED 127.0.0.1")], "");
+
+test.each([
+  ["a socket", ALL_REFUSED],
+  ["fetch", new TypeError("fetch failed", { cause: ALL_REFUSED })],
+])("names the error of each address that %s has tried", async (_, error) => {
+  const { failures } = await supervise({ check: () => Promise.reject(error), failuresMax: 1 });
+  await expect.poll(() => failures[0]?.reason).toContain(": ECONNREFUSED ::1, ECONNREFUSED 127.0.0.1");
+});
+
+test("lets a check that has passed close its socket", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  const closedWithError: boolean[] = [];
+  const check: ExecutableHealthCheck["check"] = async ({ signal }) => {
+    const socket = connect({ host: "127.0.0.1", port, signal });
+    await once(socket, "connect");
+    socket.end().on("close", (hadError) => closedWithError.push(hadError));
+    return true;
+  };
+  await supervise({ check, intervalMs: 1_000 });
+  await expect.poll(() => closedWithError).not.toEqual([]);
+  expect(closedWithError[0]).toBe(false);
+});
+
+test("aborts the signal of every check in the end", async () => {
+  const signals: AbortSignal[] = [];
+  const check: ExecutableHealthCheck["check"] = ({ signal }) => signals.push(signal) === 1;
+  const { failures } = await supervise({ check, failuresMax: 1 }, { restart: "temporary" });
+  await expect.poll(() => failures).not.toEqual([]);
+  expect(signals.slice(0, 2).map(({ aborted }) => aborted)).toEqual([true, true]);
+});
+
+test("survives an abort listener that throws", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const check = vi.fn<ExecutableHealthCheck["check"]>(() => true);
+  check.mockImplementationOnce(({ signal }) => {
+    signal.addEventListener("abort", () => {
+      throw new Error("already closed");
+    });
+    return true;
+  });
+  await supervise({ check });
+  await expect.poll(() => check.mock.calls.length).toBeGreaterThan(1);
+  expect(String(warn.mock.calls[0]?.[0])).toContain("an abort listener of a healthCheck failed");
 });
 
 test("counts only failures in a row", async () => {
