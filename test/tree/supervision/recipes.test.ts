@@ -106,7 +106,7 @@ async function redis(): Promise<Recipe & ExecutableHealthCheck> {
   const server = ["-h", "127.0.0.1", "-p", String(port)];
   const cli = (...args: string[]) => run(client, [...server, ...args]);
   return {
-    check: async ({ signal }) => (await run(client, [...server, "ping"], { signal })).stdout === "PONG\n",
+    check: async ({ signal }) => (await run(client, [...server, "ping"], { signal })).stdout !== "",
     program: redisAt(port, cwd),
     load: async () => {
       // It counts until the server closes the connection.
@@ -211,3 +211,9 @@ test.each([nginx, redis].map((recipe) => [recipe.name, recipe] as const))(
     expect(await check({ signal: new AbortController().signal })).toBe(true);
   },
 );
+
+test("redis passes its health check while it answers with an error", async () => {
+  const { program, check } = await redis();
+  await runSupervisor([{ ...program, args: [...program.args, "--requirepass", "secret"] }]);
+  expect(await check({ signal: new AbortController().signal })).toBe(true);
+});
