@@ -5,6 +5,9 @@
  * further gap, twice as many as before: the gap may be all of a large frame, and is filled in a few round trips. The backoff
  * is for a peer that is silent: once it is heard, it gets what it lacks within half a second.
  *
+ * A timeout starts the doubling again, unless the peer then acknowledges the last batch, which was only slow.
+ * Otherwise a round trip above 200 ms would fill a gap two messages at a time, while all newer messages wait behind it.
+ *
  * A large message is repeated no sooner than a slow link would need to carry it, nor before twice the time that the
  * previous large message took: several sessions may share the link, and their copies would fill it.
  *
@@ -81,6 +84,8 @@ export class RetransmittingSender implements SequenceSender {
   #recoverUntil = 0;
   /** While recovering: messages that are sent again at once. */
   #recoverCount = 1;
+  /** The messages that were sent again after the latest partial acknowledgement. */
+  #batch: { readonly lastSeq: number; readonly count: number } | null = null;
   /** Since when the oldest message has waited for its acknowledgement; null unless it is large. */
   #largeSinceMs: number | null = null;
   /** How long the previous large message waited. */
@@ -157,8 +162,18 @@ export class RetransmittingSender implements SequenceSender {
   /** A partial acknowledgement names the next gap. */
   #goOn(acknowledged: number): void {
     if (acknowledged >= this.#recoverUntil) return this.written(acknowledged, this.#port.clock.now());
-    this.#recoverCount = Math.min(RETRANSMITTED_MAX, 2 * this.#recoverCount);
+    const previousCount = this.#batchCountAt(acknowledged) ?? this.#recoverCount;
+    const count = Math.min(RETRANSMITTED_MAX, 2 * previousCount);
+    this.#recoverCount = count;
+    this.#batch = acknowledged + count < this.#recoverUntil ? { lastSeq: acknowledged + count, count } : null;
     this.#retransmit();
+  }
+
+  /** The size of the last batch, if the peer has all of it and little more: a few later messages may have come early. */
+  #batchCountAt(acknowledged: number): number | undefined {
+    if (this.#batch === null) return undefined;
+    const { lastSeq, count } = this.#batch;
+    return lastSeq <= acknowledged && acknowledged < lastSeq + count ? count : undefined;
   }
 
   reconnected(): void {
