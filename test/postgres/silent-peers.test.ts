@@ -16,6 +16,7 @@ import { startPgBouncer } from "../support/pgbouncer.js";
 import { freePort } from "../support/ports.js";
 import { findPostgres, initialize, type Postgres, runPostgres, serverFolder } from "../support/postgres.js";
 import { startSilentServer } from "../support/silent-server.js";
+import { startTcpProxy } from "../support/tcp-proxy.js";
 
 let server: Postgres;
 let port: number;
@@ -75,6 +76,42 @@ it("a pool passes silent hosts before their attempts time out, and closes their 
   await using silent = await startSilentServer();
   await tcpSettingsOf(urlOf(silent.port, silent.port, port), 9_000);
   await expect.poll(() => silent.counts, { timeout: 5_000 }).toEqual({ opened: 2, closed: 2 });
+});
+
+describe("a statement on the only connection of a pool with two hosts", () => {
+  it.concurrent("fails before its timeout if its host falls silent, and the next one succeeds", async () => {
+    await using proxy = await startTcpProxy(port);
+    const pool = await createPool(urlOf(proxy.port, port), 1);
+    const first = await Checkout.from(pool, 20_000);
+    proxy.pause();
+    await expect(first.query("select 1").finally(() => first.release(true))).rejects.toThrow("Connection terminated");
+    expect(await lastAnswerOf(pool, await Checkout.from(pool, PATIENCE_MS), 0)).toEqual([1]);
+  });
+
+  it.concurrent("goes on if it is only slow", async () => {
+    const pool = await createPool(urlOf(port, port), 1);
+    expect(await lastAnswerOf(pool, await Checkout.from(pool, PATIENCE_MS), 6)).toEqual([1]);
+  });
+
+  it.concurrent("waits for its silent host while no other accepts writes", async () => {
+    await using proxy = await startTcpProxy(port);
+    await using other = await startSilentServer();
+    const pool = await createPool(urlOf(proxy.port, other.port), 1);
+    const checkout = await Checkout.from(pool, PATIENCE_MS);
+    const { opened } = other.counts;
+    proxy.pause();
+    const answer = lastAnswerOf(pool, checkout, 0);
+    await vi.waitUntil(() => other.counts.opened > opened, PATIENCE_MS);
+    proxy.resume();
+    expect(await answer).toEqual([1]);
+  });
+
+  function lastAnswerOf(pool: SqlPool, checkout: Checkout, seconds: number): Promise<unknown> {
+    return queryJson(checkout, "select '1' as json from pg_sleep($1)", [seconds]).finally(() => {
+      checkout.release(false);
+      return pool.end();
+    });
+  }
 });
 
 describe("a statement that locks a shard has a short answer", () => {

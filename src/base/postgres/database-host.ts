@@ -1,6 +1,9 @@
 /** One host of a `FailoverPool`. It supplies its pool's sockets, because `pg` cannot give up an attempt to connect. */
 import { Socket } from "node:net";
 import { whenAborted } from "../async/abort.js";
+import { codeOf, propertyOf } from "../mishaps.js";
+import { realClock } from "../time/real-clock.js";
+import { whenSilent } from "../time/silence.js";
 import { queryJson, type SqlConnection, type SqlPool } from "./session.js";
 import { within } from "./within.js";
 
@@ -8,32 +11,71 @@ import { within } from "./within.js";
 export interface HostPool extends SqlPool {
   readonly totalCount: number;
   readonly idleCount: number;
-  on(event: "error" | "acquire", listener: (subject: unknown) => void): unknown;
+  on(event: "error" | "acquire" | "remove", listener: (subject: unknown) => void): unknown;
 }
 
 export const READ_ONLY = "25006";
 
+const ignore = (): void => {};
+
 export class DatabaseHost {
   readonly pool: HostPool;
   readonly #checkMs: number;
-  readonly #writable = new WeakSet<SqlConnection>();
+  readonly #createPool: () => HostPool;
+  readonly #writable = new Set<unknown>();
   readonly #sockets = new Set<Socket>();
   #newest: Socket | undefined;
+  #closedBytesRead = 0;
 
   /** `checkMs` limits the statement that asks a new connection whether it can write. */
   constructor(createPool: (stream: () => Socket) => HostPool, checkMs: number) {
-    this.pool = createPool(() => this.#createSocket());
+    this.#createPool = () => createPool(() => this.#createSocket());
+    this.pool = this.#createPool();
+    this.pool.on("remove", (connection) => this.#writable.delete(connection));
     this.#checkMs = checkMs;
   }
 
-  /** Of all open connections. */
+  /** Of all connections so far. */
   get bytesRead(): number {
-    return Array.from(this.#sockets).reduce((sum, socket) => sum + socket.bytesRead, 0);
+    return Array.from(this.#sockets).reduce((sum, socket) => sum + socket.bytesRead, this.#closedBytesRead);
+  }
+
+  /** Whether a statement is in flight. */
+  get owesAnswer(): boolean {
+    return Array.from(this.#writable).some((connection) => propertyOf(connection, "readyForQuery") === false);
+  }
+
+  /** Whether the host sends anything within `limitMs` of a new connection. That one bypasses the pool, which may be full. */
+  async responds(limitMs: number, signal: AbortSignal): Promise<boolean> {
+    const before = this.bytesRead;
+    const attempt = new AbortController();
+    const giveUp = (): void => attempt.abort();
+    const endWatch = whenSilent(realClock, limitMs, () => this.bytesRead, giveUp);
+    const forgetSignal = whenAborted(signal, giveUp);
+    const pool = this.#createPool();
+    pool.on("error", ignore);
+    pool.on("acquire", (connection) => (connection as SqlConnection).on("error", ignore));
+    try {
+      const connection = await this.#checkOut(pool, attempt.signal);
+      connection.release(true);
+      return true;
+    } catch (error) {
+      // A pooler that drains rejects new connections, and still answers the open ones.
+      return this.bytesRead > before || codeOf(error) === "ECONNREFUSED";
+    } finally {
+      endWatch();
+      forgetSignal();
+    }
+  }
+
+  /** Closes all connections, so that their statements fail at once. */
+  disconnect(): void {
+    for (const socket of this.#sockets) socket.destroy();
   }
 
   /** Lends a connection that accepts writes. If `signal` aborts before that, the attempt's socket is closed. */
   async connect(signal: AbortSignal): Promise<SqlConnection> {
-    const connection = await this.#checkOut(signal);
+    const connection = await this.#checkOut(this.pool, signal);
     if (this.#writable.has(connection)) return connection;
     try {
       await this.#checkWritable(connection, signal);
@@ -46,9 +88,9 @@ export class DatabaseHost {
   }
 
   /** The pool asks for a socket within `connect`, unless it has an idle connection or is full. */
-  #checkOut(signal: AbortSignal): Promise<SqlConnection> {
+  #checkOut(pool: HostPool, signal: AbortSignal): Promise<SqlConnection> {
     const previous = this.#newest;
-    const connecting = this.pool.connect();
+    const connecting = pool.connect();
     const socket = this.#newest;
     if (socket === previous) return connecting;
     return connecting.finally(whenAborted(signal, () => socket?.destroy()));
@@ -58,7 +100,10 @@ export class DatabaseHost {
     const socket = new Socket();
     this.#newest = socket;
     this.#sockets.add(socket);
-    socket.once("close", () => this.#sockets.delete(socket));
+    socket.once("close", () => {
+      this.#sockets.delete(socket);
+      this.#closedBytesRead += socket.bytesRead;
+    });
     return socket;
   }
 
