@@ -19,7 +19,7 @@ interface Outage {
 /** The cut lasts from 10 s to 21 s, so the majority must serve from 19 s on. */
 function cutWith(outage: Outage, ...more: AppRecord[]): AppRecord[] {
   const { span = [10_000, 21_500], majority = ["r1"], readyUntilMs = 0, why = "no root", servesSome = false } = outage;
-  const samples = Array.from({ length: 60 }, (_, place) => {
+  const samples = Array.from({ length: 70 }, (_, place) => {
     const atMs = place * HEALTH_MS;
     const serves = atMs <= span[0] || atMs >= span[1];
     const failures = serves ? [] : ["an actor"];
@@ -54,6 +54,24 @@ it.for<[name: string, kept: AppRecord[], violated: AppRecord[], message: string]
     READY,
   ],
   ["a replica says why it is not ready", minority({}), minority({ why: "" }), "r1 gave no reason"],
+  [
+    "the minority serves after the heal",
+    minority({ span: [10_000, 30_000] }),
+    minority({ span: [10_000, 30_500] }),
+    LATE,
+  ],
+  [
+    "a replica that cannot serve after the heal is not ready",
+    minority({ span: [21_000, 29_000], readyUntilMs: 26_500 }),
+    minority({ span: [21_000, 29_000], readyUntilMs: 27_500 }),
+    READY,
+  ],
+  [
+    "the time after a heal ends with the next fault",
+    cutWith({ span: [26_000, 34_000] }, ...fault(26_000, 34_000, "cutRoot")),
+    cutWith({ span: [26_000, 34_000] }),
+    LATE,
+  ],
   ["no records are lost", logging("STATE_UNAVAILABLE"), logging("LOG_RECORDS_LOST"), "r1 reported lost records"],
 ])("%s", ([, kept, violated, message]) => {
   const violationsIn = (records: AppRecord[]) => judge(records).verdicts[13]?.violations.map(({ what }) => what);
