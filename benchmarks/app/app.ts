@@ -3,13 +3,14 @@ import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { compiledFolder } from "../harness/child-process.js";
 import { measureCommit, measureHeap } from "./backlog.js";
-import { measureDeploy, measureKill, measureStall } from "./disruptions.js";
+import { measureDeploy, measureStall } from "./disruptions.js";
 import { guarded, reportFailure } from "./failures.js";
 import { measureFirstEnqueue } from "./first-enqueue.js";
 import { releasesOf, type Stage } from "./fleet.js";
 import { measureIdle } from "./idle.js";
 import { measureImport } from "./import-cost.js";
 import { PREVIOUS, PREVIOUS_VERSION } from "./previous.js";
+import { FAILURES, measureRecovery } from "./recovery.js";
 import { measureRestart } from "./restart.js";
 import { measureRivals } from "./rivals.js";
 import { startServer } from "./server.js";
@@ -80,8 +81,10 @@ const PARTS: Readonly<Record<string, Part>> = {
   ),
   deploy: once((stage) => SET_UPS.map((setUp) => guarded(setUp, () => measureDeploy(stage, setUp)))),
   kill: once((stage) => [
-    ...VICTIMS.map((role) => guarded(`${role} killed`, () => measureKill(stage, role))),
-    ...(stage.peers ? [guarded(PREVIOUS_ROOT_KILLED, () => measureKill({ ...stage, release: PREVIOUS }, "root"))] : []),
+    ...Object.entries(FAILURES).map(([name, failure]) => guarded(name, () => measureRecovery(stage, failure))),
+    ...(stage.peers
+      ? [guarded(PREVIOUS_ROOT_KILLED, () => measureRecovery({ ...stage, release: PREVIOUS }, FAILURES["root killed"]))]
+      : []),
   ]),
   stall: once((stage) => VICTIMS.map((role) => guarded(`${role} stalled`, () => measureStall(stage, role)))),
   idle: sideBySide(measureIdle),
@@ -124,6 +127,16 @@ function limitsOf(variants: readonly string[], limits: Readonly<Record<string, n
   );
 }
 
+function recoveryLimits(serviceSeconds: number, leaseSeconds: number): Record<string, number> {
+  return {
+    "events resume": serviceSeconds,
+    "new tasks resume": serviceSeconds,
+    "interrupted task runs again": leaseSeconds,
+    "singleton runs again": leaseSeconds,
+    "lock is granted again": leaseSeconds,
+  };
+}
+
 export const app: Bench = {
   name: "app",
   question: "What do replicas of startApp achieve on PostgreSQL alone, and when do they need NATS?",
@@ -154,11 +167,9 @@ export const app: Bench = {
     "startApp, a million waiting tasks, heap": NO_HIGHER,
     "PostgreSQL, 2 replicas, actor events": { of: "ratio", is: ">=", limit: 0.6 },
     ...limitsOf(SET_UPS, { "deploy, failed calls": 0, "deploy, longest wait": 0.5 }),
-    "root killed, events resume": [atMost(5.2), NO_HIGHER],
-    "root killed, new tasks resume": [atMost(8), NO_HIGHER],
-    "standby killed, events resume": atMost(5.2),
-    "standby killed, new tasks resume": atMost(8),
-    ...limitsOf(["root killed", "standby killed"], { "interrupted task runs again": 20 }),
+    ...limitsOf(["root killed", "standby killed"], recoveryLimits(1, 11)),
+    ...limitsOf(["root killed beside a replica"], recoveryLimits(1, 1)),
+    ...limitsOf(["root killed behind a pooler", "root frozen"], recoveryLimits(12, 12)),
     ...limitsOf(["root stalled", "standby stalled"], { "shards moved": 0, "tasks interrupted": 0 }),
     "startApp, idle, statements": [atMost(7), NO_HIGHER],
     "startApp, idle, connections": atMost(8),
@@ -199,7 +210,7 @@ export const app: Bench = {
     "For the round trips, the root, the creator and the worker are three replicas, and a relay delays each round trip to the database by 100 ms. The figure is the shortest of seven times from the call of create to the handler, in whole round trips.",
     "The transports are compared with 250 calls in flight in all, and a task's caller waits for its result. All replicas share the machine's cores, so more replicas add cost and no capacity.",
     "In the deploy, each of three replicas makes 25 events, 12.5 tasks and 1.25 workflow runs a second. The old replicas first warm up for 2 s, and the new ones do not. A wait lasts until the event's answer, the task's result or the run's end. The replicas, the starting one and the servers share the machine's cores, so loading a new process alone delays calls.",
-    "After a kill, events have resumed when the slowest event is answered. New tasks have resumed when tasks complete again; one that was given to the dead replica waits for its lease, as an interrupted task does. Each kill is one sample, which depends on when the last heartbeat was. A stall lasts 5 s.",
+    "A killed replica has a process namespace of its own, as in a container, unless it is killed beside a replica. The pooler is PgBouncer in transaction mode. After a kill, events have resumed when the slowest event is answered. New tasks have resumed when tasks complete again; one that was given to the dead replica waits for its lease, as an interrupted task does. Each kill is one sample, which depends on when the last heartbeat was. A stall lasts 5 s.",
     "Three idle replicas with three actor kinds are measured for 15 s, from 65 s after the start, on a server of their own. Statements and connections are those of the busiest replica; pg_stat_statements counts the statements, NOTIFY included. CPU is a third of the time of the replicas and the server together.",
     "A singleton moves among three replicas with the default failoverMs of 10 s, and each move is one sample. Its calls come from a replica that is neither its own nor the root, with 50 in flight. For the idle statements, all three replicas declare the 20 singletons.",
     "For the first enqueue, a new process stores one job in a prepared database. Its CPU time counts from the start of the process, so it includes Node.js and the loading of modules. pg-boss runs without migration, supervision and schedules. A relay counts the connections and the statements of one further process.",

@@ -1,4 +1,4 @@
-/** What callers notice when a replica is replaced, killed or stalled. */
+/** What callers notice when a replica is replaced or stalled. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
@@ -59,26 +59,6 @@ export async function measureDeploy(stage: Stage, setUp: SetUp): Promise<readonl
   ];
 }
 
-/** The killed replica is not replaced. */
-export async function measureKill(stage: Stage, role: Victim): Promise<readonly Reading[]> {
-  await using fleet = new Fleet(stage, "PostgreSQL", sizesOf(stage).settings);
-  const { victim, others } = await startAround(stage, fleet, role);
-  const killedAtMs = sharedNowMs();
-  await victim[Symbol.asyncDispose]();
-  const runsAgainAtMs = await untilEndlessTaskRuns(others);
-  const results = await Promise.all(others.map((replica) => replica.stopCalls()));
-  return [
-    seconds("events resume", longest(results, "events", "longestWaitMs")),
-    seconds("new tasks resume", longest(results, "tasks", "longestGapMs")),
-    seconds("longest wait of a new task", longest(results, "tasks", "longestWaitMs")),
-    seconds("interrupted task runs again", runsAgainAtMs - killedAtMs),
-    failedCalls(
-      "failed calls",
-      results.flatMap((result) => Object.values(result)),
-    ),
-  ];
-}
-
 /** A shard that is claimed again gets a new fencing token. The replicas are watched for twice the stall's length. */
 export async function measureStall(stage: Stage, role: Victim): Promise<readonly Reading[]> {
   const { settings, stallMs } = sizesOf(stage);
@@ -116,11 +96,12 @@ export async function startAround(
   stage: Stage,
   fleet: Fleet,
   role: Victim,
+  isInContainer = false,
 ): Promise<{ readonly victim: Remote<Replica>; readonly others: readonly Replica[] }> {
   const { replicas, calmMs } = sizesOf(stage);
-  const root = role === "root" ? await fleet.fork() : null;
+  const root = role === "root" ? await fleet.fork({}, isInContainer) : null;
   const others = await fleet.startMany(replicas - 1);
-  const victim = root ?? (await fleet.fork());
+  const victim = root ?? (await fleet.fork({}, isInContainer));
   // The task only prefers the victim, so it must come before the load fills its slots.
   await victim.startEndlessTask();
   await untilEndlessTaskRuns([victim]);
@@ -155,7 +136,7 @@ export async function untilFound<Run>(
   throw new Error(`${what} did not start within ${PATIENCE_MS} ms`);
 }
 
-function longest(
+export function longest(
   results: readonly ByCall<Pauses>[],
   call: keyof ByCall<Pauses>,
   pause: "longestWaitMs" | "longestGapMs",
@@ -163,7 +144,7 @@ function longest(
   return Math.max(...results.map((result) => result[call][pause]));
 }
 
-function failedCalls(name: string, all: readonly Pauses[]): Reading {
+export function failedCalls(name: string, all: readonly Pauses[]): Reading {
   const errors = all.flatMap((each) => each.errors);
   for (const error of errors.slice(0, 3)) console.error(`app: a call failed: ${error}`);
   return { case: name, unit: "calls", value: errors.length };

@@ -41,8 +41,10 @@ export class Fleet implements AsyncDisposable {
   }
 
   /** Starts a replica in a process of its own. */
-  fork(settings: Settings = {}): Promise<Remote<Replica>> {
-    return this.#add(settings, (all) => forkRemote<Replica>(programOf(this.#stage.release, PROGRAM), all));
+  fork(settings: Settings = {}, isInContainer = false): Promise<Remote<Replica>> {
+    return this.#add(settings, (all) =>
+      forkRemote<Replica>(programOf(this.#stage.release, PROGRAM), all, isInContainer),
+    );
   }
 
   /** As `fork`, but a smoke run keeps the replica in this process, which is much cheaper. */

@@ -1,6 +1,7 @@
 /** Calls the methods of an object in another process. Every call has a time limit, so that no part hangs the others. */
+import { unshareArguments } from "../../test/support/containers.js";
 import { within } from "../../test/support/within.js";
-import { answerParent, forkProgram, reportToParent } from "../harness/child-process.js";
+import { answerParent, forkProgram, type Program, reportToParent } from "../harness/child-process.js";
 
 export const PATIENCE_MS = 45_000;
 
@@ -13,8 +14,8 @@ interface Call {
 }
 
 /** Forks a program that calls `serveParent`. Make one call at a time. */
-export async function forkRemote<Methods>(module: URL, input: object): Promise<Remote<Methods>> {
-  const program = forkProgram(module, input);
+export async function forkRemote<Methods>(module: URL, input: object, isInContainer = false): Promise<Remote<Methods>> {
+  const program = isInContainer ? forkInContainer(module, input) : forkProgram(module, input);
   try {
     const { methods } = (await within(PATIENCE_MS, "a start", program.message())) as { methods: readonly string[] };
     const callOf =
@@ -27,6 +28,12 @@ export async function forkRemote<Methods>(module: URL, input: object): Promise<R
     await program.kill();
     throw error;
   }
+}
+
+function forkInContainer(module: URL, input: object): Program {
+  const flags = unshareArguments(["--pid", "--fork", "--mount-proc", "--kill-child"]);
+  if (flags === null) throw new Error("this measurement needs Linux, and the right to create a process namespace");
+  return forkProgram(module, input, [...flags, process.execPath], "unshare");
 }
 
 /** A method that rejects ends this process, which rejects the parent's call. */

@@ -23,6 +23,7 @@ export async function openReplica(settings: ShopSettings) {
   const hasTask = async (state: "waiting" | "running"): Promise<boolean> =>
     (await app.tasks.list({ state, limit: 1 })).length > 0;
   let lastEnqueued: { readonly result: Promise<void> } | undefined;
+  const lockGrants: number[] = [];
   let actors: readonly string[] = [];
   let steady: ByCall<SteadyCalls> | null = null;
 
@@ -67,6 +68,15 @@ export async function openReplica(settings: ShopSettings) {
     startEndlessTask: async (): Promise<void> => {
       await app.tasks.create(endless, null, { prefers: [settings.id] });
     },
+    /** Does not wait for the lock, and never releases it. */
+    requestLock: async (): Promise<void> => {
+      app.locks.acquire("till").then(
+        () => lockGrants.push(sharedNowMs()),
+        () => {},
+      );
+    },
+    /** When this replica got the lock. */
+    lockGrants: async (): Promise<readonly number[]> => lockGrants,
     startCalls: async (perSecond: ByCall<number>): Promise<void> => {
       steady = {
         events: new SteadyCalls(perSecond.events, (n) => orders.send(actors[n % actors.length] as string, ADD)),

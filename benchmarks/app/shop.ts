@@ -9,7 +9,7 @@ import { orderMachine } from "../actors/order.js";
 import type { JobInput } from "../peers/job-queues.js";
 import { CHAIN } from "./throughput.js";
 
-export interface ShopSettings extends Pick<AppOptions, "name" | "nats" | "schema" | "failoverMs"> {
+export interface ShopSettings extends Pick<AppOptions, "name" | "nats" | "listenUrl" | "schema" | "failoverMs"> {
   /** Unlike that of any other replica. A task that `prefers` it runs here. */
   readonly id: string;
   readonly storage: string;
