@@ -1,5 +1,4 @@
 /** What a process can prove about a killed replica on its machine, and what follows from that. */
-import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { startApp } from "fractal-tree/app";
 import { Pool } from "pg";
@@ -8,14 +7,10 @@ import { exitStateOf, processFingerprint } from "../../src/tree/supervision/exit
 import { startPgBouncer } from "../support/pgbouncer.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { isRunning, runProgram } from "../tree/supervision/processes.js";
+import { watchdogOf } from "../support/watchdog.js";
 
 function ownWith(fields: object): string {
   return JSON.stringify({ ...(JSON.parse(processFingerprint() ?? "") as object), ...fields });
-}
-
-function watchdogOf(parent: number): number {
-  const table = execFileSync("ps", ["-ww", "--ppid", String(parent), "-o", "pid=,args="], { encoding: "utf8" });
-  return Number(/^ *(\d+) .*fractal-tree watchdog/m.exec(table)?.[1]);
 }
 
 describe.skipIf(processFingerprint() === null)("the proof of an exit", () => {

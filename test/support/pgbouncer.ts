@@ -14,9 +14,13 @@ export interface PgBouncer extends AsyncDisposable {
 const PORT = 6432;
 
 /** Each transaction gets another of the open server connections, and what it has left in its session is discarded. */
-export async function startPgBouncer({ folder }: Postgres, database = `host=${folder}`): Promise<PgBouncer> {
+export async function startPgBouncer(
+  { folder }: Postgres,
+  database = `host=${folder}`,
+  user = "test",
+): Promise<PgBouncer> {
   const [settings, users] = [join(folder, "pgbouncer.ini"), join(folder, "pgbouncer-users")];
-  await writeFile(users, '"test" ""\n');
+  await writeFile(users, `"${user}" ""\n`);
   await writeFile(
     settings,
     `[databases]
@@ -36,7 +40,7 @@ log_disconnections = 0
   const child = spawn(await requiredProgram("PgBouncer"), [settings], serverUser());
   await untilLogged(child, "process up");
   return {
-    connectionString: `postgresql://test@localhost:${PORT}/postgres?host=${folder}`,
+    connectionString: `postgresql://${user}@localhost:${PORT}/postgres?host=${folder}`,
     [Symbol.asyncDispose]: () => signalChild(child, "SIGKILL", true),
   };
 }

@@ -70,16 +70,18 @@ export async function queryOnce<Row extends object>(
 
 /** Stands for the DNS name or virtual IP address that a failover moves. Open connections stay with their server. */
 export class MovableAddress implements Disposable {
-  readonly #folder = mkdtempSync(join(tmpdir(), "fractal-tree-address-"));
-  readonly #link = join(this.#folder, "primary");
-  readonly connectionString = `postgresql://test@localhost/postgres?host=${this.#link}`;
+  readonly #parent = mkdtempSync(join(tmpdir(), "fractal-tree-address-"));
+  /** Leads to the folder with the server's socket, so another address can point to this one. */
+  readonly folder = join(this.#parent, "primary");
+  readonly connectionString = `postgresql://test@localhost/postgres?host=${this.folder}`;
 
-  pointTo(server: Postgres): void {
-    rmSync(this.#link, { force: true });
-    symlinkSync(server.folder, this.#link);
+  /** With null, new connections fail. */
+  pointTo(server: Pick<Postgres, "folder"> | null): void {
+    rmSync(this.folder, { force: true });
+    if (server !== null) symlinkSync(server.folder, this.folder);
   }
 
   [Symbol.dispose](): void {
-    rmSync(this.#folder, { recursive: true });
+    rmSync(this.#parent, { recursive: true });
   }
 }

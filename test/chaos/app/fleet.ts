@@ -3,6 +3,7 @@ import { type ChildProcess, spawn, type SpawnOptions } from "node:child_process"
 import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { underHostName } from "../../support/containers.js";
 import { PATIENCE_MS } from "../../support/patience.js";
 import { within } from "../../support/within.js";
 import { type ProcessJournal, readJournals } from "../process-journal.js";
@@ -11,7 +12,9 @@ import { between, pick, type Random, type Release, RELEASES, type Role } from ".
 import { type AppEvent, recordsOf } from "./records.js";
 import type { Answer, Command, ReplicaSettings } from "./replica.js";
 
-export interface FleetOptions extends Pick<ReplicaSettings, "plan" | "storage" | "folder"> {
+export interface FleetOptions extends Pick<ReplicaSettings, "plan" | "folder"> {
+  /** Returns the option `storage` of a replica. */
+  readonly addressFor: (replica: string) => string;
   /** Folder of the compiled programs. */
   readonly programs: string;
   readonly network: Network | null;
@@ -19,7 +22,10 @@ export interface FleetOptions extends Pick<ReplicaSettings, "plan" | "storage" |
   readonly journal: ProcessJournal<AppEvent>;
 }
 
-export type Victim = "root" | "standby";
+export type Victim = "root" | "standby" | "singleton";
+
+/** On one machine, every third replica runs as in a container, where no other replica can prove its exit. */
+const CONTAINER_EVERY = 3;
 
 /** Where a replica runs. Without test hosts, `host` is empty. */
 export interface Placement {
@@ -64,11 +70,11 @@ export class Fleet implements Disposable {
     }
   }
 
-  async add(role: Role, release: Release = pick(this.#options.random, RELEASES)): Promise<string> {
+  async add(role: Role, release: Release = pick(this.#options.random, RELEASES), pooler?: string): Promise<string> {
     const { journal, network } = this.#options;
     const host = network === null ? "" : this.#freeHost();
     const start = async (): Promise<Replica> => {
-      const spawned = this.#spawn(role, role === "worker" ? release : null, host);
+      const spawned = this.#spawn(role, role === "worker" ? release : null, host, pooler);
       await within(PATIENCE_MS, `the start of ${spawned.id}`, answerOf(spawned, 0));
       return spawned;
     };
@@ -111,9 +117,12 @@ export class Fleet implements Disposable {
 
   /** While the root is being elected, or without a standby, any replica stands in. */
   locate(victim: Victim): Placement {
-    const logged = recordsOf(readJournals<AppEvent>(this.#options.folder), "logged");
-    const root = logged.findLast(({ event }) => event === "app.leading")?.process;
-    const matching = this.placements.filter(({ id }) => (id === root) === (victim === "root"));
+    const records = readJournals<AppEvent>(this.#options.folder);
+    const latest =
+      victim === "singleton"
+        ? recordsOf(records, "singletonWrote").at(-1)
+        : recordsOf(records, "logged").findLast(({ event }) => event === "app.leading");
+    const matching = this.placements.filter(({ id }) => (id === latest?.process) === (victim !== "standby"));
     return pick(this.#options.random, matching.length > 0 ? matching : this.placements);
   }
 
@@ -139,11 +148,11 @@ export class Fleet implements Disposable {
     await Promise.all(exits);
   }
 
-  /** Replaces the replicas one by one. */
-  async deploy(): Promise<void> {
+  /** Replaces the replicas one by one. The new ones connect through `pooler`, if it is given. */
+  async deploy(pooler?: string): Promise<void> {
     const release = pick(this.#options.random, RELEASES);
     for (const { id, role } of this.#replicas) {
-      await this.add(role, release);
+      await this.add(role, release, pooler);
       await this.end(id, "SIGTERM");
     }
   }
@@ -159,18 +168,20 @@ export class Fleet implements Disposable {
     return free;
   }
 
-  #spawn(role: Role, release: Release | null, host: string): Replica {
-    const { programs, plan, storage, folder, random, journal, network } = this.#options;
+  #spawn(role: Role, release: Release | null, host: string, pooler: string | undefined): Replica {
+    const { programs, plan, addressFor, folder, random, journal, network } = this.#options;
     const id = `r${++this.#count}`;
     const nats = network?.cluster?.urls.join(",");
-    const settings: ReplicaSettings = { id, plan, release, seed: between(random, 1, 1e9), storage, nats, folder };
+    const direct = addressFor(id);
+    const address = pooler === undefined ? { storage: direct } : { storage: pooler, listenUrl: direct };
+    const settings: ReplicaSettings = { id, plan, release, seed: between(random, 1, 1e9), ...address, nats, folder };
     journal.write({ type: "spawned", replica: id, release });
-    const args = [join(programs, "test/chaos/app/replica.js"), JSON.stringify(settings)];
+    const program = [process.execPath, join(programs, "test/chaos/app/replica.js"), JSON.stringify(settings)];
+    const isApart = network !== null || (plan.storage === "postgres" && this.#count % CONTAINER_EVERY === 0);
+    const [command = "", ...args] = isApart ? underHostName(id, program) : program;
     const options: SpawnOptions = { stdio: ["ignore", "inherit", "inherit", "ipc"] };
     const child =
-      network === null
-        ? spawn(process.execPath, args, options)
-        : network.hosts.spawn(host, [process.execPath, ...args], options);
+      network === null ? spawn(command, args, options) : network.hosts.spawn(host, [command, ...args], options);
     this.#children.add(child);
     child.once("exit", (code) => {
       this.#children.delete(child);

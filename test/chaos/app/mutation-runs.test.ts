@@ -13,7 +13,7 @@ const PLAN = { seed: 7, pace: "default", storage: "postgres", faults: ["killRoot
 
 it.for(APP_MUTATIONS)("the run notices $name", async (mutation) => {
   await using programs = await programsWith(mutation);
-  const folder = await runAppChaos({ ...PLAN, programs: programs.folder, tell: () => {} });
+  const folder = await runAppChaos({ ...PLAN, ...mutation.run, programs: programs.folder, tell: () => {} });
   const judgement = judge(readJournals<AppEvent>(folder));
   const violations = judgement.verdicts.flatMap((verdict) => verdict.violations);
   const isNoticed = violations.some(({ what }) => what.includes(mutation.violation));

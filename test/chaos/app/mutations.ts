@@ -10,8 +10,10 @@ import { compilePrograms, type Programs } from "../../support/programs.js";
 const PACKAGE = fileURLToPath(new URL("../../..", import.meta.url));
 
 interface AppMutation extends Pick<Mutation, "name" | "bug" | "edits"> {
-  /** A part of the violation that a run must report if it kills the root. */
+  /** A part of the violation that a run must report. */
   readonly violation: string;
+  /** The run that shows the bug, if a kill of the only replica does not. */
+  readonly run?: { readonly seed: number; readonly faults: readonly string[] };
 }
 
 export const APP_MUTATIONS: readonly AppMutation[] = [
@@ -46,6 +48,14 @@ function becomeDue(board, task) {
 }`,
       },
     ],
+  },
+  {
+    name: "lease-ends-on-closed-connections",
+    bug: "A living replica loses its lease because its connections have closed.",
+    violation: "the singleton ran on",
+    // This seed chooses two workers and the longest leases.
+    run: { seed: 8, faults: ["endSessionsOfSingleton"] },
+    edits: [{ file: "src/root/host.ts", find: 'if (evidence === "exited")', replace: 'if (evidence !== "exiting")' }],
   },
   {
     name: "tokens-repeat-after-restore",

@@ -180,6 +180,8 @@ type RoomEvent =
 
 type SingletonEvent =
   | { readonly type: "singletonDeclared" }
+  /** A program of this replica has run from the replica's kill at `sinceMs` until now. */
+  | { readonly type: "programOutlived"; readonly replica: string; readonly sinceMs: number }
   /** `generation` tells the runs on one replica apart. */
   | { readonly type: "singletonWrote"; readonly generation: number; readonly token: number };
 

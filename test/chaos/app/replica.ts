@@ -27,6 +27,7 @@ export interface ReplicaSettings {
   /** The seed of its calls. */
   readonly seed: number;
   readonly storage: string;
+  readonly listenUrl?: string;
   readonly nats: string | undefined;
   /** Where the journals are. */
   readonly folder: string;
@@ -47,7 +48,9 @@ const LOOK_MS = 2_500;
 
 process.on("disconnect", () => process.exit());
 
-const { id, plan, release, seed, storage, nats, folder } = JSON.parse(process.argv[2] ?? "") as ReplicaSettings;
+const { id, plan, release, seed, storage, listenUrl, nats, folder } = JSON.parse(
+  process.argv[2] ?? "",
+) as ReplicaSettings;
 const journal = new ProcessJournal<AppEvent>(folder, id);
 const host: Host = { id, plan, journal, purchase: purchaseKind(journal), app: () => app };
 
@@ -59,6 +62,7 @@ function log(fields: object, message: string): void {
 const app: App = await startApp({
   name: "shop",
   storage,
+  ...(listenUrl !== undefined && { listenUrl }),
   nats,
   failoverMs: plan.failoverMs,
   // So short that a stop aborts the long handlers.
@@ -88,6 +92,10 @@ const COMMANDS = {
   probe: async () => {
     await probe(caller);
     if (plan.hosts !== undefined) await untilServing(caller, id);
+  },
+  startProgram: async () => {
+    const { executable } = await import("fractal-tree");
+    await app.node.startChild({ id: "program", start: executable("sleep", ["3600"]) });
   },
   sendLargeEvents: () => caller.track(sendLargeEvents(caller)),
   block: () => caller.track(createBlocking(caller)),

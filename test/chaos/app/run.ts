@@ -14,6 +14,7 @@ import { ProcessJournal, readJournals } from "../process-journal.js";
 import { sharedNowMs } from "../records.js";
 import { UsageError } from "../usage-error.js";
 import { CALM_MS } from "./calm.js";
+import { falseEvidenceFaults } from "./false-evidence.js";
 import { type Faults, faultsOf, type Target } from "./faults.js";
 import { Fleet } from "./fleet.js";
 import { unfinishedIn } from "./judge.js";
@@ -70,14 +71,15 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
   using fleet = new Fleet({
     programs,
     plan,
-    storage: storage?.address ?? "jetstream",
+    addressFor: (replica) =>
+      storage instanceof Database && network === null ? storage.addressFor(replica) : (storage?.address ?? "jetstream"),
     network,
     folder,
     random,
     journal,
   });
   const target = { plan, fleet, storage, random, journal };
-  const faults = chosen(network === null ? faultsOf(target) : networkFaultsOf({ ...target, network }), options.faults);
+  const faults = chosen(possibleFaults(target, network), options.faults);
   const needsAll = options.faults !== undefined || (network !== null && forMs >= EVERY_FAULT_MS);
   const world = { ...target, forMs, tell, folder, faults, faultsMin: needsAll ? Object.keys(faults).length : 1 };
   try {
@@ -89,6 +91,13 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
   }
   await fleet.endAll("SIGKILL");
   return folder;
+}
+
+function possibleFaults(target: Target, network: Network | null): Faults {
+  if (network !== null) return networkFaultsOf({ ...target, network });
+  const { storage, plan } = target;
+  const hasWitness = storage instanceof Database && plan.roles.length > 1;
+  return { ...faultsOf(target), ...(hasWitness && falseEvidenceFaults(target, storage)) };
 }
 
 function chosen(faults: Faults, names: readonly string[] = Object.keys(faults)): Faults {

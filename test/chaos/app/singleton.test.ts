@@ -108,3 +108,13 @@ it.for<[name: string, kept: AppRecord[], violated: AppRecord[], message: string]
   expect(violationsIn(kept)).toEqual([]);
   expect(violationsIn(violated)).toEqual([message]);
 });
+
+it.each([
+  [10_500, true],
+  [11_100, false],
+])("judges a move at %i ms, when the killed replica's program runs until 11,000", (movedMs, isBroken) => {
+  const outlived = at(11_000, { type: "programOutlived", replica: "r1", sinceMs: 10_000 });
+  const { verdicts } = judge(historyOf(runs("r1", 1, 0, 10_000), runs("r2", 2, movedMs), [outlived]));
+  const violations = verdicts.flatMap((verdict) => verdict.violations.map(({ what }) => what));
+  expect(violations.includes("the singleton moved while a program of r1 ran")).toBe(isBroken);
+});

@@ -4,6 +4,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
+import { type PgBouncer, startPgBouncer } from "../../support/pgbouncer.js";
 import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
 import { MovableAddress, queryOnce, startReplica } from "../../support/postgres-replica.js";
 import { postgresOn } from "../../support/servers-on-hosts.js";
@@ -33,6 +34,7 @@ export class Database implements Storage {
   readonly #programs: string;
   readonly #dump: string;
   readonly #address = new MovableAddress();
+  readonly #ownAddresses = new Map<string, MovableAddress>();
   readonly #url: string;
   #primary: Postgres;
   #former: Postgres | null = null;
@@ -56,6 +58,33 @@ export class Database implements Storage {
 
   get address(): string {
     return this.#url.replace("//test@", `//${ROLE}@`);
+  }
+
+  /** Gives a replica an address and a session name of its own, for `lockOut`. */
+  addressFor(replica: string): string {
+    const own = new MovableAddress();
+    own.pointTo(this.#address);
+    this.#ownAddresses.set(replica, own);
+    return `${this.address.replace(this.#address.folder, own.folder)}&application_name=${replica}`;
+  }
+
+  /** Ends the sessions of one replica, and lets it open no new ones for a while. */
+  async lockOut(replica: string, forMs: number): Promise<void> {
+    const own = this.#ownAddresses.get(replica);
+    own?.pointTo(null);
+    await this.#query(`${SESSIONS} and application_name = '${replica}'`);
+    await sleep(forMs);
+    own?.pointTo(this.#address);
+  }
+
+  startPooler(): Promise<PgBouncer> {
+    return startPgBouncer(this.#primary, undefined, ROLE);
+  }
+
+  /** Changes the process id that a replica has registered. A release that registers none is left alone. */
+  async changeProcessId(from: number, to: number): Promise<void> {
+    const update = `update fractal_tree.replicas set fingerprint = replace(fingerprint, '"pid":${from},', '"pid":${to},')`;
+    await this.#query(`do $$ begin ${update}; exception when undefined_column then end $$`);
   }
 
   crash(downMs: number): Promise<void> {
@@ -103,7 +132,7 @@ export class Database implements Storage {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([this.#primary[Symbol.asyncDispose](), this.#former?.[Symbol.asyncDispose]()]);
-    this.#address[Symbol.dispose]();
+    for (const address of [this.#address, ...this.#ownAddresses.values()]) address[Symbol.dispose]();
     await rm(this.#dump, { force: true });
   }
 

@@ -35,6 +35,7 @@ export function* singleton(history: History): Iterable<Finding> {
     yield tokenRises(history, run, runs.slice(0, place));
   }
   yield* tokenRisesAfterRestore(history);
+  yield* waitsForPrograms(history);
   yield* runsWhenCalm(history);
 }
 
@@ -76,6 +77,21 @@ function* tokenRisesAfterRestore(history: History): Iterable<Finding> {
         rival,
         first,
       ]);
+  }
+}
+
+/** While a killed replica's program runs, only the end of the lease may move its singleton. Half of a lease is left. */
+function* waitsForPrograms(history: History): Iterable<Finding> {
+  const situation = "a program that outlives the singleton's replica";
+  const writes = history.of("singletonWrote");
+  for (const outlived of history.of("programOutlived")) {
+    const { replica, sinceMs } = outlived;
+    const last = writes.findLast(({ atMs }) => atMs < sinceMs);
+    if (last?.process !== replica || sinceMs - last.atMs > FROZEN_MS) continue;
+    const untilMs = Math.min(outlived.atMs, sinceMs + history.plan.failoverMs / 2);
+    const early = writes.find(({ process, atMs }) => process !== replica && atMs > sinceMs && atMs < untilMs);
+    if (early === undefined) yield held(situation);
+    else yield broken(situation, `the singleton moved while a program of ${replica} ran`, [last, early, outlived]);
   }
 }
 
