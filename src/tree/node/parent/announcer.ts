@@ -3,6 +3,7 @@
  *
  * AN1. When its own timer was late, the answer may have arrived meanwhile: it is read before the next attempt, which would
  *     make it stale. Ten thousand nodes that start in one process would otherwise keep each other from getting through.
+ * AN2. All answers to a newer parent have one attempt number, so its offer counts even if it arrives after a repetition.
  */
 import { nextBackoffMs } from "../../../../machines/supervision/backoff.js";
 import type { Clock, Random, Timer } from "../../../base/time/clock.js";
@@ -34,6 +35,8 @@ export class Announcer {
   #dueAtMs = 0;
   /** Attempts left to answer a newer parent that called. */
   #callAttempts: number | null = null;
+  /** Whether the next announcement repeats the latest attempt. */
+  #isRepeating = false;
 
   constructor(port: AnnouncerPort) {
     this.#port = port;
@@ -73,6 +76,7 @@ export class Announcer {
   stop(): void {
     this.#isSeeking = false;
     this.#callAttempts = null;
+    this.#isRepeating = false;
     this.#clearTimer();
   }
 
@@ -84,7 +88,9 @@ export class Announcer {
 
   #announce(): void {
     if (this.#callAttempts !== null && this.#callAttempts-- === 0) return this.stop();
-    this.#port.announce(++this.attempt);
+    if (!this.#isRepeating) this.attempt++;
+    this.#isRepeating = this.isAnsweringRival; // AN2
+    this.#port.announce(this.attempt);
     this.#delayMs = nextBackoffMs(this.#backoff, this.#delayMs, this.#port.random());
     this.#arm(this.#delayMs);
   }
