@@ -30,6 +30,8 @@ export interface HostCallOptions {
   readonly urgent?: boolean;
   /** Whether to give up when the host ends: another one may come. @default false */
   readonly isLast?: boolean;
+  /** The longest pause between two attempts, in milliseconds. @default 1_000 */
+  readonly pauseMaxMs?: number;
 }
 
 /** How long one attempt may take, milliseconds. */
@@ -76,7 +78,7 @@ export class HostCalls {
   async untilAnswered<Input, Output>(
     operation: Callable<Input, Output>,
     input: () => Given<Input>,
-    { signal, urgent = false, isLast = false }: HostCallOptions,
+    { signal, urgent = false, isLast = false, pauseMaxMs = 1_000 }: HostCallOptions,
   ): Promise<Answered<Exclude<Output, Unsure>>> {
     let pauses = 0;
     for (let failures = 0; ; failures++) {
@@ -91,7 +93,7 @@ export class HostCalls {
       this.#took(this.#node.clock.now() - sentMs);
       if (!isUnsure(answer)) return { answer: answer as Exclude<Output, Unsure>, sentMs, isRepeated: failures > 0 };
       if (isLast && this.#node.path === this.#host) throw new NotHostedError(this.#host);
-      const hasNewSession = await this.#pause(exponentialDelayMs(20, 1_000, pauses), signal);
+      const hasNewSession = await this.#pause(exponentialDelayMs(20, pauseMaxMs, pauses), signal);
       pauses = hasNewSession ? 0 : pauses + 1;
     }
   }

@@ -31,6 +31,9 @@ export interface UsedLeasePort {
   notified(notice: Told): void;
 }
 
+/** Short, so that a lease does not run out in a pause while the host could answer again. In milliseconds. */
+const RENEWAL_PAUSE_MAX_MS = 100;
+
 export class UsedLease {
   readonly name: string;
   readonly #port: UsedLeasePort;
@@ -245,7 +248,7 @@ export class UsedLease {
     try {
       const { calls } = this.#port;
       const renewal = () => ({ lease: this.name, told: this.#told, seen: this.#seen, wantedMs: calls.leaseMs });
-      const options = { signal: this.#over.signal, urgent: true };
+      const options = { signal: this.#over.signal, urgent: true, pauseMaxMs: RENEWAL_PAUSE_MAX_MS };
       const { answer, sentMs } = await calls.untilAnswered(calls.contract.renew, renewal, options);
       this.#answered(answer, sentMs);
       if (answer.status === "renewed") {
