@@ -49,9 +49,12 @@ export async function startReplica(options: AppOptions, open: typeof openStorage
   }
 }
 
-function whyNotStarted({ address, canBeRoot }: ResolvedAppOptions, replica: Replica | undefined): string {
+function whyNotStarted({ address, canBeRoot, parts }: ResolvedAppOptions, replica: Replica | undefined): string {
   if (replica === undefined && address.kind === "folder")
     return "its folder has not been read yet; raise startTimeoutMs if the folder is large or its disk is slow";
+  const copies = address.kind === "jetstream" ? (parts.jetStream?.replicas ?? 1) : 1;
+  if (replica === undefined && copies > 1)
+    return `its storage does not answer, or cannot keep ${copies} copies; check that ${copies} servers with JetStream run, or lower parts.jetStream.replicas`;
   if (replica === undefined) return "its storage does not answer; check that it runs, and the option storage";
   if (replica.node.state === "SYNCHRONIZED")
     return "it has reached the root, but its actors, workflows, task handlers or children have not started yet";

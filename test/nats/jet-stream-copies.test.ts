@@ -96,6 +96,12 @@ it("does not start with fewer copies than the option asks for", async () => {
   await expect(starting).rejects.toThrow("several replicas need a cluster");
 });
 
+it("names the copies when the start times out in a cluster that is too small for them", async () => {
+  const { nats } = await startCluster(3);
+  const setUp = { ...ON_JETSTREAM, nats, startTimeoutMs: 2_000, parts: { jetStream: { replicas: 5 } } };
+  await expect(startShop(setUp)).rejects.toThrow(/5 copies.*parts\.jetStream\.replicas/);
+});
+
 it.each([0, 6, 1.5, "3"])("rejects %j copies", async (replicas) => {
   const parts = { jetStream: { replicas: replicas as number } };
   await expect(startShop({ storage: "memory", parts })).rejects.toThrow("parts.jetStream.replicas must be");
