@@ -149,9 +149,9 @@ test("aborts the running check at a stop, which is no failure", async () => {
 test.each([
   [() => true, "healthCheck must be"],
   [{}, "healthCheck.check"],
-  [{ check: () => true, intervalMs: 0 }, "healthCheck.intervalMs"],
-  [{ check: () => true, failuresMax: 1.5 }, "healthCheck.failuresMax"],
-  [{ check: () => true, timeoutMs: 1 }, "timeoutMs"],
+  [{ check: (): boolean => true, intervalMs: 0 }, "healthCheck.intervalMs"],
+  [{ check: (): boolean => true, failuresMax: 1.5 }, "healthCheck.failuresMax"],
+  [{ check: (): boolean => true, timeoutMs: 1 }, "timeoutMs"],
 ])("rejects the healthCheck %o", (healthCheck, text) => {
   expect(() => executable("sh", [], { healthCheck: healthCheck as never })).toThrow(text);
 });
