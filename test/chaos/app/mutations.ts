@@ -50,7 +50,7 @@ function becomeDue(board, task) {
     ],
   },
   {
-    name: "lease-ends-on-closed-connections",
+    name: "singleton-moves-on-closed-connections",
     bug: "A living replica loses its lease because its connections have closed.",
     violation: "the singleton ran on",
     // This seed chooses two workers and the longest leases.
