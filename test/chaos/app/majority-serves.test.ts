@@ -9,6 +9,8 @@ const LATE = "r1 did not serve again in time";
 const READY = "r1 was ready";
 
 interface Outage {
+  readonly what?: string;
+  readonly hosts?: "nats" | "postgres";
   readonly span?: Span;
   readonly majority?: readonly string[];
   readonly readyUntilMs?: number;
@@ -29,12 +31,19 @@ function cutWith(outage: Outage, ...more: AppRecord[]): AppRecord[] {
     ];
   });
   const cut = [at(10_000, { type: "cut", majority }, "driver"), at(21_000, { type: "healing" }, "driver")];
-  return runWith([fault(9_000, 22_000, "cutRoot"), cut, ...samples, more], {}, { hosts: "nats" });
+  return runWith(
+    [fault(9_000, 22_000, outage.what ?? "cutRoot"), cut, ...samples, more],
+    {},
+    { hosts: outage.hosts ?? "nats" },
+  );
 }
 
 const minority = (outage: Outage): AppRecord[] => cutWith({ ...outage, majority: [] });
 const logging = (code: string): AppRecord[] =>
   cutWith({ majority: [] }, at(23_000, { type: "logged", event: "app.logWarning", message: "", code }));
+const NO_DATABASE = { what: "cutDatabase", majority: [], readyUntilMs: 30_000 };
+const paused = (outage: Outage): AppRecord[] =>
+  cutWith({ ...NO_DATABASE, ...outage }, at(11_000, { type: "logged", event: "app.paused", message: "" }));
 
 it.for<[name: string, kept: AppRecord[], violated: AppRecord[], message: string]>([
   ["service returns in time", cutWith({ span: [10_000, 19_000] }), cutWith({ span: [10_000, 19_500] }), LATE],
@@ -72,6 +81,9 @@ it.for<[name: string, kept: AppRecord[], violated: AppRecord[], message: string]
     cutWith({ span: [26_000, 34_000] }),
     LATE,
   ],
+  ["only replicas on NATS stay ready without the database", paused({}), paused({ hosts: "postgres" }), READY],
+  ["they stay ready only if all lack the database", paused({}), paused({ what: "cutRootFromDatabase" }), READY],
+  ["they stay ready only if the root warns", paused({}), cutWith(NO_DATABASE), READY],
   ["no records are lost", logging("STATE_UNAVAILABLE"), logging("LOG_RECORDS_LOST"), "r1 reported lost records"],
 ])("%s", ([, kept, violated, message]) => {
   const violationsIn = (records: AppRecord[]) => judge(records).verdicts[13]?.violations.map(({ what }) => what);

@@ -17,13 +17,20 @@ export function* majorityServes(history: History): Iterable<Finding> {
     for (const replica of cut.start.majority)
       yield servesAgain(history, cut, replica, `the majority during ${cut.what}`);
     for (const { id } of history.processes) {
-      yield* isNotReady(history, cut, id, `a replica that cannot serve during ${cut.what}`);
+      if (!isReportedOutage(history, cut))
+        yield* isNotReady(history, cut, id, `a replica that cannot serve during ${cut.what}`);
       yield* recovers(history, cut, id);
     }
   }
   // No fault destroys more than one copy.
   for (const logged of history.of("logged").filter(({ code }) => code === "LOG_RECORDS_LOST"))
     yield broken("the log after a fault", `${logged.process} reported lost records`, [logged]);
+}
+
+/** The promise's one exception: replicas on NATS stay ready while none reaches the database, and the root warns. */
+function isReportedOutage(history: History, { what, span }: Cut): boolean {
+  if (history.plan.hosts !== "nats" || what !== "cutDatabase") return false;
+  return history.of("logged").some(({ event, atMs }) => event === "app.paused" && span[0] < atMs && atMs < span[1]);
 }
 
 /** Judges the time from the heal to the next fault, as far as the replica's load ran. */
