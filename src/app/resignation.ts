@@ -6,6 +6,7 @@
  *      undisturbed for long enough to be reached: earlier votes may be about its predecessor, or about its stall.
  * RG3. A root that cannot write its log and has lost half of its replicas resigns. Those may have a new root, and the
  *      rest must neither stay ready nor take their shards. In an outage of the storage alone, the root stays.
+ *      Such a root may keep trying other servers, so a lost connection pauses its count and does not restart it.
  */
 import { runtimeOf } from "../actors/cluster/directory-client.js";
 import type { Node } from "../tree/node/node.js";
@@ -45,7 +46,12 @@ export class ResignationCheck {
   /** Call it at each tick, with whether the log confirms the root's writes. Returns null while the root should stay. */
   check(isSure: boolean): Resignation | null {
     const missesReplicas = this.#missesHalfOfReplicas(isSure);
-    const condition = this.#conditionOf(isSure, missesReplicas);
+    const { connected } = this.#runtime.core.options.transport;
+    if (this.#condition === "isolated" && !isSure && !connected) {
+      this.#skipTick(); // RG3
+      return null;
+    }
+    const condition = conditionOf(isSure, connected, missesReplicas);
     if (condition === "serving" && missesReplicas) this.#votes?.countSoon();
     // Half of a lease, so that the other replicas can renew theirs at the next root.
     if (this.#durationOf(condition) < this.#options.failoverMs / 2) return null;
@@ -57,10 +63,10 @@ export class ResignationCheck {
     return { reason: "most replicas cannot reach it; check the network between the replicas", successor }; // RG2
   }
 
-  #conditionOf(isSure: boolean, missesReplicas: boolean): Condition {
-    const { connected } = this.#runtime.core.options.transport;
-    if (isSure) return connected ? "serving" : "disconnected";
-    return connected && missesReplicas ? "isolated" : "outage";
+  #skipTick(): void {
+    const nowMs = this.#options.clock.now();
+    this.#sinceMs += nowMs - this.#checkedAtMs;
+    this.#checkedAtMs = nowMs;
   }
 
   #missesHalfOfReplicas(isSure: boolean): boolean {
@@ -80,4 +86,9 @@ export class ResignationCheck {
     this.#checkedAtMs = nowMs;
     return nowMs - this.#sinceMs;
   }
+}
+
+function conditionOf(isSure: boolean, isConnected: boolean, missesReplicas: boolean): Condition {
+  if (isSure) return isConnected ? "serving" : "disconnected";
+  return isConnected && missesReplicas ? "isolated" : "outage";
 }

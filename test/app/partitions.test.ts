@@ -89,6 +89,21 @@ it("is not ready while it is a root without the storage and without the other re
   expect([root.app.isRoot, root.app.health.ready, logged(fleet, "user.failed")]).toEqual([false, false, 0]);
 });
 
+it("resigns when it is cut off, although its transport keeps trying other servers", async () => {
+  const fleet = new Fleet();
+  const [root, ...majority] = await fleet.startThree();
+  fleet.withoutLog.add(root.host);
+  split(fleet, [root], majority);
+  for (let move = 0; move < 4; move++) {
+    await fleet.world.run(3_000);
+    root.host.disconnect();
+    await fleet.world.run(1_000);
+    root.host.reconnect();
+  }
+  await fleet.world.run(1_000);
+  expect([root.app.isRoot, root.app.health.ready]).toEqual([false, false]);
+});
+
 it("keeps the root and stays ready in an outage of the storage alone", async () => {
   const fleet = new Fleet();
   const three = await fleet.startThree();
