@@ -5,6 +5,7 @@ import type { TaskWish } from "../../machines/tasks/requests.js";
 import { sleep } from "../base/async/sleep.js";
 import { InvalidOptionError } from "../base/errors.js";
 import type { BacklogInbox } from "./backlog/table.js";
+import { CommitAnnouncer } from "./commit-announcer.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import type { Task } from "./task-api.js";
 import type { RemoteBoard } from "./task-board.js";
@@ -24,10 +25,12 @@ export class TransactionCreator {
   readonly #board: RemoteBoard;
   readonly #followed: FollowedTasks;
   readonly #ended = new AbortController();
+  readonly #announcer: CommitAnnouncer;
 
   constructor(board: RemoteBoard, followed: FollowedTasks) {
     this.#board = board;
     this.#followed = followed;
+    this.#announcer = new CommitAnnouncer(board, this.#ended.signal);
     void board.node.ended.then(() => this.#ended.abort());
   }
 
@@ -42,6 +45,7 @@ export class TransactionCreator {
     const wish = given.id === "" ? { ...given, id: randomUUID() } : given;
     const hasEnded = await this.inbox.add(transaction, wish, this.#board.path);
     const { id, type, idempotencyKey = null } = wish;
+    this.#announcer.created(id, transaction, hasEnded);
     return {
       id,
       isNew: true,
