@@ -69,5 +69,5 @@ export type { ActorLogOptions } from "./actors/state/log/names.js";
 export type { PostgresActorsOptions, PostgresActorState } from "./actors/state/postgres/postgres-actors.js";
 export type { ActorState, IndexValue } from "./actors/state/state.js";
 export type { ActorErrorCode } from "./base/errors.js";
-export type { StoredChild, StoredSnapshot, StoredTimer } from "./tree/statechart/stored-snapshot.js";
+export type { StoredChild, StoredSnapshot, StoredTimer } from "./actors/statechart/stored-snapshot.js";
 export type { ActorPostOptions } from "./actors/cluster/posts/post.js";

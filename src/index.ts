@@ -71,7 +71,7 @@ export { validated } from "./tree/node/options/commands.js";
 export { createClient } from "./tree/node/client.js";
 export { clientName } from "./tree/protocol/client-path.js";
 export { nodeOperations } from "./tree/node/operating/node-operations.js";
-export { createNode } from "./actors/directory/create-node.js";
+export { createNode } from "./create-node.js";
 export {
   CHILD_DEFAULTS,
   DETECTION_PRESETS,

@@ -1,6 +1,6 @@
 /** The two nodes of a replica: a candidate for the root, and a member of the root's one pool, which runs all user code. */
 import { runtimeOf } from "../actors/cluster/directory-client.js";
-import { createNode } from "../actors/directory/create-node.js";
+import { createNode } from "../create-node.js";
 import type { OpenLink } from "../tree/node/children/pool-entrance.js";
 import type { Node, NodeExtension } from "../tree/node/node.js";
 import type { NodeOptions } from "../tree/node/options/options.js";

@@ -13,7 +13,7 @@ export { SimulatedWorld } from "./world/simulated-world.js";
 export { simulate } from "./simulation/simulate.js";
 export { blockConvergence, deadlockStreams, silenceStream } from "./workstream-faults.js";
 
-export type { InvocationOutcome } from "../tree/statechart/model/stand-ins.js";
+export type { InvocationOutcome } from "../actors/statechart/model/stand-ins.js";
 export type { ActorFault, ActorTestOptions, ActorUnderTest, ModelState } from "./actors/options.js";
 export type { ActorTestPath, ActorTestReport } from "./actors/test-actor.js";
 export type { TestApp, TestAppOptions } from "./app/test-app.js";

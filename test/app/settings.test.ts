@@ -10,7 +10,7 @@ import { Replica } from "../../src/app/replica.js";
 import { checkSettings } from "../../src/cli/doctor/settings.js";
 import type { Log } from "../../src/log/log.js";
 import { memoryLog } from "../../src/log/memory-log.js";
-import { createNode } from "../../src/actors/directory/create-node.js";
+import { createNode } from "../../src/create-node.js";
 import type { Node } from "../../src/tree/node/node.js";
 import { pool } from "../../src/tree/node/pool.js";
 import { clientOf } from "../../src/coordination/client/client.js";

@@ -15,6 +15,7 @@ const LAYERS = [
   ["web"],
   ["operations"],
   ["app"],
+  ["create-node.ts"],
   ["actors"],
   ["workflows"],
   ["root"],
@@ -40,8 +41,9 @@ const MODULES: Record<string, Record<string, string[]>> = {
     cluster: ["handoffs", "directory"],
     directory: [],
     handoffs: ["."],
-    ".": ["state"],
+    ".": ["state", "statechart"],
     state: [],
+    statechart: [],
   },
   workflows: {
     ".": ["orchestration"],
@@ -135,7 +137,8 @@ function filesBelow(folder: string): readonly string[] {
 function folderOf(file: string): string {
   const [top = "", first = "", ...rest] = file.split("/");
   if (top !== "src") return top;
-  return rest.length === 0 ? "entry points" : first;
+  const isListed = LAYERS.some((layer) => layer.includes(first));
+  return rest.length === 0 && !isListed ? "entry points" : first;
 }
 
 function depthOf(file: string): number {

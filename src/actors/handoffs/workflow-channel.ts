@@ -13,7 +13,7 @@ import { sleep } from "../../base/async/sleep.js";
 import { ExecutionError, WrongStateError } from "../../base/errors.js";
 import { awaitAsWork } from "../../base/time/manual-clock.js";
 import type { Endpoint } from "../../tree/node/node.js";
-import { toLiveError } from "../../tree/statechart/snapshot-codec.js";
+import { toLiveError } from "../statechart/snapshot-codec.js";
 import type { DeclaredWorkflow } from "../../workflows/declarations/builder-types.js";
 import { outputOf, variablesOf } from "../../workflows/declarations/typed-runs.js";
 import { headersIn } from "../../workflows/execution/measured-steps.js";

@@ -17,7 +17,7 @@ import {
 } from "../../base/option-checks.js";
 import { isMachine } from "../../tree/statechart/describe.js";
 import { checkSystemId } from "../../tree/statechart/system-ids.js";
-import type { StoredSnapshot } from "../../tree/statechart/stored-snapshot.js";
+import type { StoredSnapshot } from "../statechart/stored-snapshot.js";
 import type { MachineView } from "../../tree/statechart/view.js";
 import { assertSupportedMachine } from "../../tree/statechart/xstate-version.js";
 import type { IndexValue } from "../state/state.js";

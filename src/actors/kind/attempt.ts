@@ -1,6 +1,6 @@
 /** Tells an invoked promise, callback or observable which attempt it is. */
 import { WrongStateError } from "../../base/errors.js";
-import { detailsOf } from "../../tree/statechart/invocation.js";
+import { detailsOf } from "../statechart/invocation.js";
 import type { ActorAddress } from "./views.js";
 
 /** One run of an invocation. `kind` and `id` are those of its durable actor. */

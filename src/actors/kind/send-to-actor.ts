@@ -11,7 +11,7 @@ import type {
 import { propertyOf } from "../../base/mishaps.js";
 import { known, record } from "../../base/option-checks.js";
 import { hostOf } from "../../tree/statechart/host.js";
-import { messageAction } from "../../tree/statechart/durable-logic.js";
+import { messageAction } from "../statechart/durable-logic.js";
 import { type ActorEvent, type ActorInput, type ActorKind, assertKindName } from "./actor-kind.js";
 import { checkCreation, type CreateOption } from "./create-option.js";
 import { messengerOf, type OutgoingMessage } from "./messenger.js";

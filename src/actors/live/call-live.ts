@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { type AnyStateMachine, type EventFromLogic, fromPromise, type PromiseActorLogic } from "xstate";
 import { known, record } from "../../base/option-checks.js";
 import type { Endpoint } from "../../tree/node/node.js";
-import { detailsOf } from "../../tree/statechart/invocation.js";
+import { detailsOf } from "../statechart/invocation.js";
 import { requireHost } from "../../tree/statechart/logic.js";
 import type { InvocationAttempt } from "../kind/attempt.js";
 import { messengerOf } from "../kind/messenger.js";

@@ -5,7 +5,7 @@ import { NodeEndedError } from "../../base/errors.js";
 import { onLastAnswers, onParentSession, onPrepareStop } from "../../tree/node/core/background-work.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { offerDirectly } from "../../tree/node/direct/offers.js";
-import { attachDirectories } from "../directory/create-node.js";
+import { attachDirectories } from "../directory/attach-directories.js";
 import { liveAnswers } from "../directory/live-protocol.js";
 import { InvalidInput, type PreparedHandler } from "../../tree/node/handlers/executor.js";
 import type { Endpoint } from "../../tree/node/node.js";

@@ -1,7 +1,7 @@
 /** Turns a caller's request into a step, whose `done` answers the caller. */
 import { ActorError, type ActorErrorCode } from "../../base/errors.js";
-import { toFailure } from "../../tree/statechart/durable-actor.js";
-import { StepFailure } from "../../tree/statechart/step-failure.js";
+import { toFailure } from "../statechart/durable-actor.js";
+import { StepFailure } from "../statechart/step-failure.js";
 import type { Creation } from "../kind/create-option.js";
 import type { ActorView } from "../kind/views.js";
 import { failureError, type Validated } from "./checks.js";

@@ -6,7 +6,7 @@ import { ActorError, type ActorErrorCode, InvalidOptionError } from "../../base/
 import { shortened, textOf } from "../../base/mishaps.js";
 import { describeIssues } from "../../tree/node/options/schema-issues.js";
 import { toStoredError } from "../../tree/protocol/stored-error.js";
-import type { StepFailure } from "../../tree/statechart/step-failure.js";
+import type { StepFailure } from "../statechart/step-failure.js";
 import { eventProblem } from "../../tree/statechart/view.js";
 import type { Clock } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";

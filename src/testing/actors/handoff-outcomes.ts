@@ -3,7 +3,7 @@ import { type HandoffSpec, handoffSpecOf } from "../../actors/kind/handoff-logic
 import { ExecutionError, InvalidOptionError, TaskFailedError } from "../../base/errors.js";
 import { describeIssues } from "../../tree/node/options/schema-issues.js";
 import { retryHintsOf, toStoredError } from "../../tree/protocol/stored-error.js";
-import type { InvocationOutcome, StandIn } from "../../tree/statechart/model/stand-ins.js";
+import type { InvocationOutcome, StandIn } from "../../actors/statechart/model/stand-ins.js";
 
 /** The id of each task, run and step. */
 const ID = "stand-in";

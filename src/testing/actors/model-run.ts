@@ -6,8 +6,8 @@ import { HEALTHY_MS } from "../../../machines/actors/progress.js";
 import { retryDelayMs, type RetryPolicy } from "../../../machines/workflows/retry.js";
 import type { ActorKind } from "../../actors/kind/actor-kind.js";
 import { retryHintsOf } from "../../tree/protocol/stored-error.js";
-import { PlainRun } from "../../tree/statechart/model/plain-run.js";
-import type { StandIn } from "../../tree/statechart/model/stand-ins.js";
+import { PlainRun } from "../../actors/statechart/model/plain-run.js";
+import type { StandIn } from "../../actors/statechart/model/stand-ins.js";
 import { copyOf } from "./canonical.js";
 import { identityOf, type InvocationStep, standInFor, type Step } from "./steps.js";
 

@@ -9,7 +9,7 @@ import { validateEvent } from "../../actors/shard/checks.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { describeMachine, handles, hasTransitionFor } from "../../tree/statechart/describe.js";
-import type { PlainRun } from "../../tree/statechart/model/plain-run.js";
+import type { PlainRun } from "../../actors/statechart/model/plain-run.js";
 import { activeStates, eventProblem } from "../../tree/statechart/view.js";
 import { type Model, pathTo } from "../model-graph.js";
 import { canonical, copyOf } from "./canonical.js";

@@ -2,7 +2,7 @@
 import type { AnyEventObject } from "xstate";
 import { ActorTestError } from "../../base/errors.js";
 import { durationText } from "../../tree/statechart/describe.js";
-import type { InvocationOutcome, StandIn } from "../../tree/statechart/model/stand-ins.js";
+import type { InvocationOutcome, StandIn } from "../../actors/statechart/model/stand-ins.js";
 import { canonical } from "./canonical.js";
 
 export type Step =

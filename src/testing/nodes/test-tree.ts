@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { CoordinationState } from "../../../machines/node/coordination.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import { createNode } from "../../actors/directory/create-node.js";
+import { createNode } from "../../create-node.js";
 import type { Node } from "../../tree/node/node.js";
 import { replacedStarters } from "../../tree/node/owned-children/replaced-starters.js";
 import { parentPath } from "../../tree/protocol/path.js";

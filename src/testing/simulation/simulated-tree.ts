@@ -3,7 +3,7 @@
  * starts again what has ended and is nobody's child.
  */
 import type { EndReason } from "../../tree/node/core/events.js";
-import { createNode } from "../../actors/directory/create-node.js";
+import { createNode } from "../../create-node.js";
 import type { Node } from "../../tree/node/node.js";
 import type { ChildSpec, OwnedChildSpec } from "../../tree/node/options/child-options.js";
 import type { HandlerContext } from "../../tree/node/options/commands.js";

@@ -10,7 +10,7 @@ import { createActor, type InspectionEvent } from "xstate";
 import { actorKind } from "../../../src/actors/kind/actor-kind.js";
 import { fromRow } from "../../../src/actors/shard/steps/record.js";
 import type { StoredActor } from "../../../src/actors/state/state.js";
-import { decodeSnapshot } from "../../../src/tree/statechart/snapshot-codec.js";
+import { decodeSnapshot } from "../../../src/actors/statechart/snapshot-codec.js";
 import { seededRandom } from "../../../src/testing/world/prng.js";
 import { TEST_SEED } from "../../support/seed.js";
 import { EVENTS, randomMachine, World } from "./random-machine.js";

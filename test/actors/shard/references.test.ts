@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { type AnyActorRef, assign, createMachine, emit, fromCallback, sendTo, spawnChild, stopChild } from "xstate";
 import { actorKind, type ActorKindOptions } from "../../../src/actors/kind/actor-kind.js";
-import { Handle } from "../../../src/tree/statechart/handle.js";
+import { Handle } from "../../../src/actors/statechart/handle.js";
 import { Rig } from "./rig.js";
 
 const counter = createMachine({

@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { assign, createMachine, raise } from "xstate";
 import { actorKind } from "../../../src/actors/kind/actor-kind.js";
-import { DurableActor } from "../../../src/tree/statechart/durable-actor.js";
-import { decodeSnapshot } from "../../../src/tree/statechart/snapshot-codec.js";
+import { DurableActor } from "../../../src/actors/statechart/durable-actor.js";
+import { decodeSnapshot } from "../../../src/actors/statechart/snapshot-codec.js";
 import { Rig } from "./rig.js";
 
 const machine = createMachine({

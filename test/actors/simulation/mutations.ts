@@ -6,9 +6,9 @@ import { type Bug, SCENARIO_BUGS } from "./scenario-mutations.js";
 const SHARD = "src/actors/shard";
 const COMMITTER = `${SHARD}/steps/committer.ts`;
 const CALLS = "src/actors/cluster/calls/actor-calls.ts";
-const LOGIC = "src/tree/statechart/durable-logic.ts";
-const RESTORER = "src/tree/statechart/machine-restorer.ts";
-const PERSIST = "src/tree/statechart/durable-persist.ts";
+const LOGIC = "src/actors/statechart/durable-logic.ts";
+const RESTORER = "src/actors/statechart/machine-restorer.ts";
+const PERSIST = "src/actors/statechart/durable-persist.ts";
 const PROGRESS = "machines/actors/progress.ts";
 const WRITES = "src/actors/state/tables/writes.ts";
 
@@ -73,7 +73,7 @@ const BUGS: readonly Bug[] = [
   [
     "cancel-ignored",
     "a cancelled timer fires",
-    "src/tree/statechart/durable-timers.ts",
+    "src/actors/statechart/durable-timers.ts",
     "timer.source !== source || timer.id !== id",
     "true",
   ],

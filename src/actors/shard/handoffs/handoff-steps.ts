@@ -10,8 +10,8 @@
 import { handoffOf, isInvoked } from "../../../../machines/actors/progress.js";
 import { WrongStateError } from "../../../base/errors.js";
 import { textOf } from "../../../base/mishaps.js";
-import type { InvocationSpec } from "../../../tree/statechart/invocation.js";
-import { StepFailure } from "../../../tree/statechart/step-failure.js";
+import type { InvocationSpec } from "../../statechart/invocation.js";
+import { StepFailure } from "../../statechart/step-failure.js";
 import { randomId } from "../../../base/time/clock.js";
 import { type HandoffSpec, handoffSpecOf } from "../../kind/handoff-logic.js";
 import { activate } from "../residents/activation.js";

@@ -2,9 +2,9 @@
 import { handoffOf } from "../../../../machines/actors/progress.js";
 import { textOf } from "../../../base/mishaps.js";
 import { validate } from "../../../tree/node/options/schema-issues.js";
-import type { Effect } from "../../../tree/statechart/durable-logic.js";
-import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../../tree/statechart/snapshot-codec.js";
-import type { Stored } from "../../../tree/statechart/stored-snapshot.js";
+import type { Effect } from "../../statechart/durable-logic.js";
+import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../statechart/snapshot-codec.js";
+import type { Stored } from "../../statechart/stored-snapshot.js";
 import { type HandoffType, handoffSpecOf } from "../../kind/handoff-logic.js";
 import type { ActorRecord } from "../steps/record.js";
 

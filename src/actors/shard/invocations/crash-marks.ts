@@ -9,7 +9,7 @@ import {
 } from "../../../../machines/actors/interruptions.js";
 import { handoffOf, type Interruptions, isInvoked } from "../../../../machines/actors/progress.js";
 import { shortened } from "../../../base/mishaps.js";
-import { type InvocationEntry, invocationName } from "../../../tree/statechart/durable-persist.js";
+import { type InvocationEntry, invocationName } from "../../statechart/durable-persist.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import type { ActorRecord } from "../steps/record.js";
 

@@ -6,13 +6,13 @@ import { type EndingNode, followAborted } from "../../../tree/node/core/aborted-
 import type { Measured } from "../../../tree/node/options/instruments.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
 import { type AbortCode, type AbortedPromise, isPromiseLogic } from "../../../tree/statechart/abort.js";
-import { invocationName } from "../../../tree/statechart/durable-persist.js";
+import { invocationName } from "../../statechart/durable-persist.js";
 import {
   createInvocation,
   type InvocationReport,
   type InvocationSpec,
   type RunningInvocation,
-} from "../../../tree/statechart/invocation.js";
+} from "../../statechart/invocation.js";
 import { intervalNow, isManual, type UserWork } from "../../../base/time/manual-clock.js";
 import type { InvocationAttempt } from "../../kind/attempt.js";
 import { Admission } from "./admission.js";

@@ -4,7 +4,7 @@ import { codeOf, textOf } from "../../../base/mishaps.js";
 import { countValues, encodedField, withField } from "../../../tree/protocol/encoded-map.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
 import { decodeOrNull, decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
-import { StepFailure } from "../../../tree/statechart/step-failure.js";
+import { StepFailure } from "../../statechart/step-failure.js";
 import { eventProblem } from "../../../tree/statechart/view.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { ActorKind } from "../../kind/actor-kind.js";

@@ -1,14 +1,14 @@
 /** The first step of an imported actor. It restores the snapshot as an activation does, and so takes no transition. */
 import { ActorError } from "../../../base/errors.js";
 import { shortened, textOf } from "../../../base/mishaps.js";
-import type { DurableActor, StepResult } from "../../../tree/statechart/durable-actor.js";
-import { completeImported } from "../../../tree/statechart/imported-snapshot.js";
-import { withInvokeOptions } from "../../../tree/statechart/invoke-options.js";
-import { ownMisfitOf } from "../../../tree/statechart/listed-actors.js";
-import { encodePersisted, InvalidSnapshot } from "../../../tree/statechart/persisted-snapshot.js";
-import { decodeSnapshot } from "../../../tree/statechart/snapshot-codec.js";
-import { StepFailure } from "../../../tree/statechart/step-failure.js";
-import { upgradeFindings } from "../../../tree/statechart/upgrade-findings.js";
+import type { DurableActor, StepResult } from "../../statechart/durable-actor.js";
+import { completeImported } from "../../statechart/imported-snapshot.js";
+import { withInvokeOptions } from "../../statechart/invoke-options.js";
+import { ownMisfitOf } from "../../statechart/listed-actors.js";
+import { encodePersisted, InvalidSnapshot } from "../../statechart/persisted-snapshot.js";
+import { decodeSnapshot } from "../../statechart/snapshot-codec.js";
+import { StepFailure } from "../../statechart/step-failure.js";
+import { upgradeFindings } from "../../statechart/upgrade-findings.js";
 import { newActor, type Surroundings } from "../residents/activation.js";
 
 /** Runs in the caller's process. @throws ActorError */

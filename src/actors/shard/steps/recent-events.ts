@@ -4,7 +4,7 @@ import { shardOf } from "../../../../machines/actors/placement.js";
 import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
 import { survey } from "../../../tree/protocol/well-formed.js";
 import { Writer } from "../../../tree/protocol/writer.js";
-import { KEPT_SLAB_BYTES } from "../../../tree/statechart/snapshot-codec.js";
+import { KEPT_SLAB_BYTES } from "../../statechart/snapshot-codec.js";
 import type { StepSource } from "../../kind/views.js";
 
 /** An event from `send` has a `receipt`, which earlier releases keep and ignore. */

@@ -10,16 +10,11 @@ import { HEALTHY_MS, isInvoked, MESSAGE_SERIAL, restartAtMs, retryOf } from "../
 import { shortened } from "../../../base/mishaps.js";
 import { isMeta } from "../../../tree/protocol/fields.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
-import {
-  type DurableActor,
-  type StepInput,
-  type StepResult,
-  toFailure,
-} from "../../../tree/statechart/durable-actor.js";
-import { type InvocationEntry, invocationName } from "../../../tree/statechart/durable-persist.js";
-import { PrunedChildFailure } from "../../../tree/statechart/pruned-children.js";
-import { Publisher } from "../../../tree/statechart/publisher.js";
-import { StepFailure } from "../../../tree/statechart/step-failure.js";
+import { type DurableActor, type StepInput, type StepResult, toFailure } from "../../statechart/durable-actor.js";
+import { type InvocationEntry, invocationName } from "../../statechart/durable-persist.js";
+import { PrunedChildFailure } from "../../statechart/pruned-children.js";
+import { Publisher } from "../../statechart/publisher.js";
+import { StepFailure } from "../../statechart/step-failure.js";
 import { randomId } from "../../../base/time/clock.js";
 import type { OutgoingTask } from "../../kind/enqueue-action.js";
 import type { OutgoingMessage } from "../../kind/messenger.js";

@@ -2,9 +2,9 @@
 import type { AnyEventObject } from "xstate";
 import type { Settlers } from "../../../base/async/settlers.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
-import type { Effect } from "../../../tree/statechart/durable-logic.js";
-import type { InvocationReport } from "../../../tree/statechart/invocation.js";
-import type { ActorPath } from "../../../tree/statechart/snapshot-codec.js";
+import type { Effect } from "../../statechart/durable-logic.js";
+import type { InvocationReport } from "../../statechart/invocation.js";
+import type { ActorPath } from "../../statechart/snapshot-codec.js";
 import type { Creation } from "../../kind/create-option.js";
 import type { HandoffType } from "../../kind/handoff-logic.js";
 import type { StepSource } from "../../kind/views.js";

@@ -4,7 +4,7 @@ import type { StoredError } from "../../../../machines/state/stored-error.js";
 import { retryDelayMs } from "../../../../machines/workflows/retry.js";
 import { shortened, toError } from "../../../base/mishaps.js";
 import { retryHintsOf, toStoredError } from "../../../tree/protocol/stored-error.js";
-import type { StepFailure } from "../../../tree/statechart/step-failure.js";
+import type { StepFailure } from "../../statechart/step-failure.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import type { ActorRecord } from "./record.js";
 import type { Cause } from "./steps.js";

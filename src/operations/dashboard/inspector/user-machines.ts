@@ -1,7 +1,7 @@
 /** Users' machines in the terms of Stately's inspector: each is an actor with a definition made from its chart. */
 import type { StateValue } from "xstate";
 import type { MachineChart } from "../../../tree/statechart/describe.js";
-import { inspectorDefinition } from "../../../tree/statechart/definition.js";
+import { inspectorDefinition } from "../../../actors/statechart/definition.js";
 import type { Actors, InspectionEvent } from "./actors.js";
 
 export interface UserSnapshot {

@@ -21,7 +21,7 @@ import {
   type StateValue,
   type Subscription,
 } from "xstate";
-import { hasEffect } from "./has-effect.js";
+import { hasEffect } from "../../tree/statechart/has-effect.js";
 import { textOf } from "../../base/mishaps.js";
 import { atStepTime } from "../../base/user-context.js";
 import { type Effect, Member, members, type Tree, updateEvent, wrapLogic } from "./durable-logic.js";
@@ -41,7 +41,7 @@ import {
   trimObservable,
 } from "./ended-children.js";
 import { type AnySnapshot, Handle } from "./handle.js";
-import { bindHost } from "./host.js";
+import { bindHost } from "../../tree/statechart/host.js";
 import type { InvocationReport } from "./invocation.js";
 import { actorsOf, findListed, type ListedActors } from "./listed-actors.js";
 import { withPrunedChildren } from "./pruned-children.js";

@@ -14,7 +14,7 @@ import {
 } from "xstate";
 import { callUser } from "../../../base/mishaps.js";
 import { atStepTime } from "../../../base/user-context.js";
-import { isMachine } from "../describe.js";
+import { isMachine } from "../../../tree/statechart/describe.js";
 import { optionsOf } from "../durable-persist.js";
 import { TimerTable } from "../durable-timers.js";
 import { activeNodes } from "../fit.js";

@@ -12,7 +12,7 @@ import {
   isMachineSnapshot,
 } from "xstate";
 import { WrongStateError } from "../../base/errors.js";
-import { isMachine } from "./describe.js";
+import { isMachine } from "../../tree/statechart/describe.js";
 import type { AnySnapshot, Handle } from "./handle.js";
 import type { InvocationSpec } from "./invocation.js";
 import type { ListedActors } from "./listed-actors.js";

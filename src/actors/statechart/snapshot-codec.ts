@@ -6,12 +6,12 @@
 import type { StateValue } from "xstate";
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import { propertyOf } from "../../base/mishaps.js";
-import { decodePayload } from "../protocol/payload.js";
-import { PayloadEncoder, type Surround } from "../protocol/payload-encoder.js";
-import { toStoredError } from "../protocol/stored-error.js";
-import { survey } from "../protocol/well-formed.js";
+import { decodePayload } from "../../tree/protocol/payload.js";
+import { PayloadEncoder, type Surround } from "../../tree/protocol/payload-encoder.js";
+import { toStoredError } from "../../tree/protocol/stored-error.js";
+import { survey } from "../../tree/protocol/well-formed.js";
 import { isBytes, isPlainPrototype } from "../../base/realms.js";
-import { copyWith, isError } from "./plain-context.js";
+import { copyWith, isError } from "../../tree/statechart/plain-context.js";
 import { StepFailure } from "./step-failure.js";
 import type { StoredSnapshot } from "./stored-snapshot.js";
 import { findUndefinedFields, restoreUndefinedFields, type UndefinedFields } from "./undefined-fields.js";

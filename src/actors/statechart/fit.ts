@@ -3,9 +3,9 @@
  * longer knows, and the actor then waits for ever.
  */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode, StateValue } from "xstate";
-import { isMachine, withDescendants } from "./describe.js";
+import { isMachine, withDescendants } from "../../tree/statechart/describe.js";
 import type { Stored, StoredAfter, StoredChild } from "./stored-snapshot.js";
-import { isStateValue, statePath } from "./view.js";
+import { isStateValue, statePath } from "../../tree/statechart/view.js";
 
 const pathsByState = new WeakMap<AnyStateNode, string>();
 /** For a state without parallel regions above it: the paths of all states that are active with it. */

@@ -1,9 +1,6 @@
 /** Attaches the directories to nodes. A root serves them even if its own process uses no actors. */
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import { createNode as createTreeNode } from "../../tree/node/create-node.js";
-import type { MachineNodeOptions } from "../../tree/node/machine/options.js";
-import type { Endpoint, Node, NodeExtension } from "../../tree/node/node.js";
-import type { NodeOptions } from "../../tree/node/options/options.js";
+import type { Endpoint } from "../../tree/node/node.js";
 import { Forbidden } from "../../tree/node/routing/built-in-lane.js";
 import type { NodeFeature, NodeRuntime } from "../../tree/node/runtime.js";
 import { rootOf } from "../../tree/protocol/path.js";
@@ -25,24 +22,4 @@ const DIRECTORIES: NodeFeature = {
 export function attachDirectories(node: Endpoint): void {
   const runtime = coreOf(node)?.owner as NodeRuntime | null | undefined;
   if (runtime) runtime.feature = DIRECTORIES;
-}
-
-/**
- * Creates a node; `start` makes it take part.
- *
- * @example
- * ```ts
- * const shop = createNode({ path: "shop", transport: memoryTransport(), children: [{ id: "orders", remote: true }] });
- * await shop.start();
- * ```
- *
- * @throws InvalidOptionError, InvalidPathError
- */
-export function createNode(
-  // No type parameter or overload: with one, a handler that mentions its own node no longer compiles.
-  options: Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions,
-): Node {
-  const node = createTreeNode(options);
-  attachDirectories(node);
-  return node;
 }

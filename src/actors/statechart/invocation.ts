@@ -10,9 +10,9 @@ import {
   createActor,
   type Snapshot,
 } from "xstate";
-import { type AbortCode, type AbortedPromise, abortPromise, withAbortReason } from "./abort.js";
-import { bindHost } from "./host.js";
-import type { ListingSystem } from "./system-ids.js";
+import { type AbortCode, type AbortedPromise, abortPromise, withAbortReason } from "../../tree/statechart/abort.js";
+import { bindHost } from "../../tree/statechart/host.js";
+import type { ListingSystem } from "../../tree/statechart/system-ids.js";
 
 /** What is needed to start an invocation, as often as necessary. */
 export interface InvocationSpec {

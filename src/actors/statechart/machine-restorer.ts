@@ -8,7 +8,7 @@ import {
   isMachineSnapshot,
   type Snapshot,
 } from "xstate";
-import { isMachine } from "./describe.js";
+import { isMachine } from "../../tree/statechart/describe.js";
 import { stateById } from "./fit.js";
 import { isListedSource, type ListedActors, listedLogic, ownMisfitOf } from "./listed-actors.js";
 import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";

@@ -1,0 +1,26 @@
+/** The public `createNode`: a node of the tree that, as a root, also serves the directories of actors. */
+import { attachDirectories } from "./actors/directory/attach-directories.js";
+import { createNode as createTreeNode } from "./tree/node/create-node.js";
+import type { MachineNodeOptions } from "./tree/node/machine/options.js";
+import type { Node, NodeExtension } from "./tree/node/node.js";
+import type { NodeOptions } from "./tree/node/options/options.js";
+
+/**
+ * Creates a node; `start` makes it take part.
+ *
+ * @example
+ * ```ts
+ * const shop = createNode({ path: "shop", transport: memoryTransport(), children: [{ id: "orders", remote: true }] });
+ * await shop.start();
+ * ```
+ *
+ * @throws InvalidOptionError, InvalidPathError
+ */
+export function createNode(
+  // No type parameter or overload: with one, a handler that mentions its own node no longer compiles.
+  options: Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions,
+): Node {
+  const node = createTreeNode(options);
+  attachDirectories(node);
+  return node;
+}
