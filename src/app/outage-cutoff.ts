@@ -4,7 +4,7 @@
  */
 import { sleep } from "../base/async/sleep.js";
 import { abandonedHandlersOf } from "../tree/node/core/abandoned-handlers.js";
-import { onDrain } from "../tree/node/core/background-work.js";
+import { addService } from "../tree/node/core/services.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { Node } from "../tree/node/node.js";
 import { ownSlotsOf, withOwnSlots } from "../tasks/own-slots.js";
@@ -37,7 +37,7 @@ export class OutageCutoff {
     this.#node = node;
     this.#options = options;
     void node.ended.then(() => this.#ended.abort());
-    if (ping !== undefined) onDrain(node, async () => void this.#watch(ping));
+    if (ping !== undefined) addService(node, { drain: async () => void this.#watch(ping) });
   }
 
   /** Returns handlers that count as running user code. */

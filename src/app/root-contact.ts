@@ -7,7 +7,7 @@
  */
 import { runtimeOf } from "../actors/cluster/directory-client.js";
 import { sleep } from "../base/async/sleep.js";
-import { addReadinessCheck } from "../tree/node/core/readiness.js";
+import { addServiceToCore } from "../tree/node/core/services.js";
 import type { Node } from "../tree/node/node.js";
 import type { NodeRuntime } from "../tree/node/runtime.js";
 import type { Channel } from "../tree/session/channel.js";
@@ -52,7 +52,7 @@ export class RootContact {
     const { tickMs } = timeoutsOf(this.#options);
     const ended = new AbortController();
     void ending.ended.then(() => ended.abort());
-    addReadinessCheck(core, () => (this.#isLost && this.#isLate() ? `it ${this.#problem}` : ""));
+    addServiceToCore(core, { whyNotReady: () => (this.#isLost && this.#isLate() ? `it ${this.#problem}` : "") });
     while (!ended.signal.aborted) {
       this.#update();
       await sleep(this.#options.clock, tickMs, ended.signal);

@@ -10,7 +10,7 @@ import type { Assignment, WorkerWish } from "../../machines/tasks/requests.js";
 import type { Settlers } from "../base/async/settlers.js";
 import { WrongStateError } from "../base/errors.js";
 import { codeOf, surface } from "../base/mishaps.js";
-import { onDrain } from "../tree/node/core/background-work.js";
+import { addService } from "../tree/node/core/services.js";
 import { known, record } from "../base/option-checks.js";
 import { onAbort } from "../base/shared-listeners.js";
 import type { Timer } from "../base/time/clock.js";
@@ -111,9 +111,11 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
   /** Has an orderly stop of the node wait for the running handlers, before it aborts their signals. */
   finishOnStop(): void {
     if (this.#end !== null) return;
-    this.#undrain = onDrain(this.#crew.board.node, () => {
-      this.#isNodeDraining = true;
-      return this.close();
+    this.#undrain = addService(this.#crew.board.node, {
+      drain: () => {
+        this.#isNodeDraining = true;
+        return this.close();
+      },
     });
   }
 

@@ -2,7 +2,7 @@
 import type { AnyStateMachine } from "xstate";
 import { atMost } from "../../base/async/sleep.js";
 import { NodeEndedError } from "../../base/errors.js";
-import { onLastAnswers, onParentSession, onPrepareStop } from "../../tree/node/core/background-work.js";
+import { addService } from "../../tree/node/core/services.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import { offerDirectly } from "../../tree/node/direct/offers.js";
 import { attachDirectories } from "../directory/attach-directories.js";
@@ -101,8 +101,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
         return this.core.boot;
       },
     });
-    onParentSession(node, () => this.#registrar.sessionOpened());
-    onPrepareStop(node, () => this.#leave());
+    addService(node, { parentSession: () => this.#registrar.sessionOpened(), prepareStop: () => this.#leave() });
     node.on("node.ended", () => {
       this.#registrar.close();
       this.#stopAll();
@@ -165,7 +164,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     if (!hasNoFeed || core.isOver) return this.needRooms();
     if (this.#relay !== null) return this.#relay;
     const relay = new Relay(this.client, this.#fetched);
-    onLastAnswers(this.node, () => atMost(core.options.clock, RELAY_WAIT_MS, relay.settled));
+    addService(this.node, { lastAnswers: () => atMost(core.options.clock, RELAY_WAIT_MS, relay.settled) });
     this.#relay = relay;
     return relay;
   }

@@ -9,7 +9,7 @@ import { sleep } from "../../base/async/sleep.js";
 import { NotHostedError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
 import { onAbort } from "../../base/shared-listeners.js";
-import { onParentSession } from "../../tree/node/core/background-work.js";
+import { addService } from "../../tree/node/core/services.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import type { RequestOptions } from "../../tree/node/options/calls.js";
 import type { Callable, Given } from "../../tree/node/options/operation.js";
@@ -105,7 +105,7 @@ export class HostCalls {
   async #pause(delayMs: number, signal: AbortSignal): Promise<boolean> {
     signal.throwIfAborted();
     const interrupted = new AbortController();
-    const forgetSession = onParentSession(this.#node, () => interrupted.abort());
+    const forgetSession = addService(this.#node, { parentSession: () => interrupted.abort() });
     const forgetSignal = onAbort(signal, () => interrupted.abort());
     await sleep(this.#node.clock, delayMs, interrupted.signal);
     forgetSession();

@@ -1,7 +1,7 @@
 /** What keeps a node from the state that somebody waits for, for people: who is missing, and the last that is known of why. */
 import type { Children } from "./children/children.js";
 import { whyNotLive } from "./core/abandoned-handlers.js";
-import { failedReadinessCheck } from "./core/readiness.js";
+import { whyServicesNotReady } from "./core/services.js";
 import type { NodeParts } from "./node-parts.js";
 
 /** What health endpoints tell. */
@@ -20,7 +20,7 @@ export function healthOf(node: NodeParts): Health {
   if (work.isDraining) return { live: true, ready: false, why: core.isLeaving ? "it is stopping" : "it drains" };
   const canCall = uplink?.isOpen !== false || node.direct?.hasUsableRoute === true;
   const ready = coordinator.isAvailable && core.outage === "" && canCall;
-  const why = ready ? failedReadinessCheck(core) : obstaclesOf(node);
+  const why = ready ? whyServicesNotReady(core) : obstaclesOf(node);
   const whyRestart = whyNotLive(core);
   return { live: whyRestart === "", ready: why === "", why: whyRestart || why };
 }

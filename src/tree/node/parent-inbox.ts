@@ -4,7 +4,7 @@ import { type Message, type SyncFull, type UnknownMessage, VERSION_WITH_ORIGINS 
 import type { PeerClock } from "../session/peer-clock.js";
 import { reserveMs } from "../../base/time/reserve.js";
 import type { UplinkPort } from "./parent/uplink.js";
-import { tellParentSession } from "./core/background-work.js";
+import { tellParentSession } from "./core/services.js";
 import type { NodeParts } from "./node-parts.js";
 
 export class ParentInbox implements UplinkPort {

@@ -9,7 +9,7 @@
  * Q5. A node that leaves waits for handlers whose callers have given up, too: they may write to what is closed after it.
  * Q6. Its parent learns at once that it takes nothing new, unless it leaves at once.
  */
-import { tellRefusingCommands } from "./core/background-work.js";
+import { tellServices } from "./core/services.js";
 import { isReachable, POLL_MS, untilTrue } from "./ending/shutdown.js";
 import { isAwaitedByHandler } from "./handlers/waiting-handlers.js";
 import type { NodeParts } from "./node-parts.js";
@@ -29,7 +29,7 @@ export class Rest {
     const { core, work } = this.#port;
     const patience = { deadlineAtMs: () => Infinity, wait: core.wait.bind(core) };
     work.executor.drain();
-    tellRefusingCommands(core);
+    tellServices(core, "refusingCommands");
     this.#port.reporter.send(); // Q6
     await untilTrue(core, this.#endOfPresent(), patience);
     work.requesting.drain();

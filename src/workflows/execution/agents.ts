@@ -5,7 +5,7 @@ import { sleepForLimit } from "../../base/async/sleep.js";
 import { WrongStateError } from "../../base/errors.js";
 import { guardedController } from "../../base/guarded-signal.js";
 import { callUser, propertyOf } from "../../base/mishaps.js";
-import { onLastAnswers } from "../../tree/node/core/background-work.js";
+import { addService } from "../../tree/node/core/services.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { contract, operation } from "../../tree/node/options/contract.js";
 import { callable, record } from "../../base/option-checks.js";
@@ -47,9 +47,11 @@ export function serveSteps(node: Endpoint, executors: Executors): () => void {
   const stops = [
     node.serve(stepsContract, { run: (message, call) => answerInTime(agent, message, call, stopping.signal) }),
     node.serve(stepTimeoutsContract, { areMeasured: () => true }),
-    onLastAnswers(node, () => {
-      stopping.abort();
-      return new Promise((resolve) => node.clock.defer(resolve));
+    addService(node, {
+      lastAnswers: () => {
+        stopping.abort();
+        return new Promise((resolve) => node.clock.defer(resolve));
+      },
     }),
   ];
   return () => stops.forEach((stop) => stop());

@@ -9,7 +9,7 @@ import { mayUndo } from "../../../machines/workflows/undo-steps.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { WaitTimeoutError, WrongStateError } from "../../base/errors.js";
 import { callUser, codeOf, propertyOf, surface } from "../../base/mishaps.js";
-import { onDrain, onEndingCalls } from "../../tree/node/core/background-work.js";
+import { addService } from "../../tree/node/core/services.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { instrumentsOf } from "../../tree/node/options/instruments.js";
@@ -76,7 +76,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   readonly #lookout = new Lookout(this);
   readonly #endings: Endings;
   readonly #deployments: Deployments;
-  readonly #unlisten: readonly (() => void)[];
+  readonly #removeService: () => void;
   readonly #over = new AbortController();
   /** Aborts when it closes and has no run left. */
   readonly #emptied = new AbortController();
@@ -110,11 +110,11 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     const { retention, pollMs } = options;
     this.pruner = new Pruner({ state, retention, clock: this.clock, signal: this.signal, graceMs: 4 * pollMs });
     this.#unhook = this.#hook();
-    this.#unlisten = [
-      onDrain(node, () => this.#drainWithNode()),
+    this.#removeService = addService(node, {
+      drain: () => this.#drainWithNode(),
       // The handover does not wait for this service's hook, whose share of a short stop is tiny.
-      onEndingCalls(node, () => this.#setPhase("leaving")),
-    ];
+      endingCalls: () => this.#setPhase("leaving"),
+    });
     this.clock.defer(() => void this.#keepLooking());
   }
 
@@ -438,7 +438,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     this.#over.abort(new WrongStateError(`the workflows of ${this.node.path} are closed; ${why}`));
     this.phase = "leaving";
     this.#emptied.abort();
-    for (const unlisten of this.#unlisten) unlisten();
+    this.#removeService();
     this.#unhook();
     for (const driver of this.drivers.values()) {
       driver.halt(null);

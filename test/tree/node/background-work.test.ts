@@ -1,7 +1,7 @@
 /** An orderly stop waits for the work that services run beside the handlers. */
 import { expect, test } from "vitest";
 import { sleep } from "../../../src/base/async/sleep.js";
-import { onDrain } from "../../../src/tree/node/core/background-work.js";
+import { addService } from "../../../src/tree/node/core/services.js";
 import { World } from "./kit.js";
 
 test.for(["node", "client", "tree"] as const)("the work of a stopping %s can still make calls", async (kind) => {
@@ -14,9 +14,11 @@ test.for(["node", "client", "tree"] as const)("the work of a stopping %s can sti
   const [endpoint, target] = ({ node: [a, "shop"], client: [client, "shop.a"], tree: [shop, "shop.a"] } as const)[kind];
   const story: unknown[] = [];
   endpoint.onStop("database", () => void story.push("hook"));
-  onDrain(endpoint, async () => {
-    await sleep(world.clock, 4_000);
-    story.push(await endpoint.call(target, "save"));
+  addService(endpoint, {
+    drain: async () => {
+      await sleep(world.clock, 4_000);
+      story.push(await endpoint.call(target, "save"));
+    },
   });
 
   const options = { timeoutMs: 10_000 };
@@ -30,7 +32,7 @@ test("work that never ends leaves time for the hooks", async () => {
   await world.up(shop);
   let isClosed = false;
   shop.onStop("database", () => void (isClosed = true));
-  onDrain(shop, () => new Promise(() => {}));
+  addService(shop, { drain: () => new Promise(() => {}) });
   await world.settle(shop.stop({ timeoutMs: 1_000 }), 1_000);
   expect(isClosed).toBe(true);
 });

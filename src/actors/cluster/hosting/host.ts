@@ -2,14 +2,7 @@
 import { deadlineOf, type WaitOptions, waitOptionsOf, withDeadline } from "../../../base/async/deadline.js";
 import { ActorError, InvalidOptionError } from "../../../base/errors.js";
 import { toError } from "../../../base/mishaps.js";
-import {
-  onCallFailure,
-  onDrain,
-  onEndingCalls,
-  onParentSession,
-  onPrepareStop,
-  onRefusingCommands,
-} from "../../../tree/node/core/background-work.js";
+import { addService } from "../../../tree/node/core/services.js";
 import { deathEvidenceOf } from "../../../tree/node/core/death-evidence.js";
 import { directoryOf } from "../../directory/host-directory.js";
 import { directoryEvents } from "../../directory/protocol.js";
@@ -88,18 +81,18 @@ export class Hosts {
     if (runtime.isRoot) directoryOf(runtime).onChanged = changed;
     node.on("state.changed", refreshAll);
     node.on("transport.changed", refreshAll);
-    onRefusingCommands(runtime.core, refreshAll);
     const deaths = deathEvidenceOf(runtime.core);
     if (deaths !== undefined) {
       node.on("node.ended", deaths.listen(refreshAll));
       // A suspected root is replaced before the node's state changes.
-      onParentSession(node, refreshAll);
+      addService(node, { parentSession: refreshAll });
     }
     // An invocation may catch the error, and its result would then be one that the stop has caused.
-    onCallFailure(node, (code) => {
+    const callFailed = (code: string): void => {
       if (runtime.core.isLeaving || (runtime.work.isDraining && code === "DRAINING"))
         this.#byKind.forEach((host) => host?.stopInvocations());
-    });
+    };
+    addService(node, { refusingCommands: refreshAll, callFailed });
   }
 
   async host(kinds: readonly ActorKind[], options: ActorHostOptions): Promise<ActorHost> {
@@ -182,12 +175,15 @@ class HostGroup implements ActorHost {
     const handOver = async (): Promise<void> =>
       void (await Promise.all(this.hosts.map((each) => each.keeper.handOver())));
     this.#hooks.push(
-      onDrain(this.#node, handOver),
-      onEndingCalls(this.#node, () => this.hosts.forEach((host) => host.stopInvocations())),
+      addService(this.#node, {
+        drain: handOver,
+        endingCalls: () => this.hosts.forEach((host) => host.stopInvocations()),
+      }),
       this.#node.onStop("actors", ({ signal }) => this.stop({ signal })),
     );
     for (const host of this.hosts) {
-      if (host.letsPromisesFinish) this.#hooks.push(onPrepareStop(this.#node, () => host.finishPromises()));
+      if (host.letsPromisesFinish)
+        this.#hooks.push(addService(this.#node, { prepareStop: () => host.finishPromises() }));
     }
   }
 

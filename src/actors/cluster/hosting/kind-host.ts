@@ -2,7 +2,7 @@
 import type { HostConflict, HostRejection } from "../../../../machines/actors/hosts.js";
 import { ActorError } from "../../../base/errors.js";
 import { codeOf, textOf, toError } from "../../../base/mishaps.js";
-import { addReadinessCheck } from "../../../tree/node/core/readiness.js";
+import { addServiceToCore } from "../../../tree/node/core/services.js";
 import { offerDirectly } from "../../../tree/node/direct/offers.js";
 import { actorOperation } from "../../directory/protocol.js";
 import type { PreparedHandler } from "../../../tree/node/handlers/executor.js";
@@ -93,7 +93,7 @@ export class KindHost {
       failed: (error) => this.#failed(toError(error)),
       incident: (text) => this.#incident(text),
     });
-    this.#removeReadinessCheck = addReadinessCheck(router.runtime.core, () => this.keeper.obstacle);
+    this.#removeReadinessCheck = addServiceToCore(router.runtime.core, { whyNotReady: () => this.keeper.obstacle });
     this.#operations = new HostOperations(kind, store, this.keeper, router.runtime.core);
     router.local = this.#operations;
     this.#withdraw = this.#serve();

@@ -9,7 +9,7 @@ import { CommandError, type CommandErrorCode } from "../../../base/errors.js";
 import { callUser } from "../../../base/mishaps.js";
 import { decodePayload } from "../../protocol/payload.js";
 import { onAbort } from "../../../base/shared-listeners.js";
-import { tellCallFailure } from "../core/background-work.js";
+import { tellCallFailure } from "../core/services.js";
 import type { NodeCore } from "../core/core.js";
 import type { OwnCalls } from "../core/own-calls.js";
 import type { DirectCall, RoutableCall } from "../direct/direct-call.js";

@@ -6,7 +6,7 @@
  */
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
-import { askLastAnswers, drainBackgroundWork, prepareStop, tellEndingCalls } from "../core/background-work.js";
+import { startPhase, tellServices } from "../core/services.js";
 import type { NodeCore } from "../core/core.js";
 import type { EndReason } from "../core/events.js";
 import type { Hooks } from "../core/hooks.js";
@@ -204,9 +204,9 @@ export class Departure {
     const drain = (): Promise<unknown> | null => {
       if (core.isOver) return null;
       isWorkDone = this.#port.stopAccepting();
-      return drainBackgroundWork(core);
+      return startPhase(core, "drain");
     };
-    const preparing = prepareStop(core);
+    const preparing = startPhase(core, "prepareStop");
     const prepared = preparing && withDeadline(core, preparing, this.#halfPatience());
     this.#background = prepared === null ? drain() : prepared.then(drain);
     this.#armDeadline(reason);
@@ -220,10 +220,10 @@ export class Departure {
     if (this.#tree === null) await this.#shutdownOwned(why);
     if (core.isOver) return;
     await untilTrue(core, this.#port.refuseRequests(), this.#workPatience());
-    const answered = askLastAnswers(core);
+    const answered = startPhase(core, "lastAnswers");
     if (answered !== null) await answered;
     if (core.isOver) return;
-    tellEndingCalls(core);
+    tellServices(core, "endingCalls");
     this.#port.endCalls("the node is stopping");
     const haveCallersHeard = this.#port.direct?.leave(why);
     await this.#port.hooks?.end();

@@ -17,7 +17,7 @@ import { EndlessLoopError } from "../../statechart/loop-bounds.js";
 import { PlainActor, type PlainStep } from "../../statechart/plain-actor.js";
 import { activeStates, eventProblem, innermostStates, type MachineView } from "../../statechart/view.js";
 import { isDependencyDown } from "../../supervision/exit.js";
-import { onCallFailure, onDrain, onEndingCalls } from "../core/background-work.js";
+import { addService } from "../core/services.js";
 import { untilTrue } from "../ending/shutdown.js";
 import type { Node } from "../node.js";
 import { describeIssues } from "../options/schema-issues.js";
@@ -50,12 +50,14 @@ export class MachineHost {
     node.serve(machineContract, { send: (event, { meta }) => this.#receive(event, meta) });
     node.on("state.changed", () => this.#followNode());
     node.on("node.ended", () => this.#actor?.stop());
-    onEndingCalls(node, () => this.#actor?.stop());
-    onCallFailure(node, () => this.#runtime.core.isLeaving && this.#actor?.ignoreResults());
-    onDrain(node, async () => {
-      await this.#until(() => this.#runtime.work.executor.size === 0); // MHO4
-      this.#actor?.stop();
-      await this.#until(() => this.#history.isDelivered); // MHO5
+    addService(node, {
+      endingCalls: () => this.#actor?.stop(),
+      callFailed: () => this.#runtime.core.isLeaving && this.#actor?.ignoreResults(),
+      drain: async () => {
+        await this.#until(() => this.#runtime.work.executor.size === 0); // MHO4
+        this.#actor?.stop();
+        await this.#until(() => this.#history.isDelivered); // MHO5
+      },
     });
   }
 

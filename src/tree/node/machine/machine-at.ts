@@ -16,7 +16,7 @@ import {
   type StateOf,
   wantedStates,
 } from "../../statechart/view.js";
-import { onDrain, tellCallFailure } from "../core/background-work.js";
+import { addService, tellCallFailure } from "../core/services.js";
 import { coreOf } from "../core/endpoint-core.js";
 import type { Endpoint } from "../node.js";
 import type { PathCallOptions } from "../options/calls.js";
@@ -219,7 +219,7 @@ class Follower implements Disposable {
       if (core !== undefined) tellCallFailure(core, "NODE_ENDED");
       this.#deadline.end(new NodeEndedError(endpoint.path, `it no longer waits for ${what}`));
     };
-    this.#cleanups = [onDrain(endpoint, async () => end()), endpoint.on("node.ended", end)];
+    this.#cleanups = [addService(endpoint, { drain: async () => end() }), endpoint.on("node.ended", end)];
     if (core?.isOver === true) end();
   }
 
