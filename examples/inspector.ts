@@ -1,6 +1,6 @@
 /**
  * Teaches: watching a running tree in Stately's inspector. Every node runs an XState machine, so `inspect` is all it takes.
- * See docs/guides/inspector.md.
+ * See docs/guides/machines.md.
  *
  *   npm install --save-dev @statelyai/inspect
  *   npm run build && npx tsx examples/inspector.ts --watch     # opens the browser and goes on until Ctrl-C
