@@ -14,6 +14,7 @@ import {
 import { WrongStateError } from "../../base/errors.js";
 import { isMachine } from "../../tree/statechart/describe.js";
 import type { AnySnapshot, Handle } from "./handle.js";
+import { initialSnapshotOf } from "./initial-context.js";
 import type { InvocationSpec } from "./invocation.js";
 import type { ListedActors } from "./listed-actors.js";
 import { restoreMachine } from "./machine-restorer.js";
@@ -167,7 +168,7 @@ function derived(logic: AnyActorLogic, overrides: Partial<AnyActorLogic>): AnyAc
 function steppedLogicOf(inner: AnyActorLogic, type: Member["type"]): Partial<AnyActorLogic> {
   const restore = type === "machine" ? machineRestorer(inner) : inner.restoreSnapshot?.bind(inner);
   return {
-    getInitialSnapshot: (scope, input) => inner.getInitialSnapshot(collectingScope(scope), input),
+    getInitialSnapshot: (scope, input) => initialSnapshotOf(inner, collectingScope(scope), input),
     transition: (snapshot: AnySnapshot, event: AnyEventObject, scope) => {
       const member = memberOf(scope);
       if (!member.tree.admits(member, event)) return snapshot;

@@ -18,6 +18,7 @@ import { isMachine } from "../../../tree/statechart/describe.js";
 import { optionsOf } from "../durable-persist.js";
 import { TimerTable } from "../durable-timers.js";
 import { activeNodes } from "../fit.js";
+import { initialSnapshotOf } from "../initial-context.js";
 import { actorsOf, findListed, type ListedActors } from "../listed-actors.js";
 import { type StandIn, StandIns } from "./stand-ins.js";
 
@@ -137,7 +138,7 @@ export class PlainRun {
 /** In a durable actor, an action that throws does not fail its machine. `sendToActor` is such an action here. */
 function withLenientActions(logic: AnyActorLogic): AnyActorLogic {
   const overrides: Partial<AnyActorLogic> = {
-    getInitialSnapshot: (scope, input) => logic.getInitialSnapshot(lenient(scope), input),
+    getInitialSnapshot: (scope, input) => initialSnapshotOf(logic, lenient(scope), input),
     transition: (snapshot, event, scope) => logic.transition(snapshot, event, lenient(scope)),
   };
   return Object.assign(Object.create(logic) as AnyActorLogic, overrides);
