@@ -1,7 +1,7 @@
 /** The two paths through the manual stay short and meet, and each of their pages leads to the next. */
 import { posix } from "node:path";
 import { describe, expect, test } from "vitest";
-import { pagesUnder, readPage } from "../support/manual.js";
+import { pagesUnder, readPage, sectionOf } from "../support/manual.js";
 
 const README_WORDS_MAX = 1_100;
 const PROTOCOL_WORDS_MAX = 999;
@@ -41,7 +41,8 @@ describe.each(PATHS)("the path $heading", ({ heading, wordsMax, required }) => {
   });
 });
 
-test("the README and the page on the protocol stay short", () => {
+test("the README and the account of the protocol stay short", () => {
+  const protocol = ["Node states", "The ten messages"].map((heading) => sectionOf("concepts/overview.md", heading));
   expect(wordsIn(readPage("../README.md"))).toBeLessThanOrEqual(README_WORDS_MAX);
-  expect(wordsIn(readPage("concepts/protocol.md"))).toBeLessThanOrEqual(PROTOCOL_WORDS_MAX);
+  expect(wordsIn(protocol.join("\n"))).toBeLessThanOrEqual(PROTOCOL_WORDS_MAX);
 });

@@ -1,6 +1,6 @@
 /**
  * No false death: a thousand runs, each from its own seed, in which a fifth of all messages is lost and every process
- * stands still, again and again, for up to the stall that docs/concepts/overview.md says is forgiven.
+ * stands still, again and again, for up to the stall that docs/reference/nodes.md says is forgiven.
  *
  * `SEED=17` replays one run, `RUNS=20000` makes more of them, `STALL_MS=6000` makes all stalls that long.
  */
