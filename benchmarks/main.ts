@@ -13,14 +13,14 @@ import { toTable } from "./harness/table.js";
 
 const USAGE = `Usage: npm run bench -- NAME [--long | --smoke] [--json] [--save] [--runs N] [--operations N] [--minutes N] [--no-peers] [--part NAME,…]
        npm run bench -- all      measures and saves every benchmark; with --smoke, saves nothing
-       npm run bench -- report   regenerates docs/reference/performance.md and the charts from the saved results
+       npm run bench -- report   regenerates docs/reference/performance.md from the saved results
 
 A benchmark takes about a minute by default. The reference is Node ${REFERENCE_NODE}, and a run on another version warns.
 
   --long          more runs, larger sizes and more variants: minutes each, and half an hour for soak
   --smoke         a few seconds without peers, to check that the benchmark works; the figures mean nothing
   --json          one line with an array of rows, instead of a table
-  --save          saves the result, and updates docs/reference/performance.md and its chart
+  --save          saves the result, and updates docs/reference/performance.md
   --runs          how often each variant is measured
   --operations    how much one measurement does: less is faster and noisier
   --minutes       the duration of a measurement that goes by time
@@ -82,12 +82,8 @@ function toPage({ name, question }: Bench, environment: Environment, table: stri
 
 type Measured = Pick<Result, "environment" | "length" | "options" | "tookSeconds" | "rows">;
 
-async function save(
-  { name, question, chart, notes = [] }: Bench,
-  measured: Measured,
-  isPartial: boolean,
-): Promise<void> {
-  const result: Result = { name, question, chart, notes, ...measured };
+async function save({ name, question, notes = [] }: Bench, measured: Measured, isPartial: boolean): Promise<void> {
+  const result: Result = { name, question, notes, ...measured };
   const [saved] = isPartial ? await readResults([name]) : [];
   await saveResult(saved === undefined ? result : withOtherParts(result, saved));
   await report();

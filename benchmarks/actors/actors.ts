@@ -53,7 +53,6 @@ export const actors: Bench = {
     "rolling deploy, events doubled": NONE,
     "rolling deploy, calls failed": NONE,
   },
-  chart: ["256 in flight, rate", "64 in flight, rate", "1 in flight, rate"],
   notes: [
     "Every event has an idempotency key and goes to an order with a pending timer. Each sender has four orders of its own. PostgreSQL has its default settings, fsync included. CPU per event is that of the Node process alone. Allocation is that process's on the V8 heap, the sender's included and buffers left out.",
     'The variants "PostgreSQL" and "folder" call a host in the same process. "with history" is "PostgreSQL" for a kind with that option. "by hand" locks the row, restores an XState actor, sends the event and saves it, in one transaction. "bare UPDATE" only writes a snapshot. Both use a pool of 10, and have neither keys nor durable timers. Each of these five runs for a third of the time before it is measured.',

@@ -6,12 +6,13 @@ import { pack, unpack } from "msgpackr";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { decodeRecord } from "../../src/log/record-codec.js";
 import { PAYLOAD } from "../harness/payload.js";
-import { PROCESSES } from "../services/services-contestants.js";
 import { connected, loaded, type Run, type Setting, several } from "./setting.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
 
 export async function answering({ servers }: Setting): Promise<Run> {
-  await PROCESSES.answering(servers);
+  const connection = await connect({ servers });
+  connection.subscribe("echo", { callback: (_, message) => void message.respond(pack(unpack(message.data))) });
+  await connection.flush();
   return async () => [];
 }
 

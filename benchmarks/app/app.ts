@@ -188,14 +188,6 @@ export const app: Bench = {
     "connectApp, first enqueue, CPU": { of: "ratio", is: "<=", limit: 1.5 },
     ...limitsOf(["connectApp"], { "first enqueue, connections": 1, "first enqueue, statements": 4 }),
   },
-  chart: [
-    "workflow steps",
-    "tasks in bulk",
-    "one task at a time, CPU per task",
-    "10 kB inputs, CPU per task",
-    "2 replicas, actor events",
-    "2 replicas, tasks",
-  ],
   notes: [
     "Each replica is a process that hosts actors, task handlers and workflows, and makes its share of the calls. The variant NATS also stores in PostgreSQL. PostgreSQL has its default settings, fsync included, except for max_connections: ten busy replicas can open more than 100.",
     "Workflow runs have ten empty steps in a row, and 100 are in flight. DBOS runs them directly, without a queue. For tasks in bulk, two processes each enqueue 10,000 empty tasks in batches of 1,000 while they work, and the time ends when the last completion is stored. With ids, the caller gives each task a random UUID, which the root must look up.",

@@ -60,7 +60,6 @@ export const backlog: Bench = {
     "second tenant, wait, worst": atMost(1_000),
     "commit to handler, p50": atMost(250),
   },
-  chart: ["CPU per task"],
   notes: [
     "CPU per task is that of one Node process and of all PostgreSQL's processes, to enqueue 20,000 empty tasks in batches of 1,000 and then run them. No task completes before all are enqueued, so all but a window pass through the backlog. PostgreSQL has its default settings, fsync included, except for max_connections.",
     "The replica has 100 slots and a prefetch of 400. Graphile Worker has a concurrency of 24. With batching it has a local queue of 500 and batched completions; without, which is its default, it runs a quarter as many tasks.",

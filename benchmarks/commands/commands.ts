@@ -30,7 +30,6 @@ export const commands: Bench = {
   smokeOperations: 20,
   baseline: BASELINE,
   goals: goals(),
-  chart: LOADS.map(({ label }) => `${label}, rate`),
   notes: [
     "`publish, one inbox`: one subscription for all answers and a Map of who waits, with no deadline, validation or failure. `publish of batches` does so with one publish for 64 calls, and is the floor of the goals.",
     "`staggered`: callers await up to three promises or up to three turns of the event loop between two commands, the same draws for all.",

@@ -67,7 +67,6 @@ export const detection: Bench = {
   smokeOperations: 1,
   baseline: FIXED,
   goals: goals(),
-  chart: [{}, { loss: 0.2 }, { stallMs: 5_000 }].map((level) => `${labelOf(level)}: kill to dead, p99`),
   stage,
 };
 

@@ -26,7 +26,6 @@ export const fanout: Bench = {
   long: { runs: 11, warmUps: 3 },
   baseline: null,
   goals: goals(),
-  chart: WIDTHS.map((width) => `${width} children, completions`),
   notes: [
     "Each child answers with a message of its own, also where one broadcast asked all of them. The goals are for such a command to all; a list of children, or a command to all while a process that was replaced may hear it, takes a message for each, which a long run measures too.",
     "Bare nodes are the floor: the same messages through the same transport and codec between as little as can keep a fan-out's promises (fanout-bare.ts). Each side of a link is one object, which orders what it gets, over NATS keeps and repeats what is not acknowledged, runs a command once for its id as long as it keeps the outcome, bounds calls by credit, and notes when they are due. There are no states, heartbeats, recovery, relays, cancelling or errors, and nothing is validated. What they cost more with each width is what the processor's caches do not hold.",

@@ -44,7 +44,6 @@ export const gateway: Bench = {
     "gateway, idle, heap per connection": atMost(30),
     "gateway, idle, statements": { of: "ratio", is: "<=", limit: 1.25, against: "no connections" },
   },
-  chart: ["broadcast", "relay through PostgreSQL, p50", "relay through NATS, p50"],
   notes: [
     "Except in the broadcast, one replica hosts the actors and another serves the readers. The answer's WAL is all that the database writes in those six seconds. Its bytes are those of the stream, without the first view.",
     "The broadcast goes from one process to 1,000 readers, and counts each chunk once for each reader. One chunk is produced in each iteration of the event loop. The bare server writes each at once; the gateway joins those that wait into one write.",

@@ -70,8 +70,6 @@ export interface Bench {
   readonly comparedWith?: Readonly<Record<string, string>>;
   /** By variant and case as a row names them: "node.command(), 1 in flight, p50". */
   readonly goals: Readonly<Record<string, Goal | readonly Goal[]>>;
-  /** The cases that its chart shows, each as a group of bars, one for each variant. */
-  readonly chart: readonly string[];
   /** What a reader of the results has to know beside the figures. */
   readonly notes?: readonly string[];
   /** The names of the parts that can be measured alone. */

@@ -220,28 +220,6 @@ export const TOPICS: readonly Topic[] = [
         ],
       },
       {
-        name: "services",
-        method: "A call to a sibling passes through the parent's process, so it takes four messages instead of two.",
-        figures: [
-          [
-            "Latency of a call to a sibling, p50",
-            "call to a sibling, 1 in flight, p50",
-            { "call to a child": "command to a child, 1 in flight, p50" },
-          ],
-        ],
-      },
-      {
-        name: "deep",
-        method: "One call at a time travels down a chain of nodes. Over NATS, each level is a separate process.",
-        figures: [
-          [
-            "Latency through 4 levels over NATS, p50",
-            "4 levels, NATS, p50",
-            { "NATS requests": "4 levels, plain request(), p50", "in memory": "4 levels, memory, p50" },
-          ],
-        ],
-      },
-      {
         name: "fanout",
         method: "A parent sends one call to all of its children, and each child answers separately.",
         figures: [
@@ -250,19 +228,6 @@ export const TOPICS: readonly Topic[] = [
             "NATS, broadcast, 10000 children, completions",
             { "in memory": "memory, broadcast, 10000 children, completions" },
           ],
-        ],
-      },
-      {
-        name: "pools",
-        method:
-          "The pool's members share one process. Each deploy replaces four processes under 1,000 calls a second; a short run has 3 deploys, and a long run 20.",
-        figures: [
-          [
-            "Calls to a pool of 8, 128 in flight",
-            "pool of 8, NATS, 128 in flight, rate",
-            { "one child": "one child, NATS, 128 in flight, rate" },
-          ],
-          ["Calls lost in rolling deploys", "rolling deploys, calls lost"],
         ],
       },
       {
@@ -297,40 +262,11 @@ export const TOPICS: readonly Topic[] = [
         ],
       },
       {
-        name: "overload",
-        method:
-          "A child is offered ten times as many calls as it can handle, for 15 seconds, or for a minute in a long run.",
-        figures: [
-          ["Throughput under overload, relative to capacity", "waiting handlers, completed, of its capacity"],
-          ["Accepted calls that were lost", "waiting handlers, accepted and lost"],
-        ],
-      },
-      {
         name: "soak",
         method: "Calls run at half of the peak rate for 36 seconds, or for 30 minutes in a long run.",
         figures: [
           ["Calls lost", "lost commands"],
           ["Caller's heap, last third relative to first third", "heap of the caller, last third of first"],
-        ],
-      },
-      {
-        name: "codec",
-        method: "One message is encoded, decoded and validated.",
-        figures: [["Time for one call message", "fractal-tree, command.run, alone"]],
-      },
-      {
-        name: "telemetry",
-        method:
-          "Calls to an empty handler run with 128 in flight. Spans pass through the OpenTelemetry SDK to an exporter that drops them.",
-        figures: [
-          [
-            "Calls with Prometheus metrics",
-            "Prometheus metrics, 128 in flight, rate",
-            {
-              "no telemetry": "no telemetry, 128 in flight, rate",
-              "1% traced": "traces, sampleRatio 0.01, 128 in flight, rate",
-            },
-          ],
         ],
       },
     ],
@@ -405,17 +341,6 @@ export const TOPICS: readonly Topic[] = [
             "An actor invokes a task, from the event to the applied result",
             "invoking a task, 256 in flight, to the applied result",
             { DBOS: "DBOS, 256 in flight, to the applied result" },
-          ],
-        ],
-      },
-      {
-        name: "schedules",
-        method: "A root holds 10,000 schedules, none of which is due.",
-        figures: [
-          [
-            "CPU with 10,000 idle schedules",
-            "10,000 schedules, idle, CPU time",
-            { "no schedules": "no schedules, idle, CPU time" },
           ],
         ],
       },
@@ -537,7 +462,7 @@ export const TOPICS: readonly Topic[] = [
     ],
   },
   {
-    title: "Large trees and the dashboard",
+    title: "Large trees",
     benchmarks: [
       {
         name: "nodes",
@@ -547,22 +472,6 @@ export const TOPICS: readonly Topic[] = [
           ["Heap per leaf, 100,000 leaves", "100,000 leaves, heap per leaf"],
           ["Time until 100,000 leaves are ready", "100,000 leaves, creation to SYNCHRONIZED"],
           ["CPU of an idle tree of 10,000 leaves", "10,000 leaves, CPU of the idle tree"],
-        ],
-      },
-      {
-        name: "dashboard",
-        method: "Chromium, without a GPU, shows a tree of 10,101 nodes that is connected over NATS.",
-        figures: [
-          ["Time to the first view", "over NATS, first view"],
-          ["Extra CPU in the tree while the page is open", "over NATS, more CPU while somebody looks"],
-        ],
-      },
-      {
-        name: "readings",
-        method: "The root reads everything that one dashboard screen shows, once a second.",
-        figures: [
-          ["First view of a queue of 100,000 tasks", "board, first answer"],
-          ["First view of a run of 10,000 steps", "run, first answer"],
         ],
       },
     ],

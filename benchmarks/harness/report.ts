@@ -28,7 +28,7 @@ const HOW_TO_RUN = `To measure your own hardware, run \`npm run bench -- ARGUMEN
 Node ${REFERENCE_NODE}. Without arguments, the command lists its options. The figures above come from these runs:`;
 
 /** Whether the machine was idle enough for the result to be published. */
-export function isReliable(result: Result): boolean {
+function isReliable(result: Result): boolean {
   return loadOf(result) <= LOAD_MAX;
 }
 

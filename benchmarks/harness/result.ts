@@ -16,7 +16,7 @@ interface EarlierRun extends Origin {
   readonly cases: readonly string[];
 }
 
-export interface Result extends Origin, Pick<Bench, "name" | "question" | "chart"> {
+export interface Result extends Origin, Pick<Bench, "name" | "question"> {
   readonly notes: readonly string[];
   readonly tookSeconds: number;
   readonly rows: readonly Row[];

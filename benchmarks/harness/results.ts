@@ -1,14 +1,25 @@
-/** Saves the latest readings in `results/`, and generates the performance page and `charts/` from them. */
-import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
-import { toChart } from "./chart.js";
-import { isReliable, toReport } from "./report.js";
+/** Saves the latest readings in `results/`, and generates the performance page from them. */
+import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { toReport } from "./report.js";
 import type { Result } from "./result.js";
 
 const FOLDER = new URL("../", import.meta.url);
 
 export async function saveResult(result: Result, folder = FOLDER): Promise<void> {
   await mkdir(new URL("results/", folder), { recursive: true });
-  await writeFile(resultFile(result.name, folder), `${JSON.stringify(result, null, 2)}\n`);
+  await writeFile(resultFile(result.name, folder), toJson(result));
+}
+
+/** Formats a result with one line for each row, note and earlier run, so that a new measurement gives a readable diff. */
+function toJson(result: Result): string {
+  const fields = Object.entries(result).map(([name, value]) => `  "${name}": ${toJsonField(value)}`);
+  return `{\n${fields.join(",\n")}\n}\n`;
+}
+
+function toJsonField(value: unknown): string {
+  if (!Array.isArray(value) || value.length === 0) return JSON.stringify(value);
+  const lines = value.map((item) => `    ${JSON.stringify(item)}`);
+  return `[\n${lines.join(",\n")}\n  ]`;
 }
 
 /** Those that were ever saved, in the order of the names. */
@@ -17,16 +28,9 @@ export async function readResults(names: readonly string[], folder = FOLDER): Pr
   return results.filter((each) => each !== null);
 }
 
-/** Regenerates `docs/reference/performance.md` and the charts. */
+/** Regenerates `docs/reference/performance.md`. */
 export async function writeReport(results: readonly Result[], folder = FOLDER): Promise<void> {
   await writeFile(new URL("../docs/reference/performance.md", folder), toReport(results));
-  const charts = new URL("charts/", folder);
-  await rm(charts, { recursive: true, force: true });
-  await mkdir(charts);
-  for (const result of results.filter(isReliable)) {
-    const chart = toChart(result);
-    if (chart !== null) await writeFile(new URL(`${result.name}.svg`, charts), chart);
-  }
 }
 
 async function readResult(name: string, folder: URL): Promise<Result | null> {

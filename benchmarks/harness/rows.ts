@@ -113,11 +113,10 @@ function ratioOf(values: readonly number[], baseline: Group): number {
   return median(values.map((each, run) => each / (baseline[run]?.value ?? Number.NaN)));
 }
 
-/** What the benchmark promises to show, but did not measure: goals and readings of its chart without a row. */
-export function missing({ goals, chart }: Pick<Bench, "goals" | "chart">, rows: readonly Row[]): readonly string[] {
+/** Returns the labels of the goals that have no row, because the run did not measure them. */
+export function missing({ goals }: Pick<Bench, "goals">, rows: readonly Row[]): readonly string[] {
   const cases = new Set(rows.map((row) => row.case));
-  const readings = new Set(rows.map((row) => row.reading));
-  return [...Object.keys(goals).filter((label) => !cases.has(label)), ...chart.filter((each) => !readings.has(each))];
+  return Object.keys(goals).filter((label) => !cases.has(label));
 }
 
 /** Null if the run left out the variant that the goal compares with. */

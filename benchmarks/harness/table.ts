@@ -43,7 +43,7 @@ function toCells(row: Row): readonly string[] {
   return [name, readable(value), range, unit, times(ratio), against ?? "", goal ?? "", verdict(row)];
 }
 
-export function times(ratio: number | null): string {
+function times(ratio: number | null): string {
   return ratio === null ? "" : `${readable(ratio)} ×`;
 }
 

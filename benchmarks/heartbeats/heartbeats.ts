@@ -43,7 +43,6 @@ export const heartbeats: Bench = {
     [`${OURS}, quiet links, signs of life`]: ratio(1),
     [`${OURS}, quiet links, CPU per 10,000`]: ratio(1),
   },
-  chart: Object.keys(LINKS).map((links) => `${links}, signs of life`),
   notes: [
     "A sign of life is a frame that carries a heartbeat or a report and no work. On busy links each child is sent a command every second.",
     "A fixed rule that asks nobody must bear lost beats: where none may be lost, 5 % loss makes it suspect everyone again and again. The rule that bears two is the one that suspects about as rarely as ours, and is compared with.",

@@ -8,31 +8,14 @@ import { realClock } from "../../src/base/time/real-clock.js";
 import { NO_CHILDREN } from "../../machines/node/thresholds.js";
 import { CoordinationRun } from "../../src/tree/node/coordination/coordination-run.js";
 import { decodeFrame, encodeFrame } from "../../src/tree/protocol/codec.js";
-import type { Message } from "../../src/tree/protocol/messages.js";
 import type { Reading } from "../harness/bench.js";
 import { programInput, reportToParent } from "../harness/child-process.js";
-import { SAMPLES } from "../codec/codec-samples.js";
 import { heapBytes } from "../harness/heap.js";
+import { START_FRAMES } from "./start-frames.js";
 
 const { leaves } = programInput() as { readonly leaves: number };
 
 const HEADER = { version: 1, session: "q3JkT0aZ", ack: 1, broadcastAck: 0, credit: 1_024 };
-/** The frames that a leaf and its parent exchange until the leaf is ready, with their directions. */
-const FRAMES = [
-  ["up", ["ready.announce"]],
-  ["down", ["init.open"]],
-  ["down", ["init.probe"]],
-  ["up", ["ready.subtree", "status.report"]],
-  ["down", ["heartbeat.ack"]],
-] as const;
-
-function messagesOf(kinds: readonly string[]): readonly Message[] {
-  return kinds.map((kind) => {
-    const sample = SAMPLES.find((each) => each.kind === kind);
-    if (sample === undefined) throw new Error(`no sample of ${kind}`);
-    return sample.messages(1)[0] as unknown as Message;
-  });
-}
 
 function createRuns(): readonly CoordinationRun[] {
   const thresholds = { degraded: { count: 1 }, failed: { fraction: 1 } };
@@ -46,11 +29,10 @@ function createRuns(): readonly CoordinationRun[] {
 /** Every leaf's frames to a listener of its own. */
 function exchange(): Promise<void> {
   const transport = memoryTransport();
-  const frames = FRAMES.map(([direction, kinds]) => ({ direction, messages: messagesOf(kinds) }));
-  let left = leaves * frames.length;
+  let left = leaves * START_FRAMES.length;
   return new Promise((resolve) => {
     for (let i = 0; i < leaves; i++) {
-      for (const [place, { direction, messages }] of frames.entries()) {
+      for (const [place, { direction, messages }] of START_FRAMES.entries()) {
         transport.subscribe(`floor.${place}.n${i}`, (payload) => {
           if (decodeFrame(payload, direction).kind !== "frame") throw new Error("malformed");
           if (--left === 0) resolve();

@@ -25,7 +25,6 @@ export const nodes: Bench = {
   smokeOperations: 100,
   baseline: null,
   goals: goals(),
-  chart: ["heap per leaf", "creation to SYNCHRONIZED, per leaf"],
   notes: [
     "The heap per leaf holds also its place at its parent, and its share of the nodes above it.",
     "The floor is what no implementation of these nodes can go below: their XState machines, and the five frames of their start through codec and memory transport. Its heap is that of the machines.",

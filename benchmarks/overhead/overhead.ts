@@ -43,7 +43,6 @@ export const overhead: Bench = {
     [`${TREE}, ${caseOf(10)}`]: { of: "ratio", is: "<=", limit: 1.1, floor: `${PLAIN}, ${caseOf(10)}` },
     [`${TREE}, ${caseOf(100)}`]: { of: "ratio", is: "<=", limit: 1.02, floor: `${PLAIN}, ${caseOf(100)}` },
   },
-  chart: TASKS.map(({ waitMs }) => caseOf(waitMs)),
   notes: [
     "Each leaf has one task at a time, so nothing hides the way there and back, which 16 leaves go at the same time.",
     "Plain requests are the floor: what they cost beyond direct calls is the way through the server and back.",

@@ -43,11 +43,6 @@ export const recovery: Bench = {
   goals: Object.fromEntries(
     ["memory", "NATS"].map((variant) => [`${variant}, ${RETURN}`, { of: "value", is: "<=", limit: 1_000 }]),
   ),
-  chart: [
-    "crash to DEGRADED, young link",
-    "crash to DEGRADED, settled link",
-    "crash to SYNCHRONIZED, respawned at once",
-  ],
   stage,
 };
 

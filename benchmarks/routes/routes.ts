@@ -50,7 +50,6 @@ export const routes: Bench = {
     [`${DIRECT}, ${ROOT_SHARE}`]: { of: "value", is: "<=", limit: 2 },
     [`${LARGE}, ${CPU_PER_CALL}`]: { of: "ratio", is: "<=", limit: 2 },
   },
-  chart: [RATE, CPU_PER_CALL],
   notes: [
     "Each gateway has 128 calls in flight, and the members echo 200 bytes. The first three variants have one gateway and two members; the last two use direct routes.",
     "`all processes` includes the NATS server where the system has /proc.",

@@ -10,7 +10,7 @@ import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Goal, Length, Measure, Reading } from "../harness/bench.js";
 import { closing, forkProgram, type Program } from "../harness/child-process.js";
 import { heapBytes } from "../harness/heap.js";
-import { Load, type LoadOptions, PLAIN_SUBJECT, type Tally, type WorkerReport } from "../overload/overload-load.js";
+import { Load, type LoadOptions, PLAIN_SUBJECT, type Tally, type WorkerReport } from "./steady-load.js";
 import { median, quantile } from "../harness/rows.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
 
@@ -37,7 +37,7 @@ const SAMPLES_MAX = 1 << 16;
 /** Of the worker, which grants as much credit: half a second of 262,144 a second. A host that stands still is no overload. */
 const QUEUE_MAX = 131_072;
 /** Handlers that answer at once. */
-const WORK = { concurrency: 256, queueMax: QUEUE_MAX, waitMs: 0, computeMs: 0 };
+const WORK = { concurrency: 256, queueMax: QUEUE_MAX };
 
 const REQUEST = "request()";
 
@@ -60,7 +60,6 @@ export const soak: Bench = {
     [trend("p50")]: hostBound("p50", 1.1),
     [trend("p99")]: hostBound("p99", 1.2),
   },
-  chart: [trend("heap of the caller"), trend("heap of the worker"), trend("p50"), trend(`${REQUEST}, p50`)],
   notes: [
     "Queues hold half a second of the load: a host that stands still for a moment is no overload.",
     "Plain requests between the same processes, one at a time after each slice, are the floor of latency: what they take longer in the last third is the host's.",
@@ -88,7 +87,7 @@ async function stage({ length, minutes }: BenchOptions, measure: Measure): Promi
 async function measureSoak(plan: Plan): Promise<readonly Reading[]> {
   await using server = await startNatsServer();
   const servers = server.url;
-  await using worker = forkProgram(new URL("../overload/overload-worker.ts", import.meta.url), { servers, ...WORK });
+  await using worker = forkProgram(new URL("soak-worker.ts", import.meta.url), { servers, ...WORK });
   await using transport = closing(await connectNats({ servers, tree: "bench" }));
   await using plain = closing(await connect({ servers }));
   await using node = createNode({ path: "bench", transport, children: [{ id: "worker" }], initTimeoutMs: PATIENCE_MS });

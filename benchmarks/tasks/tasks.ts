@@ -61,7 +61,6 @@ export const tasks: Bench = {
     },
     [`${BOARD}, 10 ms tasks on 16 workers, prefetch 2, overhead`]: atMost(8),
   },
-  chart: ["create + claim + complete, rate", "8 contend, rate"],
   notes: [
     "A claim is a request to the root and a record of JetStream, one after the other: `request() that waits for a record` does that and nothing else. It bounds claims, pushes and blockers, the 8 that contend (with 8 connections), and the overhead (with one such request after each wait of 10 ms).",
     "Claims, pushes, the flow of tasks and the contention, of the board and of its rivals alike, run once unmeasured before each measurement.",

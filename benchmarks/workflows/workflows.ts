@@ -26,7 +26,6 @@ export const workflows: Bench = {
     "idle PostgreSQL, CPU with sleeping runs": atMost(2),
     "idle PostgreSQL, queries with sleeping runs": atMost(2),
   },
-  chart: ["diamonds", "chains"],
   notes: [
     "Runs have ten steps that do nothing, as 1 → 8 → 1 or in a row; 100 are in flight, and their creation counts. PostgreSQL has its default settings, fsync included.",
     "pg-boss is driven by fetch, complete and resolveFlow in batches and without a pause: its own workers and resolver wait between polls. It declares Node 22, and runs here on the same Node as the others.",

@@ -24,7 +24,6 @@ export const workstreams: Bench = {
   long: { runs: 9 },
   baseline: null,
   goals: { [`memory, ${OVERHEAD}`]: GOAL, [`JetStream, ${OVERHEAD}`]: GOAL },
-  chart: [OVERHEAD],
   async stage({ length }, measure) {
     const size = length === "smoke" ? SMOKE_SIZE : FULL_SIZE;
     const server = await startNatsServer({ jetstream: true });

@@ -103,8 +103,8 @@ describe("rows", () => {
   it("tell what was promised and not measured", () => {
     const goal: Goal = { of: "value", is: ">=", limit: 1 };
     const rows = rowsOf(null, readings("ours", 1));
-    const promised = { goals: { "ours, rate": goal, "ours, p99": goal }, chart: ["rate", "p50"] };
-    expect(missing(promised, rows)).toEqual(["ours, p99", "p50"]);
+    const promised = { goals: { "ours, rate": goal, "ours, p99": goal } };
+    expect(missing(promised, rows)).toEqual(["ours, p99"]);
   });
 
   it("name a case without variants by itself", () => {
@@ -144,7 +144,6 @@ describe("runs", () => {
       warmUps: 1,
       baseline: null,
       goals: {},
-      chart: [],
       stage: async (_, measure) => {
         await measure(["A", "B"].map(subject));
         order.push("cleared up");
@@ -178,7 +177,6 @@ describe("the length of a benchmark", () => {
       long: { runs: 3, warmUps: 2 },
       baseline: null,
       goals: {},
-      chart: [],
       stage: (_, measure) => measure([subject], { isSlow }),
     };
     const defaults = { length: "short", runs: null, operations: null, minutes: null, peers: false } as const;

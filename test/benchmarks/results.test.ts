@@ -1,10 +1,9 @@
-/** What is made of stored measurements: the report, the charts, and that those in the repository are made so. */
+/** What is made of stored measurements: their files and the performance page. */
 import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { pathToFileURL } from "node:url";
 import { describe, expect, it } from "vitest";
-import { toChart } from "../../benchmarks/harness/chart.js";
-import { isReliable, toReport } from "../../benchmarks/harness/report.js";
+import { toReport } from "../../benchmarks/harness/report.js";
 import { TOPICS } from "../../benchmarks/harness/report-topics.js";
 import { type Result, withOtherParts } from "../../benchmarks/harness/result.js";
 import { readResults, saveResult, writeReport } from "../../benchmarks/harness/results.js";
@@ -39,7 +38,6 @@ function result(name: string): Result {
   return {
     name,
     question: "Is a < b?",
-    chart: ["rate", "never measured"],
     notes: ["A note."],
     environment: ENVIRONMENT,
     length: "short",
@@ -111,21 +109,6 @@ describe("a run of some parts", () => {
   });
 });
 
-describe("a chart", () => {
-  it("draws one bar for a variant, to the scale of its group, with figures beside it", () => {
-    const svg = toChart(result("x")) ?? "";
-    expect(svg.match(/<rect class="(?:ours|other)".*?width="(\d+)"/g)).toHaveLength(3);
-    expect(svg).toMatch(/<rect class="ours" x="230" y="\d+" width="330".*?>20,000\/s · 2 × theirs</);
-    expect(svg).toMatch(/<rect class="other" x="230" y="\d+" width="165".*?>10,000\/s</);
-    expect(svg).toContain("<title>Is a &lt; b?</title>");
-    expect(svg).not.toContain("never measured");
-  });
-
-  it("is none without a bar", () => {
-    expect(toChart({ question: "?", chart: ["never measured"], rows: rows() })).toBeNull();
-  });
-});
-
 describe("results", () => {
   it("are kept one by one, and make the whole report", async () => {
     const folder = await mkdtemp(`${tmpdir()}/fractal-tree-results-`);
@@ -137,7 +120,9 @@ describe("results", () => {
       const results = await readResults(["y", "never measured", "x"], url);
       expect(results).toEqual([result("y"), result("x")]);
       await writeReport(results, url);
-      expect(await readdir(new URL("charts/", url))).toEqual(["x.svg", "y.svg"]);
+      const lines = (await readFile(new URL("results/x.json", url), "utf8")).split("\n");
+      const rowLines = lines.filter((line) => line.includes('"case"'));
+      expect(rowLines.map((line): unknown => JSON.parse(line.replace(/,$/, "")))).toEqual(rows());
       expect(await readFile(new URL(PAGE, url), "utf8")).toBe(toReport(results));
     } finally {
       await rm(folder, { recursive: true, force: true });
@@ -158,13 +143,7 @@ describe("results", () => {
   it("in the repository are not written by hand", async () => {
     const report = await readFile(new URL(PAGE, BENCHMARKS), "utf8");
     const results = await readResults(NAMES, BENCHMARKS);
-    expect(report.split("\n").length).toBeLessThanOrEqual(250);
+    expect(report.split("\n").length).toBeLessThanOrEqual(200);
     expect(report, "run `npm run bench -- report`").toBe(toReport(results));
-    const charts = await readdir(new URL("charts/", BENCHMARKS));
-    const drawn = results.filter((each) => isReliable(each) && toChart(each) !== null);
-    expect(charts).toEqual(drawn.map(({ name }) => `${name}.svg`).toSorted());
-    for (const each of drawn) {
-      expect(await readFile(new URL(`charts/${each.name}.svg`, BENCHMARKS), "utf8")).toBe(toChart(each));
-    }
   });
 });

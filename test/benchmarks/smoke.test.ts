@@ -19,8 +19,8 @@ const ALLOCATION_UNIT = "kB/event";
 /** These limit in absolute terms what no machine's speed changes, such as a pause, a size or the cost of an idle process. */
 const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app", "backlog", "gateway", "live"]);
 
-/** A count beyond a peer's in the same run, and a pause that a backoff sets. */
-const ABSOLUTE_CASES = /lost beyond a queue group$|only child's return to the first answer$/;
+/** A pause that a backoff sets. */
+const ABSOLUTE_CASES = /only child's return to the first answer$/;
 
 function dependsOnMachine({ bench, case: name, goal, unit }: Row): boolean {
   if (ABSOLUTE_CASES.test(name)) return false;

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { heapBytes } from "../../benchmarks/harness/heap.js";
-import { Load } from "../../benchmarks/overload/overload-load.js";
+import { Load } from "../../benchmarks/soak/steady-load.js";
 import { createNode, type Node, type NodeOptions, type Transport } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";

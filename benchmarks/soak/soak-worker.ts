@@ -1,18 +1,15 @@
-/** The process of the benchmarks `overload` and `soak` that runs the commands, and counts how often it ran each of them. */
-import { setTimeout as sleep } from "node:timers/promises";
+/** The process of the benchmark `soak` that runs the commands, and counts how often it ran each of them. */
 import { connect } from "@nats-io/transport-node";
 import { createNode } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { answerParent, programInput, reportToParent } from "../harness/child-process.js";
 import { heapBytes } from "../harness/heap.js";
-import { PLAIN_SUBJECT, type WorkerReport } from "./overload-load.js";
+import { PLAIN_SUBJECT, type WorkerReport } from "./steady-load.js";
 
-const { servers, concurrency, queueMax, waitMs, computeMs } = programInput() as {
+const { servers, concurrency, queueMax } = programInput() as {
   readonly servers: string;
   readonly concurrency: number;
   readonly queueMax: number;
-  readonly waitMs: number;
-  readonly computeMs: number;
 };
 
 /** Commands are numbered; how often each was run. */
@@ -36,12 +33,8 @@ function note(number: number): void {
   mostRunning = Math.max(mostRunning, ++running);
 }
 
-/** Waits and computes as long as it was told. */
 async function work({ number }: { readonly number: number }): Promise<number> {
   note(number);
-  if (waitMs > 0) await sleep(waitMs);
-  const untilMs = performance.now() + computeMs;
-  while (performance.now() < untilMs);
   running--;
   return number;
 }
