@@ -1,7 +1,11 @@
-/** npm builds a git dependency only through its `prepare` script: without one, the package installs empty. */
+/**
+ * npm builds a git dependency only through its `prepare` script. pnpm runs `prepack` after that, so `prepack` must leave
+ * a build too. Otherwise the package installs without its code.
+ */
 import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
 import { requiredProgram } from "../support/required-programs.js";
+import { installWithPnpm } from "./pnpm.js";
 import { expectReadmeExampleToRun } from "./readme-example.js";
 import { copyOfCheckout, runAsUser, temporaryFolder } from "./user-shell.js";
 
@@ -29,15 +33,26 @@ async function commitAll(folder: string): Promise<void> {
   await runAsUser(folder, git, ...settings.flatMap((each) => ["-c", each]), "commit", "--quiet", "--message=sources");
 }
 
-it("has its code, its dashboard and its command when installed from a git URL", LIMIT, async () => {
-  await using repository = await copyOfCheckout();
-  await using project = await temporaryFolder();
-  await commitAll(repository.folder);
-  const run = (program: string, ...args: readonly string[]) => runAsUser(project.folder, program, ...args);
-  await run("npm", "init", "-y");
-  await run("npm", "install", "--no-audit", "--no-fund", `git+${pathToFileURL(repository.folder).href}`);
+async function installWithNpm(project: string, url: string): Promise<void> {
+  await runAsUser(project, "npm", "init", "-y");
+  await runAsUser(project, "npm", "install", "--no-audit", "--no-fund", url);
+}
 
-  expect((await run(process.execPath, "--input-type=module", "-e", PROGRAM)).stdout).toBe("SYNCHRONIZED 200\n");
-  expect((await run("npx", "--no-install", "fractal-tree", "--help")).stdout).toContain("usage: fractal-tree");
-  await expectReadmeExampleToRun(project.folder);
-});
+it.for([
+  ["npm", installWithNpm],
+  ["pnpm", installWithPnpm],
+] as const)(
+  "has its code, its dashboard and its command when %s installs it from a git URL",
+  LIMIT,
+  async ([, install]) => {
+    await using repository = await copyOfCheckout();
+    await using project = await temporaryFolder();
+    await commitAll(repository.folder);
+    await install(project.folder, `git+${pathToFileURL(repository.folder).href}`);
+
+    const run = (program: string, ...args: readonly string[]) => runAsUser(project.folder, program, ...args);
+    expect((await run(process.execPath, "--input-type=module", "-e", PROGRAM)).stdout).toBe("SYNCHRONIZED 200\n");
+    expect((await run("npx", "--no-install", "fractal-tree", "--help")).stdout).toContain("usage: fractal-tree");
+    await expectReadmeExampleToRun(project.folder);
+  },
+);

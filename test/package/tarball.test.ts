@@ -1,12 +1,13 @@
 /** What is published works for whoever installs it: packed, installed into an empty project, imported, typechecked, run. */
 import { existsSync } from "node:fs";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, posix } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { packedFiles } from "../../docs/site/packed.js";
+import { installWithPnpm } from "./pnpm.js";
 import { expectReadmeExampleToRun } from "./readme-example.js";
-import { pack, ROOT, runAsUser } from "./user-shell.js";
+import { pack, ROOT, runAsUser, temporaryFolder } from "./user-shell.js";
 
 const PROGRAM = `
 import { createNode, memoryTransport } from "fractal-tree";
@@ -101,6 +102,7 @@ function linksIn(text: string): readonly string[] {
 const SET_UP_LIMIT_MS = 900_000;
 
 let project = "";
+let tarball = "";
 let packed: readonly string[] = [];
 
 /** Runs a program in the project. */
@@ -116,6 +118,7 @@ async function inPage(page: string, pattern: RegExp): Promise<string> {
 beforeAll(async () => {
   project = await mkdtemp(join(tmpdir(), "fractal-tree-tarball-"));
   const { filename, files } = await pack(project);
+  tarball = filename;
   packed = files.map(({ path }) => path);
   await inProject("npm", "init", "-y");
   await writeFile(join(project, "program.mjs"), PROGRAM);
@@ -160,6 +163,19 @@ describe("the tarball", () => {
     expect.hasAssertions();
     await expectReadmeExampleToRun(project);
   });
+
+  it(
+    "installs with the setup guide's pnpm command, and runs the README's example",
+    { timeout: SET_UP_LIMIT_MS },
+    async () => {
+      await using other = await temporaryFolder();
+      await copyFile(join(project, tarball), join(other.folder, tarball));
+      await installWithPnpm(other.folder);
+      const { stdout } = await runAsUser(other.folder, "node_modules/.bin/fractal-tree", "--help");
+      expect(stdout).toContain("usage: fractal-tree");
+      await expectReadmeExampleToRun(other.folder);
+    },
+  );
 
   it("runs as one bundle, with the banner that the setup guide gives", async () => {
     const banner = await inPage("docs/guides/setup.md", /--banner:js='([^']+)'/);
