@@ -12,23 +12,62 @@ export interface HandlerRun {
 
 /** What must hold at every step. */
 export type Invariant =
+  /**
+   * Two processes at one path never share an epoch, and a process never changes its epoch. A parent never accepts an
+   * older epoch after a newer one. A replacement starts only after its predecessor has ended. A process gives up its
+   * path only to a newer one.
+   */
   | "one-live-epoch"
+  /**
+   * A call is never completed by an epoch older than the one its caller knew. A process that was replaced while frozen
+   * starts no handler. Shared documents never go back to an older version.
+   */
   | "no-stale-effect"
+  /**
+   * Every call ends exactly once, by its deadline, with a true outcome: a `notStarted` call did not run, and a
+   * `completed` call did.
+   */
   | "one-outcome"
+  /**
+   * A live and reachable process that is replaced loses no call that it has started. In a recovered tree, a rolling
+   * deploy loses no call at all, and the old process leaves gracefully.
+   */
   | "handover"
+  /**
+   * A handler runs at most once for each call in each process. Unless the call is idempotent, it runs at most once at
+   * each target. Checked at the end.
+   */
   | "runs-once"
+  /** No supervisor exceeds its restart limits, counting failed starts. */
   | "restart-budget"
+  /** No owned child is alive after its supervisor has ended, and an ended node starts nothing. */
   | "nothing-outlives"
+  /** A stopping node ends by its deadline, measured on its own clock. */
   | "shutdown-deadline"
+  /**
+   * Within 60 seconds after the last fault, the whole tree is `SYNCHRONIZED` and stays so. Every node answers at the
+   * first attempt, and every child has the latest shared document.
+   */
   | "heals"
+  /** A command that requires a version of the shared document runs only on a node that has that version. */
   | "sync-before-run"
+  /** A handler sees the real caller, however many nodes the call passed through. */
   | "true-caller"
+  /**
+   * A nested call is cancelled within one heartbeat of the outer call's deadline, unless a fault delays the message.
+   */
   | "ends-with-caller"
+  /** A live and connected node is not declared dead if it froze for no longer than the tolerated pause. */
   | "no-false-death"
+  /** A node that resumes from a pause reads its pending messages before it judges any peer. */
   | "no-late-verdict"
+  /** `one_for_all` and `rest_for_one` restart every affected sibling. */
   | "strategy"
+  /** No timer or subscription is left after shutdown. */
   | "ends-clean"
+  /** A recovered tree has no messages in flight, few timers, and heartbeats at their longest interval. */
   | "rests"
+  /** No exception or promise rejection goes unhandled. */
   | "no-uncaught";
 
 export interface Violation {

@@ -12,19 +12,36 @@ import {
 } from "./setup.js";
 
 export type Invariant =
+  /** A call that is not idempotent starts at most once over both routes. */
   | "at-most-once"
+  /** A `notStarted` call did not start. */
   | "true-outcome"
+  /** Every call ends by its deadline. */
   | "settles"
+  /**
+   * Every rule on the way allowed the call within the ticket's lifetime plus the timeouts of the ticket request and the
+   * call.
+   */
   | "authorized"
+  /** The handler sees the real caller. */
   | "true-caller"
+  /** No call goes direct past an older release or a rule without `authorizeCacheMs`, or with a `commandId`. */
   | "stays-in-tree"
+  /** A pool that is not direct uses no subject of direct routes, and causes no additional `authorize` call. */
   | "opt-in"
+  /** A held member starts no handler. */
   | "held"
+  /** No call fails in `deploys` or `rootOutage`, and idle members serve at once after `overload`. */
   | "loses-nothing"
+  /** Direct calls cause no message at the root. */
   | "root-is-idle"
+  /** A session without calls sends nothing. */
   | "idle-is-silent"
+  /** No timer or subscription outlives its node. */
   | "ends-clean"
+  /** After the faults, every caller that may call directly does so again. */
   | "recovers"
+  /** No exception or promise rejection goes unhandled. */
   | "no-uncaught";
 
 export interface CallPlan {

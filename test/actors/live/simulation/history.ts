@@ -2,22 +2,55 @@
 import type { LiveEnd } from "../../../../src/app.js";
 import type { BrokenRule } from "../../../simulation/seed-worker.js";
 
-/** The seven promises in their order, and those of rooms. They are explained in docs/internals/simulation.md. */
+/**
+ * The promises of live actors and of rooms. `conditions.ts` says when a time is calm. The rules of rooms accept three limits:
+ *
+ * - A broadcast may be lost without a gap if it was made during a fault, and its replica ended before the next calm second.
+ * - In a feed's first 300 ms, before it has a direct route, a kill of the root may delay a broadcast.
+ * - While a replica knows two starts of an id, their wall clocks may decide which one it lists.
+ */
 export type Invariant =
+  /**
+   * Only a newer start replaces an actor, unless the two are within one message's delay. After a calm second, only one
+   * runs.
+   */
   | "newest-wins"
+  /**
+   * No call, list or watch reports a healthy actor as gone, even while the root changes. Calm calls succeed within a
+   * second.
+   */
   | "found"
+  /** Starts, timers and calls within one replica go on during any fault. No actor or replica ends without a reason. */
   | "outage"
+  /** An actor ends with its replica's stop. When it is calm again, calls and watches say that it is gone. */
   | "gone"
+  /** Events are applied at most once and in their caller's order, and each answer or `notStarted` is true. */
   | "at-most-once"
+  /** A crash is logged with its stack, stops the invocations, and ends or restarts only that actor. */
   | "contained-crash"
+  /** Messages of `sendToActor` arrive once and in order. They are lost only with their replica. */
   | "messages"
+  /** A member gets a broadcast at most once, in the order of the sending replica. */
   | "room-order"
+  /**
+   * A broadcast arrives within a second, also during a stop or a third replica's kill. After other faults it arrives,
+   * or a gap does before the sender's next one.
+   */
   | "room-reach"
+  /** A kill gives each member a gap. Calm times and orderly stops give none, unless the member's queue was full. */
   | "room-gap"
+  /** Only members get broadcasts and gaps, `except` holds, and an ended actor cannot join. */
   | "room-members"
+  /**
+   * An id is listed once, by its newest start: at once in its replica, and after a calm second elsewhere. An outage
+   * removes no member.
+   */
   | "room-presence"
+  /** A watch yields true differences at most ten times a second, and ends with its signal or its replica. */
   | "room-watch"
+  /** A replica's first calls wait at most three seconds, and later calls do not wait. */
   | "room-calls"
+  /** No exception or promise rejection goes unhandled. */
   | "no-uncaught";
 
 export interface Setup {
