@@ -363,7 +363,7 @@ export class OpenJetStreamLog implements OpenLog {
   #reportCopies(damaged: readonly string[]): void {
     if (damaged.length === 0) return;
     const what = `records are missing from ${this.#describe(damaged)}, but another copy or a snapshot has their content`;
-    const error = new Error(`${what}; see "A damaged replica" in docs/operations/nats.md`);
+    const error = new Error(`${what}; see "A damaged replica" in docs/reference/nats.md`);
     surface(withCode(error, "LOG_COPY_DAMAGED"), `the log ${this.#options.name} has a damaged replica`);
   }
 

@@ -1,4 +1,4 @@
-/** `fractal-tree doctor` against real servers, one of which is set up by the very commands of docs/operations/credentials.md. */
+/** `fractal-tree doctor` against real servers, one of which is set up by the very commands of docs/operations/nats.md. */
 import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -25,7 +25,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
 
 describe("the server of the guide", () => {
-  const guide = readFileSync(join(ROOT, "docs/operations/credentials.md"), "utf8");
+  const guide = readFileSync(join(ROOT, "docs/operations/nats.md"), "utf8");
   const [certificates = "", users = "", checks = ""] = guide.match(/(?<=```(?:sh|js)\n).*?(?=```)/gs) ?? [];
   const env = { ...process.env, ROOT_PASSWORD: "root-pw", ORDERS_PASSWORD: "orders-pw", CLI_PASSWORD: "cli-pw" };
   const shell = async (script: string) =>

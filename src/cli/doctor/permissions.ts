@@ -28,7 +28,7 @@ export async function checkPermissions(nats: NatsOptions, who: string, needed: N
     "permissions",
     found,
     [refused.some((each) => !OPTIONAL.test(each)), "fail", cure],
-    [refused.length > 0, "warn", `${cure}: see "Subjects" in docs/operations/credentials.md`],
+    [refused.length > 0, "warn", `${cure}: see "Subjects" in docs/reference/permissions.md`],
   );
 }
 

@@ -42,7 +42,7 @@ export function checkSecurity(address: string, info: Pick<ServerInfo, "tls_requi
   return judged("security", found, [
     !(hasTls && hasUsers) && !isLoopback(address.replace(/:\d+$/, "")),
     "warn",
-    "require both: see docs/operations/credentials.md",
+    "require both: see docs/operations/nats.md",
   ]);
 }
 

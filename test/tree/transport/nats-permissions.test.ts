@@ -89,8 +89,8 @@ describe("natsPermissions", () => {
   });
 });
 
-test("docs/operations/credentials.md shows what formatNatsPermissions writes", () => {
-  const text = readFileSync(new URL("../../../docs/operations/credentials.md", import.meta.url), "utf8");
+test("docs/reference/permissions.md shows what formatNatsPermissions writes", () => {
+  const text = readFileSync(new URL("../../../docs/reference/permissions.md", import.meta.url), "utf8");
   expect(text).toContain(formatNatsPermissions(natsPermissions("shop.orders", { tree: "prod" })));
 });
 
