@@ -4,6 +4,8 @@
  * The root knows nothing of aliases. A call for an id that this replica has neither declared nor resolved goes to the root
  * first, and the election is read only if the root rejects it. The leader is remembered until a call misses it. Calls that
  * have not started wait here, in order. A call that may have started returns to its caller, who repeats it if it is idempotent.
+ *
+ * A call in flight may still come back unstarted. So no call goes to a new destination while one is in flight to the last.
  */
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
 import { CANCELLED_UNSENT, type OutgoingCall } from "../../calls/call-entry.js";
@@ -31,6 +33,9 @@ interface Alias {
   wasResolved: boolean;
   /** Each with the function that cancels its timer. */
   readonly waiting: Map<AliasCall, () => void>;
+  /** The path of the root or the replica to which the calls in flight were sent. */
+  destination: string;
+  readonly inFlight: Set<AliasCall>;
   /** Reads of the election since a call last arrived. */
   reads: number;
   /** Cancels the read in flight, or the pause before it. */
@@ -84,8 +89,8 @@ export class SingletonAliases implements Way {
     const id = splitTarget(target).childId;
     const entry: AliasCall = { call, target, id, number: this.#count++, refusal: NO_LEADER, cancel: () => {} };
     this.#calls.set(call.sink, entry);
-    if (!this.#isSingleton(id)) return this.#sendToRoot(entry);
     const alias = this.#aliasOf(id);
+    if (!this.#isSingleton(id)) return this.#sendToRoot(entry, alias);
     if (alias.waiting.size >= 2 * core.options.linkQueueMax) {
       return this.#settle(
         entry,
@@ -94,7 +99,7 @@ export class SingletonAliases implements Way {
     }
     call.sink.sent?.();
     const leader = owned.leads(id) ? core.path : alias.leader;
-    if (leader === null || alias.waiting.size > 0) this.#wait(entry);
+    if (leader === null || alias.waiting.size > 0 || wouldOvertake(alias, leader)) this.#wait(entry);
     else this.#sendToLeader(entry, alias, leader);
   }
 
@@ -109,15 +114,31 @@ export class SingletonAliases implements Way {
   #aliasOf(id: string): Alias {
     const known = this.#aliases.get(id);
     if (known !== undefined) return known;
-    const alias: Alias = { id, leader: null, wasResolved: false, waiting: new Map(), reads: 0, stopReading: null };
+    const alias: Alias = {
+      id,
+      leader: null,
+      wasResolved: false,
+      waiting: new Map(),
+      destination: this.#root,
+      inFlight: new Set(),
+      reads: 0,
+      stopReading: null,
+    };
     this.#aliases.set(id, alias);
     return alias;
   }
 
+  /** Callers choose the ids, so one that is not known as a singleton's is kept only while it has calls. */
+  #forgetIfUnused(id: string): void {
+    const alias = this.#aliases.get(id);
+    if (alias === undefined || this.#isSingleton(id)) return;
+    if (alias.waiting.size === 0 && alias.inFlight.size === 0) this.#aliases.delete(id);
+  }
+
   /** `authorize` may allow a singleton's real path and reject its alias. */
-  #sendToRoot(entry: AliasCall): void {
+  #sendToRoot(entry: AliasCall, alias: Alias): void {
     const { call } = entry;
-    this.#send(entry, this.#root, call.content, {
+    this.#send(entry, alias, this.#root, call.content, {
       sent: () => call.sink.sent?.(),
       settle: (outcome) => {
         const mayBeAlias = outcome.code === "FORBIDDEN" || isMissing(outcome, entry.id);
@@ -130,7 +151,7 @@ export class SingletonAliases implements Way {
   #sendToLeader(entry: AliasCall, alias: Alias, leader: string): void {
     // A link would keep an idempotent call for a child that may never return there.
     const content = entry.call.content.idempotent ? { ...entry.call.content, idempotent: false } : entry.call.content;
-    this.#send(entry, leader, content, {
+    this.#send(entry, alias, leader, content, {
       settle: (outcome) => {
         if (isMiss(outcome, leader, alias.id)) {
           alias.leader = null;
@@ -143,7 +164,13 @@ export class SingletonAliases implements Way {
     });
   }
 
-  #send(entry: AliasCall, parent: string, content: OutgoingCall["content"], answers: Omit<CallSink, "progress">): void {
+  #send(
+    entry: AliasCall,
+    alias: Alias,
+    parent: string,
+    content: OutgoingCall["content"],
+    answers: Omit<CallSink, "progress">,
+  ): void {
     const { core, work } = this.#port;
     const { id, sink: caller } = entry.call;
     const { name, key, origin } = content;
@@ -152,11 +179,23 @@ export class SingletonAliases implements Way {
     const refusal = isFromBelow ? refusalBy(core, { caller: origin?.caller ?? null, path, name }) : null;
     if (refusal !== null) return answers.settle(refusal, id);
     const { way, target } = work.wayToNode(path, name);
-    const sink: CallSink = { progress: (value) => caller.progress(value, id), ...answers };
+    const sink: CallSink = {
+      ...answers,
+      progress: (value) => caller.progress(value, id),
+      settle: (outcome) => {
+        alias.inFlight.delete(entry);
+        answers.settle(outcome, id);
+      },
+    };
     entry.cancel = () => {
       this.#calls.delete(caller);
+      alias.inFlight.delete(entry);
+      this.#forgetIfUnused(alias.id);
       way.cancel(id, target, sink);
     };
+    alias.destination = parent;
+    // A watch of a machine is a long poll, and has no place in the order.
+    if (!isBuiltIn(name)) alias.inFlight.add(entry);
     way.submit({ id, target: "", content, sink }, target);
   }
 
@@ -191,7 +230,6 @@ export class SingletonAliases implements Way {
     if (alias.waiting.size === 0) {
       alias.stopReading?.();
       alias.stopReading = null;
-      if (!alias.wasResolved) this.#aliases.delete(alias.id);
     }
     this.#settle(entry, outcome);
   }
@@ -218,14 +256,20 @@ export class SingletonAliases implements Way {
   #resolved(alias: Alias, leader: string): void {
     alias.leader = leader;
     alias.wasResolved = true;
+    if (wouldOvertake(alias, leader)) return this.#readSoon(alias);
     const inOrder = Array.from(alias.waiting.keys()).toSorted((one, other) => one.number - other.number);
     for (const entry of inOrder) if (this.#stopWaiting(entry, alias)) this.#sendToLeader(entry, alias, leader);
   }
 
-  #settle({ call }: AliasCall, outcome: Outcome): void {
+  #settle({ call, id }: AliasCall, outcome: Outcome): void {
     this.#calls.delete(call.sink);
+    this.#forgetIfUnused(id);
     call.sink.settle(outcome, call.id);
   }
+}
+
+function wouldOvertake({ destination, inFlight }: Alias, leader: string): boolean {
+  return inFlight.size > 0 && destination !== leader;
 }
 
 function isMissing({ code, message }: Outcome, id: string): boolean {
