@@ -27,7 +27,7 @@ export class HeapGuard {
   }
 }
 
-function oldGenerationUsedBytes(): number {
+export function oldGenerationUsedBytes(): number {
   const spaces = getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith("new_"));
   return spaces.reduce((sum, space) => sum + space.space_used_size, 0);
 }

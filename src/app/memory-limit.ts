@@ -1,11 +1,12 @@
 /**
  * Keeps an application's logs small enough to be loaded again. Their state is in memory, so the limit follows from the
  * heap and the memory of the process. Only new calls are rejected: accepted work goes on, and so does deleting.
- * Live actors, their waiting messages and their rooms count in the same limit.
+ * Live actors, their waiting messages and their rooms count in the same limit. The actors need no space for snapshots,
+ * so they count against the whole heap, and for no more than the heap really holds.
  */
 import type { Footprint } from "../../machines/log/footprint.js";
 import { RateLimit } from "../base/time/rate-limit.js";
-import { HeapGuard } from "./heap-guard.js";
+import { HeapGuard, oldGenerationUsedBytes } from "./heap-guard.js";
 import type { ResolvedAppOptions } from "./options.js";
 import type { Memory } from "./process-memory.js";
 
@@ -36,6 +37,7 @@ export class MemoryLimit {
   readonly #messages: RateLimit;
   readonly #heap: HeapGuard;
   #liveBytes = 0;
+  #actorBytes = 0;
 
   constructor(footprints: ReadonlySet<Footprint>, memory: Memory, options: Options) {
     this.#footprints = footprints;
@@ -45,9 +47,14 @@ export class MemoryLimit {
     this.#messages = new RateLimit(options.clock, WARNING_INTERVAL_MS);
   }
 
-  /** Counts memory of live actors. Negative bytes release it. */
+  /** Counts the rooms and waiting messages of live actors. Negative bytes release it. */
   add(bytes: number): void {
     this.#liveBytes += bytes;
+  }
+
+  /** Counts the estimated size of running live actors. Negative bytes release it. */
+  addActorBytes(bytes: number): void {
+    this.#actorBytes += bytes;
   }
 
   /**
@@ -55,9 +62,11 @@ export class MemoryLimit {
    * Starts and joins of live actors ask for a share below 1, and also need space in the real heap.
    */
   whyFull(shareMax = 1): string | null {
-    if (shareMax < 1 && this.#heap.isFull(this.#liveBytes))
-      return this.#reportFull(100, "its heap has no space for more live actors: raise --max-old-space-size");
-    const { share, remedy, isMostlyLive } = this.#usage();
+    if (shareMax < 1 && this.#heap.isFull(this.#liveBytes + this.#actorBytes))
+      return this.#reportFull(100, "the heap has no space for more live actors: raise --max-old-space-size");
+    // Reading the heap is too slow for every write.
+    if (this.#usage(this.#actorBytes).share < WARNING_SHARE) return null;
+    const { share, remedy, isMostlyLive } = this.#usage(this.#confirmedActorBytes());
     if (share < WARNING_SHARE) return null;
     const percent = Math.floor(100 * share);
     const advice = this.#advice(remedy, isMostlyLive);
@@ -67,9 +76,13 @@ export class MemoryLimit {
   }
 
   #advice(remedy: string, isMostlyLive: boolean): string {
-    if (isMostlyLive)
-      return `most of it is live actors, their rooms and their waiting messages: add replicas, or ${remedy}`;
-    return this.#options.address.kind === "postgres"
+    const { kind } = this.#options.address;
+    if (isMostlyLive) {
+      const isSingleProcess = kind === "folder" || kind === "memory";
+      const alternative = isSingleProcess ? "stop some of them" : "add replicas";
+      return `most of it is live actors, their rooms and their waiting messages: ${alternative}, or ${remedy}`;
+    }
+    return kind === "postgres"
       ? `delete tasks or keys of the store, lower the limits in parts.services, or ${remedy}`
       : `delete actors or tasks, shorten their retention, ${remedy}, or move to PostgreSQL`;
   }
@@ -92,7 +105,12 @@ export class MemoryLimit {
     return why;
   }
 
-  #usage(): Usage {
+  #confirmedActorBytes(): number {
+    if (this.#actorBytes === 0) return 0;
+    return Math.min(this.#actorBytes, Math.max(0, oldGenerationUsedBytes() - HEAP_RESERVE_BYTES));
+  }
+
+  #usage(actorBytes: number): Usage {
     let heapBytes = this.#liveBytes;
     let contentBytes = 0;
     for (const footprint of this.#footprints) {
@@ -101,10 +119,10 @@ export class MemoryLimit {
     }
     // Between two snapshots a log collects as many bytes of records as it has content, and each record is on the heap.
     const heapMax = HEAP_SHARE * Math.max(this.#memory.heapBytes - HEAP_RESERVE_BYTES, HEAP_MIN_BYTES);
-    const ofHeap = (heapBytes + contentBytes) / heapMax;
+    const ofHeap = (heapBytes + contentBytes + HEAP_SHARE * actorBytes) / heapMax;
     const copies = CONTENT_COPIES[this.#options.address.kind];
-    const ofMemory = (heapBytes / HEAP_SHARE + copies * contentBytes) / this.#memory.totalBytes;
-    const isMostlyLive = 2 * this.#liveBytes > heapBytes + contentBytes;
+    const ofMemory = ((heapBytes + actorBytes) / HEAP_SHARE + copies * contentBytes) / this.#memory.totalBytes;
+    const isMostlyLive = 2 * this.#liveBytes + actorBytes > heapBytes + contentBytes;
     if (ofHeap > ofMemory) return { share: ofHeap, remedy: "raise --max-old-space-size", isMostlyLive };
     return { share: ofMemory, remedy: "give the process more memory", isMostlyLive };
   }

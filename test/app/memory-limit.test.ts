@@ -4,10 +4,11 @@ import { syncBuiltinESMExports } from "node:module";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createMachine } from "xstate";
 import { Footprint } from "../../machines/log/footprint.js";
+import { ADMISSION_SHARE } from "../../src/actors/live/live-memory.js";
 import { actorKind, type App, liveKind, startApp } from "../../src/app.js";
 import { MemoryLimit } from "../../src/app/memory-limit.js";
 import { resolveAppOptions } from "../../src/app/options.js";
-import { memoryOfProcess } from "../../src/app/process-memory.js";
+import { type Memory, memoryOfProcess } from "../../src/app/process-memory.js";
 import { scratchFolder } from "../log/raft/folders.js";
 import { double, recorder } from "./shop.js";
 
@@ -141,4 +142,27 @@ it("names the memory if that is the smaller limit", () => {
   expect(limit.whyFull()).toContain("give the process more memory");
   footprint.replace("key", row, undefined);
   expect(footprint).toMatchObject({ heapBytes: 0, contentBytes: 0 });
+});
+
+function limitOn(storage: string, memory: Memory): MemoryLimit {
+  return new MemoryLimit(new Set(), memory, resolveAppOptions({ name: "chat", storage, logger: recorder().logger }));
+}
+
+it("takes live actors and writes while the real heap has space, whatever the estimate of the actors", () => {
+  const heapBytes = 2 * v8.getHeapStatistics().used_heap_size + 32 * MIB;
+  const limit = limitOn("memory", { heapBytes, totalBytes: 4 * heapBytes });
+  limit.addActorBytes(2 * heapBytes);
+  expect([limit.whyFull(ADMISSION_SHARE), limit.whyFull()]).toEqual([null, null]);
+  limit.add(heapBytes / 2 - 9 * MIB);
+  expect(limit.whyFull()).toContain("most of it is live actors");
+});
+
+it.each([
+  ["file:data", false],
+  ["memory", false],
+  ["postgres://localhost/chat", true],
+])("advises more replicas for live actors only if the storage allows them (%s)", (storage, isAdvised) => {
+  const limit = limitOn(storage, { heapBytes: 64 * MIB, totalBytes: 4_096 * MIB });
+  limit.add(64 * MIB);
+  expect(limit.whyFull()?.includes("add replicas")).toBe(isAdvised);
 });

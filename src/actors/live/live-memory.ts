@@ -4,6 +4,8 @@ import type { NodeCore } from "../../tree/node/core/core.js";
 export interface LiveMemory {
   /** Negative bytes release memory. */
   add(bytes: number): void;
+  /** Like `add`, for running actors, whose size is only a guess. */
+  addActorBytes(bytes: number): void;
   /** Returns a reason if this share of the limit is in use, or else null. */
   whyFull(shareMax?: number): string | null;
 }
@@ -15,7 +17,7 @@ export const ADMISSION_SHARE = 0.9;
 export const BACKLOG_MIN_BYTES = 1_048_576;
 
 /** A node outside an application has no limit. */
-const UNLIMITED: LiveMemory = { add: () => {}, whyFull: () => null };
+const UNLIMITED: LiveMemory = { add: () => {}, addActorBytes: () => {}, whyFull: () => null };
 
 const byCore = new WeakMap<NodeCore, LiveMemory>();
 

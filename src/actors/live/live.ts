@@ -127,7 +127,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
       throw liveError(actor, "ACTOR_OVERLOADED", `${core.path} already runs ${actorsMax} of this kind (actorsMax)`);
     const whyFull = earlier === undefined ? memoryOf(core).whyFull(ADMISSION_SHARE) : null;
     if (whyFull !== null) throw liveError(actor, "ACTOR_OVERLOADED", whyFull);
-    memoryOf(core).add(ACTOR_BYTES);
+    memoryOf(core).addActorBytes(ACTOR_BYTES);
     this.#starts++;
     this.#serve();
     this.#actors.set(actor);
@@ -141,7 +141,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
   }
 
   ended(actor: LiveActor): void {
-    memoryOf(this.core).add(-ACTOR_BYTES);
+    memoryOf(this.core).addActorBytes(-ACTOR_BYTES);
     this.#actors.delete(actor);
     this.#registrar.ended(actor);
     this.rooms?.ended(actor);
