@@ -9,7 +9,7 @@
 import type { AnyEventObject, AnyStateMachine, StateValue } from "xstate";
 import { nextBackoffMs } from "../../../machines/supervision/backoff.js";
 import { ActorError } from "../../base/errors.js";
-import { shortened, textOf, toError } from "../../base/mishaps.js";
+import { codeOf, shortened, textOf, toError } from "../../base/mishaps.js";
 import type { Timer } from "../../base/time/clock.js";
 import { intervalNow, setLimit } from "../../base/time/manual-clock.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
@@ -45,8 +45,11 @@ export interface EventIdentity {
 /** Gets each change, and null at the end. */
 export type LiveListener = (view: MachineView | null) => void;
 
+/** An event that has yet to pass the kind's schema, or the schema's result for an event that many actors get. */
+type Incoming = { readonly event: AnyEventObject } | { readonly validated: Validated | Promise<Validated> };
+
 interface WaitingEvent {
-  readonly event: AnyEventObject;
+  readonly incoming: Incoming;
   readonly identity: EventIdentity | null;
   readonly resolve: (view: MachineView) => void;
   readonly reject: (error: unknown) => void;
@@ -174,7 +177,7 @@ export class LiveActor implements PlainActorOptions {
       const { queueMax } = this.definition.settings;
       throw liveError(this, "ACTOR_OVERLOADED", `${queueMax} events already wait for it (queueMax); try again later`);
     }
-    return this.#accept(event, identity);
+    return this.#accept({ event }, identity);
   }
 
   /** @throws ActorError once the actor has ended */
@@ -182,9 +185,19 @@ export class LiveActor implements PlainActorOptions {
     if (this.end !== null) throw this.#endedError();
   }
 
-  receiveBroadcast(room: string, event: AnyEventObject, onError: (error: unknown) => void): void {
-    if (this.#isQueueFull) this.receiveGap(room);
-    else this.#acceptUnanswered(event, onError);
+  /** The machine gets the event or a gap. */
+  receiveBroadcast(
+    room: string,
+    validated: Validated | Promise<Validated>,
+    onRejected: (error: unknown) => void,
+  ): void {
+    if (this.#isQueueFull) return this.receiveGap(room);
+    this.#acceptUnanswered({ validated }, (error) => {
+      // A crash has its own log event, and an ended actor is no member.
+      if (codeOf(error) !== "ACTOR_INVALID_EVENT") return;
+      onRejected(error);
+      if (this.end === null) this.receiveGap(room);
+    });
   }
 
   /** One gap for each room may wait beyond `queueMax`. */
@@ -193,25 +206,25 @@ export class LiveActor implements PlainActorOptions {
     const gap = { type: "room.gap", room };
     (this.#gaps ??= new Map()).set(room, gap);
     // It fails only with a crash, which is logged, or with the actor's end.
-    this.#acceptUnanswered(gap, () => {});
+    this.#acceptUnanswered({ event: gap }, () => {});
   }
 
   get #isQueueFull(): boolean {
     return this.#waiting !== null && this.#waiting.size >= this.definition.settings.queueMax;
   }
 
-  #acceptUnanswered(event: AnyEventObject, onError: (error: unknown) => void): void {
+  #acceptUnanswered(incoming: Incoming, onError: (error: unknown) => void): void {
     try {
-      const view = this.#accept(event, null);
+      const view = this.#accept(incoming, null);
       if (view instanceof Promise) view.catch(onError);
     } catch (error) {
       onError(error);
     }
   }
 
-  #accept(event: AnyEventObject, identity: EventIdentity | null): MachineView | Promise<MachineView> {
-    if (this.#isBusy || this.#running === null || this.#waiting !== null) return this.#enqueue(event, identity); // LA1
-    return this.#process(event, identity);
+  #accept(incoming: Incoming, identity: EventIdentity | null): MachineView | Promise<MachineView> {
+    if (this.#isBusy || this.#running === null || this.#waiting !== null) return this.#enqueue(incoming, identity); // LA1
+    return this.#process(incoming, identity);
   }
 
   /** The view as callers see it. It shares objects with the machine. @throws what `publicContext` throws */
@@ -286,12 +299,14 @@ export class LiveActor implements PlainActorOptions {
     if (this.#listeners !== null) for (const listener of this.#listeners) listener(this.view);
   }
 
-  #process(event: AnyEventObject, identity: EventIdentity | null): MachineView | Promise<MachineView> {
-    if (this.#gaps?.get(event["room"]) === event) {
-      this.#gaps.delete(event["room"]);
-      return this.#apply(event, null);
-    }
-    const validated = validateEvent(this.definition, event, this.clock);
+  #validate(event: AnyEventObject): Validated | Promise<Validated> {
+    if (this.#gaps?.get(event["room"]) !== event) return validateEvent(this.definition, event, this.clock);
+    this.#gaps.delete(event["room"]);
+    return event;
+  }
+
+  #process(incoming: Incoming, identity: EventIdentity | null): MachineView | Promise<MachineView> {
+    const validated = "event" in incoming ? this.#validate(incoming.event) : incoming.validated;
     if (!(validated instanceof Promise)) return this.#apply(validated, identity);
     this.#isBusy = true;
     return validated.then(async (result) => {
@@ -358,11 +373,11 @@ export class LiveActor implements PlainActorOptions {
     return this.#unhandled?.has(`${caller}.${number}`) !== true;
   }
 
-  #enqueue(event: AnyEventObject, identity: EventIdentity | null): Promise<MachineView> {
+  #enqueue(incoming: Incoming, identity: EventIdentity | null): Promise<MachineView> {
     const waiting = (this.#waiting ??= new Set());
     // An action of the machine may be the sender. A turn of its own keeps a cycle of such events from blocking the process.
     if (waiting.size === 0) this.clock.defer(() => this.#drain());
-    return new Promise((resolve, reject) => waiting.add({ event, identity, resolve, reject }));
+    return new Promise((resolve, reject) => waiting.add({ incoming, identity, resolve, reject }));
   }
 
   #drain(): void {
@@ -374,7 +389,7 @@ export class LiveActor implements PlainActorOptions {
       if (count-- === 0) return this.clock.defer(() => this.#drain());
       waiting.delete(next);
       try {
-        const view = this.#process(next.event, next.identity);
+        const view = this.#process(next.incoming, next.identity);
         if (view instanceof Promise) view.then(next.resolve, next.reject);
         else next.resolve(view);
       } catch (error) {

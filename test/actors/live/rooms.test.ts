@@ -113,6 +113,35 @@ describe("broadcasts", () => {
     expect(heard).toEqual([0, 1, "gap in lobby"]);
   });
 
+  it.for(["synchronous", "asynchronous"])(
+    "pass a %s schema once, and become a gap where it rejects them",
+    async (mode) => {
+      const logged: unknown[] = [];
+      const checked: unknown[] = [];
+      const check = (given: unknown) => {
+        const value = given as ReturnType<typeof say>;
+        checked.push(value.text);
+        return value.text === "new" ? { issues: [{ message: "unknown text" }] } : { value };
+      };
+      const validate = mode === "synchronous" ? check : async (given: unknown) => check(given);
+      const events = { "~standard": { version: 1, vendor: "chat", validate } } as const;
+      await using app = await testApp({ name: "chat", logger: loggerInto(logged) });
+      const older = app.live.of(liveKind("member", memberMachine, { events }));
+      const newer = app.live.of(member);
+      const [ada, bob, cy] = await Promise.all([enter(older, "ada"), enter(older, "bob"), enter(newer, "cy")]);
+      await older.room("lobby").broadcast(say("old"));
+      await newer.room("lobby").broadcast(say("new"));
+      await app.pass(1);
+      expect([ada.heard, bob.heard]).toEqual([
+        ["old", "gap in lobby"],
+        ["old", "gap in lobby"],
+      ]);
+      expect(cy.heard).toEqual(["old", "new"]);
+      expect(checked).toEqual(["old", "new"]);
+      expect(logged).toMatchObject([{ event: "live.broadcastLost", err: { code: "ACTOR_INVALID_EVENT" } }]);
+    },
+  );
+
   it("come from durable machines, whose failures are logged", async () => {
     const logged: unknown[] = [];
     const bell = actorKind(
@@ -190,7 +219,8 @@ describe("the memory limit", () => {
     const { cluster, world, of, lobby } = await startLobby();
     let bytes = 0;
     let why: string | null = null;
-    limitLiveMemory(runtimeOf(world.node("c")).core, { add: (more) => void (bytes += more), whyFull: () => why });
+    const add = (more: number): void => void (bytes += more);
+    limitLiveMemory(runtimeOf(world.node("c")).core, { add, addActorBytes: add, whyFull: () => why });
     await cluster.settle(lobby("c").members());
     await world.run(100);
     const before = bytes;
@@ -216,6 +246,7 @@ describe("the memory limit", () => {
     let bytes = 0;
     limitLiveMemory(runtimeOf(app.node).core, {
       add: (more) => void (bytes += more),
+      addActorBytes: () => {},
       whyFull: () => (bytes > 0 ? "full" : null),
     });
     await here.send({ type: "read" });

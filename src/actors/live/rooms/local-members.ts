@@ -1,10 +1,9 @@
 /** The rooms that this replica's own actors are in, and the delivery of broadcasts and gaps to them. */
-import type { AnyEventObject } from "xstate";
-import { codeOf, textOf, toError } from "../../../base/mishaps.js";
+import { textOf, toError } from "../../../base/mishaps.js";
 import type { NodeCore } from "../../../tree/node/core/core.js";
-import { decodePayload } from "../../../tree/protocol/payload.js";
 import type { LiveActor } from "../live-actor.js";
 import { addressOf } from "../messages.js";
+import { BroadcastEvent } from "./broadcast-event.js";
 import type { Broadcast, Membership } from "./feed-items.js";
 
 export class LocalMembers {
@@ -42,32 +41,39 @@ export class LocalMembers {
     return true;
   }
 
-  /** The members share one copy of the event. */
-  deliver({ room, event, except }: Broadcast): void {
+  /** A member whose schema rejects the event gets a gap instead. The sender may have a newer schema, or none. */
+  deliver({ room, event, except }: Broadcast, ofSender?: BroadcastEvent): void {
     const members = this.#byRoom.get(room);
     if (members === undefined) return;
     const { kind, id: name } = addressOf(room);
-    const decoded = decodePayload(event, "event") as AnyEventObject;
+    const shared = ofSender ?? new BroadcastEvent(event, this.#core.options.clock);
     let isLogged = false;
-    const onError = (error: unknown): void => {
-      // A crash has its own log event, and an ended actor is no member.
-      if (isLogged || codeOf(error) !== "ACTOR_INVALID_EVENT") return;
+    const onRejected = (error: unknown): void => {
+      if (isLogged) return;
       isLogged = true;
       logLostBroadcast(this.#core, kind, error);
+      this.#countGap(kind);
     };
-    for (const actor of members.keys()) if (actor.id !== except) actor.receiveBroadcast(name, decoded, onError);
+    for (const actor of members.keys()) {
+      if (actor.id !== except) actor.receiveBroadcast(name, shared.validatedFor(actor.definition), onRejected);
+    }
   }
 
   /** Tells every member that it may have missed broadcasts of this replica. */
   reportGap(replica: string): void {
-    const { log, path, options } = this.#core;
+    const { log, path } = this.#core;
     if (this.#byRoom.size === 0) return;
     log.warn({ event: "live.roomGap", path, replica }, `broadcasts of ${replica} may be lost, so members get room.gap`);
     for (const [room, members] of this.#byRoom) {
       const { kind, id: name } = addressOf(room);
-      options.telemetry?.sample({ kind: "liveGap", name: kind, path, detail: "", value: 1 });
+      this.#countGap(kind);
       for (const actor of members.keys()) actor.receiveGap(name);
     }
+  }
+
+  #countGap(kind: string): void {
+    const { path, options } = this.#core;
+    options.telemetry?.sample({ kind: "liveGap", name: kind, path, detail: "", value: 1 });
   }
 }
 

@@ -1,18 +1,17 @@
 /** `app.live.of(kind).room(name)`: checks the arguments of each call, and passes it on. */
-import type { AnyEventObject } from "xstate";
 import { unlessAborted, whenAborted } from "../../../base/async/abort.js";
 import type { WaitOptions } from "../../../base/async/deadline.js";
 import { NodeEndedError } from "../../../base/errors.js";
 import { abortSignal, known, record } from "../../../base/option-checks.js";
 import { asLongWait } from "../../../base/user-context.js";
-import { decodePayload } from "../../../tree/protocol/payload.js";
 import { eventProblem } from "../../../tree/statechart/view.js";
-import { checkId, validateEvent } from "../../shard/checks.js";
+import { checkId } from "../../shard/checks.js";
 import type { BroadcastOptions, Room, RoomChange, RoomMember } from "../api.js";
 import type { LiveClient } from "../client.js";
 import { encodeArgument, roomBytesOf } from "../encoded-views.js";
 import type { LiveKind } from "../live-kind.js";
 import { keyOf, liveError } from "../messages.js";
+import { BroadcastEvent } from "./broadcast-event.js";
 import { presenceChanges } from "./presence-watch.js";
 import type { Rooms } from "./rooms.js";
 
@@ -54,12 +53,11 @@ export class RoomHandle implements Room {
     const problem = eventProblem(given);
     if (problem !== null) throw liveError(subject, "ACTOR_INVALID_EVENT", problem);
     const event = encodeArgument(subject, "event", given, roomBytesOf(core));
-    const validated =
-      this.#withSchema &&
-      validateEvent(this.#withSchema, decodePayload(event, "event") as AnyEventObject, core.options.clock);
+    const shared = new BroadcastEvent(event, core.options.clock);
+    const validated = this.#withSchema && shared.validatedFor(this.#withSchema);
     await this.#port
       .broadcaster()
-      .broadcast({ type: "broadcast", room: this.#key, event, except: options.except ?? null }, validated);
+      .broadcast({ type: "broadcast", room: this.#key, event, except: options.except ?? null }, validated, shared);
   }
 
   async members(): Promise<readonly RoomMember[]> {

@@ -14,6 +14,7 @@ import { ADMISSION_SHARE, BACKLOG_MIN_BYTES, memoryOf } from "../live-memory.js"
 import { addressOf, keyOf, liveError } from "../messages.js";
 import type { Registrar } from "../registrar.js";
 import type { WatchSessions } from "../watch-sessions.js";
+import type { BroadcastEvent } from "./broadcast-event.js";
 import { type Broadcast, ROOMS_KIND } from "./feed-items.js";
 import { LocalMembers } from "./local-members.js";
 import { OwnFeed, type OwnFeedPort } from "./own-feed.js";
@@ -89,7 +90,7 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
   }
 
   /** `validated` gives a string if the kind's schema rejects the event. @throws ActorError, NodeEndedError */
-  async broadcast(item: Broadcast, validated: unknown): Promise<void> {
+  async broadcast(item: Broadcast, validated: unknown, shared?: BroadcastEvent): Promise<void> {
     const subject = { kind: addressOf(item.room).kind, id: null };
     const whyFull = this.#waitingBytes > BACKLOG_MIN_BYTES ? memoryOf(this.core).whyFull() : null;
     if (whyFull !== null) throw liveError(subject, "ACTOR_OVERLOADED", whyFull);
@@ -103,7 +104,7 @@ export class Rooms implements OwnFeedPort, PeerFeedsPort {
       const { options, path } = this.core;
       options.telemetry?.sample({ kind: "liveBroadcast", name: subject.kind, path, detail: "", value: 1 });
       this.feed.publish(item);
-      this.local.deliver(item);
+      this.local.deliver(item, shared);
     });
   }
 

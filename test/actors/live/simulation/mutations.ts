@@ -155,7 +155,7 @@ export const LIVE_MUTATIONS: readonly Mutation[] = [
     "silent-overflow",
     "a full queue drops broadcasts without a gap",
     ACTOR,
-    "if (this.#isQueueFull) this.receiveGap(room);",
+    "if (this.#isQueueFull) return this.receiveGap(room);",
     "if (this.#isQueueFull) return;",
   ),
   known("room-reach", "one-gap", "a member gets only its first gap", ACTOR, 'this.#gaps.delete(event["room"]);', ""),

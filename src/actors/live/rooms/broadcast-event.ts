@@ -1,0 +1,28 @@
+/** The event of one broadcast in one replica. Its sender and its members share one copy, and one run of each schema. */
+import type { AnyEventObject } from "xstate";
+import type { Clock } from "../../../base/time/clock.js";
+import { decodePayload } from "../../../tree/protocol/payload.js";
+import { type Validated, validateEvent } from "../../shard/checks.js";
+import type { LiveKind } from "../live-kind.js";
+
+export class BroadcastEvent {
+  readonly #bytes: Uint8Array;
+  readonly #clock: Clock;
+  /** By schema, because two declarations of a kind may have the same name. */
+  readonly #results = new Map<unknown, Validated | Promise<Validated>>();
+
+  constructor(bytes: Uint8Array, clock: Clock) {
+    this.#bytes = bytes;
+    this.#clock = clock;
+  }
+
+  /** Returns the event for the machines of a kind, or why its schema rejects it. */
+  validatedFor(kind: LiveKind): Validated | Promise<Validated> {
+    const schema = kind.settings.events;
+    const known = this.#results.get(schema);
+    if (known !== undefined) return known;
+    const result = validateEvent(kind, decodePayload(this.#bytes, "event") as AnyEventObject, this.#clock);
+    this.#results.set(schema, result);
+    return result;
+  }
+}
