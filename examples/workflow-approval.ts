@@ -13,6 +13,7 @@ await node.start();
 const flows = workflows(node, { state });
 
 flows.register("pay", ({ runId, input, write }) => {
+  write({ text: "select pg_advisory_xact_lock(1)" }); // two processes must not create the table at once
   write({ text: "create table if not exists example_payments (run text, cents integer)" });
   write({ text: "insert into example_payments values ($1, $2)", values: [runId, input] }); // once, whatever is killed
   return input;

@@ -11,7 +11,7 @@ import { provider } from "./provider.js";
 const { NATS_URL, DATABASE_URL, PORT = "3000" } = process.env;
 const http = Fastify({ logger: { level: "warn" } });
 const pool = DATABASE_URL ? new Pool({ connectionString: DATABASE_URL }) : undefined;
-pool?.on("error", (error) => http.log.warn(error));
+pool?.on("error", (error) => http.log.warn(error)).on("connect", (client) => client.on("error", () => {}));
 
 // Jobs: an email with retries, a rate-limited partner API, and a report.
 const email = task("email", operation<{ to: string; text: string }, void>(), { retry: { maxAttempts: 8 } });
@@ -59,7 +59,8 @@ const orders = app.workflows.of(order);
 const deliveries = app.actors.of(delivery);
 
 // HTTP. The order's row and its run commit together, and a repeated request changes nothing.
-await pool?.query("create table if not exists orders (id text primary key, email text, cents integer)");
+await pool?.query(`select pg_advisory_xact_lock(1); -- replicas may start together
+  create table if not exists orders (id text primary key, email text, cents integer)`);
 async function place({ id, email: to, cents }: z.infer<typeof Order>, sql: PoolClient): Promise<void> {
   try {
     await sql.query("begin");

@@ -11,7 +11,9 @@ const { DATABASE_URL, PORT = "3000" } = process.env;
 if (DATABASE_URL === undefined) throw new Error("set DATABASE_URL to the URL of a PostgreSQL database");
 const http = Fastify({ logger: { level: "warn" } });
 const pool = new Pool({ connectionString: DATABASE_URL }).on("error", (error) => http.log.warn(error));
+pool.on("connect", (client) => client.on("error", () => {})); // a checked-out client's next query reports the error
 await pool.query(`
+  select pg_advisory_xact_lock(1); -- replicas may start together
   create table if not exists customers (id text primary key, address text not null);
   create table if not exists webhooks (id text primary key, customer text references customers on delete cascade)`);
 

@@ -1,6 +1,6 @@
 /** Late writes of a former holder, to a real PostgreSQL. */
 import { expect, test } from "vitest";
-import { GUARD_TABLE, guardTransaction } from "../../src/services.js";
+import { GUARD_TABLE, guardTable, guardTransaction } from "../../src/services.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
 test("a transaction of a former holder is refused; the latest one may write often", async () => {
@@ -33,4 +33,16 @@ test("a transaction of a former holder is refused; the latest one may write ofte
   await former.query("rollback");
   expect((await former.query("select count from stock")).rows).toEqual(["8"]);
   for (const client of [former, latest]) client.close();
+});
+
+test("a session that creates the table waits for another that is creating it", async () => {
+  await using server = await startPostgres(await findPostgres());
+  const [first, second, observer] = [server.connect(), server.connect(), server.connect()];
+  await first.query("begin");
+  await first.query(GUARD_TABLE);
+  const created = second.query(guardTable({ schema: "public" }));
+  await expect.poll(async () => (await observer.query("select pid from pg_locks where not granted")).rows).toHaveLength(1);
+  await first.query("commit");
+  await created;
+  await expect(guardTransaction(second, "stock/A1", 1)).resolves.toBeUndefined();
 });

@@ -21,12 +21,18 @@ export interface GuardTableOptions {
 const FORMAT = 1;
 
 /**
- * Returns the statement that creates the guard's table unless it exists. Run it once, with your other migrations.
+ * Returns the statement that creates the guard's table unless it exists. Run it with your other migrations, or at each
+ * start: replicas may run it at the same time.
  *
  * @throws InvalidOptionError
  */
 export function guardTable(options: GuardTableOptions = {}): string {
-  return `create table if not exists ${tableOf(options)} (name text primary key, token bigint not null, format smallint not null default ${FORMAT})`;
+  const table = tableOf(options);
+  // `if not exists` does not see a table that another session is creating. The block keeps this a single statement.
+  return `do $$ begin
+  perform pg_advisory_xact_lock(hashtext('fractal-tree guard table'));
+  create table if not exists ${table} (name text primary key, token bigint not null, format smallint not null default ${FORMAT});
+end $$`;
 }
 
 /** The statement of `guardTable()` without a schema. */

@@ -149,7 +149,13 @@ def work():
   };
 }
 
-async function npm(): Promise<Recipe> {
+/** Debian's `sh` stays between npm and the server, and bash replaces itself with the server. */
+function npmWithBash(): Promise<Recipe> {
+  return npm("/bin/bash");
+}
+
+/** A second SIGTERM ends this server at once. */
+async function npm(shell = "/bin/sh"): Promise<Recipe> {
   const cwd = scratchFolder();
   const port = await freePort();
   writeFileSync(`${cwd}/package.json`, JSON.stringify({ scripts: { start: "node server.js" } }));
@@ -159,16 +165,16 @@ async function npm(): Promise<Recipe> {
       response.write("a");
       process.once("SIGTERM", () => setTimeout(() => response.end("b"), 500));
     }).listen(${port}, "127.0.0.1");
-    process.on("SIGTERM", () => server.close());`,
+    process.once("SIGTERM", () => server.close());`,
   );
-  const env = { npm_config_update_notifier: "false" };
+  const env = { npm_config_update_notifier: "false", npm_config_script_shell: shell };
   return {
-    program: { command: "npm", args: ["run", "start"], cwd, env, ready: { port } },
+    program: { command: "npm", args: ["run", "start"], cwd, env, ready: { port }, stopGroup: false },
     load: () => download(port, 2),
   };
 }
 
-const RUNS = [nginx, postgres, redis, celery, npm].flatMap((recipe) =>
+const RUNS = [nginx, postgres, redis, celery, npm, npmWithBash].flatMap((recipe) =>
   (["SIGTERM", "SIGKILL"] as const).map((signal) => [recipe.name, signal, recipe] as const),
 );
 
