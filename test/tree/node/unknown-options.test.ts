@@ -1,7 +1,15 @@
 import { inspect } from "node:util";
-import { expect, test, vi } from "vitest";
+import { expect, expectTypeOf, test, vi } from "vitest";
 import { known, knownOptions } from "../../../src/base/option-checks.js";
+import type { AllNodeOptions } from "../../../src/tree/node/machine/children.js";
+import { NODE_OPTIONS } from "../../../src/tree/node/options/resolve-options.js";
 import { World } from "./kit.js";
+
+test("every option of createNode has a row, and no other name is known", () => {
+  expectTypeOf(NODE_OPTIONS).toExtend<Record<keyof AllNodeOptions, unknown>>();
+  const create = (): unknown => new World().node({ path: "shop", ...{ colour: "red" } });
+  expect(create).toThrow(`one of the options ${Object.keys(NODE_OPTIONS).join(", ")}`);
+});
 
 test.for([
   ["timezone", "timeZone"],

@@ -19,7 +19,12 @@ export type AllNodeOptions = Omit<NodeOptions, "children" | "supervision"> & Nod
 
 type CreateNode = (options: AllNodeOptions) => StartableNode;
 
-const MACHINE_OPTIONS = ["machine", "input", "machineOptions", ...TEMPLATE_OPTIONS.filter((name) => name !== "start")];
+const MACHINE_OPTIONS = [
+  "machine",
+  "input",
+  "machineOptions",
+  ...Object.keys(TEMPLATE_OPTIONS).filter((name) => name !== "start"),
+];
 
 export function hasMachine(spec: unknown): spec is MachineTemplate {
   return typeof spec === "object" && spec !== null && "machine" in spec;

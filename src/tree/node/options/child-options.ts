@@ -3,22 +3,14 @@ import type { BackoffOptions } from "../../../../machines/supervision/backoff.js
 import type { AutoShutdown, RestartType, Shutdown, Strategy } from "../../../../machines/supervision/child-spec.js";
 import type { FailureDirective, SupervisorOptions } from "../../../../machines/supervision/supervision.js";
 import { InvalidOptionError } from "../../../base/errors.js";
-import {
-  atLeast,
-  callable,
-  delay,
-  flag,
-  known,
-  nonNegativeInteger,
-  oneOf,
-  record,
-} from "../../../base/option-checks.js";
+import { atLeast, callable, delay, flag, known, nonNegativeInteger, record } from "../../../base/option-checks.js";
 import { assertNotReserved } from "../../protocol/client-path.js";
 import { assertToken } from "../../protocol/path.js";
 import { inProcess, type NodeFactory } from "../../supervision/in-process.js";
 import type { Starter } from "../../supervision/starter.js";
 import type { OwnedSpec } from "../../supervision/supervision.js";
 import { CHILD_DEFAULTS, SUPERVISION_DEFAULTS } from "./defaults.js";
+import { nullable, optional, type OptionTable, resolveTable, unchecked, word } from "./option-table.js";
 
 /** How a child is started and what follows its end; the same for all that come from one template. */
 export interface ChildTemplate {
@@ -157,46 +149,57 @@ export const OF_REPLICA = Symbol("of a replica");
 /** How long a replica's child that is not critical cools down, in milliseconds. */
 const REPLICA_COOLDOWN_MS = 30_000;
 
-const CHILD_OPTIONS = ["id", "critical", "remote"];
-export const TEMPLATE_OPTIONS = [
-  "start",
-  "restart",
-  "shutdown",
-  "significant",
-  "critical",
-  "startTimeoutMs",
-  "requireProgress",
-  "onFailure",
-];
-const SUPERVISION_OPTIONS = [
-  "strategy",
-  "intensity",
-  "childIntensity",
-  "periodMs",
-  "backoff",
-  "stableMs",
-  "cooldownMs",
-  "autoShutdown",
-  "template",
-  "adoptionMs",
-];
+export const TEMPLATE_OPTIONS = {
+  start: toStarter,
+  restart: optional(word(["permanent", "transient", "temporary"]), CHILD_DEFAULTS.restart),
+  shutdown: optional(toShutdown, CHILD_DEFAULTS.shutdown),
+  significant: optional(flag, CHILD_DEFAULTS.significant),
+  critical: nullable(flag, CHILD_DEFAULTS.critical),
+  startTimeoutMs: optional(delay, CHILD_DEFAULTS.startTimeoutMs),
+  requireProgress: optional(toProgress, null),
+  onFailure: optional(callable<unknown>, null),
+} satisfies OptionTable<ChildTemplate>;
+
+/** What every listed child has, a remote one too. */
+const CHILD_OPTIONS = {
+  id: toId,
+  critical: optional(flag, CHILD_DEFAULTS.critical),
+  remote: unchecked,
+} satisfies OptionTable<Omit<RemoteChildSpec, "start">>;
+
+const OWNED_OPTIONS = {
+  args: (_, args) => args,
+  singleton: optional(flag, false),
+} satisfies OptionTable<Omit<OwnedChildSpec, keyof typeof TEMPLATE_OPTIONS | keyof typeof CHILD_OPTIONS>>;
+
+const OWNED_NAMES = Object.keys({ ...CHILD_OPTIONS, ...TEMPLATE_OPTIONS, ...OWNED_OPTIONS });
+
+const SUPERVISION_OPTIONS = {
+  strategy: optional(word(["one_for_one", "one_for_all", "rest_for_one"]), SUPERVISION_DEFAULTS.strategy),
+  intensity: optional(nonNegativeInteger, null),
+  childIntensity: nullable(nonNegativeInteger, SUPERVISION_DEFAULTS.childIntensity),
+  periodMs: nullable(delay, SUPERVISION_DEFAULTS.periodMs),
+  backoff: nullable(toBackoff, SUPERVISION_DEFAULTS.backoff),
+  stableMs: nullable(delay, SUPERVISION_DEFAULTS.stableMs),
+  cooldownMs: nullable(delay, SUPERVISION_DEFAULTS.cooldownMs),
+  autoShutdown: optional(word(["never", "any_significant", "all_significant"]), SUPERVISION_DEFAULTS.autoShutdown),
+  template: nullable(toTemplate, null),
+  adoptionMs: nullable(delay, SUPERVISION_DEFAULTS.adoptionMs),
+} satisfies OptionTable<SupervisionOptions>;
 
 /** @throws InvalidOptionError, InvalidPathError; `option` is its name in messages */
 export function resolveChildSpec(option: string, spec: ChildSpec, supervision: ResolvedSupervision): ResolvedChildSpec {
-  const { id, critical = CHILD_DEFAULTS.critical } = record(option, spec);
-  assertToken(`${option}.id`, id);
-  assertNotReserved(`${option}.id`, id);
-  flag(`${option}.critical`, critical);
+  const { id, critical } = resolveTable(CHILD_OPTIONS, `${option}.`, record(option, spec));
   if (spec.start === undefined) {
     assertRemote(option, spec);
     return { id, critical, owned: null };
   }
-  known(option, spec, [...new Set([...CHILD_OPTIONS, ...TEMPLATE_OPTIONS, "args", "singleton"])]);
+  known(option, spec, OWNED_NAMES);
   if ((spec.remote as boolean | undefined) === true) {
     throw new InvalidOptionError(`${option}.remote`, true, "absent where start is given");
   }
-  const { args, singleton = false } = spec;
-  if (flag(`${option}.singleton`, singleton)) assertSingleton(option, spec, supervision);
+  const { args, singleton } = resolveTable(OWNED_OPTIONS, `${option}.`, spec);
+  if (singleton) assertSingleton(option, spec, supervision);
   const owned = resolveOwnership(option, spec, { id, args, isDynamic: false, autoShutdown: supervision.autoShutdown });
   return { id, critical, owned: singleton ? { ...owned, plan: { ...owned.plan, isSingleton: true } } : owned };
 }
@@ -231,11 +234,11 @@ function assertSingleton(option: string, spec: OwnedChildSpec, { isOfReplica, st
 }
 
 function assertRemote(option: string, spec: RemoteChildSpec): void {
-  const isOurs = TEMPLATE_OPTIONS.filter((name) => name !== "critical" && name !== "start");
+  const isOurs = Object.keys(TEMPLATE_OPTIONS).filter((name) => name !== "critical" && name !== "start");
   for (const name of [...isOurs, "singleton"]) {
     if (name in spec) throw new InvalidOptionError(`${option}.start`, undefined, `given where ${name} is`);
   }
-  known(option, spec, [...CHILD_OPTIONS, "start", "machine"]);
+  known(option, spec, [...Object.keys(CHILD_OPTIONS), "start", "machine"]);
   if (spec.remote !== undefined) flag(`${option}.remote`, spec.remote);
   if ((spec.remote as boolean | undefined) === false) {
     throw new InvalidOptionError(`${option}.start`, undefined, "given where remote is false");
@@ -248,9 +251,7 @@ export function resolveDynamicChild(
   { id, args }: { readonly id: string; readonly args: unknown },
   autoShutdown: AutoShutdown,
 ): ResolvedChildSpec {
-  assertToken("id", id);
-  assertNotReserved("id", id);
-  flag("supervision.template.critical", template.critical ?? CHILD_DEFAULTS.critical);
+  toId("id", id);
   const owned = resolveOwnership("supervision.template", template, { id, args, isDynamic: true, autoShutdown });
   return { id, critical: template.critical ?? CHILD_DEFAULTS.critical, owned };
 }
@@ -265,24 +266,11 @@ function resolveOwnership(
     autoShutdown,
   }: { readonly id: string; readonly args: unknown; readonly isDynamic: boolean; readonly autoShutdown: AutoShutdown },
 ): ResolvedOwnership {
-  const { start, restart = CHILD_DEFAULTS.restart, shutdown = CHILD_DEFAULTS.shutdown } = template;
-  const { significant = CHILD_DEFAULTS.significant, startTimeoutMs = CHILD_DEFAULTS.startTimeoutMs } = template;
-  oneOf(`${option}.restart`, restart, ["permanent", "transient", "temporary"]);
-  assertShutdown(`${option}.shutdown`, shutdown);
+  const resolved = resolveTable(TEMPLATE_OPTIONS, `${option}.`, template);
+  const { restart, shutdown, significant, startTimeoutMs } = resolved;
   assertSignificance(option, { significant, restart, autoShutdown });
-  delay(`${option}.startTimeoutMs`, startTimeoutMs);
-  if (template.onFailure !== undefined) callable(`${option}.onFailure`, template.onFailure);
-  const plan = {
-    id,
-    restart,
-    shutdown,
-    significant,
-    startTimeoutMs,
-    isDynamic,
-    isCritical: template.critical === true,
-  };
-  const starter = toStarter(`${option}.start`, start);
-  return { spec: { ...template, id, args }, starter, plan, args, progress: resolveProgress(option, template) };
+  const plan = { id, restart, shutdown, significant, startTimeoutMs, isDynamic, isCritical: resolved.critical };
+  return { spec: { ...template, id, args }, starter: resolved.start, plan, args, progress: resolved.requireProgress };
 }
 
 /** As OTP has it: a child that is always restarted never ends for good, and significance without automatic shutdown is a mistake. */
@@ -290,7 +278,7 @@ function assertSignificance(
   option: string,
   rules: { readonly significant: boolean; readonly restart: RestartType; readonly autoShutdown: AutoShutdown },
 ): void {
-  if (!flag(`${option}.significant`, rules.significant)) return;
+  if (!rules.significant) return;
   if (rules.restart === "permanent") {
     throw new InvalidOptionError(`${option}.significant`, true, "false for a permanent child");
   }
@@ -299,10 +287,16 @@ function assertSignificance(
   }
 }
 
-function assertShutdown(option: string, shutdown: Shutdown): void {
-  if (shutdown === "brutal_kill" || shutdown === "infinity") return;
-  if (typeof shutdown === "number") void delay(option, shutdown);
-  else throw new InvalidOptionError(option, shutdown, 'milliseconds, "brutal_kill" or "infinity"');
+function toId(option: string, id: string): string {
+  assertToken(option, id);
+  assertNotReserved(option, id);
+  return id;
+}
+
+function toShutdown(option: string, shutdown: Shutdown): Shutdown {
+  if (shutdown === "brutal_kill" || shutdown === "infinity") return shutdown;
+  if (typeof shutdown === "number") return delay(option, shutdown);
+  throw new InvalidOptionError(option, shutdown, 'milliseconds, "brutal_kill" or "infinity"');
 }
 
 function toStarter(option: string, start: Starter | NodeFactory): Starter {
@@ -311,9 +305,7 @@ function toStarter(option: string, start: Starter | NodeFactory): Starter {
   throw new InvalidOptionError(option, start, "a function that makes the node, or a starter such as childProcess(url)");
 }
 
-function resolveProgress(option: string, { requireProgress }: ChildTemplate): Required<ProgressRequirement> | null {
-  if (requireProgress === undefined) return null;
-  const name = `${option}.requireProgress`;
+function toProgress(name: string, requireProgress: ProgressRequirement): Required<ProgressRequirement> {
   const { withinMs, whileIdle = false } = record(name, requireProgress);
   known(name, requireProgress, ["withinMs", "whileIdle"]);
   return { withinMs: delay(`${name}.withinMs`, withinMs), whileIdle: flag(`${name}.whileIdle`, whileIdle) };
@@ -321,41 +313,30 @@ function resolveProgress(option: string, { requireProgress }: ChildTemplate): Re
 
 /** @throws InvalidOptionError */
 export function resolveSupervision(options: SupervisionOptions): ResolvedSupervision {
-  known("supervision", record("supervision", options), SUPERVISION_OPTIONS);
-  const usual = SUPERVISION_DEFAULTS;
-  const { strategy = usual.strategy, autoShutdown = usual.autoShutdown, template = null } = options;
-  const { cooldownMs = usual.cooldownMs } = options;
+  known("supervision", record("supervision", options), Object.keys(SUPERVISION_OPTIONS));
+  const resolved = resolveTable(SUPERVISION_OPTIONS, "supervision.", options);
+  const { template, autoShutdown } = resolved;
+  // What is wrong with the template is told now, not at the first child.
+  if (template !== null) resolveDynamicChild(template, { id: "1", args: undefined }, autoShutdown);
   const isOfReplica = OF_REPLICA in options;
-  const { baseMs = usual.backoff.baseMs, maxMs = usual.backoff.maxMs } = knownBackoff(options.backoff ?? {});
-  atLeast(
-    "supervision.backoff.maxMs",
-    maxMs,
-    "supervision.backoff.baseMs",
-    delay("supervision.backoff.baseMs", baseMs),
-  );
-  if (template !== null) known("supervision.template", record("supervision.template", template), TEMPLATE_OPTIONS);
-  const resolved = {
-    strategy: oneOf("supervision.strategy", strategy, ["one_for_one", "one_for_all", "rest_for_one"]),
-    autoShutdown: oneOf("supervision.autoShutdown", autoShutdown, ["never", "any_significant", "all_significant"]),
-    intensity: options.intensity === undefined ? null : nonNegativeInteger("supervision.intensity", options.intensity),
-    childIntensity: nonNegativeInteger("supervision.childIntensity", options.childIntensity ?? usual.childIntensity),
-    periodMs: delay("supervision.periodMs", options.periodMs ?? usual.periodMs),
-    backoff: { baseMs, maxMs: delay("supervision.backoff.maxMs", maxMs) },
-    stableMs: delay("supervision.stableMs", options.stableMs ?? usual.stableMs),
-    cooldownMs: cooldownMs === null ? null : delay("supervision.cooldownMs", cooldownMs),
-    adoptionMs: delay("supervision.adoptionMs", options.adoptionMs ?? usual.adoptionMs),
-    template,
+  return {
+    ...resolved,
     isOfReplica,
     ...(isOfReplica && options.cooldownMs === undefined && { nonCriticalCooldownMs: REPLICA_COOLDOWN_MS }),
   };
-  // What is wrong with the template is told now, not at the first child.
-  if (template !== null) resolveDynamicChild(template, { id: "1", args: undefined }, resolved.autoShutdown);
-  return resolved;
 }
 
-function knownBackoff(backoff: Partial<BackoffOptions>): Partial<BackoffOptions> {
-  known("supervision.backoff", record("supervision.backoff", backoff), ["baseMs", "maxMs"]);
-  return backoff;
+function toTemplate(option: string, template: ChildTemplate): ChildTemplate {
+  known(option, record(option, template), Object.keys(TEMPLATE_OPTIONS));
+  return template;
+}
+
+function toBackoff(option: string, backoff: Partial<BackoffOptions>): BackoffOptions {
+  const defaults = SUPERVISION_DEFAULTS.backoff;
+  known(option, record(option, backoff), Object.keys(defaults));
+  const { baseMs = defaults.baseMs, maxMs = defaults.maxMs } = backoff;
+  atLeast(`${option}.maxMs`, maxMs, `${option}.baseMs`, delay(`${option}.baseMs`, baseMs));
+  return { baseMs, maxMs: delay(`${option}.maxMs`, maxMs) };
 }
 
 /** Progress is told with the heartbeat: nobody makes any between two. @throws InvalidOptionError */

@@ -13,7 +13,6 @@ import {
   flag,
   known,
   list,
-  oneOf,
   positiveInteger,
   record,
   withMethods,
@@ -23,64 +22,77 @@ import { assertPath } from "../../protocol/path.js";
 import { realClock } from "../../../base/time/real-clock.js";
 import { steadyClock } from "../../../base/time/steady-clock.js";
 import { assertTransport } from "../../transport/transport.js";
-import { assertProgress, resolveChildSpec, resolveSupervision } from "./child-options.js";
+import {
+  assertProgress,
+  type ChildSpec,
+  type ResolvedChildSpec,
+  type ResolvedSupervision,
+  resolveChildSpec,
+  resolveSupervision,
+} from "./child-options.js";
 import { assertCommands } from "./commands.js";
 import { DETECTION_PRESETS, NODE_DEFAULTS } from "./defaults.js";
 import { guardedInspect, guardedRandom } from "./guarded.js";
 import { resolveTelemetry } from "./instruments.js";
-import type { NodeOptions, ResolvedNodeOptions } from "./options.js";
+import { nullable, optional, type OptionTable, resolveTable, unchecked, word } from "./option-table.js";
+import type { NodeOptions, PassingCall, ResolvedNodeOptions } from "./options.js";
 import { sharedOptions, shareOptions } from "./shared-options.js";
 
-const OPTION_NAMES: readonly (keyof NodeOptions | "extend" | "telemetry" | "machine" | "input" | "machineOptions")[] = [
-  "path",
-  "transport",
-  "machine",
-  "input",
-  "machineOptions",
-  "children",
-  "supervision",
-  "acceptJoining",
-  "childrenMax",
-  "forgetJoinedAfterMs",
-  "clientsMax",
-  "version",
-  "commands",
-  "requests",
-  "authorize",
-  "authorizeCacheMs",
-  "directSessionsMax",
-  "treeId",
-  "thresholds",
-  "initTimeoutMs",
-  "recoveryTimeoutMs",
-  "cleanupTimeoutMs",
-  "commandTimeoutMs",
-  "hopsMax",
-  "shutdownTimeoutMs",
-  "backoff",
-  "detection",
-  "heartbeat",
-  "failureDetector",
-  "handoverMs",
-  "onFailed",
-  "onOrphaned",
-  "concurrency",
-  "queueMax",
-  "linkQueueMax",
-  "outcomesMax",
-  "outcomesMaxBytes",
-  "abandonedHandlersMax",
-  "epochStore",
-  "extend",
-  "logger",
-  "telemetry",
-  "revealPayloads",
-  "inspect",
-  "clock",
-  "random",
-];
+/** `createNode` also takes options whose types belong to higher modules. */
+type GivenOptions = NodeOptions & {
+  readonly [Name in "machine" | "input" | "machineOptions" | "extend" | "telemetry"]?: unknown;
+};
 
 const CLOCK_METHODS = ["now", "wallNow", "setTimeout", "clearTimeout", "defer"];
+
+export const NODE_OPTIONS = {
+  path: unchecked,
+  transport: (_, transport) => assertTransport(transport),
+  machine: unchecked,
+  input: unchecked,
+  machineOptions: unchecked,
+  children: nullable(list<ChildSpec>, []),
+  supervision: (_, supervision = {}) => resolveSupervision(supervision),
+  acceptJoining: nullable(flag, NODE_DEFAULTS.acceptJoining),
+  childrenMax: nullable(positiveInteger, NODE_DEFAULTS.childrenMax),
+  forgetJoinedAfterMs: nullable(delay, NODE_DEFAULTS.forgetJoinedAfterMs),
+  clientsMax: nullable(positiveIntegerOrNone, NODE_DEFAULTS.clientsMax),
+  version: optional(toVersion, NODE_DEFAULTS.version),
+  commands: copyHandlers,
+  requests: copyHandlers,
+  authorize: optional(callable<(call: PassingCall) => boolean>, null),
+  authorizeCacheMs: optional(delay, null),
+  directSessionsMax: nullable(positiveInteger, NODE_DEFAULTS.directSessionsMax),
+  treeId: unchecked,
+  thresholds: toThresholds,
+  initTimeoutMs: nullable(delay, NODE_DEFAULTS.initTimeoutMs),
+  recoveryTimeoutMs: nullable(delay, NODE_DEFAULTS.recoveryTimeoutMs),
+  cleanupTimeoutMs: nullable(delay, NODE_DEFAULTS.cleanupTimeoutMs),
+  commandTimeoutMs: nullable(delay, NODE_DEFAULTS.commandTimeoutMs),
+  hopsMax: nullable(positiveInteger, NODE_DEFAULTS.hopsMax),
+  shutdownTimeoutMs: nullable(delay, NODE_DEFAULTS.shutdownTimeoutMs),
+  backoff: (option, backoff) => toDelays(option, backoff, NODE_DEFAULTS.backoff),
+  detection: nullable(word(["patient", "fast"]), "patient"),
+  heartbeat: unchecked,
+  failureDetector: unchecked,
+  handoverMs: nullable(delayOrNone, NODE_DEFAULTS.handoverMs),
+  onFailed: nullable(word(["recover", "end"]), NODE_DEFAULTS.onFailed),
+  onOrphaned: nullable(word(["continue", "pause", "stop"]), NODE_DEFAULTS.onOrphaned),
+  concurrency: nullable(positiveInteger, NODE_DEFAULTS.concurrency),
+  queueMax: nullable(positiveInteger, NODE_DEFAULTS.queueMax),
+  linkQueueMax: nullable(positiveInteger, NODE_DEFAULTS.linkQueueMax),
+  outcomesMax: nullable(positiveInteger, NODE_DEFAULTS.outcomesMax),
+  outcomesMaxBytes: nullable(positiveInteger, NODE_DEFAULTS.outcomesMaxBytes),
+  abandonedHandlersMax: nullable(positiveInteger, NODE_DEFAULTS.abandonedHandlersMax),
+  epochStore: (option, store) => (store ? withMethods(option, store, ["next"]) : null),
+  extend: unchecked,
+  logger: (_, logger) => (logger ? resolveLogger(logger) : null),
+  telemetry: unchecked,
+  revealPayloads: nullable(flag, false),
+  inspect: (_, inspect) => (inspect ? guardedInspect(inspect) : null),
+  clock: (option, clock = realClock) => steadyClock(withMethods(option, clock, CLOCK_METHODS)),
+  random: (option, random = Math.random) => guardedRandom(callable(option, random)),
+} satisfies OptionTable<GivenOptions>;
 
 /**
  * Checks and completes the options.
@@ -90,128 +102,77 @@ const CLOCK_METHODS = ["now", "wallNow", "setTimeout", "clearTimeout", "defer"];
 export function resolveNodeOptions(options: NodeOptions): ResolvedNodeOptions {
   const { path } = record("options", options);
   const shared = sharedOptions(options);
-  if (shared === undefined) known("options", options, OPTION_NAMES);
+  if (shared === undefined) known("options", options, Object.keys(NODE_OPTIONS));
   assertPath("path", path);
   assertNotReserved("path", path);
   return shared ?? resolveAnew(options);
 }
 
-function resolveAnew(options: NodeOptions & { readonly telemetry?: unknown }): ResolvedNodeOptions {
-  const { transport, clock = realClock, random = Math.random } = options;
-  assertTransport(transport);
-  assertCommands("commands", options.commands ?? {});
-  assertCommands("requests", options.requests ?? {});
+/** Adds what follows from several options to the table's results. */
+function resolveAnew(options: GivenOptions): ResolvedNodeOptions {
+  const { transport, clock = realClock } = options;
+  const single = resolveTable(NODE_OPTIONS, "", options);
+  const preset = DETECTION_PRESETS[single.detection];
+  const heartbeat = toDelays("heartbeat", options.heartbeat, preset.heartbeat);
   const resolved: ResolvedNodeOptions = {
+    ...single,
     transport,
-    ...resolveChildren(options),
-    commands: { ...options.commands },
-    requests: { ...options.requests },
-    authorize: options.authorize === undefined ? null : callable("authorize", options.authorize),
-    authorizeCacheMs:
-      options.authorizeCacheMs === undefined ? null : delay("authorizeCacheMs", options.authorizeCacheMs),
-    version: resolveVersion(options),
+    children: resolveChildren(single.children, single.supervision),
     treeId: options.treeId ?? transport.tree,
-    ...resolveTimes(options),
+    heartbeat,
+    failureDetector: toDelays("failureDetector", options.failureDetector, preset.failureDetector),
+    localIntervalMs: localIntervalMs(heartbeat),
     isInitTimeoutSet: options.initTimeoutMs !== undefined,
-    ...resolveBounds(options),
-    thresholds: resolveThresholds(options),
-    onFailed: oneOf("onFailed", options.onFailed ?? NODE_DEFAULTS.onFailed, ["recover", "end"]),
-    onOrphaned: oneOf("onOrphaned", options.onOrphaned ?? NODE_DEFAULTS.onOrphaned, ["continue", "pause", "stop"]),
-    epochStore: options.epochStore ? withMethods("epochStore", options.epochStore, ["next"]) : null,
-    logger: options.logger ? resolveLogger(options.logger) : null,
     telemetry: resolveTelemetry(options.telemetry, clock),
-    revealPayloads: flag("revealPayloads", options.revealPayloads ?? false),
-    inspect: options.inspect ? guardedInspect(options.inspect) : null,
-    clock: steadyClock(withMethods("clock", clock, CLOCK_METHODS)),
-    random: guardedRandom(callable("random", random)),
   };
   assertRelations(resolved);
   shareOptions(options, resolved);
   return resolved;
 }
 
-function resolveChildren(
-  options: NodeOptions,
-): Pick<ResolvedNodeOptions, "children" | "supervision" | "acceptJoining" | "childrenMax" | "forgetJoinedAfterMs"> {
-  const supervision = resolveSupervision(options.supervision === undefined ? {} : options.supervision);
+function resolveChildren(children: readonly ChildSpec[], supervision: ResolvedSupervision): ResolvedChildSpec[] {
   const seen = new Set<string>();
-  const children = list("children", options.children ?? []).map((child, index) => {
+  return children.map((child, index) => {
     const option = `children[${index}]`;
     const spec = resolveChildSpec(option, child, supervision);
     if (seen.has(spec.id)) throw new InvalidOptionError(`${option}.id`, spec.id, "unique among the children");
     seen.add(spec.id);
     return spec;
   });
-  return {
-    children,
-    supervision,
-    acceptJoining: flag("acceptJoining", options.acceptJoining ?? NODE_DEFAULTS.acceptJoining),
-    childrenMax: positiveInteger("childrenMax", options.childrenMax ?? NODE_DEFAULTS.childrenMax),
-    forgetJoinedAfterMs: delay("forgetJoinedAfterMs", options.forgetJoinedAfterMs ?? NODE_DEFAULTS.forgetJoinedAfterMs),
-  };
 }
 
-function resolveVersion({ version = NODE_DEFAULTS.version }: NodeOptions): string {
+function positiveIntegerOrNone(option: string, value: number): number {
+  return value === 0 ? 0 : positiveInteger(option, value);
+}
+
+function toVersion(option: string, version: string): string {
   if (typeof version === "string" && version.length <= 64 && version.isWellFormed()) return version;
-  throw new InvalidOptionError("version", version, "a well-formed string of at most 64 characters");
+  throw new InvalidOptionError(option, version, "a well-formed string of at most 64 characters");
 }
 
-function resolveTimes(options: NodeOptions) {
-  const { recoveryTimeoutMs = NODE_DEFAULTS.recoveryTimeoutMs } = options;
-  const preset = DETECTION_PRESETS[oneOf("detection", options.detection ?? "patient", ["patient", "fast"])];
-  const heartbeat = {
-    minMs: delay("heartbeat.minMs", options.heartbeat?.minMs ?? preset.heartbeat.minMs),
-    maxMs: delay("heartbeat.maxMs", options.heartbeat?.maxMs ?? preset.heartbeat.maxMs),
-  };
-  const failureDetector = {
-    pauseMs: delay("failureDetector.pauseMs", options.failureDetector?.pauseMs ?? preset.failureDetector.pauseMs),
-    deadMs: delay("failureDetector.deadMs", options.failureDetector?.deadMs ?? preset.failureDetector.deadMs),
-  };
-  return {
-    initTimeoutMs: delay("initTimeoutMs", options.initTimeoutMs ?? NODE_DEFAULTS.initTimeoutMs),
-    recoveryTimeoutMs: recoveryTimeoutMs === null ? null : delay("recoveryTimeoutMs", recoveryTimeoutMs),
-    cleanupTimeoutMs: delay("cleanupTimeoutMs", options.cleanupTimeoutMs ?? NODE_DEFAULTS.cleanupTimeoutMs),
-    commandTimeoutMs: delay("commandTimeoutMs", options.commandTimeoutMs ?? NODE_DEFAULTS.commandTimeoutMs),
-    shutdownTimeoutMs: delay("shutdownTimeoutMs", options.shutdownTimeoutMs ?? NODE_DEFAULTS.shutdownTimeoutMs),
-    backoff: {
-      baseMs: delay("backoff.baseMs", options.backoff?.baseMs ?? NODE_DEFAULTS.backoff.baseMs),
-      maxMs: delay("backoff.maxMs", options.backoff?.maxMs ?? NODE_DEFAULTS.backoff.maxMs),
-    },
-    heartbeat,
-    failureDetector,
-    handoverMs: delayOrNone("handoverMs", options.handoverMs ?? NODE_DEFAULTS.handoverMs),
-    localIntervalMs: localIntervalMs(heartbeat),
-  };
+function copyHandlers(option: string, handlers: NodeOptions["commands"]): NonNullable<NodeOptions["commands"]> {
+  assertCommands(option, handlers ?? {});
+  return { ...handlers };
 }
 
-function resolveBounds(options: NodeOptions) {
-  return {
-    clientsMax:
-      options.clientsMax === 0 ? 0 : positiveInteger("clientsMax", options.clientsMax ?? NODE_DEFAULTS.clientsMax),
-    directSessionsMax: positiveInteger(
-      "directSessionsMax",
-      options.directSessionsMax ?? NODE_DEFAULTS.directSessionsMax,
-    ),
-    hopsMax: positiveInteger("hopsMax", options.hopsMax ?? NODE_DEFAULTS.hopsMax),
-    concurrency: positiveInteger("concurrency", options.concurrency ?? NODE_DEFAULTS.concurrency),
-    queueMax: positiveInteger("queueMax", options.queueMax ?? NODE_DEFAULTS.queueMax),
-    linkQueueMax: positiveInteger("linkQueueMax", options.linkQueueMax ?? NODE_DEFAULTS.linkQueueMax),
-    outcomesMax: positiveInteger("outcomesMax", options.outcomesMax ?? NODE_DEFAULTS.outcomesMax),
-    outcomesMaxBytes: positiveInteger("outcomesMaxBytes", options.outcomesMaxBytes ?? NODE_DEFAULTS.outcomesMaxBytes),
-    abandonedHandlersMax: positiveInteger(
-      "abandonedHandlersMax",
-      options.abandonedHandlersMax ?? NODE_DEFAULTS.abandonedHandlersMax,
-    ),
-  };
+function toDelays<Name extends string>(
+  option: string,
+  given: Partial<Record<NoInfer<Name>, number>> | undefined,
+  defaults: Record<Name, number>,
+): Record<Name, number> {
+  const delays = { ...defaults };
+  for (const name of Object.keys(defaults) as Name[])
+    delays[name] = delay(`${option}.${name}`, given?.[name] ?? defaults[name]);
+  return delays;
 }
 
-function resolveThresholds(options: NodeOptions): Thresholds {
+function toThresholds(option: string, given: NodeOptions["thresholds"]): Thresholds {
   const thresholds: Thresholds = {
-    degraded: options.thresholds?.degraded ?? NODE_DEFAULTS.thresholds.degraded,
-    failed: options.thresholds?.failed ?? NODE_DEFAULTS.thresholds.failed,
+    degraded: given?.degraded ?? NODE_DEFAULTS.thresholds.degraded,
+    failed: given?.failed ?? NODE_DEFAULTS.thresholds.failed,
   };
-  assertThreshold("thresholds.degraded", thresholds.degraded);
-  assertThreshold("thresholds.failed", thresholds.failed);
+  assertThreshold(`${option}.degraded`, thresholds.degraded);
+  assertThreshold(`${option}.failed`, thresholds.failed);
   return thresholds;
 }
 
