@@ -1,4 +1,4 @@
-"""A leaf of a tree, which runs one command at a time. docs/guides/other-languages.md explains the protocol."""
+"""A leaf of a tree, which runs one command at a time. docs/reference/other-languages.md explains the protocol."""
 import secrets
 import signal
 import time

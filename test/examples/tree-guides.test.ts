@@ -17,7 +17,7 @@ function filesOf(page: string): string {
   mkdirSync(join(ROOT, ".vitest-cache"), { recursive: true });
   const folder = mkdtempSync(join(ROOT, ".vitest-cache/guide-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  for (const { file, code } of codeBlocksIn(readFileSync(join(ROOT, "docs/guides", page), "utf8"))) {
+  for (const { file, code } of codeBlocksIn(readFileSync(join(ROOT, "docs", page), "utf8"))) {
     if (file) writeFileSync(join(folder, file), code);
   }
   return folder;
@@ -25,7 +25,7 @@ function filesOf(page: string): string {
 
 test("a service's machine follows its node", async () => {
   const args = ["--import", "tsx", "checkout.mts"];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("embedding.md") });
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/embedding.md") });
   expect(stdout).toBe("open\nclosed\n");
 });
 
@@ -34,7 +34,7 @@ test(
   { timeout: 180_000 },
   async () => {
     await using server = await startNatsServer();
-    const cwd = filesOf("embedding.md");
+    const cwd = filesOf("guides/embedding.md");
     const start = async (file: string) => {
       const port = await freePort();
       const env = { ...process.env, NATS_URL: server.url, PORT: String(port), HOST: "127.0.0.1" };
@@ -69,12 +69,14 @@ test(
 
 test.for(["shop.test.mts", "pump.test.mts"])("the generated tests of %s pass", { timeout: 120_000 }, async (file) => {
   const args = ["--import", "tsx", "--test-reporter=tap", file];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("model-based-tests.md") });
+  const { stdout } = await promisify(execFile)(process.execPath, args, {
+    cwd: filesOf("reference/model-based-tests.md"),
+  });
   expect(stdout).toMatch(/^# pass [1-9]\d*\n# fail 0$/m);
 });
 
 test("the paths of the coordination machine pass under Vitest", { timeout: 120_000 }, async () => {
-  const cwd = filesOf("model-based-tests.md");
+  const cwd = filesOf("reference/model-based-tests.md");
   // Vitest would otherwise find this project's configuration.
   writeFileSync(join(cwd, "vitest.config.mjs"), "export default {};");
   const args = [join(ROOT, "node_modules/vitest/vitest.mjs"), "run", "coordination.test.mts", "--reporter=json"];

@@ -8,7 +8,7 @@ import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 
 const ROOT = join(import.meta.dirname, "../..");
 
-const PAGES = ["guides/workflows.md", "guides/handoff.md", "reference/workflows.md"];
+const PAGES = ["guides/workflows.md", "reference/handoff.md", "reference/workflows.md"];
 
 it.each(PAGES)("the examples of %s print what they say", async (page) => {
   // test/postgres/workflows.test.ts runs the section that needs a database.
