@@ -2,7 +2,7 @@
 import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { compiledFolder } from "../harness/child-process.js";
-import { measureCommit, measureHeap } from "./backlog.js";
+import { measureCommit, measureCommitCost, measureHeap } from "./backlog.js";
 import { measureDeploy, measureStall } from "./disruptions.js";
 import { guarded, reportFailure } from "./failures.js";
 import { measureFirstEnqueue } from "./first-enqueue.js";
@@ -74,6 +74,7 @@ const PARTS: Readonly<Record<string, Part>> = {
   bytes: once((stage) => [3, 16].map((count) => guarded(`${count} replicas`, () => measureBytes(stage, count)))),
   trips: sideBySide(measureRoundTrips),
   commit: sideBySide(measureCommit),
+  commits: measureCommitCost,
   transports: once((stage) =>
     REPLICAS[stage.length].flatMap((replicas) =>
       TRANSPORTS.map((transport) => guarded(transport, () => measureTransport(stage, transport, replicas))),
@@ -163,7 +164,8 @@ export const app: Bench = {
     "startApp, 10 kB inputs, CPU per task": [atMostTimes(3.5, "pg-boss"), NO_HIGHER],
     "16 replicas, 10 kB task, bytes from the database": { of: "ratio", is: "<=", limit: 1.3 },
     "startApp, input of 2 kB, create to handler": atMost(4),
-    "startApp, commit to handler, p50": [atMost(110), NO_HIGHER],
+    "startApp, commit to handler, p50": atMost(40),
+    "startApp, 20 commits a second, CPU per task": { of: "ratio", is: "<=", limit: 1.05 },
     "startApp, a million waiting tasks, heap": NO_HIGHER,
     "PostgreSQL, 2 replicas, actor events": { of: "ratio", is: ">=", limit: 0.6 },
     ...limitsOf(SET_UPS, { "deploy, failed calls": 0, "deploy, longest wait": 0.5 }),

@@ -175,6 +175,19 @@ export async function openReplica({ name, storage, keepsTasks = false, ...backlo
       await client.query("commit");
       return (await start).ms - committedMs;
     },
+    /** Commits one task after each pause, and waits until all have started. */
+    commitSteadily: async (count: number, pauseMs: number): Promise<void> => {
+      const done = started.next(count);
+      await using _ = await startWorker();
+      for (let n = 0; n < count; n++) {
+        const pause = sleep(pauseMs);
+        await client.query("begin");
+        await app.tasks.create(job, { n }, { transaction: client });
+        await client.query("commit");
+        await pause;
+      }
+      await done;
+    },
     stop: async (): Promise<void> => {
       stopped ??= Promise.all([app.stop(), client.end()]);
       await stopped;
