@@ -9,6 +9,7 @@
 import type { LogLevel } from "../../base/logging/logger.js";
 import type { PortTransportNames } from "../transport/port-transport.js";
 import type { LastFailure } from "./exit.js";
+import type { TimeLimits } from "./time-limits.js";
 
 export const TAG = "ft.child";
 
@@ -23,6 +24,7 @@ export interface StartOrder extends PortTransportNames {
   readonly isWithinSingleton?: boolean;
   /** The supervisor's `logger`, if that is a level. */
   readonly logLevel?: LogLevel | undefined;
+  readonly timeLimits?: TimeLimits | null;
   readonly data: unknown;
   /** It goes on when its parent's process is gone. */
   readonly outlivesParent: boolean;

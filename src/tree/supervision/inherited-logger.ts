@@ -1,9 +1,10 @@
 /**
- * Passes a supervisor's logger to its child. The user's own code creates the child's node, so the supervisor offers the
- * logger under the child's path while the start lasts, and `createNode` looks it up.
+ * Passes a supervisor's logger and time limits to its child. The user's own code creates the child's node, so the
+ * supervisor offers them under the child's path while the start lasts, and the new node looks them up.
  */
 import type { Logger } from "../../base/logging/logger.js";
 import type { Transport } from "../transport/transport.js";
+import type { TimeLimits } from "./time-limits.js";
 
 interface Place {
   readonly path: string;
@@ -12,6 +13,7 @@ interface Place {
 
 interface Offer {
   readonly logger: Logger | null;
+  readonly timeLimits: TimeLimits | null;
 }
 
 /** Two trees in one process may use the same paths, and their transports tell them apart. */
@@ -20,8 +22,11 @@ const byTransport = new WeakMap<Transport, Map<string, Offer>>();
 const byPath = new Map<string, Offer>();
 
 /** Returns the function that withdraws the offer. */
-export function offerLogger({ path, transport }: Place, logger: Logger | null): () => void {
-  const offer: Offer = { logger };
+export function offerLogger(
+  { path, transport, timeLimits = null }: Place & { readonly timeLimits?: TimeLimits | null },
+  logger: Logger | null,
+): () => void {
+  const offer: Offer = { logger, timeLimits };
   const ofTransport = byTransport.get(transport) ?? new Map<string, Offer>();
   byTransport.set(transport, ofTransport);
   ofTransport.set(path, offer);
@@ -31,7 +36,15 @@ export function offerLogger({ path, transport }: Place, logger: Logger | null): 
   };
 }
 
-export function inheritedLogger({ path, transport }: Place): Logger | null {
-  const offer = byTransport.get(transport)?.get(path) ?? byPath.get(path);
-  return offer?.logger ?? null;
+export function inheritedLogger(place: Place): Logger | null {
+  return offerAt(place)?.logger ?? null;
+}
+
+/** Returns undefined for a node without a supervisor. */
+export function inheritedTimeLimits(place: Place): TimeLimits | null | undefined {
+  return offerAt(place)?.timeLimits;
+}
+
+function offerAt({ path, transport }: Place): Offer | undefined {
+  return byTransport.get(transport)?.get(path) ?? byPath.get(path);
 }

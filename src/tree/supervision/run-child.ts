@@ -100,7 +100,8 @@ export async function runChild(
   const transport = new PortTransport(channel, order);
   const forget = isMainThread ? watchProcess({ channel, transport, life, order }) : () => {};
   if (order.isWithinSingleton === true) runningSingletons.set(order.path, "leading");
-  if (order.logLevel !== undefined) offerLogger({ path: order.path, transport }, resolveLogger(order.logLevel));
+  const logger = order.logLevel === undefined ? null : resolveLogger(order.logLevel);
+  offerLogger({ path: order.path, transport, timeLimits: order.timeLimits ?? null }, logger);
   const node = await startNode(channel, life, order.path, () => build(contextOf(order, transport, life.signal)));
   if (node !== null) {
     channel.post(fromChild("started"));

@@ -120,7 +120,7 @@ export function startSeparate(
 }
 
 function orderOf(context: InnerStartContext, { data, outlivesParent }: SeparateStart): StartOrder {
-  const { path, id, generation, args, token } = context;
+  const { path, id, generation, args, token, timeLimits = null } = context;
   const { namespace, tree, maxPayloadBytes, connected } = context.transport;
   const order = {
     namespace,
@@ -132,6 +132,7 @@ function orderOf(context: InnerStartContext, { data, outlivesParent }: SeparateS
     generation,
     args,
     token,
+    timeLimits,
     data,
     outlivesParent,
   };

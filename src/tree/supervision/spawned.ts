@@ -1,5 +1,6 @@
 /** What this package's starters tell a supervisor about a process or thread as soon as it exists, before it is ready. */
 import type { ChildExit, StartContext, StartedChild } from "./starter.js";
+import type { TimeLimits } from "./time-limits.js";
 
 export interface ProcessInfo {
   /** The file name of the program or script. */
@@ -21,4 +22,6 @@ export interface InnerStartContext extends StartContext {
   readonly spawned?: (child: Spawned) => void;
   /** Has the supervisor stop the child within its `shutdown`, and count this as its exit. Absent like `spawned`. */
   readonly failed?: (exit: ChildExit) => void;
+  /** The limits of the child's subtree; null if that need not check them. Absent like `spawned`. */
+  readonly timeLimits?: TimeLimits | null;
 }

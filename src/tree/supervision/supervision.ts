@@ -29,6 +29,7 @@ import { Incarnation } from "./incarnation.js";
 import type { ProcessInfo } from "./spawned.js";
 import { runningSingletons } from "./running-singletons.js";
 import type { ChildExit, Starter } from "./starter.js";
+import type { TimeLimits } from "./time-limits.js";
 
 /** A declared child whose starts are ours. */
 export interface OwnedSpec {
@@ -70,6 +71,8 @@ export interface SupervisionPort {
   shutdown(reason: string): void;
   /** The longest time that a child may take to end, milliseconds. */
   childMs(): number;
+  /** Warns of the child's time limits that cannot be kept, and returns those of its subtree. */
+  checkTimeLimits(id: string): TimeLimits | null;
   /** The fencing token of a singleton that this node leads; otherwise null. */
   tokenOf(id: string): number | null;
   /** The actions of one event have been carried out. */
@@ -365,6 +368,7 @@ export class Supervision {
         clock,
         random,
         args: spec.args,
+        timeLimits: generation === 1 ? this.#port.checkTimeLimits(id) : null,
         failed: (exit) => this.#failed(id, incarnation, exit),
         ...(token !== null && { token }),
       },

@@ -12,12 +12,15 @@ import type {
   SupervisionDecision,
 } from "../../../../machines/supervision/supervision.js";
 import { textOf, toError } from "../../../base/mishaps.js";
+import { inheritedTimeLimits } from "../../supervision/inherited-logger.js";
 import { Supervision, type SupervisionPort } from "../../supervision/supervision.js";
+import type { TimeLimits } from "../../supervision/time-limits.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
 import type { Fault, SupervisionEvent } from "../core/events.js";
 import type { OwnedChildSpec, ResolvedChildSpec, ResolvedOwnership } from "../options/child-options.js";
 import { directiveFor } from "./directive.js";
+import { LimitCheck } from "./limit-check.js";
 import { ProgressWatch } from "./progress-watch.js";
 import { type SingletonElections, Singletons, type SingletonsPort } from "./singletons.js";
 import type { Starter } from "../../supervision/starter.js";
@@ -50,6 +53,7 @@ export interface ShutdownOrder {
 
 export class OwnedChildren {
   readonly #port: OwnedChildrenPort;
+  readonly #inheritedLimits: TimeLimits | null | undefined;
   /** Made when the first child is declared, as everything here: most nodes start none. */
   #supervision: Supervision | null = null;
   /** Of some child, now or before: the children are to be looked at. */
@@ -68,6 +72,7 @@ export class OwnedChildren {
 
   constructor(port: OwnedChildrenPort) {
     this.#port = port;
+    this.#inheritedLimits = inheritedTimeLimits({ path: port.core.path, transport: port.core.options.transport });
     for (const spec of port.core.options.children) if (spec.owned !== null) this.declare(spec.id, spec.owned);
   }
 
@@ -224,6 +229,7 @@ export class OwnedChildren {
   #newSupervision(): Supervision {
     const { core, children } = this.#port;
     const { clock, random, transport, supervision } = core.options;
+    const limits = new LimitCheck(core, this.#inheritedLimits);
     const port: SupervisionPort = {
       path: core.path,
       clock,
@@ -255,6 +261,11 @@ export class OwnedChildren {
         }),
       shutdown: (reason) => this.#port.shutDown(core.options.shutdownTimeoutMs, reason),
       childMs: () => this.#port.ending.childMs,
+      checkTimeLimits: (id) => {
+        const child = this.#ownerships?.get(id);
+        const isAddedLater = (this.supervision.machine.get(id)?.trial ?? null) !== null;
+        return child === undefined ? null : limits.check(child, isAddedLater);
+      },
       tokenOf: (id) => this.singletons?.tokenOf(id) ?? null,
       stepped: () => this.singletons?.reconcile(),
     };
