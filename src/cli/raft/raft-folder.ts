@@ -14,7 +14,7 @@ export const FOLDER_USAGE = `${INIT_USAGE}\n${RECOVER_USAGE}`;
 export const FOLDER_HELP = `Two verbs work on the folder of a stopped member, and need no connection:
 
   init              creates a cluster by writing the folder of its first member
-  recover           rebuilds a cluster that has lost its majority from this folder; see docs/operations/log-backup.md
+  recover           rebuilds a cluster that has lost its majority from this folder; see docs/operations/raft.md
 
   --dir FOLDER      the member's folder
   --member NAME     init: the member that will run in it
