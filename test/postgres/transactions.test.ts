@@ -1,4 +1,6 @@
 /** Posts and signals in the application's transactions. */
+import { readFileSync } from "node:fs";
+import { runInNewContext } from "node:vm";
 import { Pool, type PoolClient } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createMachine } from "xstate";
@@ -392,4 +394,16 @@ describe("the check of a transaction", () => {
     await transaction.query("commit");
     expect(await salesUpTo(app, "restarted", 1)).toEqual([1]);
   });
+});
+
+it("the guide's pool survives a checked-out client whose session the server ends", async () => {
+  const guide = readFileSync(new URL("../../docs/guides/transactions.md", import.meta.url), "utf8");
+  const printed = /^const pool = .*?(?=^const transaction)/ms.exec(guide)?.[0];
+  const errors: unknown[] = [];
+  const scope = { pg: { Pool }, storage, console: { error: (error: unknown) => errors.push(error) } };
+  const ofGuide = runInNewContext(`${printed}; pool`, scope) as Pool;
+  onTestFinished(() => ofGuide.end());
+  const client = await begin("set idle_in_transaction_session_timeout = 1; begin", ofGuide);
+  await expect.poll(() => errors).toContainEqual(expect.objectContaining({ code: "25P03" }));
+  await expect(client.query("commit")).rejects.toThrow("not queryable");
 });

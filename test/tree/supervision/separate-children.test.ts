@@ -272,3 +272,13 @@ describe("runChild", () => {
     await expect(run()).rejects.toMatchObject({ code: "INVALID_OPTION", option });
   });
 });
+
+test("a supervisor in a thread learns of the limits above it", async () => {
+  const children = [{ id: "workers", start: workerThread(programUrl("patient.mjs")), startTimeoutMs: PATIENCE_MS }];
+  await using shop = createNode({ path: "shop", transport: memoryTransport(), children });
+  await shop.start();
+  await shop.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+  expect(await shop.command("workers", "warnings")).toEqual([
+    expect.stringContaining("raise shutdown of shop.workers (5000 ms)"),
+  ]);
+});

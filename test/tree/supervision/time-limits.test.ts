@@ -1,10 +1,8 @@
 /** A child's time limit that a shorter one further up would cut is named once. */
 import { expect, test } from "vitest";
-import { createNode, type Logger, memoryTransport, type OwnedChildSpec, workerThread } from "../../../src/index.js";
-import { PATIENCE_MS } from "../../support/patience.js";
+import type { Logger, OwnedChildSpec } from "../../../src/index.js";
 import { World } from "../node/kit.js";
 import { type ChildParts, declared, family, type FamilyOptions } from "./kit.js";
-import { programUrl } from "./program-url.js";
 
 function loggerInto(warnings: string[]): Logger {
   const warn = (fields: object, message?: string): void => {
@@ -73,14 +71,4 @@ test("a template's children and their subtrees warn once", async () => {
   await world.up(shop);
   for (const id of ["a", "b"]) await world.settle(shop.startChild({ id }));
   expect(warnings.map((text) => text.split(" is ")[0])).toEqual(["shutdown of shop.a", "shutdown of shop.a.pdf"]);
-});
-
-test("a supervisor in a thread learns of the limits above it", async () => {
-  const children = [{ id: "workers", start: workerThread(programUrl("patient.mjs")), startTimeoutMs: PATIENCE_MS }];
-  await using shop = createNode({ path: "shop", transport: memoryTransport(), children });
-  await shop.start();
-  await shop.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
-  expect(await shop.command("workers", "warnings")).toEqual([
-    expect.stringContaining("raise shutdown of shop.workers (5000 ms)"),
-  ]);
 });
