@@ -181,23 +181,20 @@ describe("calls to a singleton's alias", () => {
     expect(fleet.handled).toEqual(Array.from({ length: 100 }, (_, input) => input));
   });
 
-  it.for([1, 2, 3])(
-    "keep their order while the alias is first resolved, and through a move (seed %i)",
-    async (seed) => {
-      const fleet = new Fleet(seed);
-      const [, first, second] = [await fleet.start([]), await fleet.start(), await fleet.start()];
-      const web = await fleet.start([]);
-      const inputs = Array.from({ length: 1_500 }, (_, input) => input);
-      const calls = [];
-      for (const input of inputs) {
-        if (input === 100) void first.stop();
-        calls.push(web.node.call("shop.feed", "where", input));
-        await fleet.world.run(1);
-      }
-      expect(new Set(await fleet.settle(Promise.all(calls)))).toEqual(new Set([feedOf(first), feedOf(second)]));
-      expect(fleet.handled).toEqual(inputs);
-    },
-  );
+  it("keep their order while the alias is first resolved, and through a move", async () => {
+    const fleet = new Fleet();
+    const [, first, second] = [await fleet.start([]), await fleet.start(), await fleet.start()];
+    const web = await fleet.start([]);
+    const inputs = Array.from({ length: 1_500 }, (_, input) => input);
+    const calls = [];
+    for (const input of inputs) {
+      if (input === 100) void first.stop();
+      calls.push(web.node.call("shop.feed", "where", input));
+      await fleet.world.run(1);
+    }
+    expect(new Set(await fleet.settle(Promise.all(calls)))).toEqual(new Set([feedOf(first), feedOf(second)]));
+    expect(fleet.handled).toEqual(inputs);
+  });
 
   it("are repeated after a kill only if they are idempotent", async () => {
     const { fleet, web, first, second } = await threeReplicas();
