@@ -32,6 +32,19 @@ export function stepError(code: string, message: string): StepError {
   return { name: "ExecutionError", code, message };
 }
 
+/** The codes of errors that report the end of other work. Such an error is final only if that work was cancelled. */
+const AWAITED_WORK_CODES: ReadonlySet<string | undefined> = new Set([
+  "TASK_FAILED",
+  "WORKFLOW_FAILED",
+  "CHILD_FAILED",
+  "CHILD_CANCELLED",
+]);
+
+/** Whether a step failed because a task or a run that it waited for was cancelled, at any depth. */
+export function isDueToCancellation(error: StepError | undefined): boolean {
+  return error?.isFinal === true && AWAITED_WORK_CODES.has(error.code);
+}
+
 export interface Failed {
   readonly error: StepError;
   /** This one included. */

@@ -8,9 +8,10 @@ import {
 } from "../../machines/workstreams/requests.js";
 import { StreamAbortedError } from "../base/errors.js";
 import { guardedController } from "../base/guarded-signal.js";
-import { propertyOf, textOf } from "../base/mishaps.js";
+import { textOf } from "../base/mishaps.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";
 import { stores } from "../coordination/store/store.js";
+import { retryHintsOf } from "../tree/protocol/stored-error.js";
 import type { AttemptPort } from "./attempt-port.js";
 import { copyOf } from "./copy.js";
 import { FileAccess } from "./files/file-access.js";
@@ -241,5 +242,5 @@ export class Attempt {
 }
 
 function toFailure(thrown: unknown): Extract<AttemptEnd, { readonly kind: "threw" }> {
-  return { kind: "threw", message: clip(textOf(thrown)), isFinal: propertyOf(thrown, "isFinal") === true };
+  return { kind: "threw", message: clip(textOf(thrown)), isFinal: retryHintsOf(thrown).isFinal === true };
 }

@@ -1,6 +1,7 @@
 /** Converts what a task handler or a workflow step threw into the form that is stored. */
 import { types } from "node:util";
 import type { StoredError } from "../../../machines/state/stored-error.js";
+import { isDueToCancellation, type StepError } from "../../../machines/workflows/retry.js";
 import { codeOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { DURATION_MAX_MS } from "../../base/option-checks.js";
 import { isDate } from "../../base/realms.js";
@@ -43,10 +44,20 @@ export interface RetryHints {
 /** Reads what a thrown value says about retries. A `retryAfterMs` that is no number >= 0 is ignored. */
 export function retryHintsOf(thrown: unknown): RetryHints {
   const afterMs = propertyOf(thrown, "retryAfterMs");
+  const isFinal = propertyOf(thrown, "isFinal") === true || reportsCancellation(thrown);
   return {
-    ...(propertyOf(thrown, "isFinal") === true && { isFinal: true }),
+    ...(isFinal && { isFinal }),
     ...(typeof afterMs === "number" && afterMs >= 0 && { retryAfterMs: Math.min(Math.ceil(afterMs), DURATION_MAX_MS) }),
   };
+}
+
+/** Whether this is the error of a task or a run that was cancelled. A retry of the code that awaited it would restart it. */
+export function reportsCancellation(thrown: unknown): boolean {
+  const code = codeOf(thrown);
+  if (code === "TASK_FAILED") return propertyOf(thrown, "state") === "cancelled";
+  if (code !== "WORKFLOW_FAILED") return false;
+  const failure = propertyOf(thrown, "failure") as StepError | undefined;
+  return propertyOf(thrown, "status") === "cancelled" || isDueToCancellation(failure);
 }
 
 function convert(thrown: unknown, nested: Budget, outer: readonly unknown[]): StoredError {

@@ -2,6 +2,7 @@
 import { stepError } from "../../../machines/workflows/advance.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import { undoOutcome, withChildUndo } from "../../../machines/workflows/children.js";
+import { isDueToCancellation } from "../../../machines/workflows/retry.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { sleep } from "../../base/async/sleep.js";
 import { ExecutionError } from "../../base/errors.js";
@@ -47,10 +48,15 @@ function endOf(attempt: Attempt, state: WorkflowState): AttemptOutcome {
     return { status: "unrunnable", reason: "its child workflow was cancelled with it" };
   if (state.status === "completed") return completed(attempt.assignment.stepId, state.output, attempt.valueBytesMax);
   const message = shortText(new ExecutionError(state).message);
+  if (state.status === "cancelled") return failedForGood("CHILD_CANCELLED", message);
   const cause = state.steps[state.failed[0] ?? ""]?.error;
-  return state.status === "cancelled"
-    ? failedForGood("CHILD_CANCELLED", message)
-    : { status: "failed", error: { ...stepError("CHILD_FAILED", message), ...(cause && { cause }) } };
+  const error = { ...stepError("CHILD_FAILED", message), ...(cause && { cause }) };
+  return { status: "failed", error: hasCancelledWork(state) ? { ...error, isFinal: true } : error };
+}
+
+/** A retry starts a new child, which would run every step again. */
+function hasCancelledWork({ steps }: WorkflowState): boolean {
+  return Object.values(steps).some(({ status, error }) => status === "cancelled" || isDueToCancellation(error));
 }
 
 /** Passes a graceful cancellation on: the child would keep starting steps, or wait for a signal for ever. */

@@ -134,9 +134,13 @@ function remedyOf(
   taker: HandoffTaker,
   head: ActorRecord,
   handoff: Handoff,
-  { remedy }: HandoffResult,
+  { remedy, endedAtMs = 0 }: HandoffResult,
 ): Change | undefined {
-  if (remedy === "retry") return { done: () => taker.retry(handoff) };
+  if (remedy === "retry") {
+    // The resume covers only this end. A later one may be dated before the resume, because the root has its own clock.
+    const handoffs = head.handoffs.map((each) => (each.id === handoff.id ? { ...each, resumedAtMs: endedAtMs } : each));
+    return { record: { ...head, handoffs }, done: () => taker.retry(handoff) };
+  }
   try {
     const { spec, prepared } = prepareAgain(context, head, handoff);
     const from = { kind: context.kind.name, id: head.id };

@@ -3,7 +3,7 @@ import { handoffOf, retryOf } from "../../../../machines/actors/progress.js";
 import type { StoredError } from "../../../../machines/state/stored-error.js";
 import { retryDelayMs } from "../../../../machines/workflows/retry.js";
 import { shortened, toError } from "../../../base/mishaps.js";
-import { retryHintsOf, toStoredError } from "../../../tree/protocol/stored-error.js";
+import { reportsCancellation, retryHintsOf, toStoredError } from "../../../tree/protocol/stored-error.js";
 import type { StepFailure } from "../../statechart/step-failure.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import type { ActorRecord } from "./record.js";
@@ -32,7 +32,9 @@ export function afterFailure(
   const error = errorOf(failure);
   const failures = (retryOf(record, serial)?.failures ?? 0) + 1;
   const policy = context.kind.settings.retry;
-  const hinted = { name: "", message: "", ...retryHintsOf(failure.thrown) };
+  // The retry of a hand-off only reads its outcome again, so it cannot restart cancelled work.
+  const isOnlyRead = handoffOf(record, serial) !== undefined && reportsCancellation(failure.thrown);
+  const hinted = { name: "", message: "", ...(!isOnlyRead && retryHintsOf(failure.thrown)) };
   const delayMs = retryDelayMs(policy, { error: hinted, failures, random: context.random() });
   const atMs = wholeNowMs(context);
   const brief = {
