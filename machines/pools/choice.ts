@@ -10,7 +10,7 @@
 export interface Choosable {
   /** `hashOf` its id. */
   readonly hash: number;
-  /** Calls that it was given and has not answered. */
+  /** Calls that it was given and has not answered, or whose handlers still run after a timeout or a cancellation. */
   readonly load: number;
 }
 

@@ -6,6 +6,8 @@
  * K3. After the peer lost its state, only calls declared idempotent are sent again; the others end as unknown.
  * K4. A call that two executors have crashed with is not sent to a third: its caller decides. An idempotent call counts a
  *     crash only once another executor has come, because a silent one may only be cut off.
+ * K5. A pool's call that has timed out or was cancelled keeps its slot until the member says that no handler runs for it,
+ *     or the session ends.
  */
 import { type CommandEventType, type CommandState, commandTable } from "../../../machines/node/command.js";
 import type { Clock } from "../../base/time/clock.js";
@@ -13,6 +15,7 @@ import { Alarm, type AlarmPort } from "../../base/time/alarm.js";
 import { type CallSink, type Outcome, refused, URGENT_CALLS_MAX, withoutCertainty } from "./call.js";
 import { CallEntry, CANCELLED, CANCELLED_UNSENT, EXPIRED, type OutgoingCall } from "./call-entry.js";
 import { CRASHES_MAX, crashesIn, executorLost } from "./crashes.js";
+import { KeptSlots } from "./kept-slots.js";
 import { Registry } from "./registry.js";
 
 export interface CallTablePort {
@@ -55,6 +58,8 @@ export class CallTable implements AlarmPort {
   #beside = 0;
   /** Sent past this table in a session that is not open for its own calls yet. */
   #early = 0;
+  /** Made for the first call of a session that may be outlived by its handler. */
+  #kept: KeptSlots | null = null;
 
   constructor(port: CallTablePort) {
     this.#port = port;
@@ -186,10 +191,12 @@ export class CallTable implements AlarmPort {
     for (const { sink } of this.#entries.get(id)?.callers ?? []) sink.progress(value, id);
   }
 
-  /** The executor's answer. Answers for unknown calls are late duplicates. */
-  answered(id: string, outcome: Outcome): void {
+  /** The executor's answer. Answers for unknown calls are late duplicates, which may still free a slot. */
+  answered(id: string, outcome: Outcome, handlerRuns = false): void {
+    if (!handlerRuns) this.#kept?.free(id); // K5
     const entry = this.#entries.get(id);
     if (entry === undefined) return;
+    if (handlerRuns) this.#keepSlot(entry);
     if (entry.state === "sent" && !entry.mayHaveBegun && this.#isForAnother(outcome)) return this.#return(entry);
     // An answer can overtake the bookkeeping after a new session: it was sent all the same.
     if (entry.state === "queued" || entry.state === "waiting") this.#advance(entry, "command.sent");
@@ -198,6 +205,15 @@ export class CallTable implements AlarmPort {
     else this.#advance(entry, EVENT_BY_STATUS[known.status]);
     const isLostAgain = entry.crashes > 0 && known.code === "EXECUTOR_LOST";
     this.#settle(entry, isLostAgain ? executorLost(known.message, entry.crashes + crashesIn(known)) : known);
+  }
+
+  #keepSlot({ call }: CallEntry): void {
+    if (this.#open && call.isPooled === true) (this.#kept ??= new KeptSlots()).keep(call); // K5
+  }
+
+  #freeSlots(): void {
+    this.#kept?.freeAll(this.clock);
+    this.#kept = null;
   }
 
   /** It was not run because our executor ends, and another one runs it. */
@@ -242,6 +258,7 @@ export class CallTable implements AlarmPort {
    * another one only what is idempotent or never left.
    */
   opened(options: { readonly sameExecutor: boolean }): void {
+    this.#freeSlots();
     this.#open = true;
     this.#isHeld = false;
     this.#sent = this.#early;
@@ -290,11 +307,13 @@ export class CallTable implements AlarmPort {
   close(why: string): void {
     for (const entry of this.#entries.values()) this.#end(entry, why);
     this.#alarm.stop();
+    this.#freeSlots();
   }
 
   /** Nothing is sent from now on; returns all calls. */
   #shut(): Registry<CallEntry> {
     this.#open = false;
+    this.#freeSlots();
     return this.#entries;
   }
 
@@ -330,6 +349,8 @@ export class CallTable implements AlarmPort {
     const outcome = absence === "" ? expired : { ...expired, message: absence };
     if (entry.isShared) return entry.part(caller, outcome);
     const wasSent = entry.state === "sent";
+    // The executor still owes its answer, and may be too busy with the handler to send it.
+    if (wasSent || entry.state === "cancelling") this.#keepSlot(entry);
     const state = this.#advance(entry, "command.expired");
     // First: handlers of this very node confirm a cancel at once.
     this.#settle(entry, state === "cancelled" ? CANCELLED : outcome);

@@ -66,6 +66,8 @@ export interface CallSink {
   sent?(): void;
   progress(value: Uint8Array, id: string): void;
   settle(outcome: Outcome, id: string): void;
+  /** At the executor: the handler that still ran when the call was settled with this outcome has ended, or is abandoned. */
+  handlerEnded?(outcome: Outcome, id: string): void;
 }
 
 /** Thousands of them are kept, and an output is all that tells them apart. */
@@ -132,6 +134,10 @@ export function outcomeIn(answer: CompleteCommand | ErrorCommand | CommandReply)
   const status = STATUSES[answer.status];
   if (status === "completed") return answer.kind === "command.reply" ? completed(answer.output) : null;
   return status === undefined ? null : uncompleted(status, answer.code as CommandErrorCode, answer.message, answer);
+}
+
+export function saysHandlerRuns(answer: CompleteCommand | ErrorCommand): boolean {
+  return answer.kind === "error.command" && answer.handlerRuns === true;
 }
 
 /** Marks a handler's answer with the offer of a direct route. Other outcomes do not show that the operation is served. */

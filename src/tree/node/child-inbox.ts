@@ -1,7 +1,7 @@
 /** What comes of what children say within their sessions, and of their coming and going. */
 import { type Epoch, formatEpoch } from "../../../machines/node/epoch.js";
 import type { LinkState } from "../../../machines/node/link.js";
-import { outcomeIn, withRouteOffer } from "../calls/call.js";
+import { outcomeIn, saysHandlerRuns, withRouteOffer } from "../calls/call.js";
 import { LAYOUTS } from "../protocol/layouts.js";
 import {
   type CompleteCommand,
@@ -182,7 +182,8 @@ export class ChildInbox implements ChildrenPort {
     const answer = outcomeIn(message);
     if (answer === null) return this.#port.core.drop(link.id, "bad status");
     const outcome = direct === true ? withRouteOffer(answer) : answer;
-    if (this.#port.work.lane?.answered(link, id, outcome) !== true) link.calls.answered(id, outcome);
+    if (this.#port.work.lane?.answered(link, id, outcome) !== true)
+      link.calls.answered(id, outcome, saysHandlerRuns(message));
   }
 
   #failed(link: ChildLink, { reason, dependencyDown }: ErrorNode): void {

@@ -84,8 +84,12 @@ export function countFailureDetails({ retryable, details, direct }: FailureDetai
   return retryable ? 1 : 0;
 }
 
-export function writeFailureDetails(writer: Writer, { retryable, details }: FailureDetails, optionals: number): void {
+export function writeFailureDetails(
+  writer: Writer,
+  { retryable, details, direct }: FailureDetails,
+  optionals: number,
+): void {
   if (optionals > 0) writer.bool(retryable);
   if (optionals > 1) writer.bin(details);
-  if (optionals > 2) writer.bool(true);
+  if (optionals > 2) writer.bool(direct === true);
 }

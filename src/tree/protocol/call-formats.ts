@@ -142,11 +142,12 @@ export const CALL_FORMATS: { readonly [K in Message["kind"]]?: MessageFormat<Ext
   },
 
   "error.command": {
-    optionals: countFailureDetails,
+    optionals: (message) => (message.handlerRuns === true ? 4 : countFailureDetails(message)),
     write(writer, message, optionals) {
       writer.text(message.commandId);
       writeFailure(writer, message);
       writeFailureDetails(writer, message, optionals);
+      if (optionals > 3) writer.bool(true);
     },
     read: (reader, seq, optionals) => ({
       kind: "error.command",
@@ -159,6 +160,7 @@ export const CALL_FORMATS: { readonly [K in Message["kind"]]?: MessageFormat<Ext
       retryable: optionals > 0 && reader.bool(),
       details: optionals > 1 ? reader.bin() : NOTHING,
       direct: optionals > 2 && reader.bool(),
+      handlerRuns: optionals > 3 && reader.bool(),
     }),
   },
 

@@ -333,7 +333,14 @@ export const UP_MESSAGES = {
   /** Incidents of the child's subtree: a payload with a list of `Incident`. */
   "status.incidents": sequenced(Type.STATUS, 8, { data: bin }),
 
-  "error.command": sequenced(Type.ERROR, 0, { commandId: id, ...failure, ...failureDetails, ...routeOffer }),
+  "error.command": sequenced(Type.ERROR, 0, {
+    commandId: id,
+    ...failure,
+    ...failureDetails,
+    ...routeOffer,
+    /** The handler still runs. The answer is repeated without this field when the handler has ended, or is abandoned. */
+    handlerRuns: omittable(bool),
+  }),
 
   /** The process with this boot id was superseded as a parent. */
   "error.fenced": unsequenced(Type.ERROR, 1, { boot: id, epoch }),

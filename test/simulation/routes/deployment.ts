@@ -165,11 +165,16 @@ export class Deployment {
 
   #commands(self: () => Process, kind: MemberKind): Commands {
     const { history, dice } = this.#port;
+    let running = 0;
     const handle = async (n: number, { caller }: HandlerContext): Promise<string> => {
       const { name, host, isHeld } = self();
       if (isHeld) history.breaks("held", `${name} started call ${n}`);
       history.started(n, name, caller);
+      running += 1;
+      if (running > 1 && (kind === "serial" || kind === "narrow"))
+        history.breaks("concurrency", `${name} started call ${n} beside another`);
       await new Promise<void>((resolve) => void host.clock.setTimeout(resolve, dice.pick([1, 10, 60])));
+      running -= 1;
       if (kind === "failing") throw new Error("on purpose");
       return name;
     };

@@ -31,6 +31,8 @@ export type Invariant =
   | "opt-in"
   /** A held member starts no handler. */
   | "held"
+  /** A member runs no more handlers than its `concurrency`, also after their callers have given up. */
+  | "concurrency"
   /** No call fails in `deploys` or `rootOutage`, and idle members serve at once after `overload`. */
   | "loses-nothing"
   /** Direct calls cause no message at the root. */

@@ -23,7 +23,7 @@ const OPTIONAL: Readonly<Record<string, readonly unknown[]>> = {
   "2.0": NO_ORIGIN,
   "2.2": NO_DETAILS,
   "7.4": NO_ORIGIN,
-  "8.0": NO_DETAILS,
+  "8.0": [...NO_DETAILS, false],
   "9.0": [false],
   "10.0": [false],
 };

@@ -1,5 +1,6 @@
 /**
- * Users' code that ignores its signal: the handlers of tasks, the executors of steps, and the invocations of actors.
+ * Users' code that ignores its signal: the handlers of tasks and calls, the executors of steps, and the invocations of
+ * actors.
  *
  * A handler that outlives its timeout keeps what it holds for `graceMsOf`. Then its owner frees that, and calls
  * `abandonHandler`. The code cannot be killed, so the node lists it until it ends: for `doctor`, for a metric, and for
@@ -16,6 +17,9 @@ export interface AbandonedHandler {
   readonly id: string;
 }
 
+/** Names a handler in the log. The handler of a call is only logged, and never listed. */
+export type HandlerName = AbandonedHandler | { readonly kind: "call"; readonly name: string; readonly id: string };
+
 const abandoned = new WeakMap<NodeCore, Set<AbandonedHandler>>();
 
 /** Logs the handler and lists it. Call the returned function when the handler ends. */
@@ -23,12 +27,16 @@ export function abandonHandler(core: NodeCore, { kind, name, id }: AbandonedHand
   const handler = { kind, name, id };
   const handlers = abandoned.get(core) ?? new Set();
   abandoned.set(core, handlers.add(handler));
+  logAbandoned(core, handler);
+  return () => void handlers.delete(handler);
+}
+
+export function logAbandoned(core: NodeCore, handler: HandlerName): void {
   const whyNot = whyNotLive(core);
   core.log.warn(
-    { event: "handler.abandoned", path: core.path, ...handler, abandoned: handlers.size },
+    { event: "handler.abandoned", path: core.path, ...handler, abandoned: abandoned.get(core)?.size ?? 0 },
     `${describeHandler(handler)} has outlived its timeout and its grace period, and is abandoned: make it end when its signal aborts${whyNot === "" ? "" : `; ${whyNot}`}`,
   );
-  return () => void handlers.delete(handler);
 }
 
 export function logLeftBehind(core: NodeCore, { kind, name, id }: AbandonedHandler): void {
@@ -51,6 +59,6 @@ export function whyNotLive(core: NodeCore): string {
   return `${count} abandoned handlers still run, which is more than abandonedHandlersMax, so the process needs a restart`;
 }
 
-export function describeHandler({ kind, name, id }: AbandonedHandler): string {
+export function describeHandler({ kind, name, id }: HandlerName): string {
   return kind === "invocation" ? `the invocation ${name} of actor ${id}` : `the handler of ${kind} ${id} (${name})`;
 }

@@ -30,11 +30,10 @@ export function followAborted(node: EndingNode | undefined, handler: AbortedHand
     handler.release();
     return () => {};
   }
-  const { clock } = core.options;
   const listeners = listenersOf(node, core);
   let unlist: (() => void) | undefined;
   const release = (): void => {
-    if (timer !== null) clock.clearTimeout(timer);
+    stopTimer();
     if (listeners.delete(leave)) handler.release();
   };
   const leave = (): void => {
@@ -46,12 +45,19 @@ export function followAborted(node: EndingNode | undefined, handler: AbortedHand
     if (handler.mayHaveEnded === true) unlist();
     release();
   };
-  const timer = handler.graceMs === Infinity ? null : setLimit(clock, abandon, Math.min(handler.graceMs, DELAY_MAX_MS));
+  const stopTimer = afterGrace(core, handler.graceMs, abandon);
   listeners.add(leave);
   return () => {
     unlist?.();
     release();
   };
+}
+
+/** Calls `abandon` when a handler's grace period is over, unless the returned function is called first. */
+export function afterGrace({ options: { clock } }: NodeCore, graceMs: number, abandon: () => void): () => void {
+  if (graceMs === Infinity) return () => {};
+  const timer = setLimit(clock, abandon, Math.min(graceMs, DELAY_MAX_MS));
+  return () => clock.clearTimeout(timer);
 }
 
 function listenersOf(node: EndingNode, core: NodeCore): Set<() => void> {

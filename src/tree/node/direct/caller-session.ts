@@ -8,7 +8,7 @@
  */
 import type { OutgoingCall } from "../../calls/call-entry.js";
 import { CallTable, type CallTablePort } from "../../calls/call-table.js";
-import { outcomeIn } from "../../calls/call.js";
+import { outcomeIn, saysHandlerRuns } from "../../calls/call.js";
 import {
   type CompleteCommand,
   type ErrorCommand,
@@ -256,6 +256,6 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
   #answered(message: CompleteCommand | ErrorCommand): void {
     const outcome = outcomeIn(message);
     if (outcome === null) this.drop("bad status");
-    else this.calls.answered(message.commandId, outcome);
+    else this.calls.answered(message.commandId, outcome, saysHandlerRuns(message));
   }
 }

@@ -90,6 +90,12 @@ export class DirectCall implements OutgoingCall, CallSink {
     else this.#session.calls.cancel(this.id, this);
   }
 
+  keepSlot(): () => void {
+    const member = this.#member as RouteMember;
+    member.load++;
+    return () => void member.load--;
+  }
+
   /** However many members it tries, it is one attempt. */
   sent(): void {
     if (!this.#wasSent) this.#call.sink.sent?.();

@@ -3,7 +3,8 @@
  *
  * DS1. A handler starts only for a call with a valid ticket, which the member's own `authorize` allows too.
  * DS2. The caller is the one that the subject names, whatever the message says.
- * DS3. Every call is answered once, and STATUS.leaving follows the last answer of a call that started.
+ * DS3. Every call is answered once, and STATUS.leaving follows the last answer of a call that started. The repeat of an
+ *      answer that reports the end of a late handler does not count as one.
  * DS4. Credit is the number of answered calls plus a fixed window, so that other callers' load never starves a session.
  */
 import { idWithin } from "../../calls/call-ids.js";
@@ -111,12 +112,18 @@ export class MemberSession implements ChannelPort {
     return acknowledgedSeq < this.#leavingSeq - 1 && mayListen;
   }
 
-  #answer(commandId: string, outcome: Outcome): void {
+  /** `executorId` is the id under which the executor has the call. */
+  answer(commandId: string, outcome: Outcome, executorId: string): void {
+    const handlerRuns = this.#port.executor.isLate(executorId);
     this.#answered++;
-    this.channel.send(toAnswer(commandId, outcome, this.#core.maxBodyBytes()), true);
+    this.channel.send(toAnswer(commandId, outcome, this.#core.maxBodyBytes(), handlerRuns), true);
   }
 
-  #progress(commandId: string, value: Uint8Array): void {
+  handlerEnded(commandId: string, outcome: Outcome): void {
+    if (this.#leavingSeq === 0) this.channel.send(toAnswer(commandId, outcome, this.#core.maxBodyBytes()), true); // DS3
+  }
+
+  progress(commandId: string, value: Uint8Array): void {
     if (value.length > this.#core.maxBodyBytes()) return;
     this.channel.send({ kind: "status.progress", seq: 0, commandId, value });
   }
@@ -172,13 +179,10 @@ export class MemberSession implements ChannelPort {
     const { executor } = this.#port;
     // A call that was too large to send has no name, and the executor says so.
     const denial = message.name === "" ? null : this.#denialOf(message.name); // DS1
-    if (denial !== null) return this.#answer(message.commandId, denial);
     const id = idWithin(caller, message.commandId);
+    if (denial !== null) return this.answer(message.commandId, denial, id);
     const call = toCall(message, caller);
-    const sink: CallSink = {
-      progress: (value) => this.#progress(message.commandId, value),
-      settle: (outcome) => this.#answer(message.commandId, outcome),
-    };
+    const sink = new DirectSink(this, message.commandId);
     if (executor.join(id, call, sink)) return;
     const refusal = this.#port.refusal();
     if (refusal === null) executor.acceptNew(id, call, sink, message.deadlineMs);
@@ -197,6 +201,29 @@ export class MemberSession implements ChannelPort {
     }
     if (core.options.authorize === null || isFromAbove(core, caller)) return null;
     return refusalBy(core, { caller, name, path: core.path });
+  }
+}
+
+/** Answers one call under the id that its caller gave it. */
+class DirectSink implements CallSink {
+  readonly #session: MemberSession;
+  readonly #commandId: string;
+
+  constructor(session: MemberSession, commandId: string) {
+    this.#session = session;
+    this.#commandId = commandId;
+  }
+
+  progress(value: Uint8Array): void {
+    this.#session.progress(this.#commandId, value);
+  }
+
+  settle(outcome: Outcome, id: string): void {
+    this.#session.answer(this.#commandId, outcome, id);
+  }
+
+  handlerEnded(outcome: Outcome): void {
+    this.#session.handlerEnded(this.#commandId, outcome);
   }
 }
 

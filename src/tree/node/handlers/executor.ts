@@ -5,6 +5,7 @@
  * X2. Every accepted call's sink is settled exactly once, also when the handler never ends: the deadline answers.
  * X3. Running and queued calls are bounded; beyond that the answer is "overloaded", at once.
  * X4. A handler that throws harms nobody: the caller gets its message and code, the log its stack.
+ * X5. `concurrency` counts handlers, not callers: a user's handler that outlives its call keeps its slot.
  */
 import {
   type Call,
@@ -20,6 +21,7 @@ import {
 import { KnownCalls } from "../../calls/known-calls.js";
 import { Registry } from "../../calls/registry.js";
 import { textOf, toError } from "../../../base/mishaps.js";
+import { isReservedName } from "../../protocol/direct.js";
 import type { Meta, Origin } from "../../protocol/messages.js";
 import { decodePayload, type Payload, toPayload, encodePayload } from "../../protocol/payload.js";
 import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
@@ -30,6 +32,7 @@ import { otherVersions } from "../options/contract.js";
 import type { Measured } from "../options/instruments.js";
 import { guardSignal } from "../../../base/guarded-signal.js";
 import { Hold, type NodeHold, passesHold } from "./hold.js";
+import { LateHandlers } from "./late-handlers.js";
 import { toldBy } from "./told-failure.js";
 import { waitingFor } from "./waiting-handlers.js";
 import { CANCELLED, EXPIRED } from "../../calls/call-entry.js";
@@ -74,6 +77,7 @@ class Entry implements Invocation {
   readonly call: Call;
   readonly handler: PreparedHandler;
   readonly deadlineAtMs: number;
+  readonly timeoutMs: number;
   sink: CallSink;
   state: "new" | "held" | "queued" | "running" | "ended" = "new";
   /** Null unless it had to wait. */
@@ -87,12 +91,18 @@ class Entry implements Invocation {
   /** Why the handler is to stop; null while it is not. */
   #abortReason: DOMException | null = null;
 
-  constructor(id: string, call: Call, accepted: Pick<Entry, "handler" | "sink" | "deadlineAtMs">, core: NodeCore) {
+  constructor(
+    id: string,
+    call: Call,
+    accepted: Pick<Entry, "handler" | "sink" | "deadlineAtMs" | "timeoutMs">,
+    core: NodeCore,
+  ) {
     this.id = id;
     this.call = call;
     this.handler = accepted.handler;
     this.sink = accepted.sink;
     this.deadlineAtMs = accepted.deadlineAtMs;
+    this.timeoutMs = accepted.timeoutMs;
     this.#core = core;
   }
 
@@ -173,6 +183,8 @@ export class Executor implements AlarmPort {
   /** Promises of handlers that are awaited. */
   #unfinished = 0;
   #parked = 0;
+  /** Made for the first handler that outlives its call. */
+  #late: LateHandlers | null = null;
   /** Made for the first handler that returns a promise. */
   #await: ((entry: Entry, promise: PromiseLike<unknown>) => Promise<void>) | null = null;
 
@@ -239,7 +251,12 @@ export class Executor implements AlarmPort {
     const refusal = this.#refusal(call, handler, deadlineMs);
     if (refusal !== null) return sink.settle(refusal, id);
     const nowMs = this.clock.now();
-    const accepted = { handler: handler as PreparedHandler, sink, deadlineAtMs: nowMs + deadlineMs };
+    const accepted = {
+      handler: handler as PreparedHandler,
+      sink,
+      deadlineAtMs: nowMs + deadlineMs,
+      timeoutMs: deadlineMs,
+    };
     const entry = new Entry(id, call, accepted, this.#core);
     if (this.#hold !== null && !passesHold(call.name)) return this.#acceptHeld(this.#hold, entry, nowMs);
     if ((this.#queue.size === 0 || call.urgent) && this.#mayRun(nowMs, call)) this.#run(entry);
@@ -268,6 +285,11 @@ export class Executor implements AlarmPort {
       return false;
     }
     return this.rejoin(id, earlier === undefined ? sink : bothSinks(earlier, sink));
+  }
+
+  /** Whether the handler of a call that has ended still has its slot. The call's sink is told when that is over. */
+  isLate(id: string): boolean {
+    return this.#late?.has(id) === true;
   }
 
   /** What a call came to, if that is kept. */
@@ -403,6 +425,7 @@ export class Executor implements AlarmPort {
     for (const entry of this.#calls.values()) this.#finish(entry, uncompleted("unknown", "EXECUTOR_LOST", why));
     if (this.#starting !== null) this.#finish(this.#starting, uncompleted("unknown", "EXECUTOR_LOST", why));
     this.#alarm?.stop();
+    this.#late?.close();
   }
 
   #refusal({ name, urgent }: Call, handler: PreparedHandler | undefined, deadlineMs: number): Outcome | null {
@@ -441,7 +464,8 @@ export class Executor implements AlarmPort {
   }
 
   #hasRoom({ urgent }: Call): boolean {
-    return this.running < this.#core.options.concurrency + (urgent ? URGENT_CALLS_MAX : 0);
+    const busy = this.running + (this.#late?.size ?? 0); // X5
+    return busy < this.#core.options.concurrency + (urgent ? URGENT_CALLS_MAX : 0);
   }
 
   /** A call that ends at once would start the next from within: the loop that is under way does. */
@@ -569,9 +593,20 @@ export class Executor implements AlarmPort {
     }
   }
 
-  /** The first outcome counts: a handler that ends after its deadline or cancellation changes nothing. */
+  /** A long poll has no slot to keep, and the package's own handlers do none of the work that `concurrency` limits. */
+  #keepSlot(entry: Entry, outcome: Outcome): void {
+    if (entry.isParked || isReservedName(entry.name)) return;
+    this.#late ??= new LateHandlers(this.#core);
+    this.#late.add(entry, () => {
+      entry.sink.handlerEnded?.(outcome, entry.id);
+      this.#pump();
+    });
+  }
+
+  /** The first outcome counts: a handler that ends after its deadline or cancellation only frees its slot. */
   #finish(entry: Entry, outcome: Outcome): void {
-    if (entry.state === "ended") return; // X2
+    if (entry.state === "ended") return this.#late?.free(entry); // X2
+    if ((outcome === EXPIRED || outcome === CANCELLED) && entry.state === "running") this.#keepSlot(entry, outcome); // X5
     if (entry.state === "queued") this.#queue.delete(entry.id);
     else if (entry.state === "held") this.#hold?.calls.delete(entry);
     entry.state = "ended";
@@ -594,6 +629,7 @@ function bothSinks(first: CallSink, second: CallSink): CallSink {
   return {
     progress: (value, id) => [first, second].forEach((sink) => sink.progress(value, id)),
     settle: (outcome, id) => [first, second].forEach((sink) => sink.settle(outcome, id)),
+    handlerEnded: (outcome, id) => [first, second].forEach((sink) => sink.handlerEnded?.(outcome, id)),
   };
 }
 

@@ -154,7 +154,10 @@ export interface NodeOptions {
   readonly onFailed?: FailurePolicy;
   /** What happens to accepted work while there is no parent. @default "continue" */
   readonly onOrphaned?: OrphanPolicy;
-  /** How many command handlers run at once. Request handlers have the same limit. @default 256 */
+  /**
+   * How many command handlers run at once. Request handlers have the same limit. A handler that outlives its call counts
+   * until it ends, for at most one grace period. @default 256
+   */
   readonly concurrency?: number;
   /** How many calls may wait for a handler. Further calls are rejected as overloaded. @default 1_024 */
   readonly queueMax?: number;

@@ -25,7 +25,8 @@ export interface PoolOptions {
   readonly serving?: "all" | "one";
   /**
    * Unanswered calls that one member is given; further ones wait in the pool for whichever member is free first. Urgent calls
-   * and calls with a `key` do not wait. @default no limit
+   * and calls with a `key` do not wait. A call that has timed out or was cancelled counts while its handler keeps its slot.
+   * @default no limit
    */
   readonly callsPerMemberMax?: number;
   /** When a member that keeps failing gets no calls for a while; false for never. @default { afterFailures: 5, forMs: 10_000 } */

@@ -139,6 +139,10 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
     if (this.#waiting.size > 0) this.#pump();
   }
 
+  slotFreed(): void {
+    this.#pump();
+  }
+
   reconsider(): void {
     for (const entry of Array.from(this.#waiting)) if (this.#waiting.has(entry)) this.#place(entry);
   }

@@ -3,7 +3,8 @@
  *
  * PM1. A member that is starting, suspect, held or draining gets nothing new.
  * PM2. A member that is spared gets only what no other one takes.
- * PM3. In a pool of one, the next member serves only when the last one has no unanswered call, and not for a mere suspicion.
+ * PM3. In a pool of one, the next member serves only when the last one has no unanswered call or late handler, and not for
+ *      a mere suspicion.
  * PM4. A member that is unreachable gets nothing new until it is heard again. It may only be reconnecting, so it still counts
  *      as ready, and keeps its session and the calls that were sent to it.
  */

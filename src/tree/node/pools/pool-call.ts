@@ -19,6 +19,8 @@ export interface AttemptPort {
   /** The path of the pool's parent, which made the calls that name no caller. */
   readonly caller: string;
   answered(entry: PoolCall, member: Member, outcome: Outcome): void;
+  /** A handler that had outlived its call has ended. */
+  slotFreed(): void;
 }
 
 /** The call as one member's link has it. */
@@ -60,6 +62,14 @@ export class Attempt implements OutgoingCall, CallSink {
 
   cancel(): void {
     this.#member.link.calls.cancel(this.id, this);
+  }
+
+  keepSlot(): () => void {
+    this.#member.load++;
+    return () => {
+      this.#member.load--;
+      this.#port.slotFreed();
+    };
   }
 
   sent(): void {

@@ -21,7 +21,7 @@ export interface PoolMember {
   readonly path: string;
   /** `starting`: its subtree is not ready yet. `standby`: another one serves a pool of one. `suspect`: it is silent or unreachable. */
   readonly state: "starting" | "serving" | "standby" | "spared" | "draining" | "held" | "suspect";
-  /** Calls that the pool gave it, and that it has not answered. */
+  /** Calls that the pool gave it, and that it has not answered or whose handlers still run. */
   readonly pending: number;
   /** Present in a direct pool: false for a member of an older release, which is called through the tree. */
   readonly direct?: boolean;

@@ -185,6 +185,12 @@ export class CommandRouter implements CallSink, Way {
     this.#answer(outcome, commandId, "");
   }
 
+  /** Repeats the answer without `handlerRuns`. A parent frees its slots when a session ends, so nothing is kept for later. */
+  handlerEnded(outcome: Outcome, commandId: string): void {
+    const { core, uplink } = this.#port;
+    if (uplink?.channel) uplink.send(toAnswer(commandId, outcome, core.maxBodyBytes()), true);
+  }
+
   #answer(outcome: Outcome, commandId: string, target: string): void {
     const { core, uplink } = this.#port;
     const isEarlier = this.#earlier?.delete(commandId) === true;
@@ -192,7 +198,7 @@ export class CommandRouter implements CallSink, Way {
     if (isEarlier || uplink.channel === null) core.needLostAnswers().note("", commandId, outcome, target);
     if (uplink.channel === null)
       return rememberLatest((this.#untold ??= new Map()), commandId, true, core.options.outcomesMax);
-    const answer = toAnswer(commandId, outcome, core.maxBodyBytes());
+    const answer = toAnswer(commandId, outcome, core.maxBodyBytes(), this.#executor.isLate(commandId));
     if (target !== "" && !uplink.isLocal) noteTarget(answer, target);
     uplink.send(answer, true);
   }
@@ -345,7 +351,7 @@ function isRefusedBelow(link: ChildLink, { id, content }: OutgoingCall, rest: st
 }
 
 /** The message that tells a caller the outcome of its command. */
-export function toAnswer(commandId: string, outcome: Outcome, maxBytes: number): UpMessage {
+export function toAnswer(commandId: string, outcome: Outcome, maxBytes: number, handlerRuns = false): UpMessage {
   const direct = outcome.direct === true;
   if (outcome.status === "completed" && outcome.output.length <= maxBytes) {
     return { kind: "complete.command", seq: 0, commandId, output: outcome.output, direct };
@@ -363,5 +369,6 @@ export function toAnswer(commandId: string, outcome: Outcome, maxBytes: number):
     retryable,
     details,
     direct,
+    handlerRuns,
   };
 }

@@ -34,6 +34,8 @@ export class PoolRun {
   readonly #members: string[] = [];
   /** The member of each handler that runs, and whose caller waits for it. */
   readonly #atWork = new Map<number, string>();
+  /** The calls that have no `key`, to which `callsPerMemberMax` applies. */
+  readonly #unkeyed = new Set<number>();
   #processes = 0;
   #deploys = 0;
   #quietAtMs = 0;
@@ -115,14 +117,26 @@ export class PoolRun {
   }
 
   #commands(name: string, { clock }: Here, kind: string): Commands {
+    const running: number[] = [];
     const work = async (n: number): Promise<string> => {
       this.#began(n, name);
+      running.push(n);
+      this.#checkLimits(name, kind, running);
       await new Promise<void>((resolve) => void clock.setTimeout(resolve, this.#pick([1, 10, 100])));
+      running.splice(running.indexOf(n), 1);
       this.#atWork.delete(n);
       if (kind === "failing") throw new Error("on purpose");
       return name;
     };
     return { work };
+  }
+
+  /** Handlers count whether or not their callers still wait. A member that has a child is free once it has stopped waiting. */
+  #checkLimits(name: string, kind: string, running: readonly number[]): void {
+    const what = `${name} runs the calls ${running.join(", ")}`;
+    if (kind === "narrow" && running.length > 1) this.ledger.breaks("concurrency", what);
+    const isAboveMax = running.filter((n) => this.#unkeyed.has(n)).length > (this.#options.callsPerMemberMax as number);
+    if (this.#isCalm && kind !== "parent" && isAboveMax) this.ledger.breaks("callsPerMemberMax", what);
   }
 
   #began(n: number, name: string): void {
@@ -145,6 +159,7 @@ export class PoolRun {
       ...(this.#chance(0.3) && { key: `k${n % 5}` }),
       ...(isRepeated && { commandId: `c${n}` }),
     };
+    if (options.key === undefined) this.#unkeyed.add(n);
     void this.#call(name, n, isImpatient ? { ...options, ...this.#impatience(name) } : options);
     if (isRepeated) this.#later(name, 200, () => this.#call(name, n, options));
   }
