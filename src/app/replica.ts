@@ -1,7 +1,6 @@
 /**
- * One running replica. It owns the order of starting and stopping.
+ * One running replica: its parts, and the steps of its life. `lifecycle.ts` orders those steps.
  *
- * AZ1. A replica stops its member first, which needs a root to hand its work over, then its root, then its storage.
  * AZ2. If the member or the candidate for the root ends by itself, the whole replica stops.
  */
 import { actors } from "../actors/cluster/actors.js";
@@ -28,9 +27,9 @@ import type { Workflows } from "../workflows/api.js";
 import { setRetention, workflows } from "../workflows/workflows.js";
 import type { App } from "./api.js";
 import { Candidacy } from "./candidacy.js";
-import { untilChildrenStarted } from "./children.js";
 import type { Closers } from "./closers.js";
 import { declareSchedules } from "./declared-schedules.js";
+import { Lifecycle } from "./lifecycle.js";
 import { createCandidate, createMember } from "./nodes.js";
 import { type ResolvedAppOptions, workOptionsOf } from "./options.js";
 import { OutageCutoff } from "./outage-cutoff.js";
@@ -38,7 +37,6 @@ import { ReplicaSettings } from "./replica-settings.js";
 import type { RootCandidate } from "./root-candidate.js";
 import { RootContact } from "./root-contact.js";
 import { Standby } from "./standby.js";
-import { StartGate } from "./start-gate.js";
 import { Succession } from "./succession.js";
 import { untilReachable } from "./waiting.js";
 import { shareWithRoot, watchDeaths } from "./watch-deaths.js";
@@ -55,16 +53,21 @@ export class Replica implements App {
   readonly #succession: Succession | null;
   readonly #contact: RootContact;
   readonly #settings: ReplicaSettings;
-  readonly #stopStanding = new AbortController();
-  readonly #gate = new StartGate();
+  readonly #life: Lifecycle;
   readonly #cutoff: OutageCutoff;
-  #standing: Promise<void> = Promise.resolve();
   #failure: Error | null = null;
-  #hasStarted = false;
 
   constructor(options: ResolvedAppOptions, storage: AppStorage, closers: Closers) {
     this.name = options.name;
     this.node = createMember(options, storage);
+    this.#life = new Lifecycle(this.node, {
+      standForRoot: (signal) => this.#standForRoot(signal),
+      join: (signal) => this.#join(signal),
+      hostActors: (signal) => this.#despiteOutage(() => this.#hostActors(signal), signal),
+      takeTasks: (signal) => this.#despiteOutage(() => this.#work(signal), signal),
+      chooseSuccessor: () => this.#chooseSuccessor(),
+      closeStorage: () => closers.closeAll(),
+    });
     const keepsActorsInLog = options.address.kind === "folder" || options.address.kind === "jetstream";
     if (keepsActorsInLog) runtimeOf(this.node).core.whyFull = storage.whyFull ?? null;
     if (storage.liveMemory !== undefined) limitLiveMemory(runtimeOf(this.node).core, storage.liveMemory);
@@ -85,18 +88,11 @@ export class Replica implements App {
     this.#standby = standbys === undefined ? null : new Standby(standbys, hearsRoot, options);
     const succession = isShared ? new Succession(this.node, storage.transport, this.#standby, options) : null;
     this.#succession = succession;
-    const deaths = watchDeaths(this.node, storage, succession, options, this.#stopStanding.signal);
+    const deaths = watchDeaths(this.node, storage, succession, options, this.#life.resigned);
     this.#settings = new ReplicaSettings(this.node, options, isShared);
     const prepareRoot = (root: Node): void => (deaths === null ? undefined : shareWithRoot(deaths, root));
     this.#candidate = createCandidate(options, storage, prepareRoot, succession, this.#settings);
-    this.ended = this.node.ended.then(async (reason) => {
-      const { root } = this.#candidate;
-      if (root !== null) await succession?.choose(root);
-      this.#stopStanding.abort(); // AZ1, AZ2
-      await this.#standing;
-      await closers.closeAll();
-      return this.#failure === null ? reason : "failed";
-    });
+    this.ended = this.#life.ended.then((reason) => (this.#failure === null ? reason : "failed"));
   }
 
   get actors(): Actors {
@@ -137,20 +133,9 @@ export class Replica implements App {
 
   /** Resolves when a root is reachable and everything is hosted. After a rejection, call `stop`. */
   async start(signal: AbortSignal): Promise<void> {
-    if (this.#options.canBeRoot) this.#standing = this.#stand();
     void this.#storage.revoked?.then((error) => this.#fail(error));
     try {
-      await this.node.start({ signal });
-      if (this.#settings.isShared) void this.#contact.watch();
-      await this.node.until("SYNCHRONIZED", { signal });
-      await this.#settings.join(signal);
-      await this.#runWorkflows(signal);
-      await this.#despiteOutage(() => declareSchedules(this.node, this.#settings, this.#options, signal), signal);
-      await this.#settings.report(signal);
-      // Actors come last, because no gate holds back their invocations.
-      await Promise.all([this.#workAfterChildren(signal), this.#despiteOutage(() => this.#hostActors(signal), signal)]);
-      this.#hasStarted = true;
-      this.node.clock.defer(() => this.#gate.open());
+      await this.#life.start(signal);
     } catch (error) {
       throw this.#failure ?? error;
     }
@@ -165,17 +150,33 @@ export class Replica implements App {
     return this.stop();
   }
 
-  async #stand(): Promise<void> {
+  async #join(signal: AbortSignal): Promise<void> {
+    await this.node.start({ signal });
+    if (this.#settings.isShared) void this.#contact.watch();
+    await this.node.until("SYNCHRONIZED", { signal });
+    await this.#settings.join(signal);
+    await this.#runWorkflows(signal);
+    await this.#despiteOutage(() => declareSchedules(this.node, this.#settings, this.#options, signal), signal);
+    await this.#settings.report(signal);
+  }
+
+  async #chooseSuccessor(): Promise<void> {
+    const { root } = this.#candidate;
+    if (root !== null) await this.#succession?.choose(root);
+  }
+
+  async #standForRoot(signal: AbortSignal): Promise<void> {
+    if (!this.#options.canBeRoot) return;
     const port = {
       candidate: this.#candidate,
       transport: this.#storage.transport,
       standby: this.#standby,
       succession: this.#succession,
       votes: this.#storage.votes,
-      hasStarted: () => this.#hasStarted,
+      hasStarted: () => this.#life.hasStarted,
     };
     try {
-      await new Candidacy(port, this.#options).run(this.#stopStanding.signal);
+      await new Candidacy(port, this.#options).run(signal);
     } catch (error) {
       this.#fail(toError(error));
     }
@@ -189,7 +190,7 @@ export class Replica implements App {
   }
 
   #fail(err: Error): void {
-    if (this.#stopStanding.signal.aborted || this.#failure !== null) return;
+    if (this.#life.resigned.aborted || this.#failure !== null) return;
     this.#failure = err;
     runtimeOf(this.node).core.whyFailed = textOf(err);
     this.#options.logger.error({ event: "app.failed", app: this.name, err }, `${this.name} stops: ${textOf(err)}`);
@@ -211,7 +212,7 @@ export class Replica implements App {
     const state = this.#storage.workflows ?? this.#storage.workflowsInStore?.(this.node);
     const onError = (error: unknown): void =>
       logger.warn({ event: "app.workflowsDelayed", app, err: toError(error) }, textOf(error));
-    const held = this.#gate.hold(this.#cutoff.track(executors));
+    const held = this.#life.handlers.hold(this.#cutoff.track(executors));
     const service = workflows(this.node, { onError, ...options, executors: held, ...(state && { state }) });
     this.#settings.onRunRetention((retention) => setRetention(this.node, retention));
     // In order, because two definitions of one name get their versions by it.
@@ -220,15 +221,9 @@ export class Replica implements App {
     if (given !== undefined) schedules(this.node, { workflows: service });
   }
 
-  /** Tasks that were claimed earlier would wait at the gate, while their time limits run. */
-  async #workAfterChildren(signal: AbortSignal): Promise<void> {
-    await untilChildrenStarted(this.node, signal);
-    await this.#despiteOutage(() => this.#work(signal), signal);
-  }
-
   async #work(signal: AbortSignal): Promise<void> {
     const { tasks: handlers = {} } = this.#options;
     if (Object.keys(handlers).length > 0)
-      await this.tasks.work(this.#gate.hold(handlers), workOptionsOf(this.#options), { signal });
+      await this.tasks.work(this.#life.handlers.hold(handlers), workOptionsOf(this.#options), { signal });
   }
 }
