@@ -8,6 +8,7 @@
  * Timeouts of more than two minutes wait outside the wheel, in one bucket for each minute, and move into it when their
  * minute is near. So they may be years long, and cost an idle process nothing.
  */
+import { AsyncResource } from "node:async_hooks";
 import { surface } from "../mishaps.js";
 
 const TICK_MS = 10;
@@ -42,6 +43,8 @@ const GLOBAL_TIMERS: NativeTimers = {
 function cleared(): void {}
 
 export class TimingWheel {
+  /** All timers share one native timer, so they run in the asynchronous context of none of them. */
+  readonly #onTimer = new AsyncResource("fractal-tree.TimingWheel").bind((): void => this.#turn());
   readonly #slots: Set<Entry>[] = Array.from({ length: SLOTS }, () => new Set<Entry>());
   /** Distant timeouts, by the tick at which they move into the wheel. */
   readonly #buckets = new Map<number, Set<Entry>>();
@@ -114,7 +117,7 @@ export class TimingWheel {
     this.#native.clearTimeout(this.#timer);
     this.#armedTick = tick;
     const dueMs = this.#startMs + tick * TICK_MS;
-    this.#timer = this.#native.setTimeout(() => this.#turn(), Math.max(0, Math.ceil(dueMs - this.#native.now())));
+    this.#timer = this.#native.setTimeout(this.#onTimer, Math.max(0, Math.ceil(dueMs - this.#native.now())));
   }
 
   #disarm(): void {
