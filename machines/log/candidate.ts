@@ -8,6 +8,7 @@
  *      is not sure until the suspect cannot be. A successor that resigns before then passes the wait on.
  * L11. A claim counts only directly behind the last record that its writer had read. So the silence that the writer has
  *      measured since that record is a time in which no request was sent that a record has answered.
+ * L12. A last choice claims later than any other candidate would, unless it is the named heir.
  */
 import { type CandidacyEvent, type CandidacyState, candidacyTable } from "./candidacy.js";
 import { Holding, type Sent } from "./holding.js";
@@ -85,6 +86,9 @@ export class Candidate<Content> {
   #holding: Holding<Content> | null = null;
   /** Whether it wants to hold the log. */
   #isStanding = false;
+  #isLastChoice = false;
+  /** Until when a last choice leaves the log to others, while no record follows that place. */
+  #deferral: { readonly place: Place; readonly untilMs: number } | null = null;
   /** The least term that it may claim. */
   #termMin = 0;
   /** When a record last counted, or whatever else had the wait begin anew. */
@@ -145,6 +149,11 @@ export class Candidate<Content> {
   /** Wants to hold the log from now on, or not any more. */
   stand(isStanding: boolean): void {
     this.#isStanding = isStanding;
+  }
+
+  /** A last choice holds the log only if no other candidate claims it. */
+  setLastChoice(isLastChoice: boolean): void {
+    this.#isLastChoice = isLastChoice;
   }
 
   /** Somebody has shown a higher term elsewhere: the next claim is above it. */
@@ -208,12 +217,17 @@ export class Candidate<Content> {
 
   /** When `wake` is due, milliseconds; Infinity when nothing waits for time. */
   wakeAtMs(nowMs: number): number {
-    const { silenceMs } = this.#options;
     if (this.#holding !== null) {
       const upkeepMs = this.#holding.wakeAtMs(nowMs);
       return this.#state === "leading" ? Math.min(upkeepMs, this.#holding.sureUntilMs) : upkeepMs;
     }
     if (!this.#isStanding || this.#state === "reading") return Infinity;
+    const deferredUntilMs = this.#deferral?.place === this.#place ? this.#deferral.untilMs : -Infinity;
+    return Math.max(this.#campaignAtMs(), deferredUntilMs);
+  }
+
+  #campaignAtMs(): number {
+    const { silenceMs } = this.#options;
     if (this.#state === "following") return this.#isVacant ? this.#vacantFromMs : this.#heardMs + silenceMs;
     if (this.#state === "waiting" && this.#suspectSilenceMs !== null) return this.#sinceMs;
     return this.#sinceMs + (this.#state === "waiting" ? (this.#waitMs ?? 0) : silenceMs / 2);
@@ -256,6 +270,7 @@ export class Candidate<Content> {
   }
 
   #claim(event: "log.vacant" | "wait.over", { nowMs, wallMs }: Wake): readonly CandidateAction<Content>[] {
+    if (this.#mustDefer) return this.#defer(nowMs); // L12
     const record = claim(this.#place, { by: this.#options.id, wallMs, termMin: this.#termMin });
     this.#claims.set(record.term, nowMs);
     this.#takeover = this.#measure(nowMs);
@@ -263,6 +278,19 @@ export class Candidate<Content> {
     this.#sinceMs = nowMs;
     this.#move(event);
     return [{ type: "write", record }];
+  }
+
+  get #mustDefer(): boolean {
+    const isHeir = this.#place.heir.replace(UNSURE_MARK, "") === this.#options.name;
+    return this.#isLastChoice && !isHeir && this.#deferral?.place !== this.#place;
+  }
+
+  /** After a silence, the random waits of two candidates differ by up to half of `silenceMs`. */
+  #defer(nowMs: number): readonly CandidateAction<Content>[] {
+    const { silenceMs, courtesyMs } = this.#options;
+    const isPrompt = this.#place.holder === "" || silenceMs === Infinity;
+    this.#deferral = { place: this.#place, untilMs: nowMs + (isPrompt ? courtesyMs : 0.6 * silenceMs) };
+    return NONE;
   }
 
   #measure(nowMs: number): Takeover {

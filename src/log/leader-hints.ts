@@ -12,6 +12,17 @@ export function isLeaderHeard(log: Log): boolean {
   return hints.get(log)?.() === true;
 }
 
+const lastChoices = new WeakMap<Log, () => boolean>();
+
+/** While the function returns true, this process's candidates lead only if no other candidate claims the log. */
+export function setLastChoice(log: Log, isLast: () => boolean): void {
+  lastChoices.set(log, isLast);
+}
+
+export function isLastChoice(log: Log): boolean {
+  return lastChoices.get(log)?.() === true;
+}
+
 /** Returns the `silenceMs` of the candidate with this id if it has probably died, and else null. */
 type Suspicion = (id: string) => number | null;
 

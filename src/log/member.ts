@@ -10,7 +10,7 @@ import type { Decide } from "./decisions.js";
 import { Erasure } from "./erasure.js";
 import { footprintsOf } from "./footprints.js";
 import { Holder, type HolderPort, type Outgoing } from "./holder.js";
-import { leaderSuspicionOf } from "./leader-hints.js";
+import { isLastChoice, leaderSuspicionOf } from "./leader-hints.js";
 import type { Author, Log, LogReader, OpenLog } from "./log.js";
 import { type Content, decodeRecord, encodeRecord } from "./record-codec.js";
 import { Replica } from "./replica.js";
@@ -345,6 +345,7 @@ export class Member implements LogReader {
   #wake(nowMs: number): number {
     const { clock, random, changed } = this.#options;
     const state = this.#candidate.state;
+    this.#candidate.setLastChoice(isLastChoice(this.#options.log));
     const actions = this.#candidate.wake({ nowMs, wallMs: clock.wallNow(), random: random() });
     for (const action of actions) this.#act(action);
     if (this.#candidate.state !== state) changed();
