@@ -12,6 +12,9 @@ export type ShardClaim = readonly [shard: number, token: number];
 /** Shards that a host with this machine version has owned. */
 export type VersionFloor = readonly [version: string, shards: readonly number[]];
 
+/** Where the host's replica is in its life. A host outside an application is always `serving`. */
+export type HostPhase = "starting" | "serving" | "leaving";
+
 /** What a host says about itself. */
 export interface HostReport {
   readonly boot: string;
@@ -26,8 +29,10 @@ export interface HostReport {
   readonly version: string;
   /** How long the root keeps the entry without a renewal, in milliseconds. */
   readonly leaseMs: number;
-  /** False while the host drains or has failed: it is to get no shards. */
+  /** False if the host is to get no shards: it drains, has failed, or starts while another host can take them. */
   readonly isEligible: boolean;
+  /** A host of 0.4.0 omits it, and a root of 0.4.0 drops it. */
+  readonly phase?: HostPhase;
   readonly claims: readonly ShardClaim[];
   /** Claims that the host has given up, and that no later claim is known to have followed. Older roots drop them. */
   readonly released?: readonly ShardClaim[];

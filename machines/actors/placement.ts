@@ -6,6 +6,8 @@
  * AP2. A shard goes to the host that weighs most with it and has capacity (rendezvous hashing), so few shards move
  *      when a host joins or leaves.
  * AP3. A shard that a newer machine version has owned goes to an older host only if no such newer host is eligible.
+ * AP4. A host that starts or leaves is eligible only while no serving host is. It decides that itself, so that hosts
+ *      of 0.4.0 compute the same placement.
  */
 import { hashOf } from "../pools/choice.js";
 import { type HostEntry, ownersOf, type VersionFloor } from "./hosts.js";
@@ -37,6 +39,22 @@ export function placeShards(hosts: readonly HostEntry[], shards: number, order: 
     );
   }
   return placement.paths;
+}
+
+/**
+ * Whether a host is to be eligible, as far as its phase goes (AP4). `host.isEligible` is the previous result.
+ *
+ * A host that has shards keeps them from others that start or leave. Starting hosts that stepped in together leave all
+ * shards to one of them, because a replica rejects the others' calls until its critical children run.
+ */
+export function wantsShards(
+  host: Pick<HostEntry, "path" | "phase" | "isEligible">,
+  others: readonly HostEntry[],
+): boolean {
+  if (host.phase === "serving") return true;
+  const goesFirst = (other: HostEntry): boolean =>
+    other.phase === "serving" || !host.isEligible || (host.phase === "starting" && other.path < host.path);
+  return !others.some((other) => other.isEligible && goesFirst(other));
 }
 
 class Placement {

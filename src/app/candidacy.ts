@@ -10,6 +10,7 @@ import { StateManagerError } from "../base/errors.js";
 import { propertyOf } from "../base/mishaps.js";
 import type { Node } from "../tree/node/node.js";
 import type { Transport } from "../tree/transport/transport.js";
+import type { Lifecycle } from "./lifecycle.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { type Resignation, ResignationCheck } from "./resignation.js";
 import type { RootCandidate } from "./root-candidate.js";
@@ -26,7 +27,7 @@ export interface CandidacyPort {
   /** Null on a storage that only one process can use. */
   readonly succession: Succession | null;
   readonly votes: RootVotes | undefined;
-  hasStarted(): boolean;
+  readonly life: Pick<Lifecycle, "hasStarted" | "isLeaving">;
 }
 
 /** A root that is cut off gets no answers while it stops, and leases run out meanwhile. In milliseconds. */
@@ -57,8 +58,8 @@ export class Candidacy {
   }
 
   #shouldRest(): boolean {
-    const { standby, candidate } = this.#port;
-    standby?.update(candidate.root !== null);
+    const { standby, candidate, life } = this.#port;
+    standby?.update(candidate.root !== null, life.isLeaving);
     return standby?.isResting === true;
   }
 
@@ -108,7 +109,7 @@ export class Candidacy {
   async #failed(error: unknown, signal: AbortSignal): Promise<void> {
     const { name: app, clock, logger } = this.#options;
     const err = propertyOf(error, "cause");
-    if (!(err instanceof StateManagerError && this.#port.hasStarted())) throw error;
+    if (!(err instanceof StateManagerError && this.#port.life.hasStarted)) throw error;
     if (clock.now() - this.#warnedAtMs >= WARNING_MS) {
       this.#warnedAtMs = clock.now();
       logger.warn({ event: "app.standbyDelayed", app, err }, `this replica cannot become the root: ${err.message}`);

@@ -15,6 +15,7 @@ import type { TaskHandler } from "../tasks/task-worker.js";
 import type { Clock } from "../base/time/clock.js";
 import type { DeclaredWorkflow } from "../workflows/declarations/builder-types.js";
 import type { WorkflowsOptions } from "../workflows/orchestration/options.js";
+import type { App } from "./api.js";
 
 export interface CommonAppOptions<Inputs> {
   /** The application's name: letters, digits, `_` and `-`. The storage records it, and rejects other applications. */
@@ -34,9 +35,11 @@ export interface CommonAppOptions<Inputs> {
   readonly schedules?: { readonly [Name in keyof Inputs]: ScheduleOptions<Inputs[Name]> };
   /**
    * The children that this replica starts and supervises: machines, nodes, `executable` and `childProcess`. They stop in
-   * reverse order. One that keeps crashing cools down, and fails the replica only if it is `critical`. @default none
+   * reverse order. One that keeps crashing cools down, and fails the replica only if it is `critical`.
+   *
+   * For children that use the application, give a function. It is called once, before `startApp` returns. @default none
    */
-  readonly children?: MachineNodeOptions["children"];
+  readonly children?: MachineNodeOptions["children"] | ((app: App) => NonNullable<MachineNodeOptions["children"]>);
   /** Whether this process may become the root. Use false for a process that only calls, such as a script. @default true */
   readonly canBeRoot?: boolean;
   /**

@@ -1,25 +1,27 @@
 /**
  * The life of a replica: its phases, and what begins and ends in each. `Replica` supplies the steps.
  *
- * | Phase      | What happens                                                                                      |
- * | ---------- | ------------------------------------------------------------------------------------------------- |
- * | `joining`  | It becomes a candidate for the root, reaches a root, and stores its settings, workflows and       |
- * |            | schedules. Its children start meanwhile, and its singletons enter their elections.                |
- * | `starting` | It hosts actors, and waits for the first start of each child. Then it asks for tasks.             |
- * | `serving`  | `startApp` has returned. Task handlers and step executors run.                                    |
- * | `stopping` | Its member finishes or hands over its work, and stops its children. `NodeService` has that order. |
- * | `ended`    | Its member has ended. Its root resigns to a successor, and its connections close.                 |
+ * - `joining`: It becomes a candidate for the root, reaches a root, and stores its settings, workflows and schedules.
+ *   Children that are given as a list start meanwhile, and the singletons among them enter their elections.
+ * - `starting`: It hosts actors, but takes only shards that no started replica can host. Children that are given as a
+ *   function start, now that the whole application works. After the first start of each child, it asks for tasks.
+ * - `serving`: `startApp` has returned. Invocations, task handlers and step executors run, and it takes its share of shards.
+ * - `draining`: `node.drain()` was called, or the process has had its signal. Its shards move to other replicas. It
+ *   becomes the last choice for a shard, a singleton and the root.
+ * - `stopping`: Its member finishes or hands over its work, and stops its children. `NodeService` has that order.
+ * - `ended`: Its member has ended. Its root resigns to a successor, and its connections close.
  *
  * AZ1. A replica stops its member first, which needs a root to hand its work over, then its root, then its storage.
+ * AZ4. Users' work waits for the phase `serving`, because it may need the children and the variable `app`.
+ * AZ5. A gate opens earlier if a child's start may depend on the work behind it. Otherwise each would wait for the other.
  */
+import { runtimeOf } from "../actors/cluster/directory-client.js";
+import { observeStarts, type StartObserver } from "../base/start-observer.js";
+import { REPLICA_PHASES, type ReplicaLife, type ReplicaPhase, setReplicaLife } from "../tree/node/core/replica-life.js";
 import { addService } from "../tree/node/core/services.js";
 import type { Node } from "../tree/node/node.js";
 import { untilChildrenStarted } from "./children.js";
 import { StartGate } from "./start-gate.js";
-
-const PHASES = ["joining", "starting", "serving", "stopping", "ended"] as const;
-
-type Phase = (typeof PHASES)[number];
 
 /** What a replica does in its life, in this order. */
 export interface LifecycleSteps {
@@ -27,6 +29,8 @@ export interface LifecycleSteps {
   standForRoot(signal: AbortSignal): Promise<void>;
   join(signal: AbortSignal): Promise<void>;
   hostActors(signal: AbortSignal): Promise<unknown>;
+  /** Calls the option `children`, and starts what it returns. Null unless that option is a function. */
+  readonly addChildren: ((observer: StartObserver) => void) | null;
   takeTasks(signal: AbortSignal): Promise<unknown>;
   /** Chooses the next root, if this replica is the root. Never rejects. */
   chooseSuccessor(): Promise<void>;
@@ -34,27 +38,52 @@ export interface LifecycleSteps {
   closeStorage(): Promise<void>;
 }
 
-export class Lifecycle {
+export class Lifecycle implements ReplicaLife {
+  /** Holds back the invocations of actors. */
+  readonly invocations: StartGate;
   /** Holds back task handlers and step executors. */
-  readonly handlers = new StartGate();
+  readonly handlers: StartGate;
   /** Resolves with the reason of the member's end, when all that the replica has opened is closed. */
   readonly ended: Promise<string>;
   readonly #member: Node;
   readonly #steps: LifecycleSteps;
+  readonly #observer: StartObserver;
+  readonly #listeners = new Set<() => void>();
   readonly #resigned = new AbortController();
-  #phase: Phase = "joining";
+  #phase: ReplicaPhase = "joining";
   #hasStarted = false;
   #standing: Promise<void> = Promise.resolve();
 
-  constructor(member: Node, steps: LifecycleSteps) {
+  /** `usesHandlers` returns whether the actors of a kind start tasks or runs. */
+  constructor(member: Node, steps: LifecycleSteps, usesHandlers: (kind: string) => boolean) {
     this.#member = member;
     this.#steps = steps;
-    addService(member, { drain: async () => this.#enter("stopping") });
+    // AZ5
+    this.#observer = {
+      path: member.path,
+      callsActor: () => this.invocations.open(),
+      awaitsActor: (kind) => {
+        this.invocations.open();
+        if (usesHandlers(kind)) this.handlers.open();
+      },
+      awaitsResult: () => this.handlers.open(),
+    };
+    this.invocations = new StartGate(this.#observer);
+    this.handlers = new StartGate(this.#observer);
+    setReplicaLife(runtimeOf(member).core, this);
+    addService(member, {
+      refusingCommands: () => this.#enter("draining"),
+      drain: async () => this.#enter("stopping"),
+    });
     this.ended = member.ended.then((reason) => this.#end(reason));
   }
 
-  get phase(): Phase {
+  get phase(): ReplicaPhase {
     return this.#phase;
+  }
+
+  get isLeaving(): boolean {
+    return this.#hasReached("draining");
   }
 
   /** Whether the start has succeeded. It stays true in the later phases. */
@@ -67,24 +96,42 @@ export class Lifecycle {
     return this.#resigned.signal;
   }
 
+  onPhase(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
   async start(signal: AbortSignal): Promise<void> {
+    using _ = observeStarts(this.#observer);
     this.#standing = this.#steps.standForRoot(this.resigned);
     await this.#steps.join(signal);
     this.#enter("starting");
-    await Promise.all([this.#takeTasksAfterChildren(signal), this.#steps.hostActors(signal)]);
+    const hosted = this.#steps.hostActors(signal);
+    const children = this.#startChildren(hosted, signal);
+    // Tasks that were claimed earlier would wait at the gate, while their time limits run.
+    const working = Promise.race([children, this.handlers.opened]).then(() => this.#steps.takeTasks(signal));
+    await Promise.all([hosted, children, working]);
     this.#hasStarted = true;
-    // Users' code usually refers to the variable `app`, which is assigned only after `startApp` has returned.
-    this.#member.clock.defer(() => this.#serve());
+    this.#member.clock.defer(() => this.#serve()); // AZ4
   }
 
-  /** Tasks that were claimed earlier would wait at the gate, while their time limits run. */
-  async #takeTasksAfterChildren(signal: AbortSignal): Promise<void> {
+  signalled(): void {
+    this.#enter("draining");
+  }
+
+  async #startChildren(hosted: Promise<unknown>, signal: AbortSignal): Promise<void> {
+    const { addChildren } = this.#steps;
+    if (addChildren === null) return await untilChildrenStarted(this.#member, signal);
+    await hosted;
+    addChildren(this.#observer);
     await untilChildrenStarted(this.#member, signal);
-    await this.#steps.takeTasks(signal);
+    // The member is DEGRADED until its critical children run.
+    if (this.#member.state !== "SYNCHRONIZED") await this.#member.until("SYNCHRONIZED", { signal });
   }
 
   #serve(): void {
     this.#enter("serving");
+    this.invocations.open();
     this.handlers.open();
   }
 
@@ -98,7 +145,13 @@ export class Lifecycle {
   }
 
   /** A replica may skip phases, and never returns to an earlier one. */
-  #enter(phase: Phase): void {
-    if (PHASES.indexOf(phase) > PHASES.indexOf(this.#phase)) this.#phase = phase;
+  #enter(phase: ReplicaPhase): void {
+    if (this.#hasReached(phase)) return;
+    this.#phase = phase;
+    for (const listener of this.#listeners) listener();
+  }
+
+  #hasReached(phase: ReplicaPhase): boolean {
+    return REPLICA_PHASES.indexOf(this.#phase) >= REPLICA_PHASES.indexOf(phase);
   }
 }

@@ -2,10 +2,12 @@
 import { runtimeOf } from "../actors/cluster/directory-client.js";
 import { createNode } from "../create-node.js";
 import type { OpenLink } from "../tree/node/children/pool-entrance.js";
+import type { AllNodeOptions } from "../tree/node/machine/children.js";
 import type { Node, NodeExtension } from "../tree/node/node.js";
 import type { NodeOptions } from "../tree/node/options/options.js";
 import { pool } from "../tree/node/pool.js";
 import { subtreeTransport } from "../tree/transport/subtree-transport.js";
+import type { Transport } from "../tree/transport/transport.js";
 import { hostingIn, type HostingReplica } from "../root/hosting.js";
 import type { SettingsSource } from "../root/root-settings.js";
 import { childOptionsOf } from "./children.js";
@@ -18,15 +20,12 @@ import { timeoutsOf } from "./timeouts.js";
 type Parts = Pick<AppStorage, "transport" | "log" | "backlog" | "whyFull" | "folderLock">;
 
 export function createMember(options: ResolvedAppOptions, { transport }: Parts): Node {
-  const { path, shutdownTimeoutMs, parts, clock } = options;
-  return createNode({
-    ...sharedOptions(options),
-    shutdownTimeoutMs,
-    ...parts.node,
-    ...childOptionsOf(options),
-    path,
-    transport: subtreeTransport(transport, path, clock),
-  });
+  return createNode(memberOptionsOf(options, subtreeTransport(transport, options.path, options.clock)));
+}
+
+export function memberOptionsOf(options: ResolvedAppOptions, transport: Transport): AllNodeOptions {
+  const { path, shutdownTimeoutMs, parts } = options;
+  return { ...sharedOptions(options), shutdownTimeoutMs, ...parts.node, ...childOptionsOf(options), path, transport };
 }
 
 export function createRoot(

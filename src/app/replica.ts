@@ -7,13 +7,15 @@ import { actors } from "../actors/cluster/actors.js";
 import type { Actors } from "../actors/cluster/api.js";
 import { runtimeOf } from "../actors/cluster/directory-client.js";
 import { postTo } from "../actors/cluster/posts/post.js";
+import { usesHandlers } from "../actors/handoffs/services.js";
 import type { LiveActors } from "../actors/live/api.js";
 import { liveActors } from "../actors/live/live.js";
 import { limitLiveMemory } from "../actors/live/live-memory.js";
 import { outboxOf } from "../actors/live/outbox.js";
 import { unlessAborted } from "../base/async/abort.js";
-import { setLeaderHint } from "../log/leader-hints.js";
+import { setLastChoice, setLeaderHint } from "../log/leader-hints.js";
 import { codeOf, textOf, toError } from "../base/mishaps.js";
+import { runForStart, type StartObserver } from "../base/start-observer.js";
 import { markOnFolder } from "../actors/shard/invocations/invocation-host.js";
 import type { Node, StopOptions } from "../tree/node/node.js";
 import type { Health } from "../tree/node/obstacles.js";
@@ -27,10 +29,11 @@ import type { Workflows } from "../workflows/api.js";
 import { setRetention, workflows } from "../workflows/workflows.js";
 import type { App } from "./api.js";
 import { Candidacy } from "./candidacy.js";
+import { addChildren } from "./children.js";
 import type { Closers } from "./closers.js";
 import { declareSchedules } from "./declared-schedules.js";
-import { Lifecycle } from "./lifecycle.js";
-import { createCandidate, createMember } from "./nodes.js";
+import { Lifecycle, type LifecycleSteps } from "./lifecycle.js";
+import { createCandidate, createMember, memberOptionsOf } from "./nodes.js";
 import { type ResolvedAppOptions, workOptionsOf } from "./options.js";
 import { OutageCutoff } from "./outage-cutoff.js";
 import { ReplicaSettings } from "./replica-settings.js";
@@ -41,6 +44,8 @@ import { Succession } from "./succession.js";
 import { untilReachable } from "./waiting.js";
 import { shareWithRoot, watchDeaths } from "./watch-deaths.js";
 import type { AppStorage } from "./app-storage.js";
+
+type ChildrenOfApp = Extract<ResolvedAppOptions["children"], (app: App) => unknown>;
 
 export class Replica implements App {
   readonly name: string;
@@ -60,19 +65,14 @@ export class Replica implements App {
   constructor(options: ResolvedAppOptions, storage: AppStorage, closers: Closers) {
     this.name = options.name;
     this.node = createMember(options, storage);
-    this.#life = new Lifecycle(this.node, {
-      standForRoot: (signal) => this.#standForRoot(signal),
-      join: (signal) => this.#join(signal),
-      hostActors: (signal) => this.#despiteOutage(() => this.#hostActors(signal), signal),
-      takeTasks: (signal) => this.#despiteOutage(() => this.#work(signal), signal),
-      chooseSuccessor: () => this.#chooseSuccessor(),
-      closeStorage: () => closers.closeAll(),
-    });
+    this.#life = new Lifecycle(this.node, this.#stepsOf(options, closers), (name) =>
+      this.#settings.kinds.some((kind) => kind.name === name && usesHandlers(kind)),
+    );
     const keepsActorsInLog = options.address.kind === "folder" || options.address.kind === "jetstream";
     if (keepsActorsInLog) runtimeOf(this.node).core.whyFull = storage.whyFull ?? null;
     if (storage.liveMemory !== undefined) limitLiveMemory(runtimeOf(this.node).core, storage.liveMemory);
     outboxOf(this.node);
-    runtimeOf(this.node).useSingletons(singletonElections(this.node));
+    runtimeOf(this.node).useSingletons(singletonElections(this.node, this.#life));
     const backlog = options.parts.services?.backlog ?? storage.backlog;
     if (backlog !== undefined) tasks(this.node, { backlog });
     this.#options = options;
@@ -82,11 +82,16 @@ export class Replica implements App {
     setWorkDefaults(this.node, { slots, finishOnStop, wrap: (handlers) => this.#cutoff.track(handlers) });
     this.#contact = new RootContact(this.node, storage.votes, options);
     const hearsRoot = (): boolean => this.#contact.hearsRoot;
-    if ("open" in storage.log) setLeaderHint(storage.log, hearsRoot);
+    if ("open" in storage.log) {
+      setLeaderHint(storage.log, hearsRoot);
+      setLastChoice(storage.log, () => this.#life.isLeaving);
+    }
     const isShared = options.address.kind === "postgres" || options.address.kind === "jetstream";
     const { standbys } = storage;
     this.#standby = standbys === undefined ? null : new Standby(standbys, hearsRoot, options);
-    const succession = isShared ? new Succession(this.node, storage.transport, this.#standby, options) : null;
+    const succession = isShared
+      ? new Succession(this.node, storage.transport, this.#standby, this.#life, options)
+      : null;
     this.#succession = succession;
     const deaths = watchDeaths(this.node, storage, succession, options, this.#life.resigned);
     this.#settings = new ReplicaSettings(this.node, options, isShared);
@@ -150,6 +155,19 @@ export class Replica implements App {
     return this.stop();
   }
 
+  #stepsOf(options: ResolvedAppOptions, closers: Closers): LifecycleSteps {
+    const { children } = options;
+    return {
+      standForRoot: (signal) => this.#standForRoot(signal),
+      join: (signal) => this.#join(signal),
+      hostActors: (signal) => this.#despiteOutage(() => this.#hostActors(signal), signal),
+      addChildren: typeof children === "function" ? (observer) => this.#addChildren(children, observer) : null,
+      takeTasks: (signal) => this.#despiteOutage(() => this.#work(signal), signal),
+      chooseSuccessor: () => this.#chooseSuccessor(),
+      closeStorage: () => closers.closeAll(),
+    };
+  }
+
   async #join(signal: AbortSignal): Promise<void> {
     await this.node.start({ signal });
     if (this.#settings.isShared) void this.#contact.watch();
@@ -158,6 +176,12 @@ export class Replica implements App {
     await this.#runWorkflows(signal);
     await this.#despiteOutage(() => declareSchedules(this.node, this.#settings, this.#options, signal), signal);
     await this.#settings.report(signal);
+  }
+
+  #addChildren(childrenOf: ChildrenOfApp, observer: StartObserver): void {
+    // A child's start may await a call that the function has begun.
+    const children = runForStart(observer, () => childrenOf(this));
+    addChildren(this.node, memberOptionsOf(this.#options, this.#storage.transport), children);
   }
 
   async #chooseSuccessor(): Promise<void> {
@@ -173,7 +197,7 @@ export class Replica implements App {
       standby: this.#standby,
       succession: this.#succession,
       votes: this.#storage.votes,
-      hasStarted: () => this.#life.hasStarted,
+      life: this.#life,
     };
     try {
       await new Candidacy(port, this.#options).run(signal);

@@ -4,8 +4,10 @@
  * AZ3. Two replicas of one name never run in a process at once: a new one starts when the last one has ended.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { whenAborted } from "../base/async/abort.js";
 import { WrongStateError } from "../base/errors.js";
 import { record } from "../base/option-checks.js";
+import { announceSignal } from "../tree/node/signals.js";
 import { assertToken } from "../tree/protocol/path.js";
 import type { App } from "./api.js";
 import { beforeExit } from "./before-exit.js";
@@ -37,7 +39,12 @@ type Start = (signal: AbortSignal) => Promise<App>;
 export function sharedApp<Inputs>(options: AppOptions<Inputs>): AppGetter {
   const { name } = record("options", options);
   assertToken("name", name);
-  const start: Start = (signal) => startApp({ ...options, signal: options.signal ?? signal });
+  const start: Start = async (signal) => {
+    const app = await startApp({ ...options, signal: options.signal ?? signal });
+    const forget = whenAborted(shared.closing, () => announceSignal(app));
+    void app.ended.then(forget);
+    return app;
+  };
   const registry = ((globalThis as { [REGISTRY]?: Map<string, SharedReplica> })[REGISTRY] ??= new Map());
   const shared: SharedReplica = registry.get(name) ?? new SharedReplica(start);
   registry.set(name, shared);

@@ -14,7 +14,7 @@ import type { ResolvedAppOptions } from "./options.js";
 export interface StandbyList {
   /** Whether the latest renewal has found enough standbys without this replica. */
   readonly isSpare: boolean;
-  /** The root is no standby, nor is a replica that stands back. Another replica then takes its place in the list. */
+  /** The root is no standby, nor is a replica that stands back or drains. Another then takes its place in the list. */
   setStandby(isStandby: boolean): void;
 }
 
@@ -42,11 +42,11 @@ export class Standby {
   }
 
   /** Decides again. Call it several times a second. */
-  update(isRoot: boolean): void {
+  update(isRoot: boolean, isLeaving: boolean): void {
     const { clock, failoverMs } = this.#options;
     const nowMs = clock.now();
     const standsBack = nowMs < this.#standsBackUntilMs;
-    this.#list.setStandby(!isRoot && !standsBack);
+    this.#list.setStandby(!isRoot && !standsBack && !isLeaving);
     if (this.#hearsRoot()) this.#heardAtMs = nowMs;
     const isRootMissing = nowMs - this.#heardAtMs > failoverMs / 2; // RY2
     const isWanted = nowMs < this.#wantedUntilMs; // RY3

@@ -1,26 +1,51 @@
-/**
- * Holds back task handlers and step executors until `startApp` has returned. They usually refer to the variable `app`,
- * and stored work would otherwise call them before it is assigned.
- */
+/** Holds back one kind of users' work while a replica starts. `lifecycle.ts` decides when it opens. */
+import { runForStart, type StartObserver } from "../base/start-observer.js";
 import { ownSlotsOf, withOwnSlots } from "../tasks/own-slots.js";
+import type { WorkGate } from "../tree/node/core/replica-life.js";
 
 export type Handlers<Argument> = Readonly<Record<string, (argument: Argument) => unknown>>;
 
-export class StartGate {
-  #resolve: () => void = () => {};
-  /** Null once the gate is open. */
-  #opening: Promise<void> | null = new Promise((resolve) => void (this.#resolve = resolve));
+export class StartGate implements WorkGate {
+  readonly #listeners = new Set<() => void>();
+  readonly #observer: StartObserver;
+  readonly opened = new Promise<void>((resolve) => void this.onOpen(resolve));
+  #isOpen = false;
 
+  constructor(observer: StartObserver) {
+    this.#observer = observer;
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  onOpen(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Work that runs during the start does so for a child, which then needs whatever that work waits for. */
+  run<Result>(work: () => Result): Result {
+    return runForStart(this.#observer, work);
+  }
+
+  /** Returns handlers that wait at the gate. */
   hold<Argument>(handlers: Handlers<Argument>): Handlers<Argument> {
-    const held = Object.entries(handlers).map(([type, run]) => {
-      const call = (argument: Argument): unknown => this.#opening?.then(() => run(argument)) ?? run(argument);
-      return [type, withOwnSlots(call, ownSlotsOf(run))] as const;
+    const held = Object.entries(handlers).map(([type, handler]) => {
+      const call = (argument: Argument): unknown => {
+        const run = (): unknown => this.run(() => handler(argument));
+        return this.#isOpen ? run() : this.opened.then(run);
+      };
+      return [type, withOwnSlots(call, ownSlotsOf(handler))] as const;
     });
     return Object.fromEntries(held);
   }
 
   open(): void {
-    this.#opening = null;
-    this.#resolve();
+    this.#isOpen = true;
+    for (const listener of this.#listeners) {
+      this.#listeners.delete(listener);
+      listener();
+    }
   }
 }

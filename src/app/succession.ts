@@ -6,6 +6,7 @@
 import { deadlineOf } from "../base/async/deadline.js";
 import { sleep } from "../base/async/sleep.js";
 import { checkLog, type Election } from "../log/elect.js";
+import type { ReplicaLife } from "../tree/node/core/replica-life.js";
 import type { Node } from "../tree/node/node.js";
 import { contract, operation } from "../tree/node/options/contract.js";
 import { lastToken } from "../tree/protocol/path.js";
@@ -38,6 +39,8 @@ const ANSWER_MS = 500;
 const CATCH_UP_MS = 3_000;
 /** How often that replica checks whether it has caught up, in milliseconds. */
 const TICK_MS = 25;
+/** The age that a replica reports after its signal. A root of any release then chooses it last. */
+const OLDEST_MS = Number.MAX_SAFE_INTEGER;
 
 export class Succession implements HostingReplica {
   readonly id: string;
@@ -50,13 +53,15 @@ export class Succession implements HostingReplica {
     member: Node,
     transport: Transport,
     standby: Standby | null,
+    life: ReplicaLife,
     { name, address, canBeRoot }: ResolvedAppOptions,
   ) {
     const isLogPolled = address.kind === "postgres";
     this.onRootEnd = isLogPolled ? (listener) => transport.subscribe(endSubject(transport, name), listener) : null;
     const { clock } = member;
     const sinceMs = clock.now();
-    const candidateForMs = (): number | null => (this.#isCaughtUp ? clock.now() - sinceMs : null);
+    const ageMs = (): number => (life.isLeaving ? OLDEST_MS : clock.now() - sinceMs);
+    const candidateForMs = (): number | null => (this.#isCaughtUp ? ageMs() : null);
     this.#pool = `${name}.${REPLICAS}`;
     this.id = lastToken(member.path);
     member.serve(replicaContract, {
@@ -71,7 +76,7 @@ export class Succession implements HostingReplica {
         while (!this.#isCaughtUp && !signal.aborted) await sleep(clock, TICK_MS, signal);
         return candidateForMs();
       },
-      restingForMs: () => (standby?.isResting === true ? clock.now() - sinceMs : null),
+      restingForMs: () => (standby?.isResting === true ? ageMs() : null),
       standBack: () => {
         standby?.standBack();
         return null;

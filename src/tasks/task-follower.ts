@@ -1,6 +1,7 @@
 /** The promise of a task's result, and what settles it. */
 import type { TaskEnd } from "../../machines/tasks/requests.js";
 import type { Clock } from "../base/time/clock.js";
+import { currentStart } from "../base/start-observer.js";
 import { beginLongWait } from "../base/user-context.js";
 
 const nothing = (): void => {};
@@ -77,6 +78,7 @@ export class Follower {
     this.#isAwaited = true;
     this.#result = result;
     const endOthers = this.#endWaits;
+    if (endOthers !== null) currentStart()?.awaitsResult();
     const end = endOthers === null ? undefined : beginLongWait({ clock: this.#clock, what: "task", id: this.id });
     if (end === undefined) return;
     this.#endWaits = () => {

@@ -34,6 +34,7 @@ import { callable, positiveInteger, withMethods } from "../base/option-checks.js
 import type { Meta } from "../tree/protocol/messages.js";
 import { protectStepTasks } from "../tasks/task-deleter.js";
 import { isManual } from "../base/time/manual-clock.js";
+import { currentStart } from "../base/start-observer.js";
 import { asLongWait } from "../base/user-context.js";
 import type { Workflows } from "./api.js";
 import type { ChangeOptions, RerunOptions, RestartOptions, SendSignalOptions } from "./change-options.js";
@@ -398,6 +399,7 @@ class WorkflowsOfNode implements Workflows {
 
   async #result(id: string, options: WaitOptions, start?: () => Promise<unknown>): Promise<WorkflowState> {
     const subject = { clock: this.#node.clock, what: "run", id };
+    currentStart()?.awaitsResult();
     const state = await asLongWait(this.#orchestrator.ended(id, options, start), subject);
     if (state.status !== "completed") throw new ExecutionError(state);
     return state;

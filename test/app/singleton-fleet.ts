@@ -1,5 +1,5 @@
 /** Replicas in simulated processes, which declare the singleton `feed` and record its runs. */
-import { untilChildrenStarted } from "../../src/app/children.js";
+import type { ActorState } from "../../src/actors/state/state.js";
 import { Closers } from "../../src/app/closers.js";
 import { resolveAppOptions } from "../../src/app/options.js";
 import { Replica } from "../../src/app/replica.js";
@@ -17,6 +17,14 @@ export interface Run {
 }
 
 export type Member = Replica & { readonly host: SimulatedHost };
+
+interface MemberOptions {
+  readonly node?: object;
+  readonly root?: object;
+  readonly services?: object;
+  readonly actors?: readonly object[];
+  readonly state?: ActorState;
+}
 
 export class Fleet {
   readonly world: SimulatedWorld;
@@ -53,21 +61,25 @@ export class Fleet {
     return { id: "feed", singleton: true, start, ...parts };
   }
 
-  async start(
-    children: readonly object[] = [this.feed()],
-    { node = {}, root = {}, services = {} } = {},
-  ): Promise<Member> {
+  async start(children: readonly object[] = [this.feed()], options: MemberOptions = {}): Promise<Member> {
+    const { member, started } = this.launch(children, options);
+    await this.settle(started);
+    await this.world.run(10);
+    return member;
+  }
+
+  /** Begins a start, and lets no time pass. */
+  launch(children: object, { node = {}, root = {}, services = {}, actors = [], state }: MemberOptions) {
     const host = this.world.network.host(`replica-${this.#count++}`);
     const { clock, transport, random } = host;
     const parts = { node: { random, ...node }, root: { random, ...root }, services };
-    const given = { name: "shop", storage: "postgres://simulated/shop", logger: recorder().logger, children, parts };
+    const { logger } = recorder();
+    const given = { name: "shop", storage: "postgres://simulated/shop", logger, actors, children, parts };
     const log = simulatedLog(this.#server, host, { cutUntilMs: 0 });
-    const storage = { transport, log, actors: undefined, workflows: undefined };
+    const storage = { transport, log, actors: state, workflows: undefined };
     const app = new Replica({ ...resolveAppOptions(given as never), clock }, storage, new Closers(clock, () => {}));
-    const { signal } = new AbortController();
-    await this.settle(app.start(signal).then(() => untilChildrenStarted(app.node, signal)));
-    await this.world.run(10);
-    return Object.assign(app, { host });
+    const member: Member = Object.assign(app, { host });
+    return { member, started: app.start(new AbortController().signal) };
   }
 
   kill({ host, node }: Member): void {

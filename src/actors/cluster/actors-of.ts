@@ -5,6 +5,7 @@ import type { WaitOptions } from "../../base/async/deadline.js";
 import { ActorError, InvalidOptionError, UnsupportedPayloadError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { flag, known, positiveInteger, record } from "../../base/option-checks.js";
+import { currentStart } from "../../base/start-observer.js";
 import { encodePayload, type Payload, payloadBytes, toPayload } from "../../tree/protocol/payload.js";
 import type { MachineChart } from "../../tree/statechart/describe.js";
 import { checkCreation, type Creation } from "../kind/create-option.js";
@@ -116,17 +117,20 @@ export class KindHandle implements ActorsOf {
 
   async until(id: string, goal: Goal, options: WaitOptions = {}): Promise<ActorView> {
     checkCall(id, options, WAIT);
+    currentStart()?.awaitsActor(this.kind);
     return await untilState({ ...this.#client, id }, goal, options);
   }
 
   watch(id: string, options: Pick<WaitOptions, "signal"> = {}): AsyncIterableIterator<ActorChange> {
     checkCall(id, options, ["signal"]);
+    currentStart()?.awaitsActor(this.kind);
     return watchActor({ ...this.#client, id }, options);
   }
 
   stream(id: string, options: StreamOptions = {}): AsyncIterableIterator<StreamChunk> {
     checkCall(id, options, ["signal", "after"]);
     const { signal } = options;
+    currentStart()?.awaitsActor(this.kind);
     return new Chunks({ ...this.#client, id }, options, () => this.get(id, signal === undefined ? {} : { signal }));
   }
 
@@ -224,6 +228,7 @@ export class KindHandle implements ActorsOf {
   #call(call: ActorCall, options: ActorCallOptions): Promise<unknown> {
     const { calls } = this.#client;
     const { telemetry } = calls.core.options;
+    currentStart()?.callsActor();
     if (telemetry === null) return calls.call(call, options, this.#queueMax);
     const method = call.operation === "createAndSend" ? "send" : call.operation;
     const [name, about] = [`actor.${this.kind}.${method}`, `${this.kind}/${call.id}`];

@@ -171,7 +171,7 @@ function toKindInfo({ kind, hosts }: KindListing): KindInfo {
       path: host.path,
       version: host.version,
       shards: [...owners.keys()].filter((shard) => owners[shard]?.host === host),
-      isLeaving: !host.isEligible,
+      isLeaving: !host.isEligible && host.phase !== "starting",
     })),
   };
 }

@@ -55,9 +55,9 @@ const SHARDS_MAX = 65_536;
 export function toHostReport(input: unknown): HostReport {
   const { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, isEligible, claims, floors } =
     (input ?? {}) as HostReport;
-  const { released } = (input ?? {}) as HostReport;
+  const { released, phase } = (input ?? {}) as HostReport;
   const isValid =
-    [boot, identity, version].every(isText) &&
+    [boot, identity, version, phase ?? ""].every(isText) &&
     [isVolatile, isCentral, isEligible].every((flag) => typeof flag === "boolean") &&
     isEpoch(epoch) &&
     isUint(leaseMs) &&
@@ -70,7 +70,7 @@ export function toHostReport(input: unknown): HostReport {
     isListOf(floors, (floor) => Array.isArray(floor) && isText(floor[0]) && isListOf(floor[1], isUint));
   if (!isValid) throw new InvalidInput("the input is not the report of an actor host");
   const report = { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, isEligible, claims, floors };
-  return released ? { ...report, released } : report;
+  return { ...report, ...(released && { released }), ...(phase && { phase }) };
 }
 
 function isListOf(value: unknown, isItem: (item: unknown) => boolean): value is readonly unknown[] {

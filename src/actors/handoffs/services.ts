@@ -21,6 +21,11 @@ export function handoffPort(node: Endpoint, kind: ActorKind): HandoffPort {
     type === "task" ? new TaskChannel(node, kind.name, holder) : new WorkflowChannel(node, kind, holder);
 }
 
+/** Whether the actors of a kind start tasks or workflow runs. */
+export function usesHandlers(kind: ActorKind): boolean {
+  return handoffSpecsOf(kind).length > 0 || enqueuesTasks(kind);
+}
+
 /** @throws NotHostedError; RequestRefusedError for a root that is too old; WrongStateError for a node without workflows */
 export async function checkHandoffServices(
   node: Endpoint,

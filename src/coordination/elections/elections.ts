@@ -85,6 +85,12 @@ export function elections(node: Endpoint, options?: ServiceOptions): Elections {
 
 const NEVER = new AbortController().signal;
 
+/** How a replica follows its candidacy for a singleton. */
+interface ElectionListener extends Pick<CandidacyListener, "queued" | "won"> {
+  /** Delays the candidacy under each lease. */
+  readonly beforeStanding?: () => Promise<void>;
+}
+
 type Listener = (notice: ElectionNotice) => void;
 
 /** Ends with its node; any other failure is thrown to its reader. */
@@ -119,7 +125,7 @@ class ElectionsOfNode implements Elections {
   async *elect(
     name: string,
     options: NodeElectOptions = {},
-    listener?: Pick<CandidacyListener, "queued" | "won">,
+    listener?: ElectionListener,
   ): AsyncGenerator<Leadership, undefined> {
     known("options", options, ["priority", "id", "signal", "drainTimeoutMs"]);
     const { priority = 0, id: candidate = this.#client.node.path, signal = NEVER } = options;
@@ -132,6 +138,10 @@ class ElectionsOfNode implements Elections {
       const opening = this.#client.within({ signal }, () => this.#client.lease());
       const lease = await opening.catch((error: unknown) => (signal.aborted ? null : unlessEnded(error)));
       if (lease === null) return;
+      if (listener?.beforeStanding !== undefined) {
+        await listener.beforeStanding();
+        if (signal.aborted) return;
+      }
       const candidacy = new Candidacy({ lease, name, candidate, priority, signal, clock, drainTimeoutMs });
       const forget = this.#listen((notice) => candidacy.notified(notice));
       try {

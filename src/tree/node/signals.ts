@@ -7,6 +7,8 @@ import { callable, delay, known, list, record, withMethods } from "../../base/op
 import { ignoreRepeats, onceSignal } from "../../base/repeated-signals.js";
 import { SharedListeners } from "../../base/shared-listeners.js";
 import { realClock } from "../../base/time/real-clock.js";
+import { coreOf } from "./core/endpoint-core.js";
+import { replicaLifeOf } from "./core/replica-life.js";
 import { tolerateInterruptedWaits } from "./interrupted-waits.js";
 import type { Node, StopOptions } from "./node.js";
 
@@ -51,6 +53,7 @@ export function stopOnSignals(
     for (const each of signals) ignoreRepeats(each);
     off();
     tolerateInterruptedWaits(node.ended);
+    announceSignal(node);
     try {
       await before();
     } catch (error) {
@@ -61,6 +64,12 @@ export function stopOnSignals(
   const forget = signals.map((signal) => signalListeners.once(signal, () => void leave(signal)));
   void node.ended.then(off);
   return off;
+}
+
+/** Tells a replica, given as an application or as its node, that its process is about to end. */
+export function announceSignal(target: object): void {
+  const node = "node" in target ? (target.node as object) : target;
+  replicaLifeOf(coreOf(node))?.signalled();
 }
 
 /** A mistake is to show when the service starts, not when it is to end. */

@@ -9,6 +9,7 @@ import { offerLogger } from "./inherited-logger.js";
 import type { Logger } from "../../base/logging/logger.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { callUser, type Complain, withCode } from "../../base/mishaps.js";
+import { runStarter } from "../../base/start-observer.js";
 import { exitOfStartError, exitOfTold } from "./exit.js";
 import type { InnerStartContext, ProcessInfo, Spawned } from "./spawned.js";
 import type { ChildExit, StartedChild, Starter } from "./starter.js";
@@ -49,7 +50,7 @@ export class Incarnation {
       const withdrawLogger = offerLogger(context, logger);
       let started: StartedChild;
       try {
-        started = await starter.start(inner);
+        started = await runStarter(context.path, () => starter.start(inner));
       } finally {
         withdrawLogger();
       }

@@ -5,6 +5,7 @@ import { toError } from "../../../base/mishaps.js";
 import { addService } from "../../../tree/node/core/services.js";
 import { deathEvidenceOf } from "../../../tree/node/core/death-evidence.js";
 import { directoryOf } from "../../directory/host-directory.js";
+import { replicaLifeOf } from "../../../tree/node/core/replica-life.js";
 import { directoryEvents } from "../../directory/protocol.js";
 import type { Endpoint } from "../../../tree/node/node.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
@@ -78,6 +79,7 @@ export class Hosts {
     const refreshAll = (): void => this.#byKind.forEach((host) => host?.keeper.refresh());
     this.#port = port;
     node.serve(directoryEvents, { changed });
+    replicaLifeOf(runtime.core)?.onPhase(refreshAll);
     if (runtime.isRoot) directoryOf(runtime).onChanged = changed;
     node.on("state.changed", refreshAll);
     node.on("transport.changed", refreshAll);

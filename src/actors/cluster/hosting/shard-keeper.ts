@@ -9,19 +9,22 @@
  * AK4. A claim in a database is confirmed once per lease. Another host may claim a shard and give it up unseen, and an
  *      idle owner would then never learn of the timers and messages that the other host stored.
  * AK5. A host reports the claims in a database that it has given up, and an owner with an earlier claim confirms it at once.
+ * AK6. A drained replica is never eligible, because it rejects calls. It claims a shard that would otherwise have no host.
  */
 import {
   type HostEntry,
+  type HostPhase,
   type HostReport,
   ownersOf,
   type ShardClaim,
   type ShardOwner,
   type VersionFloor,
 } from "../../../../machines/actors/hosts.js";
-import { floorsToReport, placeShards } from "../../../../machines/actors/placement.js";
+import { floorsToReport, placeShards, wantsShards } from "../../../../machines/actors/placement.js";
 import { compareVersions } from "../../../../machines/actors/versions.js";
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
 import { coalesced } from "../../../base/time/turns.js";
+import { type ReplicaLife, replicaLifeOf } from "../../../tree/node/core/replica-life.js";
 import type { ShardEnd } from "../../shard/ports.js";
 import type { Shard } from "../../shard/shard.js";
 import type { KindStore, ShardStore } from "../../state/state.js";
@@ -54,6 +57,7 @@ export class ShardKeeper {
   readonly membership: Membership;
   readonly slots = new Map<number, ShardSlot>();
   readonly #port: ShardKeeperPort;
+  readonly #life: ReplicaLife | undefined;
   readonly #storage: StorageMonitor;
   readonly #setbacks = new Map<number, Setback>();
   /** Null for a claim in memory or on a log, which reports its own end. */
@@ -66,6 +70,8 @@ export class ShardKeeper {
   #placement: readonly string[] = [];
   /** The claims of the other hosts. */
   #owners: readonly (ShardOwner | undefined)[] = [];
+  /** The latest result of `wantsShards`. */
+  #wantsShards: boolean;
   #isLeaving = false;
   #isStopped = false;
   /** Whether a shard has ended without an orderly close, and so may hold crash marks of this host. */
@@ -76,6 +82,8 @@ export class ShardKeeper {
 
   constructor(port: ShardKeeperPort) {
     this.#port = port;
+    this.#life = replicaLifeOf(port.runtime.core);
+    this.#wantsShards = this.#phase === "serving";
     this.#reviewSoon = coalesced(port.runtime.core.options.clock, () => this.#review());
     this.membership = new Membership({
       kind: port.store.kind,
@@ -176,6 +184,15 @@ export class ShardKeeper {
     return this.#port.runtime.core.path;
   }
 
+  get #phase(): HostPhase {
+    if (this.#life === undefined || this.#life.phase === "serving") return "serving";
+    return this.#life.isLeaving ? "leaving" : "starting";
+  }
+
+  get #canRunShards(): boolean {
+    return !this.#isLeaving && this.#port.runtime.coordinator.state !== "FAILED" && this.#storage.isEligible;
+  }
+
   #whyNotClaimed(shard: number): string {
     const setback = this.#setbacks.get(shard);
     if (setback?.end.cause === "failed") return `cannot open shard ${shard}: ${setback.end.reason}`;
@@ -186,18 +203,20 @@ export class ShardKeeper {
     const { runtime, store, version, leaseMs } = this.#port;
     const { boot, epoch } = runtime.core;
     const { identity, isVolatile, isCentral, shards } = store;
-    const isServing = !this.#isLeaving && !runtime.work.isDraining && runtime.coordinator.state !== "FAILED";
-    const isEligible = isServing && this.#storage.isEligible;
+    const isEligible = this.#canRunShards && !runtime.work.isDraining && this.#wantsShards;
+    const role = { isEligible, phase: this.#phase };
     const claims = [...this.slots].flatMap(([shard, { token }]): ShardClaim[] =>
       token === null ? [] : [[shard, token]],
     );
     const needed = Array.from(this.#tooNew, ([shard, floor]): VersionFloor => [floor, [shard]]);
     const floors = [...this.#floors, ...needed];
     const held = { claims, ...this.#released?.report, floors };
-    return { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, isEligible, ...held };
+    return { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, ...role, ...held };
   }
 
   #isMoving(): boolean {
+    // A drained node rejects the root's notifications, so it has to ask for news.
+    if (this.#port.runtime.work.isDraining && !this.#isLeaving) return true;
     return this.#placement.some((path, shard) =>
       path === this.#path ? !this.slots.get(shard)?.open : this.#owners[shard]?.host.path !== path,
     );
@@ -216,9 +235,10 @@ export class ShardKeeper {
     const { others, isAdmitted } = this.membership;
     if (!isAdmitted || this.#storage.hasRival) return this.#standBack();
     const { shards } = this.#port.store;
+    this.#reviewEligibility();
     const hosts = [...others, { ...this.#report(), path: this.#path }];
-    this.#placement = placeShards(hosts, shards, compareVersions);
     this.#owners = ownersOf(others, shards);
+    this.#placement = this.#place(hosts);
     const floors = floorsToReport(hosts, shards, compareVersions);
     if (JSON.stringify(floors) !== JSON.stringify(this.#floors)) this.membership.renew();
     this.#floors = floors;
@@ -228,6 +248,20 @@ export class ShardKeeper {
     }
     this.#released?.prune(hosts, shards);
     this.#port.listed(hosts);
+  }
+
+  #reviewEligibility(): void {
+    const host = { path: this.#path, phase: this.#phase, isEligible: this.#wantsShards };
+    this.#wantsShards = wantsShards(host, this.membership.others);
+    if (this.#wantsShards !== host.isEligible) this.membership.renew();
+  }
+
+  #place(hosts: readonly HostEntry[]): readonly string[] {
+    const { shards } = this.#port.store;
+    const placement = placeShards(hosts, shards, compareVersions);
+    const isLastResort = placement.length === 0 && this.#life?.phase === "draining" && this.#canRunShards;
+    if (!isLastResort || hosts.some(({ phase }) => phase === "starting")) return placement;
+    return this.#owners.map((owner, shard) => (this.slots.has(shard) ? this.#path : (owner?.host.path ?? this.#path))); // AK6
   }
 
   #standBack(): void {

@@ -1,6 +1,7 @@
 /**
- * Decides when one run of an invocation starts: after it has a slot, after the suspects before it, and after its crash
- * mark is committed. An ordinary run waits for none of these. Call `request` once, and `release` when the run is over.
+ * Decides when one run of an invocation starts: after its replica's start, after it has a slot, after the suspects before
+ * it, and after its crash mark is committed. An ordinary run waits for none of these. Call `request` once, and `release`
+ * when the run is over.
  */
 import {
   interruptionsOf,
@@ -11,6 +12,7 @@ import {
 } from "../../../../machines/actors/interruptions.js";
 import { HEALTHY_MS, type Interruptions, isInvoked, retryOf } from "../../../../machines/actors/progress.js";
 import type { Timer } from "../../../base/time/clock.js";
+import type { WorkGate } from "../../../tree/node/core/replica-life.js";
 import type { ShardContext } from "../context.js";
 import { withMarks } from "./crash-marks.js";
 import type { Isolated } from "./isolation.js";
@@ -35,6 +37,7 @@ export class Admission implements Isolated, SlotHolder {
   #isMarked: boolean;
   #state: "waiting" | "started" | "released" = "waiting";
   #healthy: Timer | undefined;
+  #leaveGate: (() => void) | undefined;
 
   constructor(context: ShardContext, record: ActorRecord, port: AdmissionPort) {
     const { host } = context;
@@ -47,8 +50,9 @@ export class Admission implements Isolated, SlotHolder {
   }
 
   request(): void {
-    const { slots } = this.#context.host;
+    const { gate, slots } = this.#context.host;
     if (this.#isTooLate) this.release();
+    else if (gate?.isOpen === false) this.#waitAt(gate);
     else if (!this.#port.isPromise || slots === null || slots.take(this)) this.granted();
     else this.#unmark();
   }
@@ -75,6 +79,7 @@ export class Admission implements Isolated, SlotHolder {
     const { host, windDown, clock } = this.#context;
     if (this.#state === "started" && this.#port.isPromise) windDown.promiseEnded();
     this.#state = "released";
+    this.#leaveGate?.();
     if (this.#healthy !== undefined) clock.clearTimeout(this.#healthy);
     if (!keepsSlot) this.releaseSlot();
     host.isolation.leave(this);
@@ -90,14 +95,20 @@ export class Admission implements Isolated, SlotHolder {
     return this.#port.isPromise ? windDown.hasBegun : windDown.isOver;
   }
 
+  #waitAt(gate: WorkGate): void {
+    this.#leaveGate = gate.onOpen(() => this.request());
+    this.#unmark();
+  }
+
   #start(): void {
     if (this.#state !== "waiting") return;
     if (this.#isTooLate) return this.release();
-    const { windDown, clock } = this.#context;
+    const { host, windDown, clock } = this.#context;
     this.#state = "started";
     if (this.#port.isPromise) windDown.promiseStarted();
     if (this.#isRestart) this.#healthy = clock.setTimeout(() => this.#amend(() => null), HEALTHY_MS);
-    this.#port.start();
+    if (host.gate === undefined) this.#port.start();
+    else host.gate.run(() => this.#port.start());
   }
 
   /** A crash must not count against an invocation that only waits. */

@@ -1,6 +1,7 @@
 /** What the invocations of one kind share on a host, across its shards. */
 import type { Marker } from "../../../../machines/actors/interruptions.js";
 import type { Clock } from "../../../base/time/clock.js";
+import type { WorkGate } from "../../../tree/node/core/replica-life.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
 import { Isolation } from "./isolation.js";
 import { PromiseSlots } from "./promise-slots.js";
@@ -20,6 +21,8 @@ export interface InvocationHost extends Marker {
   readonly isolation: Isolation;
   /** Null without `promisesMax`. */
   readonly slots: PromiseSlots | null;
+  /** Holds invocations back while a replica starts. Other nodes have none. */
+  readonly gate?: WorkGate | undefined;
 }
 
 const isolations = new WeakMap<HostLife, Isolation>();

@@ -1,0 +1,60 @@
+/**
+ * Tells a starting replica what the starts of its children wait for, so that it does not hold that work back.
+ *
+ * A start is recognised by its asynchronous context, because a sibling that already runs makes the same calls through
+ * the same node. The context is tracked only while a replica starts, since tracking slows every promise of the process.
+ */
+import { AsyncLocalStorage } from "node:async_hooks";
+
+export interface StartObserver {
+  /** The path of the replica. */
+  readonly path: string;
+  callsActor(): void;
+  /** The start waits for a change of an actor of this kind. */
+  awaitsActor(kind: string): void;
+  /** The start waits for the result of a task or a run. */
+  awaitsResult(): void;
+}
+
+interface Scope {
+  /** Null once the code is no longer part of a start. */
+  observer: StartObserver | null;
+}
+
+const observers = new Set<StartObserver>();
+const scopes = new AsyncLocalStorage<Scope>();
+
+/** Observes the starts of all nodes of this thread below the replica, until the result is disposed. */
+export function observeStarts(observer: StartObserver): Disposable {
+  observers.add(observer);
+  return {
+    [Symbol.dispose]: () => {
+      observers.delete(observer);
+      if (observers.size === 0) scopes.disable();
+    },
+  };
+}
+
+/** Runs the starter of the child with this path. What the starter leaves running is not observed. */
+export function runStarter<Result>(path: string, start: () => Promise<Result>): Promise<Result> {
+  const observer = [...observers].find((each) => path.startsWith(`${each.path}.`));
+  return observer === undefined ? start() : runObserved({ observer }, start);
+}
+
+async function runObserved<Result>(scope: Scope, start: () => Promise<Result>): Promise<Result> {
+  try {
+    return await scopes.run(scope, start);
+  } finally {
+    scope.observer = null;
+  }
+}
+
+/** Runs code that a start may depend on, such as the handler of a task that it awaits. */
+export function runForStart<Result>(observer: StartObserver, code: () => Result): Result {
+  return observers.has(observer) ? scopes.run({ observer }, code) : code();
+}
+
+/** Returns the observer of the start that the caller is part of, if any. */
+export function currentStart(): StartObserver | null {
+  return scopes.getStore()?.observer ?? null;
+}

@@ -1,0 +1,207 @@
+/** What a replica takes from the others while it starts or drains, in simulated processes. */
+import { createMachine, fromPromise } from "xstate";
+import { assert, describe, expect, it } from "vitest";
+import type { HostEntry } from "../../machines/actors/hosts.js";
+import { wantsShards } from "../../machines/actors/placement.js";
+import { memoryActors } from "../../src/actors/state/memory.js";
+import { actorKind, type App } from "../../src/app.js";
+import { sleep } from "../../src/base/async/sleep.js";
+import { createNode, type StartContext } from "../../src/index.js";
+import { announceSignal } from "../../src/tree/node/signals.js";
+import { feedOf, Fleet, type Member } from "./singleton-fleet.js";
+
+const SHARDS = 8;
+const IDS = Array.from({ length: 16 }, (_, n) => `i${n}`);
+const SEEDS = [1, 2, 3, 4];
+
+/** Replicas whose actors invoke a renderer, which is a child of each replica. */
+class Shop extends Fleet {
+  readonly state = memoryActors({ shards: SHARDS });
+  /** For each invocation, whether its replica's renderer was ready. */
+  readonly renders: boolean[] = [];
+  isHanging = false;
+
+  replica(loadMs: number, { load = (_: App): unknown => {}, critical = false } = {}) {
+    let isReady = false;
+    const src = fromPromise(() => {
+      this.renders.push(isReady);
+      return this.isHanging ? new Promise(() => {}) : Promise.resolve();
+    });
+    const machine = createMachine({ initial: "open", states: { open: { invoke: { src, onDone: "sent" } }, sent: {} } });
+    const children = (app: App) => {
+      const start = async ({ path, transport, clock, random }: StartContext) => {
+        await sleep(clock, loadMs);
+        await load(app);
+        isReady = true;
+        return createNode({ path, transport, clock, random });
+      };
+      return [{ id: "pdf", start, critical }];
+    };
+    return this.launch(children, {
+      actors: [actorKind("invoice", machine, { interruptionsMax: 2 })],
+      state: this.state,
+    });
+  }
+
+  async started(loadMs = 0): Promise<Member> {
+    const { member, started } = this.replica(loadMs);
+    await this.settle(started);
+    await this.world.run(1_000);
+    return member;
+  }
+
+  async shardsOf(...members: readonly Member[]): Promise<number[]> {
+    const [kind] = await this.settle((members[0] as Member).actors.kinds());
+    return members.map(({ node }) => kind?.hosts.find(({ path }) => path === node.path)?.shards.length ?? 0);
+  }
+
+  create({ actors }: Member): Promise<unknown> {
+    return this.settle(Promise.all(IDS.map((id) => actors.of("invoice").create(id))));
+  }
+
+  sent({ actors }: Member): Promise<unknown> {
+    return this.settle(Promise.all(IDS.map((id) => actors.of("invoice").until(id, "sent"))));
+  }
+}
+
+describe("a starting replica", () => {
+  it("takes no shard from a started one, and is not shown as leaving", async () => {
+    const shop = new Shop();
+    const first = await shop.started();
+    const second = shop.replica(10_000);
+    await shop.world.run(5_000);
+    expect(await shop.shardsOf(first, second.member)).toEqual([SHARDS, 0]);
+    const [kind] = await shop.settle(first.actors.kinds());
+    expect(kind?.hosts.map(({ isLeaving }) => isLeaving)).toEqual([false, false]);
+    await shop.settle(second.started);
+    await shop.world.run(1_000);
+    expect(await shop.shardsOf(first, second.member)).toEqual([SHARDS / 2, SHARDS / 2]);
+  });
+
+  it("hosts the actors if no other can, and runs their invocations once after its children", async () => {
+    const shop = new Shop();
+    const web = await shop.start([]);
+    const { member, started } = shop.replica(10_000);
+    await shop.world.run(1_000);
+    await shop.create(web);
+    expect(await shop.shardsOf(web, member)).toEqual([0, SHARDS]);
+    expect(shop.renders).toEqual([]);
+    await shop.settle(started);
+    await shop.sent(web);
+    expect(shop.renders).toEqual(IDS.map(() => true));
+  });
+
+  it("gives its shards and their waiting invocations to a replica that starts sooner", async () => {
+    const shop = new Shop();
+    const web = await shop.start([]);
+    const slow = shop.replica(14_000).member;
+    await shop.world.run(1_000);
+    await shop.create(web);
+    const quick = await shop.started();
+    await shop.sent(web);
+    expect(await shop.shardsOf(quick, slow)).toEqual([SHARDS, 0]);
+    expect(shop.renders).toEqual(IDS.map(() => true));
+  });
+
+  it("counts no crash against invocations that wait when it is killed", async () => {
+    const shop = new Shop();
+    const web = await shop.start([]);
+    shop.isHanging = true;
+    let host = await shop.started();
+    await shop.create(web);
+    for (let kills = 0; kills < 4; kills++) {
+      shop.kill(host);
+      await shop.world.run(12_000);
+      host = shop.replica(10_000).member;
+      await shop.world.run(3_000);
+      expect(await shop.shardsOf(web, host)).toEqual([0, SHARDS]);
+    }
+    shop.kill(host);
+    await shop.world.run(12_000);
+    // Suspects would start in small groups, five seconds apart.
+    await shop.started();
+    expect(shop.renders).toHaveLength(2 * IDS.length);
+  });
+
+  it.each(SEEDS)("starts beside another, while their critical children call actors (seed %i)", async (seed) => {
+    const shop = new Shop(seed);
+    const load = ({ actors }: App) => Promise.all(IDS.map((id) => actors.of("invoice").get(id)));
+    const both = [0, 0].map((loadMs) => shop.replica(loadMs, { load, critical: true }));
+    await shop.settle(Promise.all(both.map(({ started }) => started)));
+    expect(both.map(({ member }) => member.node.whichChildren()[0]?.generation)).toEqual([1, 1]);
+  });
+});
+
+describe.each([
+  ["was drained", ({ node }: Member) => void node.drain()],
+  ["has had its signal", announceSignal],
+])("a replica that %s", (_, leave) => {
+  async function three(seed = 1) {
+    const fleet = new Fleet(seed);
+    const first = await fleet.start();
+    const healthy = await fleet.start();
+    const leaving = await fleet.start();
+    leave(leaving);
+    await fleet.world.run(3_000);
+    return { fleet, first, healthy, leaving };
+  }
+
+  it("leaves the root and a singleton to an older replica after a stop", async () => {
+    const { fleet, first, healthy } = await three();
+    await fleet.settle(first.stop());
+    await fleet.until(() => fleet.runs.length === 2 && healthy.isRoot);
+    expect(fleet.latest.node.path).toBe(feedOf(healthy));
+  });
+
+  it.each(SEEDS)("leaves them to it after a crash (seed %i)", async (seed) => {
+    const { fleet, first, healthy, leaving } = await three(seed);
+    fleet.kill(first);
+    await fleet.until(() => healthy.isRoot || leaving.isRoot);
+    expect(leaving.isRoot).toBe(false);
+    await fleet.until(() => fleet.runs.length === 2);
+    expect(fleet.latest.node.path).toBe(feedOf(healthy));
+  });
+
+  it("takes both if no other replica can", async () => {
+    const { fleet, first, healthy, leaving } = await three();
+    await fleet.settle(healthy.stop());
+    await fleet.settle(first.stop());
+    await fleet.until(() => fleet.runs.length === 2 && leaving.isRoot, 2_000);
+    expect(fleet.latest.node.path).toBe(feedOf(leaving));
+  });
+
+  it("keeps a singleton that it runs", async () => {
+    const { fleet, first } = await three();
+    leave(first);
+    await fleet.world.run(20_000);
+    expect(fleet.runs.map(({ isOver }) => isOver)).toEqual([false]);
+  });
+
+  it("takes shards only if no other replica can", async () => {
+    const shop = new Shop();
+    const [leaving, second, third] = [await shop.started(), await shop.started(), await shop.started()];
+    leave(leaving);
+    await shop.settle(second.stop());
+    await shop.world.run(1_000);
+    expect(await shop.shardsOf(leaving, third)).toEqual([0, SHARDS]);
+    await shop.settle(third.stop());
+    await shop.world.run(1_000);
+    expect(await shop.shardsOf(leaving)).toEqual([SHARDS]);
+    expect(await shop.shardsOf(await shop.started(), leaving)).toEqual([SHARDS, 0]);
+  });
+});
+
+describe("where 0.4.0 reports no phases", () => {
+  const listed = (path: string, isEligible: boolean) => ({ path, isEligible }) as HostEntry;
+
+  it("a starting host takes shards only if no other host is eligible", () => {
+    const host = { path: "a", phase: "starting", isEligible: false } as const;
+    assert.isFalse(wantsShards(host, [listed("b", true)]));
+    assert.isTrue(wantsShards(host, [listed("b", false)]));
+  });
+
+  it("one of two starting hosts that stepped in together stays", () => {
+    assert.isTrue(wantsShards({ path: "a", phase: "starting", isEligible: true }, [listed("b", true)]));
+    assert.isFalse(wantsShards({ path: "b", phase: "starting", isEligible: true }, [listed("a", true)]));
+  });
+});
