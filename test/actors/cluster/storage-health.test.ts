@@ -8,6 +8,8 @@ import { Cluster, listKind, SHARDS } from "./kit.js";
 
 type Fault = "readOnly" | "silent";
 
+const LEASE_MS = 3_000;
+
 /** A cluster whose hosts each have a connection of their own to the state. */
 class Stage extends Cluster {
   readonly faults = new Map<string, Fault>();
@@ -19,7 +21,7 @@ class Stage extends Cluster {
     const node = this.world.process(name, (here) => createNode({ path: root || `shop.${name}`, ...here, logger }));
     await this.settle(node.until("SYNCHRONIZED"));
     const state = this.#connect(name, hasPresence);
-    this.hosts.set(name, await this.settle(actors(node).host([listKind], { state, leaseMs: 3_000 })));
+    this.hosts.set(name, await this.settle(actors(node).host([listKind], { state, leaseMs: LEASE_MS })));
     return node;
   }
 
@@ -52,8 +54,12 @@ class Stage extends Cluster {
       });
     const open = async (kind: string): Promise<KindStore> => {
       const store = await this.state.open(kind);
-      const claim: KindStore["claim"] = (shard, options): Promise<ShardStore> =>
-        request(() => store.claim(shard, options));
+      const claim: KindStore["claim"] = async (shard, options): Promise<ShardStore> => {
+        const claimed = await request(() => store.claim(shard, options));
+        const release = claimed.release.bind(claimed);
+        // A release that fails is given up. One that gets no answer keeps the shard closing.
+        return Object.assign(claimed, { release: () => request(release).catch(release) });
+      };
       return { ...store, isVolatile: false, claim, ...(hasPresence && { announce }) };
     };
     return { ...this.state, open };
@@ -101,6 +107,13 @@ describe.each(["readOnly", "silent"] as const)("a storage that is %s", (fault) =
     stage.faults.clear();
     await stage.until(() => stage.shares("a", "b").join() === "4,4" && b.health.ready);
   });
+});
+
+it("the shards of a host whose storage falls silent move within three leases, although it cannot release them", async () => {
+  const [stage] = await twoHosts();
+  stage.faults.set("b", "silent");
+  expect(await stage.world.until(() => stage.shares("a")[0] === SHARDS, { withinMs: 3 * LEASE_MS })).toBe(true);
+  stage.faults.clear();
 });
 
 it("a host stands back for a newer one in another tree, and goes on when that one has ended", async () => {

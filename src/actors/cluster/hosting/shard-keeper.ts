@@ -10,6 +10,8 @@
  *      idle owner would then never learn of the timers and messages that the other host stored.
  * AK5. A host reports the claims in a database that it has given up, and an owner with an earlier claim confirms it at once.
  * AK6. A drained replica is never eligible, because it rejects calls. It claims a shard that would otherwise have no host.
+ * AK7. A host that cannot use the storage reports no claim of a shard that it is closing. The release would wait for the
+ *      storage, and the next owner's claim fences it.
  */
 import {
   type HostEntry,
@@ -205,8 +207,9 @@ export class ShardKeeper {
     const { identity, isVolatile, isCentral, shards } = store;
     const isEligible = this.#canRunShards && !runtime.work.isDraining && this.#wantsShards;
     const role = { isEligible, phase: this.#phase };
-    const claims = [...this.slots].flatMap(([shard, { token }]): ShardClaim[] =>
-      token === null ? [] : [[shard, token]],
+    const claims = [...this.slots].flatMap(
+      ([shard, { token, isClosing }]): ShardClaim[] =>
+        token === null || (isClosing && this.#storage.isFailing) ? [] : [[shard, token]], // AK7
     );
     const needed = Array.from(this.#tooNew, ([shard, floor]): VersionFloor => [floor, [shard]]);
     const floors = [...this.#floors, ...needed];

@@ -32,8 +32,8 @@ interface Unlisted {
 const INTERVAL_MAX_MS = 2_000;
 const RETRY_MS = 300;
 const INTERVALS_PER_TTL = 5;
-/** A write without an answer counts as failed from this time on. */
-const SILENCE_MS = 10_000;
+/** A write without an answer counts as failed after this time, or after two leases if that is sooner. */
+const SILENCE_MAX_MS = 10_000;
 /** Fewer failures in a row may be broken connections, which the pool replaces. */
 const FAILURES_MAX = 3;
 /** A host that leaves may have one write in flight. */
@@ -57,6 +57,7 @@ export class Presence {
   /** Names sort by the time of their host's start. */
   readonly #name: string;
   readonly #intervalMs: number;
+  readonly #silenceMs: number;
   #unlisted: ReadonlyMap<string, Unlisted> = new Map();
   #sentAtMs: number | null = null;
   #failures = 0;
@@ -68,6 +69,7 @@ export class Presence {
     this.#port = port;
     this.#name = `${String(Math.floor(options.clock.wallNow())).padStart(15, "0")} ${boot} ${path}`;
     this.#intervalMs = Math.min(port.leaseMs / 3, INTERVAL_MAX_MS);
+    this.#silenceMs = Math.min(2 * port.leaseMs, SILENCE_MAX_MS);
     if (port.store.announce !== undefined) this.#tickAfter(this.#intervalMs);
   }
 
@@ -86,7 +88,7 @@ export class Presence {
     if (core.isOver) return;
     this.#tickAfter(this.#intervalMs);
     if (this.#sentAtMs === null) void this.#announce();
-    else if (core.now() - this.#sentAtMs >= SILENCE_MS) this.#failed("it does not answer", health.doOthersWork());
+    else if (core.now() - this.#sentAtMs >= this.#silenceMs) this.#failed("it does not answer", health.doOthersWork());
   }
 
   async #announce(): Promise<void> {

@@ -36,6 +36,11 @@ export class StorageMonitor {
     return this.#health.isEligible && !this.hasRival;
   }
 
+  /** Whether the host's writes fail, or get no answer. */
+  get isFailing(): boolean {
+    return this.#health.reason !== null;
+  }
+
   /** Whether the host must release all its shards. */
   get hasRival(): boolean {
     return this.#presence.rival !== null;
