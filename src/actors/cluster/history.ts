@@ -80,13 +80,14 @@ async function fetchPage(router: Router, id: string, page: HistoryRequest, signa
 }
 
 function toEntry(stored: StoredEntry): ActorHistoryEntry {
-  const { revision, atMs, version, incarnation } = stored;
+  const { revision, atMs, version, incarnation, isHandled } = stored;
   return {
     revision,
     atMs,
     source: stored.source as StepSource,
     event: decodeEvent(stored),
     omitted: stored.omitted as ActorHistoryEntry["omitted"],
+    ...(isHandled !== undefined && { isHandled }),
     value: JSON.parse(stored.value) as StateValue,
     version,
     incarnation,

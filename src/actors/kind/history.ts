@@ -37,6 +37,11 @@ export interface ActorHistoryEntry {
   readonly event: AnyEventObject;
   /** Why `event` has only its type; null if it is whole, or as `redact` returned it. */
   readonly omitted: "redacted" | "redactFailed" | "tooLarge" | "notStorable" | null;
+  /**
+   * Whether the machine took a transition for the event. Only for the sources `caller` and `message`, and absent in
+   * entries that 0.4.0 or an earlier release wrote.
+   */
+  readonly isHandled?: boolean;
   /** The state after the step. */
   readonly value: StateValue;
   /** The `version` of the machine after the step; empty if it has none. */

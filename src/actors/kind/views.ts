@@ -43,6 +43,8 @@ export interface RecentEvent {
   readonly atMs: number;
   /** The state after the event. */
   readonly value: StateValue;
+  /** Whether the machine took a transition for the event. Only for the sources `caller` and `message`. */
+  readonly isHandled?: boolean;
 }
 
 /** One committed revision of an actor. */

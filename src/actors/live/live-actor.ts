@@ -87,6 +87,8 @@ export class LiveActor implements PlainActorOptions {
   /** The event type, the time since the start and the state of each recent step, in a ring. */
   // oxlint-disable-next-line unicorn/no-new-array -- an array that grows reserves room for more
   readonly #recent = new Array<unknown>(3 * RECENT_STEPS);
+  /** A bit for each place in that ring, set if the machine took no transition for the event. */
+  #ignored = 0;
   #isBusy = false;
   #thrown: unknown;
   #waiting: Set<WaitingEvent> | null = null;
@@ -140,7 +142,8 @@ export class LiveActor implements PlainActorOptions {
       const at = 3 * (number % RECENT_STEPS);
       const [type, sinceMs, value] = this.#recent.slice(at, at + 3) as [string, number, StateValue];
       const status = number === this.steps ? this.view.status : "active";
-      return { number, atMs: this.startedAtMs + sinceMs, type, value, status };
+      const isIgnored = (this.#ignored & ringBit(number)) !== 0;
+      return { number, atMs: this.startedAtMs + sinceMs, type, value, status, ...(isIgnored && { isHandled: false }) };
     });
   }
 
@@ -284,6 +287,7 @@ export class LiveActor implements PlainActorOptions {
     this.#recent[at] = step.event.type;
     this.#recent[at + 1] = Math.floor(this.clock.wallNow() - this.startedAtMs);
     this.#recent[at + 2] = view.value;
+    this.#ignored &= ~ringBit(this.steps);
     this.#count("liveStep", view.status);
     if (view.status === "error") return this.#crashed(step);
     if (step.isChange) this.#publish();
@@ -333,6 +337,7 @@ export class LiveActor implements PlainActorOptions {
     if (typeof event === "string") throw liveError(this, "ACTOR_INVALID_EVENT", event);
     if (this.#running === null) throw this.#endedError();
     if (identity !== null && this.#isRepeated(identity)) return { ...this.view, isHandled: this.#wasHandled(identity) }; // LA2
+    const number = this.steps + 1;
     let isHandled: boolean;
     this.#isBusy = true;
     try {
@@ -340,6 +345,7 @@ export class LiveActor implements PlainActorOptions {
     } finally {
       this.#isBusy = false;
     }
+    if (!isHandled && this.steps === number && this.view.status !== "error") this.#ignored |= ringBit(number);
     if (identity !== null) this.#remember(identity, isHandled);
     if (this.view.status !== "error") return { ...this.view, isHandled };
     const reason = shortened(`it crashed on the event ${shortened(event.type, 100)}: ${textOf(this.#thrown)}`);
@@ -438,4 +444,8 @@ export class LiveActor implements PlainActorOptions {
 
 function trim(recent: Set<string> | Map<string, boolean>, sizeMax: number): void {
   if (recent.size > sizeMax) recent.delete(recent.keys().next().value as string);
+}
+
+function ringBit(stepNumber: number): number {
+  return 1 << (stepNumber % RECENT_STEPS);
 }

@@ -35,7 +35,7 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     return stepper.add({ input: call, done: () => void fail(context, callee, call, change) });
   const record = change.record === undefined ? stepper.head : change.record;
   const isNew = change.record !== undefined;
-  const { cause, effects, messages, deadLetters, done: afterChange } = change;
+  const { cause, effects, messages, deadLetters, isHandled, done: afterChange } = change;
   const done = (): void => {
     afterChange?.();
     if (isDuplicate) context.observer.count?.("duplicate");
@@ -55,6 +55,7 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     effects,
     messages,
     deadLetters,
+    isHandled,
     done,
   });
 }

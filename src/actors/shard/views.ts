@@ -8,7 +8,7 @@ import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../statechart/snapshot-co
 import { innermostStates } from "../../tree/statechart/view.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorExplanation, ActorHandoff, ActorRetry, ActorView, UndeliveredMessages } from "../kind/views.js";
-import { decodeRecentEvents } from "./steps/recent-events.js";
+import { decodeRecentEvents, isHandledBy } from "./steps/recent-events.js";
 import { type ActorRecord, invocationKey, statusOf } from "./steps/record.js";
 
 export interface Content {
@@ -76,11 +76,12 @@ export function explanationOf(kind: ActorKind, record: ActorRecord): ActorExplan
     })),
     parkedMessages: record.parked.length,
     undelivered: [],
-    recentEvents: decodeRecentEvents(record.recent).map(([type, source, atMs, value]) => ({
+    recentEvents: decodeRecentEvents(record.recent).map(([type, source, atMs, value, receipt]) => ({
       type,
       source,
       atMs,
       value,
+      ...(typeof receipt === "number" && { isHandled: isHandledBy(receipt) }),
     })),
   };
   return { ...viewOf(record), ...structuredClone(details) };

@@ -19,6 +19,8 @@ export interface StoredEntry {
   /** The event as a payload, if its JSON has lost something, such as the type of a date. */
   readonly exactEvent: Uint8Array | null;
   readonly omitted: string | null;
+  /** Absent if the step had no event that could be ignored, or if 0.4.0 wrote the entry. */
+  readonly isHandled?: boolean;
   /** The size of `value`, `event` and `exactEvent` together. */
   readonly bytes: number;
 }

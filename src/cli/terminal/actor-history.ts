@@ -21,7 +21,7 @@ const COLUMNS: Columns<Entry> = {
   REVISION: ({ revision }) => revision,
   AT: ({ atMs }) => new Date(atMs).toISOString(),
   SOURCE: ({ source }) => source,
-  EVENT: ({ event }) => event,
+  EVENT: ({ event, isHandled }) => (isHandled === false ? `${event} (ignored)` : event),
   STATE: ({ state }) => state,
   DATA: dataText,
 };

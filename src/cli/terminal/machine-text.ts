@@ -34,6 +34,10 @@ export function historyLines({
     `handles: ${handled.join(", ") || "no event"}`,
     ...timers.map(({ event, dueAtMs }) => `timer: ${event}, due at ${timeOf({ atMs: dueAtMs })}`),
     "recent events, newest first:",
-    ...events.map((step) => `  ${timeOf(step)}  ${step.event} -> ${step.state}`),
+    ...events.map((step) => `  ${timeOf(step)}  ${stepText(step)}`),
   ];
+}
+
+function stepText(step: { readonly event: string; readonly state: string; readonly isHandled?: boolean }): string {
+  return step.isHandled === false ? `${step.event} (ignored in ${step.state})` : `${step.event} -> ${step.state}`;
 }

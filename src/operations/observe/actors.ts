@@ -91,11 +91,12 @@ export const ACTOR_READINGS = {
         ...(handoff && { handoff }),
         retry: shownRetry(retry),
       })),
-      events: actor.recentEvents.toReversed().map(({ type, source: cause, atMs, value }) => ({
+      events: actor.recentEvents.toReversed().map(({ type, source: cause, atMs, value, isHandled }) => ({
         atMs,
         event: eventText(chart, type),
         state: stateText(value),
         cause,
+        ...(isHandled !== undefined && { isHandled }),
       })),
       failedAtMs: actor.recentEvents.findLast(({ type }) => type.startsWith("xstate.error."))?.atMs ?? null,
     };

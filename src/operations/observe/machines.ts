@@ -79,6 +79,7 @@ export function shownMachine(detail: MachineDetail) {
       atMs: step.atMs,
       event: eventText(chart, step.type),
       state: stateText(step.value),
+      ...(step.isHandled !== undefined && { isHandled: step.isHandled }),
       error: step.error ?? "",
       data: payload(step.data),
     })),

@@ -56,6 +56,27 @@ async function stage(history: ActorHistoryOptions = {}) {
   return { orders, settle, lines, pass, replaceHost };
 }
 
+it("tells an ignored event from a handled one, whether a caller or an actor has sent it", async () => {
+  const cluster = new Cluster();
+  const offer = { actions: sendToActor("order", "a", { type: "accept" }) };
+  const states = { offering: { on: { accept: "assigned", offer } }, assigned: {} };
+  await cluster.host("one", [actorKind("order", createMachine({ initial: "offering", states }), { history: {} })]);
+  const orders = actors(cluster.client()).of("order");
+  await cluster.settle(Promise.all([orders.create("a"), orders.create("b")]));
+  for (const id of ["b", "b"]) await cluster.settle(orders.send(id, { type: "offer" }));
+  await cluster.settle(orders.until("a", ({ revision }) => revision === 3));
+  await cluster.settle(orders.send("a", { type: "accept" }));
+  const { recentEvents } = await cluster.settle(orders.explain("a"));
+  for (const steps of [await cluster.settle(orders.history("a")), recentEvents]) {
+    expect(steps.map(({ source, isHandled }) => [source, isHandled])).toEqual([
+      ["create", undefined],
+      ["message", true],
+      ["message", false],
+      ["caller", false],
+    ]);
+  }
+});
+
 it("lists one entry for each revision, from every source", async () => {
   const { orders, settle, pass, replaceHost } = await stage();
   await settle(orders.send("a", { type: "pay", cents: 5 }));

@@ -213,8 +213,8 @@ describe("a shard", () => {
       1,
     );
     expect((await rig.run(shard.explain("a"))).recentEvents).toEqual([
-      { type: "add", source: "caller", atMs: rig.clock.wallNow(), value: "open" },
-      { type: "close", source: "caller", atMs: rig.clock.wallNow(), value: "closed" },
+      { type: "add", source: "caller", atMs: rig.clock.wallNow(), value: "open", isHandled: true },
+      { type: "close", source: "caller", atMs: rig.clock.wallNow(), value: "closed", isHandled: true },
     ]);
   });
 });

@@ -49,8 +49,8 @@ export function conformsToHistory(plainStage: () => Promise<Stage>): void {
     const odd = { version: text, value: JSON.stringify({ [text]: text }), event: JSON.stringify({ type: text }) };
     const entries = [
       entry(id, 1, odd),
-      entry(id, 2, { exactEvent: bytes("\0é") }),
-      entry(id, 3, { omitted: "redacted" }),
+      entry(id, 2, { exactEvent: bytes("\0é"), isHandled: true }),
+      entry(id, 3, { omitted: "redacted", isHandled: false }),
     ];
     expect(await shard.commit({ actors: [actor(id)], ...adding(...entries) })).toEqual(COMMITTED);
     await shard.release();

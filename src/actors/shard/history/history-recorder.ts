@@ -45,10 +45,11 @@ export class HistoryRecorder {
 
   /** Returns the change with what it does to the history (AHI2). `before` is the actor before the change. */
   record(before: ActorRecord | null, change: Change): Change {
-    const { record, cause } = change;
+    const { record, cause, isHandled } = change;
     if (record === null && before !== null) return { ...change, entry: this.#deletionEntry(before) };
     if (record === null || record === undefined || cause === undefined) return change;
-    return { ...change, entry: this.#entry(record, cause, record.revision, record.updatedAtMs) };
+    const entry = this.#entry(record, cause, record.revision, record.updatedAtMs);
+    return { ...change, entry: isHandled === undefined ? entry : { ...entry, isHandled } };
   }
 
   #deletionEntry(last: ActorRecord): StoredEntry | null {

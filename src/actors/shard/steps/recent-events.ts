@@ -7,7 +7,7 @@ import { Writer } from "../../../tree/protocol/writer.js";
 import { KEPT_SLAB_BYTES } from "../../statechart/snapshot-codec.js";
 import type { StepSource } from "../../kind/views.js";
 
-/** An event from `send` has a `receipt`, which earlier releases keep and ignore. */
+/** An event from a caller or another actor has a `receipt`, which earlier releases keep and ignore. */
 export type Recent = readonly [
   type: string,
   source: StepSource,
@@ -58,9 +58,16 @@ export function withEvent(
   return new RecentEvents(Math.min(count + 1, countMax), writer.take());
 }
 
+/** Stands for the hash of an event without a key. No key has it, so 0.4.0 takes the event for no call's. */
+const NO_KEY = -1;
+
 /** Packs a 31-bit hash of a call's idempotency key, and whether its event was handled. It is part of the stored format. */
-export function receiptOf(key: string, isHandled: boolean): number {
-  return 2 * shardOf(key, 2 ** 31) + Number(isHandled);
+export function receiptOf(key: string | undefined, isHandled: boolean): number {
+  return 2 * (key === undefined ? NO_KEY : shardOf(key, 2 ** 31)) + Number(isHandled);
+}
+
+export function isHandledBy(receipt: number): boolean {
+  return receipt % 2 !== 0;
 }
 
 /** Whether the event with this used key was handled, or undefined if it is not among these. */

@@ -411,7 +411,9 @@ export class Stepper {
   }
 
   #machineChangeOf(base: ActorRecord, stepped: Stepped, result: StepResult, atMs: number, cause: Cause): Change {
-    const { value, effects, isHandled, messages: outgoing } = result;
+    const { value, effects, messages: outgoing } = result;
+    // Other events may be meant for a child machine, whose transitions are not observed.
+    const isHandled = cause.source === "caller" || cause.source === "message" ? result.isHandled : undefined;
     const messages = outgoing.length === 0 ? undefined : this.#encode(outgoing as readonly Outgoing[], cause);
     const content = cause.source === "caller" ? copyContent(result) : undefined;
     const record = this.#revise(
@@ -475,10 +477,10 @@ export class Stepper {
     stepped: Stepped = base,
     value: StateValue = contentOf(stepped.snapshot).value,
     updatedAtMs: number = this.#timeAfter(base),
-    isHandled = false,
+    isHandled?: boolean,
   ): ActorRecord {
     const { recentEvents } = this.#context.kind.settings;
-    const receipt = key === undefined ? undefined : receiptOf(key, isHandled);
+    const receipt = isHandled === undefined ? undefined : receiptOf(key, isHandled);
     const type = shortened(event.type, 100);
     const recent = withEvent(base.recent, [type, source, updatedAtMs, value, receipt], recentEvents);
     return new Revision(base, stepped, updatedAtMs, recent, value);

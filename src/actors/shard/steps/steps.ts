@@ -225,5 +225,6 @@ export interface Step {
 export interface Change extends Omit<Step, "owner" | "abandoned"> {
   /** For the answer to a caller's event. */
   readonly content?: Content | undefined;
-  readonly isHandled?: boolean;
+  /** Only for an event from a caller or from another actor. */
+  readonly isHandled?: boolean | undefined;
 }

@@ -7,6 +7,24 @@
 import { PLANNING } from "../../../base/postgres/cached-statements.js";
 import type { Ledger } from "../../../base/postgres/migrations.js";
 
+/** What a later migration adds to `actors_write_history`. */
+interface WriteChange {
+  readonly verb: string;
+  readonly columns: string;
+  readonly values: string;
+  readonly updates: string;
+}
+
+const UNCHANGED: WriteChange = { verb: "create", columns: "", values: "", updates: "" };
+
+/** The function keeps its signature and its grants. 0.4.0 passes four numbers for an entry, so the fifth reads as null. */
+const IS_HANDLED: WriteChange = {
+  verb: "create or replace",
+  columns: ", is_handled",
+  values: ", _entry_numbers[i][5] = 1",
+  updates: ", is_handled = excluded.is_handled",
+};
+
 export const HISTORY_LEDGER: Ledger = {
   table: "actor_history_migrations",
   migrations: [
@@ -14,6 +32,11 @@ export const HISTORY_LEDGER: Ledger = {
       name: "history of actors",
       oldestReader: 1,
       sql: (s) => [historyTable, writeFunction, expireFunction].map((sql) => sql(s)).join("\n"),
+    },
+    {
+      name: "ignored events in histories",
+      oldestReader: 1,
+      sql: (s) => `alter table ${s}.actor_history add column is_handled boolean;${writeFunction(s, IS_HANDLED)}`,
     },
   ],
 };
@@ -45,15 +68,15 @@ create index actor_history_expiry on ${s}.actor_history (shard, kind, at_ms);`;
  * Calls `actors_write`, and in the same transaction changes the histories of the shards that it has written (AST1).
  * An entry exists already only if the actors were restored without their histories, so the faster insert is tried first.
  */
-function writeFunction(s: string): string {
+function writeFunction(s: string, { verb, columns, values, updates }: WriteChange = UNCHANGED): string {
   const insert = `insert into ${s}.actor_history (kind, id, incarnation, source, version, value, event, omitted,
-          shard, revision, at_ms, bytes, exact_event)
+          shard, revision, at_ms, bytes, exact_event${columns})
         select _kind, _entry_texts[i][1], _entry_texts[i][2], _entry_texts[i][3], _entry_texts[i][4],
           _entry_texts[i][5]::json, _entry_texts[i][6]::json, _entry_texts[i][7],
-          _entry_numbers[i][1], _entry_numbers[i][2], _entry_numbers[i][3], _entry_numbers[i][4], _exact_events[i]
+          _entry_numbers[i][1], _entry_numbers[i][2], _entry_numbers[i][3], _entry_numbers[i][4], _exact_events[i]${values}
         from (select generate_series(1, array_length(_entry_texts, 1)) i) w where _entry_numbers[i][1] = any (_writing)`;
   return `
-create function ${s}.actors_write_history(_kind text, _claims bigint[], _texts text[], _numbers bigint[],
+${verb} function ${s}.actors_write_history(_kind text, _claims bigint[], _texts text[], _numbers bigint[],
   _snapshots bytea[], _key_texts text[], _key_numbers bigint[], _rest json, _bytes bytea,
   _entry_texts text[], _entry_numbers bigint[], _exact_events bytea[], _deletions json)
 returns text language plpgsql ${PLANNING} as $$
@@ -78,7 +101,7 @@ begin
       ${insert}
         on conflict (id, kind, incarnation, revision) do update set source = excluded.source, version = excluded.version,
           value = excluded.value, event = excluded.event, omitted = excluded.omitted, at_ms = excluded.at_ms,
-          bytes = excluded.bytes, exact_event = excluded.exact_event;
+          bytes = excluded.bytes, exact_event = excluded.exact_event${updates};
     end;
   end if;
   return _answer;

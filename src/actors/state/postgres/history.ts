@@ -13,7 +13,7 @@ import type { Statements } from "./statements.js";
 const EXPIRY_BATCH = 5_000;
 /** What the texts of an entry take besides its `bytes`, roughly, and what its numbers take. */
 const TEXT_BYTES = 128;
-const NUMBER_BYTES = 48;
+const NUMBER_BYTES = 60;
 
 const PRIVILEGES = `select to_json(bool_and(is_granted))::text as json from (
   select has_table_privilege($1::text || '.actor_history', privilege) as is_granted
@@ -41,7 +41,7 @@ export function historyArguments(group: readonly ShardCommit[]): unknown[] | nul
     for (const { bytes } of changes.history?.entries ?? []) [count, size] = [count + 1, size + bytes];
   }
   const texts = new BinaryArray("text", 7, size + TEXT_BYTES * count);
-  const numbers = new BinaryArray("bigint", 4, NUMBER_BYTES * count);
+  const numbers = new BinaryArray("bigint", 5, NUMBER_BYTES * count);
   const exactEvents = new BinaryArray("bytea");
   const deletions: object[] = [];
   for (const { claim, changes } of group) {
@@ -50,6 +50,7 @@ export function historyArguments(group: readonly ShardCommit[]): unknown[] | nul
       texts.text(toText(entry.id)).text(toText(entry.incarnation)).text(entry.source).text(toText(entry.version));
       texts.text(toJsonText(entry.value)).text(toJsonText(entry.event)).text(entry.omitted);
       numbers.bigint(claim.shard).bigint(entry.revision).bigint(toTime(entry.atMs)).bigint(entry.bytes);
+      numbers.bigint(entry.isHandled === undefined ? null : Number(entry.isHandled));
       exactEvents.bytea(entry.exactEvent);
     }
   }
@@ -66,6 +67,7 @@ type EntryRow = readonly [
   exactEvent: string | null,
   omitted: string | null,
   bytes: number,
+  isHandled: boolean | null,
 ];
 
 export interface HistoryClaim {
@@ -104,7 +106,7 @@ export class PostgresHistory implements ShardHistory {
     const { sql, kind } = this.#claim;
     const rows = await sql.rows<EntryRow>(
       `select json_build_array(revision, at_ms, source, version, value::text, event::text,
-           encode(exact_event, 'base64'), omitted, bytes)::text as json
+           encode(exact_event, 'base64'), omitted, bytes, is_handled)::text as json
        from (
          select *, sum(bytes) over (order by revision) - bytes as earlier_bytes from (
            select * from ${sql.schema}.actor_history
@@ -112,7 +114,7 @@ export class PostgresHistory implements ShardHistory {
        where earlier_bytes < $6 order by revision`,
       [kind, toText(id), toText(incarnation), after, limit, bytesMax],
     );
-    return rows.map(([revision, atMs, source, version, value, event, exactEvent, omitted, bytes]) => ({
+    return rows.map(([revision, atMs, source, version, value, event, exactEvent, omitted, bytes, isHandled]) => ({
       id,
       incarnation,
       revision,
@@ -124,6 +126,7 @@ export class PostgresHistory implements ShardHistory {
       exactEvent: exactEvent === null ? null : fromBase64(exactEvent),
       omitted,
       bytes,
+      ...(isHandled !== null && { isHandled }),
     }));
   }
 

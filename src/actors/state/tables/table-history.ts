@@ -22,6 +22,8 @@ type Row = readonly [
   exactEvent: Uint8Array | null,
   omitted: string | null,
   bytes: number,
+  /** 0.4.0 neither writes nor reads it. */
+  isHandled?: boolean,
 ];
 
 /** The bounds of the stored revisions of an incarnation. Revisions between them may be missing. */
@@ -53,7 +55,8 @@ export function changeHistory(tables: Tables, { deletions, entries }: HistoryCha
   for (const entry of entries) {
     const { id, incarnation, revision, atMs, source, version, value, event, exactEvent, omitted, bytes } = entry;
     const row: Row = [atMs, source, JSON.stringify(version), value, event, exactEvent, omitted, bytes];
-    changes.push({ table: ENTRIES, key: entryKey(entry, revision), value: row });
+    const stored = entry.isHandled === undefined ? row : [...row, entry.isHandled];
+    changes.push({ table: ENTRIES, key: entryKey(entry, revision), value: stored });
     const name = entryKey(entry, 0);
     const range = ranges.get(name)?.value ?? (deleted.has(id) ? undefined : rangeOf(tables, entry));
     const [first, last] = range ?? [revision, revision];
@@ -87,9 +90,10 @@ export function readEntries(tables: Tables, query: EntryQuery): StoredEntry[] {
   for (let revision = Math.max(first, after + 1); revision <= last; revision++) {
     const row = tables.get(ENTRIES, entryKey(query, revision)) as Row | undefined;
     if (row === undefined) continue;
-    const [atMs, source, versionJson, value, event, exactEvent, omitted, bytes] = row;
+    const [atMs, source, versionJson, value, event, exactEvent, omitted, bytes, isHandled] = row;
     const version = JSON.parse(versionJson) as string;
-    entries.push({ id, incarnation, revision, atMs, source, version, value, event, exactEvent, omitted, bytes });
+    const entry = { id, incarnation, revision, atMs, source, version, value, event, exactEvent, omitted, bytes };
+    entries.push(isHandled === undefined ? entry : { ...entry, isHandled });
     total += bytes;
     if (entries.length >= limit || total >= bytesMax) break;
   }

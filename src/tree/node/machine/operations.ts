@@ -33,6 +33,8 @@ export interface StepRecord extends Pick<MachineView, "value" | "status" | "erro
   /** Milliseconds since 1970, by the node's clock. */
   readonly atMs: number;
   readonly type: string;
+  /** False if the machine took no transition for the event. Only a live actor reports it. */
+  readonly isHandled?: boolean;
   /** The event's other fields and the context. Only a node with `revealPayloads` sends them, and only small ones. */
   readonly data?: unknown;
   readonly context?: unknown;

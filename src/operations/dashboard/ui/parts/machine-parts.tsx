@@ -37,7 +37,17 @@ export function Timers<Row extends Timer>({ of, more }: { of: readonly Row[]; mo
   );
 }
 
-type Step = Pick<Read<"machine">["events"][number], "atMs" | "event" | "state">;
+type Step = Pick<Read<"actor">["events"][number], "atMs" | "event" | "state" | "isHandled">;
+
+/** The name of a step's event, marked if the machine took no transition for it. */
+export function EventName({ of: { event, isHandled } }: { of: Step }) {
+  return (
+    <>
+      <Name of={event} />
+      {isHandled === false && <span class="muted"> (ignored)</span>}
+    </>
+  );
+}
 
 export function RecentEvents<Row extends Step>({ of, more }: { of: readonly Row[]; more: TableProps<Row>["columns"] }) {
   return (
@@ -47,7 +57,7 @@ export function RecentEvents<Row extends Step>({ of, more }: { of: readonly Row[
       empty="No event has been processed."
       columns={{
         Time: ({ atMs }) => <Time atMs={atMs} />,
-        Event: ({ event }) => <Name of={event} />,
+        Event: (step) => <EventName of={step} />,
         "State after it": ({ state }) => <Prose>{state}</Prose>,
         ...more,
       }}

@@ -4,8 +4,9 @@ import type { Read } from "../../../observe/model.js";
 import { useReading } from "../api.js";
 import { Card, Facts, Heading, Notice, Table, Time } from "../parts/layout.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
+import { EventName } from "../parts/machine-parts.js";
 import { Loaded, PayloadView } from "../parts/reading.js";
-import { Name, Prose } from "../parts/services.js";
+import { Prose } from "../parts/services.js";
 import { href, type Route, setQuery } from "../router.js";
 
 type History = Read<"actorHistory">;
@@ -118,7 +119,7 @@ function Step({ of, before }: { of: Entry; before: Entry | undefined }) {
           Revision: of.revision,
           Time: <Time atMs={of.atMs} />,
           From: of.source,
-          Event: <Name of={of.event} />,
+          Event: <EventName of={of} />,
           "State before": missing > 0 ? `Unknown: ${missing} revisions have no entry` : before?.state,
           "State after": of.state,
           "Machine version": of.version,
@@ -141,7 +142,7 @@ function Entries({ of, chosen }: { of: readonly Entry[]; chosen: Entry }) {
           </button>
         ),
         Time: ({ atMs }) => <Time atMs={atMs} />,
-        Event: ({ event }) => <Name of={event} />,
+        Event: (entry) => <EventName of={entry} />,
         "State after it": ({ state }) => <Prose>{state}</Prose>,
       }}
     />
