@@ -17,9 +17,11 @@ export function logFailure(node: Endpoint, assignment: Assignment, thrown: unkno
 }
 
 /** Such an attempt counts nowhere, so a handler that blocks its process every time would repeat unnoticed. */
-export function logInterruption(node: Endpoint, { id, type, attempt, worker }: Assignment, thrown: unknown): void {
+export function logInterruption(node: Endpoint, assignment: Assignment, thrown: unknown): void {
+  const { id, type, attempt, worker, actor } = assignment;
+  const fields = { path: node.path, task: id, type, attempt, worker, ...(actor && { actor }), err: toError(thrown) };
   coreOf(node)?.log.warn(
-    { event: "task.interrupted", path: node.path, task: id, type, attempt, worker, err: toError(thrown) },
+    { event: "task.interrupted", ...fields },
     `task ${id} (${type}) threw after its lease had ended, which uses no attempt: unless the storage or the network was down, keep the handler from blocking the event loop`,
   );
 }

@@ -82,15 +82,15 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
   }
 
   /** Returns null if no earlier handler of the task runs. The wait also ends when the attempt's signal aborts. */
-  turnOf(attempt: Attempt, { runMs }: Assignment): Promise<void> | null {
+  turnOf(attempt: Attempt, { runMs, actor }: Assignment): Promise<void> | null {
     const earlier = this.#started.get(attempt.id);
     if (earlier === undefined) return null;
     // The root has let the task wait since the revocation.
     const waitedMs = earlier.revokedAtMs === null ? 0 : this.#node.clock.now() - earlier.revokedAtMs;
-    return this.#awaitEarlier(attempt, Math.max(0, graceMsOf(runMs) - waitedMs));
+    return this.#awaitEarlier(attempt, Math.max(0, graceMsOf(runMs) - waitedMs), actor);
   }
 
-  async #awaitEarlier({ id, attempt, signal }: Attempt, waitMs: number): Promise<void> {
+  async #awaitEarlier({ id, attempt, signal }: Attempt, waitMs: number, actor: Assignment["actor"]): Promise<void> {
     const end = this.#ends.get(id) ?? new AbortController();
     this.#ends.set(id, end);
     const either = firstOf(end.signal, signal);
@@ -98,7 +98,7 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
     either.forget();
     if (either.signal.aborted) return;
     coreOf(this.#node)?.log.warn(
-      { event: "task.overlapped", path: this.#node.path, task: id, attempt },
+      { event: "task.overlapped", path: this.#node.path, task: id, attempt, ...(actor && { actor }) },
       `attempt ${attempt} of task ${id} starts beside an earlier handler that has not ended within its grace period: make the handler end when its signal aborts`,
     );
   }

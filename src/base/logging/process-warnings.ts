@@ -31,14 +31,21 @@ export function processWarnings(repeats: Repeats): Logger {
     // Some messages are the same for every error.
     const hasReason = err === undefined || message.includes(safeLine(textOf(err)));
     const text = hasReason ? message : `${message}: ${safeLine(textOf(err))}`;
-    if (!repeats.admit(event, text)) return;
+    const line = withSubject(text, fields);
+    const actorId = actorIdOf(event, fields);
+    if (!repeats.admit(event, actorId === "" ? text : line, actorId)) return;
     // The stack of an outage shows only the library's attempts to connect.
     const isOutage = OUTAGE_CODES.has(codeOf(err)) && !FAILURE_EVENT.test(event) && hasReason;
     const detail = isOutage || err === undefined ? undefined : stacksOf(err);
-    const line = withSubject(text, fields);
     deliverIfExiting(() => Object.assign(new Error(line), { name: WARNING_NAME, code: event, detail }));
     process.emitWarning(line, { type: WARNING_NAME, code: event, detail });
   });
+}
+
+/** Returns the id of the actor that a line is about, or that waits for its task or run; otherwise an empty string. */
+function actorIdOf(event: string, fields: object): string {
+  const id = propertyOf(/^(?:actor|live)\./.test(event) ? fields : propertyOf(fields, "actor"), "id");
+  return typeof id === "string" ? id : "";
 }
 
 /** A warning has no fields, so its text names the node or actor. */

@@ -19,10 +19,13 @@ const unreported = new Set<Window>();
 export class Repeats {
   readonly #windows = new Map<string, Window>();
 
-  /** Returns whether to print the message, and otherwise counts it. The message must have passed `safeLine`. */
-  admit(event: string, message: string): boolean {
+  /**
+   * Returns whether to print the message, and otherwise counts it. The message must have passed `safeLine`. Messages
+   * about different actors are no repeats, because users search for an actor's id.
+   */
+  admit(event: string, message: string, actorId = ""): boolean {
     const window = this.#windows.get(event) ?? this.#open(event);
-    const pattern = withoutNumbers(message.slice(0, COMPARED_LENGTH_MAX));
+    const pattern = `${actorId} ${withoutNumbers(message.slice(0, COMPARED_LENGTH_MAX))}`;
     if (!window.printed.has(pattern) && window.printed.size < MESSAGES_MAX) {
       window.printed.add(pattern);
       return true;

@@ -1,9 +1,16 @@
 /** Logs each failed attempt once: in the process that writes the failure, after it is written. Also a restart of the database. */
-import type { RunChange, StepRecord } from "../../../machines/workflows/records.js";
+import type { RunChange, RunSummary, StepRecord } from "../../../machines/workflows/records.js";
 import type { StepError } from "../../../machines/workflows/retry.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import { topRunOf } from "../held/owners.js";
+import type { StateManager } from "../state/state-manager.js";
+
+interface LogPort {
+  readonly node: Endpoint;
+  readonly state: Pick<StateManager, "list">;
+}
 
 /** A step keeps its error until an attempt succeeds, so later changes carry the same object again. */
 const logged = new WeakSet<StepError>();
@@ -16,7 +23,7 @@ export function skipStoredFailures({ steps }: Run): void {
   for (const { record } of steps.byId.values()) if (record.error !== undefined) logged.add(record.error);
 }
 
-export function logFailures(node: Endpoint, run: Run, { steps, events }: RunChange): void {
+export function logFailures(port: LogPort, run: Run, { steps, events }: RunChange): void {
   for (const record of steps) {
     const { error, token } = record;
     if (error === undefined || token === undefined || logged.has(error)) continue;
@@ -24,7 +31,7 @@ export function logFailures(node: Endpoint, run: Run, { steps, events }: RunChan
     const isByHand = events.some(
       ({ type, step }) => REWINDS.has(type) || (type === "step.updated" && step === record.id),
     );
-    if (!isByHand) log(node, run, record, error);
+    if (!isByHand) log(port, run, record, error);
   }
 }
 
@@ -37,15 +44,23 @@ export function logRestart(node: Endpoint): void {
 }
 
 /** The failure of an awaited run is a warning. Its actor or parent logs an error if it does not handle the failure. */
-function log(node: Endpoint, { summary, hold }: Run, record: StepRecord, error: StepError): void {
-  const { id: runId, parent, actor } = summary;
+function log({ node, state }: LogPort, { summary, hold }: Run, record: StepRecord, error: StepError): void {
+  const { id: runId, parent } = summary;
   const { id: stepId, status, failures = 1, undoes } = record;
   const goesToOwner = undoes === undefined && (hold !== undefined || parent !== null);
   const willRetry = status !== "failed" && status !== "cancelled";
   const err = Object.assign(new Error(error.message), { stack: `${error.name}: ${error.message}` }, error);
-  const fields = { path: node.path, runId, stepId, attempt: failures, willRetry, ...(actor && { actor }), err };
   const message = `step ${stepId} of run ${runId} failed: ${error.message}`;
   const logger = coreOf(node)?.log;
-  if (willRetry || goesToOwner) logger?.warn({ event: "step.failed", ...fields }, message);
-  else logger?.error({ event: "step.failed", ...fields }, message);
+  const write = (actor: RunSummary["actor"]): void => {
+    const fields = { path: node.path, runId, stepId, attempt: failures, willRetry, ...(actor && { actor }), err };
+    if (willRetry || goesToOwner) logger?.warn({ event: "step.failed", ...fields }, message);
+    else logger?.error({ event: "step.failed", ...fields }, message);
+  };
+  if (parent === null) return write(summary.actor);
+  // Only the top run knows the actor. If that run cannot be read, the failure is still logged.
+  void topRunOf(state, summary).then(
+    (top) => write(top?.actor),
+    () => write(undefined),
+  );
 }

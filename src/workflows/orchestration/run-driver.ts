@@ -129,7 +129,7 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
   }
 
   committed(run: Run, change: RunChange): void {
-    logFailures(this.#port.node, run, change);
+    logFailures(this.#port, run, change);
   }
 
   written(run: Run | null, change: Pick<RunChange, "steps" | "events"> | null): void {

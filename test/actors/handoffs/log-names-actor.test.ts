@@ -1,0 +1,74 @@
+/** A search of the log for an actor's id finds the failures of the work that the actor waits for. */
+import { expect, onTestFinished, test, vi } from "vitest";
+import { setup } from "xstate";
+import {
+  actorKind,
+  type AppOptions,
+  fromTask,
+  fromWorkflow,
+  HandlerError,
+  operation,
+  startApp,
+  stepType,
+  task,
+  workflow,
+} from "../../../src/app.js";
+import { PATIENCE_MS } from "../../support/patience.js";
+
+const geocode = task("geocode", operation<object, void>());
+const transfer = stepType("transfer", operation<void, void>());
+const payment = workflow("payment", operation<void, void>()).step("transfer", transfer).build();
+const payout = workflow("payout", operation<object, void>()).step("payment", payment).build();
+const order = actorKind(
+  "order",
+  setup({ actors: { geocode: fromTask(geocode), payout: fromWorkflow(payout) } }).createMachine({
+    initial: "locating",
+    states: {
+      locating: { invoke: { src: "geocode", input: {}, onError: "paying" } },
+      paying: { invoke: { src: "payout", input: {}, onError: "failed" } },
+      failed: {},
+    },
+  }),
+);
+
+function fail(): Promise<never> {
+  return Promise.reject(new HandlerError("DECLINED", { retryable: false }));
+}
+
+async function failOrders(ids: readonly string[], options: Partial<AppOptions>): Promise<void> {
+  await using app = await startApp({
+    name: "shop",
+    storage: "memory",
+    actors: [order],
+    tasks: geocode.handler(fail),
+    workflows: { definitions: [payout, payment], executors: transfer.implement(fail) },
+    ...options,
+  });
+  for (const id of ids) {
+    await app.actors.of(order).create(id);
+    await app.actors.of(order).until(id, "failed", { timeoutMs: PATIENCE_MS });
+  }
+}
+
+test("a logger gets the actor with the failure of its task, and of the steps of its run and of a child run", async () => {
+  const warn = vi.fn<(fields: object) => void>();
+  await failOrders(["o-1"], { logger: { debug() {}, info() {}, warn, error: warn } });
+  const actor = { kind: "order", id: "o-1" };
+  expect(warn.mock.calls.map(([fields]) => fields)).toMatchObject([
+    { event: "task.failed", actor },
+    { event: "step.failed", stepId: "transfer", actor },
+    { event: "step.failed", stepId: "payment", actor },
+  ]);
+});
+
+test("the default warnings name each actor, although their failures are alike", async () => {
+  const emit = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => emit.mockRestore());
+  await failOrders(["o-1", "o-2"], {});
+  for (const id of ["o-1", "o-2"]) {
+    const found = emit.mock.calls.map(([line]) => String(line)).filter((line) => line.includes(id));
+    expect(found).toMatchObject(
+      [/^attempt 1 of task/, /^step transfer/, /^step payment/].map((text) => expect.stringMatching(text)),
+    );
+  }
+});
