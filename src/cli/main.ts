@@ -2,8 +2,8 @@
 /** The `fractal-tree` command. Exit codes: 0 done, 1 failed, 2 bad arguments, 128 + n ended by signal n. */
 import { readFileSync } from "node:fs";
 import { codeOf, textOf } from "../base/mishaps.js";
-import { redactSecrets } from "../base/text-input.js";
 import { SECTIONS, suggestionFor } from "./commands.js";
+import { hideSecretsIn } from "./output.js";
 import { packagePath } from "./package-path.js";
 import { parseOptions, UsageError } from "./usage.js";
 
@@ -39,7 +39,7 @@ function ownVersion(): string {
 
 function failed(error: unknown): number {
   const isUnknown = error instanceof UsageError && /^(?:Unknown|Unexpected) /.test(error.message);
-  const message = redactSecrets(textOf(error)) + (isUnknown ? suggestionFor(process.argv[2] ?? "") : "");
+  const message = textOf(error) + (isUnknown ? suggestionFor(process.argv[2] ?? "") : "");
   // The arguments may be the very ones that could not be parsed.
   if (process.argv.includes("--json")) console.log(JSON.stringify({ error: { code: codeOf(error), message } }));
   if (error instanceof UsageError) {
@@ -50,4 +50,13 @@ function failed(error: unknown): number {
   return 1;
 }
 
+/** Node.js would print the error past the streams. */
+function crash(error: unknown): void {
+  console.error(error);
+  process.exit(1);
+}
+
+hideSecretsIn(process.stdout);
+hideSecretsIn(process.stderr);
+process.on("uncaughtException", crash);
 process.exitCode = await main(process.argv.slice(2)).catch(failed);

@@ -12,9 +12,14 @@ const USAGE = "usage: fractal-tree migrate --storage URL [--schema NAME] [--json
 
 const HELP = `${USAGE}
 
-Creates or updates all tables of an application, for replicas that start with autoMigrate: false. Run it as a role that
-may create tables, before each deploy. It is safe to repeat, and beside running replicas. docs/reference/cli.md lists
-the privileges that the replicas' role needs.
+Creates or updates all tables of an application, for replicas that start with autoMigrate: false. Run it before each
+deploy, as a role that owns the schema or may create it. It is safe to repeat, and beside running replicas.
+docs/reference/cli.md lists the privileges that the replicas' role needs.
+
+A migration, here or at a start, waits at most 100 ms for each lock that would hold up your statements, and then tries
+again. After a minute, or a replica's startTimeoutMs, it fails and names the blocking session. An index on a large table
+is built without blocking writes, once older transactions and dumps have ended. The command waits for that, and a start
+does not. Behind a pooler, the role's statement_timeout limits the build.
 
   --json               one line of JSON: { ok, schema, parts: [{ part, version, applied }] }
 

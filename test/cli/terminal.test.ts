@@ -68,8 +68,9 @@ async function printed(command: typeof call, line: string, more: NodeJS.ProcessE
 }
 
 test("tree", async () => {
+  expect(await run("tree --verbose")).toMatch(/^NODE +STATE +EPOCH .*\nshop .* ft[.-]/);
   expect(await run("tree")).toMatch(
-    /^NODE +STATE +EPOCH .*\nshop .* -\n {2}a .*\n {4}x +SYNCHRONIZED .* 1\.2 +echo\n$/,
+    /^NODE +STATE +RESTARTS .*\nshop .* -\n {2}a .*\n {4}x +SYNCHRONIZED .* 1\.2 +echo\n$/,
   );
   expect(await json("tree shop.a --depth 0")).toMatchObject([{ path: "shop.a" }]);
 });

@@ -13,7 +13,7 @@ export const SLOW = [
   "test/postgres/{narrow-link,rooms-in-a-stop}.test.ts",
   "test/app/{erasure,failover,folder-restart,lifecycle,memory-limit,partitions,singleton-processes}.test.ts",
   "test/chaos/app/short-run.test.ts",
-  "test/cli/{actor-backup,consensus,doctor*,folder-backup,serve,terminal,work-commands}.test.ts",
+  "test/cli/{actor-backup,consensus,doctor*,explain,folder-backup,serve,terminal,work-commands}.test.ts",
   "test/compat/{create-option,transactions,workflow-features}.test.ts",
   "test/coordination/{faults,store-watch}.test.ts",
   "test/coordination/simulation/simulation.test.ts",

@@ -1,13 +1,12 @@
 /** `fractal-tree actor` */
-import type { ActorHandoff } from "../../actors/kind/views.js";
-import type { Explanation } from "../../operations/observe/explanations.js";
 import type { Done, Read, ReadingParams } from "../../operations/observe/model.js";
-import { counted } from "../../operations/observe/words.js";
 import { readJsonInput } from "../json-input.js";
 import { FLAG, parseArguments, TEXT, TEXTS, wholeNumber } from "../usage.js";
+import { explainActor } from "./actor-explanation.js";
 import { printHistory } from "./actor-history.js";
+import { withCommands } from "./advice.js";
 import { read, timeOf } from "./list-page.js";
-import { countText, historyLines, payloadLines } from "./machine-text.js";
+import { countText } from "./machine-text.js";
 import {
   type Columns,
   type ListOutput,
@@ -27,7 +26,7 @@ const HELP = `Lists and controls durable actors.
 
   kinds                the kinds, with their hosts and the number of actors in each state
   list KIND            the actors that match the filter, sorted by id
-  explain KIND ID      the actor's state, context, timers and recent events, and why it is paused
+  explain KIND ID      the actor's state, context, timers and recent events, and what has failed
   history KIND ID      the actor's steps, oldest first, if its kind has the option history
   send KIND ID TYPE    sends an event. INPUT has its other fields as a JSON object, or is - to read them from stdin
   resume KIND ID|--all continues a paused actor, or all paused actors that match the filter
@@ -46,7 +45,10 @@ const HELP = `Lists and controls durable actors.
   --after REVISION     with history: only later steps
   --previous N         with history: 1 for the deleted actor that had the id before, 2 for the one before that
   --discard            with resume: drops the timer or message that paused the actor
-  --reason TEXT        recorded with resume, delete and migrate`;
+  --reason TEXT        recorded with resume, delete and migrate
+
+Each send is a new event, so check with explain before you repeat one that timed out. --discard fails unless a timer or
+message has paused the actor. A date without a time means midnight UTC. --all and migrate exit with 1 if an actor fails.`;
 const FILTER_OPTIONS = { state: TEXT, status: TEXT, index: TEXTS, "updated-since": TEXT, "updated-before": TEXT };
 const BULK_OPTIONS = { all: FLAG, "per-second-max": TEXT };
 const OPTIONS = { ...VERB_OPTIONS, ...FILTER_OPTIONS, ...BULK_OPTIONS, after: TEXT, previous: TEXT, discard: FLAG };
@@ -133,7 +135,8 @@ async function actOnMany(verb: keyof typeof VERBS, kind: string, flags: Flags): 
     else done = await printAction(here, flags, "actor.migrateAll", common);
     ({ failed } = done);
     if (flags.json === true) return;
-    for (const failure of done.failures) console.error(printable(`fractal-tree: ${failure.id}: ${failure.reason}`));
+    for (const failure of done.failures)
+      console.error(printable(`fractal-tree: ${failure.id}: ${withCommands(failure.reason)}`));
   });
   return code === 0 && failed > 0 ? 1 : code;
 }
@@ -143,35 +146,4 @@ function printActors(here: Visit, output: ListOutput, filter: ReadingParams<"act
     const { items, next } = await read(here, "actors", { ...filter, after: last?.id, limit });
     return { items, hasMore: next !== null };
   });
-}
-
-export async function explainActor(here: Visit, kind: string, id: string): Promise<Explanation> {
-  const { chart: _, ...found } = await read(here, "actor", { kind, id });
-  const { status, state, summary, host, shard, revision } = found;
-  const lines = [
-    `${kind} ${id} is ${status} in the state ${state}, at revision ${revision}, on ${host} (shard ${shard})`,
-    summary,
-    ...payloadLines("context", found.context),
-    ...payloadLines("output", found.output),
-    ...found.invocations.map(({ src, path, handoff, retry }) => {
-      const work = handoff === undefined ? "" : handoffText(handoff);
-      const name = path.join("/");
-      return `invokes: ${src}${name === src ? "" : ` as ${name}`}${work}${retryText(retry)}`;
-    }),
-    ...(found.parkedMessages === 0 ? [] : [`parked: ${counted(found.parkedMessages, "message")} from other actors`]),
-    ...found.undelivered.map(
-      (each) => `undelivered: ${counted(each.count, "message")} to ${each.kind}: ${each.reason}`,
-    ),
-    ...historyLines(found),
-  ];
-  return { lines, facts: found };
-}
-
-function handoffText({ type, id, state, attempts = 0, explanation }: ActorHandoff): string {
-  const place = `, in the ${type === "task" ? "task" : "run"} ${id}`;
-  return state === undefined ? place : `${place} (${state}, ${counted(attempts, "failed attempt")}: ${explanation})`;
-}
-
-function retryText(retry: Read<"actor">["invocations"][number]["retry"]): string {
-  return retry === null ? "" : `, failed ${counted(retry.failures, "time")}: ${retry.error.message}`;
 }

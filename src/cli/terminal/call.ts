@@ -3,17 +3,21 @@ import type { ServedOperation } from "../../index.js";
 import { isOfApplication } from "../../operations/observe/words.js";
 import { shapeOf } from "../../operations/observe/schemas.js";
 import { readJsonInput } from "../json-input.js";
+import { printWithSecrets } from "../output.js";
 import { FLAG, parseArguments, TEXT, UsageError } from "../usage.js";
+import { atNodeOrAlias } from "./aliases.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, visit, type Visit, VISIT_OPTIONS } from "./visit.js";
 
-const USAGE = "usage: fractal-tree call PATH [OPERATION [INPUT]] [--idempotent] [--key KEY] [--json]";
+const USAGE = "usage: fractal-tree call PATH [OPERATION [INPUT]] [--idempotent] [--key KEY] [--show-secrets] [--json]";
 const HELP = `Calls a node or a pool, and prints the result. Without an operation it lists what is served there.
-INPUT is JSON, or - to read that from stdin. Progress goes to stderr.
+INPUT is JSON, or - to read that from stdin. Progress goes to stderr. In the result, bigints are strings and bytes are
+base64. PATH may be a singleton's alias, such as shop.feed.
 
   --idempotent         it may be sent again when it is lost
-  --key KEY            by which a pool chooses its member`;
-const OPTIONS = { ...VISIT_OPTIONS, idempotent: FLAG, key: TEXT } as const;
+  --key KEY            by which a pool chooses its member
+  --show-secrets       prints the result as it is, with any password or token in it`;
+const OPTIONS = { ...VISIT_OPTIONS, idempotent: FLAG, key: TEXT, "show-secrets": FLAG } as const;
 
 export async function call(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 3 });
@@ -21,11 +25,14 @@ export async function call(args: readonly string[]): Promise<number> {
   const [path, name, given] = words;
   const { idempotent = false, key, json = false } = flags;
   if (path === undefined) throw new UsageError("PATH is missing", USAGE);
-  if (name === undefined) return visit({ flags, usage: USAGE, path }, (each) => printServed(each, { json }));
+  if (name === undefined) return visit({ flags, usage: USAGE, path }, (here) => printServed(here, { json }));
   const input = given === undefined ? undefined : await readJsonInput(given, USAGE);
-  return visit({ flags, usage: USAGE, path }, async ({ client, within }) => {
-    const options = { ...within, idempotent, onProgress, ...(key !== undefined && { key }) };
-    console.log(toJson(await client.call(path, name, input, options), json ? 0 : 2));
+  return visit({ flags, usage: USAGE, path }, async (here) => {
+    const options = { ...here.within, idempotent, onProgress, ...(key !== undefined && { key }) };
+    const answer = await atNodeOrAlias(here, (real) => here.client.call(real, name, input, options));
+    const result = toJson(answer, json ? 0 : 2);
+    if (flags["show-secrets"] === true) printWithSecrets(result);
+    else console.log(result);
   });
 }
 
@@ -33,8 +40,10 @@ function onProgress(progress: unknown): void {
   console.error(toJson({ progress }));
 }
 
-async function printServed({ client, path, within }: Visit, { json }: { readonly json: boolean }): Promise<void> {
-  const served = await client.call<readonly ServedOperation[]>(path, "ft.describe", undefined, within);
+async function printServed(here: Visit, { json }: { readonly json: boolean }): Promise<void> {
+  const served = await atNodeOrAlias(here, (path) =>
+    here.client.call<readonly ServedOperation[]>(path, "ft.describe", undefined, here.within),
+  );
   if (json) console.log(toJson(served));
   else
     printLines(

@@ -5,6 +5,7 @@ import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE = "usage: fractal-tree hold node|run ID [--step ID] [--reason TEXT] [--release] [--json]";
 const HELP = `Pauses a node or a workflow run: running work finishes, and nothing new starts until it is released.
+With --json it prints { kind, id, held, by, effect }.
 
   --step ID            only this step of a run
   --reason TEXT        recorded with the action

@@ -3,6 +3,7 @@ import type { Explanation } from "../../operations/observe/explanations.js";
 import type { Read } from "../../operations/observe/model.js";
 import { readJsonInput } from "../json-input.js";
 import { parseArguments, TEXT } from "../usage.js";
+import { atNodeOrAlias } from "./aliases.js";
 import { read, timeOf } from "./list-page.js";
 import { machineLines } from "./machine-text.js";
 import { type Columns, listOutputOf, printAction, printList, verbOf } from "./subcommands.js";
@@ -10,7 +11,7 @@ import { printLines, toJson } from "./text.js";
 import { printHelp, visit, type Visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE = "usage: fractal-tree machine list [PREFIX] | explain PATH | send PATH TYPE [INPUT]";
-const HELP = `Lists and controls the nodes that run a machine of your own.
+const HELP = `Lists and controls the nodes that run a machine of your own. PATH may be a singleton's alias, such as shop.feed.
 
   list [PREFIX]        the nodes with their machine's state, sorted by path; the first 200 that match
   explain PATH         the machine's state, timers and recent events. Its context needs revealPayloads at the node
@@ -43,13 +44,14 @@ export async function machine(args: readonly string[]): Promise<number> {
   return visit({ flags, usage: USAGE, path: verb === "list" ? undefined : path }, async (here) => {
     if (verb === "list")
       return printList(output, COLUMNS, (range) => read(here, "machines", { prefix: path, ...range }));
-    if (verb === "send") return printAction(here, flags, "machine.send", { path, type, data });
-    const { facts, lines } = await explainMachine(here, path);
+    if (verb === "send")
+      return atNodeOrAlias(here, (real) => printAction(here, flags, "machine.send", { path: real, type, data }));
+    const { facts, lines } = await explainMachine(here);
     printLines(flags.json === true ? [toJson(facts)] : lines);
   });
 }
 
-export async function explainMachine(here: Visit, path: string): Promise<Explanation> {
-  const { chart: _, ...found } = await read(here, "machine", { path });
-  return { lines: machineLines(path, found), facts: found };
+export async function explainMachine(here: Visit): Promise<Explanation> {
+  const { chart: _, ...found } = await atNodeOrAlias(here, (path) => read(here, "machine", { path }));
+  return { lines: machineLines(found.path, found), facts: found };
 }

@@ -27,7 +27,14 @@ const HELP = `Lists and controls workflow runs.
   --step ID            acts only on this step of one run
   --force              retries one run although its actor no longer waits for it
   --limit N            how many to list. Default: 50
-  --reason TEXT        recorded with the action`;
+  --reason TEXT        recorded with the action
+
+To retry a child run, retry its parent: alone, an ended child needs --force, unless its top run has no actor and has
+failed or completed. retry --all skips child runs, and runs that their actor no longer waits for. A forced run is not
+cancelled with its owner. retry-undo keeps the idempotency key of the failed undo step.
+
+With --all, one command changes at most 10,000 runs, and stops before --timeout-ms expires. In scripts, check failed and
+hasMore in the JSON output, because the exit code is 0 even if some runs could not be changed or more remain.`;
 const FILTER_OPTIONS = { status: TEXT, name: TEXT, tag: TEXT, "waits-for": TEXT } as const;
 const OPTIONS = { ...VERB_OPTIONS, ...FILTER_OPTIONS, step: TEXT, all: FLAG, force: FLAG } as const;
 const FILTER = Object.keys(FILTER_OPTIONS);

@@ -6,6 +6,7 @@ import { LIMIT_MAX } from "../../operations/observe/params.js";
 import type { Source } from "../../operations/observe/source.js";
 import { formatTable } from "../format.js";
 import { TEXT, UsageError, wholeNumber } from "../usage.js";
+import { withCommands } from "./advice.js";
 import { printable, printLines, toJson } from "./text.js";
 import { type Visit, VISIT_OPTIONS } from "./visit.js";
 
@@ -77,7 +78,7 @@ export async function printAction<Name extends ActionName>(
   const onProgress = progressPrinter({ json });
   const done = await observer.act(action, params, { who, onProgress });
   const shown: { readonly effect: string } = done;
-  printLines([json === true ? toJson({ action, by: who, ...shown }) : shown.effect]);
+  printLines([json === true ? toJson({ action, by: who, ...shown }) : withCommands(shown.effect)]);
   return done;
 }
 
@@ -116,7 +117,8 @@ export async function printList<Row>(
 
 export async function printExplanation(here: Visit, { json }: Output, kind: Kind, id: string): Promise<void> {
   const explanation = await here.observer.read("explain", { kind, id }, { payloads: true });
-  printLines(json === true ? [toJson({ kind, id, ...explanation })] : explanation.lines);
+  const lines = explanation.lines.map((line) => withCommands(line, kind === "run" ? id : undefined));
+  printLines(json === true ? [toJson({ kind, id, ...explanation, lines })] : lines);
 }
 
 /** Prints a table, or one JSON array. */

@@ -44,11 +44,11 @@ export function fitted(cells: readonly string[], spare: number | undefined, colu
   return spare === undefined || columns >= WIDE_COLUMNS ? cells : cells.toSpliced(spare, 1);
 }
 
-/** `name` is what stands for the node. */
-export function treeCells(row: TreeRow, name: string): readonly string[] {
+/** `name` is what stands for the node, and `serves` are the operations to list. */
+export function treeCells(row: TreeRow, name: string, serves = row.serves.filter(isOfApplication)): readonly string[] {
   const counts = [row.restarts, row.running, row.queued, row.handled].map(String);
   const lag = row.lagMs === 0 ? "-" : `${(row.lagMs / 1_000).toFixed(1)}s`;
-  const note = row.problem || row.unseen || row.serves.filter(isOfApplication).join(" ");
+  const note = row.problem || row.unseen || serves.join(" ");
   return [
     name,
     stateOf(row),

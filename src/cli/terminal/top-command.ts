@@ -11,6 +11,8 @@ import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE = "usage: fractal-tree top [PATH] [--allow-actions] [--json]";
 const HELP = `Shows a tree and its services live. Without a terminal, or with --json, it prints lines as watch --load does.
+The tree updates at once, and other views, such as queues, runs and locks, every two seconds. Unlike the dashboard, top
+has no option to hide fields of inputs and results. NO_COLOR turns its colours off.
 
 ${formatTable(KEYS.map((cells) => ["", ...cells]))}
 

@@ -3,6 +3,8 @@ import { textOf } from "../../base/mishaps.js";
 import { formatCount } from "../format.js";
 import { type Action, type Page, Place } from "./page.js";
 import type { Line, Size } from "./screen.js";
+import { hideSecrets } from "../output.js";
+import { withCommands } from "./advice.js";
 import { printable } from "./text.js";
 
 export interface TopPort {
@@ -101,7 +103,11 @@ export class Top {
     const table = this.#place.lines(this.#height, columns);
     const empty = Array.from({ length: this.#height + 1 - table.length }, (): Line => ({ text: "", tone: "plain" }));
     const lines = [this.#title(), ...table, ...empty, this.#lastLine(columns)].slice(0, rows);
-    return lines.map(({ text, tone }) => ({ text: printable(text.slice(0, columns)), tone }));
+    // A secret that is cut off at the edge would no longer be recognized.
+    return lines.map(({ text, tone }) => ({
+      text: printable(hideSecrets(withCommands(text)).slice(0, columns)),
+      tone,
+    }));
   }
 
   #title(): Line {

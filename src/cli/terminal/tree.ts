@@ -1,36 +1,55 @@
 /** `fractal-tree tree` and `fractal-tree watch`: a subtree once, and its changes. */
 import type { TreeRow, TreeView } from "../../index.js";
-import { stateOf } from "../../operations/observe/words.js";
+import { isOfApplication, stateOf } from "../../operations/observe/words.js";
 import { formatTable } from "../format.js";
 import { FLAG, parseArguments, TEXT, wholeNumber } from "../usage.js";
-import { EPOCH_COLUMN, fitted, indented, printLines, toJson, TREE_HEAD, treeCells } from "./text.js";
+import { atNodeOrAlias } from "./aliases.js";
+import { type ReplicaRow, withReplicas } from "./replicas.js";
+import { EPOCH_COLUMN, indented, printable, printLines, toJson, TREE_HEAD, treeCells } from "./text.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
-const TREE_USAGE = "usage: fractal-tree tree [PATH] [--depth N] [--json]";
-const WATCH_USAGE = "usage: fractal-tree watch [PATH] [--depth N] [--load] [--json]";
+const TREE_USAGE = "usage: fractal-tree tree [PATH] [--depth N] [--verbose] [--json]";
+const WATCH_USAGE = "usage: fractal-tree watch [PATH] [--depth N] [--load] [--verbose] [--json]";
 const DEPTH_HELP = "  --depth N            levels below PATH. Default: all";
-const TREE_HELP = `Lists a node and all below it.\n\n${DEPTH_HELP}`;
-const WATCH_HELP = `Prints a line for each node, and then for each change, until it is interrupted.
+const TREE_HELP = `Lists a node and all below it. A replica shows its host and pid, and whether it is the root.
+With --json it prints one array of rows, in which a replica also has isRoot, hostname and pid.
 
 ${DEPTH_HELP}
-  --load               also when only load or lag have changed`;
-const OPTIONS = { ...VISIT_OPTIONS, depth: TEXT } as const;
+  --verbose            adds the epochs and the built-in operations, which --json always has`;
+const WATCH_HELP = `Prints a line for each node, and then for each change, until it is interrupted.
+With --json each line is a row with at and type, which is added, changed or removed.
+
+${DEPTH_HELP}
+  --load               also when only load or lag have changed
+  --verbose            adds the built-in operations, which --json always has`;
+const OPTIONS = { ...VISIT_OPTIONS, depth: TEXT, verbose: FLAG } as const;
 
 export async function tree(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: TREE_USAGE, wordsMax: 1 });
   if (flags.help === true) return printHelp(TREE_USAGE, TREE_HELP);
   const depth = wholeNumber("depth", flags.depth, TREE_USAGE) ?? Infinity;
-  return visit({ flags, usage: TREE_USAGE, path: words[0] }, async ({ client, path, within }) => {
-    const rows = await client.tree(path, { depth, ...within });
-    if (flags.json === true) console.log(toJson(rows));
-    else console.log(tableOf(rows, path));
+  return visit({ flags, usage: TREE_USAGE, path: words[0] }, async (here) => {
+    const listed = await atNodeOrAlias(here, (path) => here.client.tree(path, { depth, ...here.within }));
+    const rows = await withReplicas(here.observer.source, listed);
+    console.log(flags.json === true ? toJson(rows) : tableOf(rows, flags));
   });
 }
 
-function tableOf(rows: readonly TreeRow[], top: string): string {
-  const columns = process.stdout.isTTY ? process.stdout.columns : Infinity;
-  const table = [TREE_HEAD, ...rows.map((row) => treeCells(row, indented(row.path, top)))];
-  return formatTable(table.map((cells) => fitted(cells, EPOCH_COLUMN, columns)));
+function tableOf(rows: readonly ReplicaRow[], { verbose = false }): string {
+  const top = rows[0]?.path ?? "";
+  const cellsOf = (row: ReplicaRow): readonly string[] =>
+    treeCells(row, indented(row.path, top) + replicaNote(row), servedBy(row, verbose));
+  const table = [TREE_HEAD, ...rows.map(cellsOf)];
+  return formatTable(verbose ? table : table.map((cells) => cells.toSpliced(EPOCH_COLUMN, 1)));
+}
+
+function replicaNote({ isRoot, hostname, pid }: ReplicaRow): string {
+  const notes = [...(isRoot === true ? ["root"] : []), ...(pid === undefined ? [] : [`${hostname}, pid ${pid}`])];
+  return notes.length === 0 ? "" : printable(` (${notes.join(", ")})`);
+}
+
+function servedBy({ serves }: TreeRow, isVerbose: boolean): string[] {
+  return serves.filter((name) => isVerbose || isOfApplication(name));
 }
 
 export async function watch(args: readonly string[]): Promise<number> {
@@ -42,14 +61,15 @@ export async function watch(args: readonly string[]): Promise<number> {
   });
 }
 
-export async function printChanges(view: TreeView, { json = false, load = false }): Promise<void> {
+export async function printChanges(view: TreeView, { json = false, load = false, verbose = false }): Promise<void> {
   const told = new Map<string, string>();
   const print = (type: string, row: { readonly path: string }, text: string): void => {
     const at = new Date().toISOString();
     printLines([json ? toJson({ at, type, ...row }) : `${at}  ${type.padEnd(7)}  ${row.path}  ${text}`.trimEnd()]);
   };
   const tell = (row: TreeRow): void => {
-    const text = load ? `${summaryOf(row)}  ${loadOf(row)}` : summaryOf(row);
+    const summary = summaryOf(row, verbose || json);
+    const text = load ? `${summary}  ${loadOf(row)}` : summary;
     if (told.get(row.path) !== row.epoch + text) print(told.has(row.path) ? "changed" : "added", row, text);
     told.set(row.path, row.epoch + text);
   };
@@ -60,8 +80,9 @@ export async function printChanges(view: TreeView, { json = false, load = false 
   }
 }
 
-function summaryOf(row: TreeRow): string {
-  const { version, restarts, serves, problem, unseen } = row;
+function summaryOf(row: TreeRow, isVerbose: boolean): string {
+  const { version, restarts, problem, unseen } = row;
+  const serves = servedBy(row, isVerbose);
   const facts = [
     version && `version=${version}`,
     restarts && `restarts=${restarts}`,

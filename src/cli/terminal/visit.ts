@@ -7,7 +7,6 @@ import { codeOf, textOf } from "../../base/mishaps.js";
 import { declineDirectRoutes } from "../../tree/node/direct/offers.js";
 import { Observer } from "../../operations/observe/observer.js";
 import { assertPath, rootOf } from "../../tree/protocol/path.js";
-import { redactSecrets } from "../../base/text-input.js";
 import type { Transport } from "../../tree/transport/transport.js";
 import type { PostgresStateOptions, Workflows } from "../../workflows.js";
 import { CLIENT_OPTIONS, CONNECTION_HELP, CONNECTION_OPTIONS, identityOf, openTransport } from "../connection.js";
@@ -25,6 +24,7 @@ import {
   usesNats,
 } from "../storage.js";
 import { flagOf, OUTPUT_OPTIONS, type parseOptions, showHelp, TEXT, timeoutOf, UsageError } from "../usage.js";
+import { withCommands } from "./advice.js";
 import { printable, toJson } from "./text.js";
 
 export const VISIT_OPTIONS = {
@@ -35,7 +35,7 @@ export const VISIT_OPTIONS = {
   "timeout-ms": TEXT,
 } as const;
 
-const VISIT_HELP = `  --json               JSON, one value on each line; a failure is { "error": … }
+export const VISIT_HELP = `  --json               JSON, one value on each line; a failure is { "error": … }
   --timeout-ms N       how long to wait for the root, and for each answer. Default: 10000
   --root ID            the root, if no PATH names it. Default: FRACTAL_TREE_ROOT, or the tree's name
   --as NAME            the client name that permissions apply to. Default: FRACTAL_TREE_CLIENT, or cli
@@ -178,7 +178,7 @@ function failed(error: unknown, plan: Plan): number {
     throw new UsageError(withFlagName(error, flags), usage);
   const { status, handlerCode, retryable, details } =
     error instanceof CommandError ? error : ({} as Partial<CommandError>);
-  const message = redactSecrets(textOf(error)) + adviceFor(codeOf(error), plan);
+  const message = withCommands(textOf(error)) + adviceFor(codeOf(error), plan);
   const told = handlerCode ? ` (${handlerCode}${details === undefined ? "" : ` ${toJson(details)}`})` : "";
   if (flags.json === true)
     console.log(toJson({ error: { code: codeOf(error), message, status, handlerCode, retryable, details } }));

@@ -5,6 +5,7 @@ import type { TreeRow } from "../../tree/node/view/tree-view.js";
 import type { Incident } from "../../tree/protocol/incident.js";
 import { parentPath, pathBelow } from "../../tree/protocol/path.js";
 import { NODE_READINGS, readNode } from "./nodes.js";
+import { findAlias } from "./singleton-alias.js";
 import type { Source } from "./source.js";
 import { holdOf, stateOf } from "./words.js";
 
@@ -12,8 +13,36 @@ import { holdOf, stateOf } from "./words.js";
 const TOLD_MAX = 3;
 const BELOW_MAX = 20;
 
-export async function explainNode(source: Source, path: string) {
-  const hurried = { ...source, within: { ...source.within, timeoutMs: Math.ceil(source.within.timeoutMs / 3) } };
+interface NodeExplanation {
+  readonly lines: readonly string[];
+  readonly facts: {
+    readonly rows: readonly TreeRow[];
+    readonly detail: NodeDetail | null;
+    readonly incidents: readonly Incident[];
+  };
+}
+
+/** `path` may be the alias of a singleton. */
+export async function explainNode(source: Source, path: string): Promise<NodeExplanation> {
+  const explanation = await explainPath(source, path);
+  if (explanation.facts.rows[0]?.path === path) return explanation;
+  const alias = await findAlias(hurry(source), path).catch(() => null);
+  if (alias === null) return explanation;
+  if (alias.path === null) {
+    const lines = [`no replica runs the singleton ${path}`, ...alias.rows.map(lineOfRow)];
+    return { lines, facts: { rows: alias.rows, detail: null, incidents: [] } };
+  }
+  const { lines, facts } = await explainPath(source, alias.path);
+  return { lines: [`${path} is an alias of ${alias.path}`, ...lines], facts };
+}
+
+/** Leaves time for the other reads. */
+function hurry(source: Source): Source {
+  return { ...source, within: { ...source.within, timeoutMs: Math.ceil(source.within.timeoutMs / 3) } };
+}
+
+async function explainPath(source: Source, path: string): Promise<NodeExplanation> {
+  const hurried = hurry(source);
   const [rows, { detail, unseen }, all] = await Promise.all([
     rowsAbout(hurried, path),
     readNode(source, path),
@@ -28,6 +57,7 @@ export async function explainNode(source: Source, path: string) {
     own === undefined ? "" : lineOfRow(own),
     isSeen && own.link === "alive" ? unseen : "",
     ...(detail === null ? [] : linesOfDetail(detail)),
+    detail?.process === undefined ? "" : `it runs on ${detail.process.hostname}, pid ${detail.process.pid}`,
     ...below.slice(0, BELOW_MAX).map(lineOfRow),
     below.length > BELOW_MAX ? `${below.length - BELOW_MAX} more nodes below it are unhealthy` : "",
     ...incidents.map(lineOfIncident),

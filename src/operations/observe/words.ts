@@ -29,9 +29,9 @@ export function stateOf({
   return notes.length === 0 ? state : `${state} (${notes.join(", ")})`;
 }
 
-/** False for the library's own contracts and operations, such as `ft-client@1`, which a node serves once it takes a lock. */
+/** False for the library's own contracts and operations, such as `ft-client@1` and `ft.actors.send`. */
 export function isOfApplication(name: string): boolean {
-  return !name.startsWith("ft-");
+  return !name.startsWith("ft-") && !name.startsWith("ft.");
 }
 
 /** Whether the node runs a user's machine. */

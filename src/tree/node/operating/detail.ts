@@ -1,4 +1,5 @@
 /** One node in detail, read from its parts when somebody asks. */
+import { hostname } from "node:os";
 import { formatEpoch } from "../../../../machines/node/epoch.js";
 import type { CallEntry } from "../../calls/call-entry.js";
 import { sendableText } from "../../protocol/fields.js";
@@ -66,6 +67,7 @@ function conditionOf(node: OperatedNode): Omit<NodeDetail, Lists | "totals"> {
     epoch: formatEpoch(core.epoch),
     version,
     atMs: Math.floor(clock.wallNow()),
+    process: { hostname: sendableText(hostname()), pid: process.pid },
     enteredAtMs: Math.floor(clock.wallNow() - coordinator.inStateMs),
     draining: work.executor.isDraining,
     hold: work.executor.hold,

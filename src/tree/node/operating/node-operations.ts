@@ -15,6 +15,8 @@ import type { TreeRow } from "../view/tree-view.js";
 export interface NodeDetail extends Pick<TreeRow, "path" | "state" | "reasons" | "epoch" | "version" | "draining"> {
   /** When it answered. */
   readonly atMs: number;
+  /** Where it runs. Absent in the answer of 0.4.0. */
+  readonly process?: { readonly hostname: string; readonly pid: number };
   /** When it entered its state. */
   readonly enteredAtMs: number;
   /** Why it FAILED last; null once it coordinates anew. */

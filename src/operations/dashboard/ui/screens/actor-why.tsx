@@ -1,4 +1,5 @@
 /** The head of an actor's screen: why it is where it is, with the cause of each task or run that has failed. */
+import { summaryWithoutWork } from "../../../observe/actor-summary.js";
 import type { Read } from "../../../observe/model.js";
 import { useReading } from "../api.js";
 import { withLocalTimes } from "../format.js";
@@ -43,7 +44,7 @@ export function ActorWhy({ of }: { of: Actor }) {
     );
   return (
     <section class={`card why ${toneOf(of, work[0])}`} aria-label="Why">
-      <p>{withLocalTimes(ownSummary(of.summary, work))}</p>
+      <p>{withLocalTimes(summaryWithoutWork(of.summary, work))}</p>
       {lines}
     </section>
   );
@@ -58,15 +59,6 @@ function toneOf({ status, invocations, timers }: Actor, worst: Work | undefined)
   if (status === "done") return "good";
   if (worst?.isBlocked) return "bad";
   return worst?.attempts || [...invocations, ...timers].some(({ retry }) => retry) ? "warning" : "active";
-}
-
-/** Without the ids, and without the sentence about a task or run: each has a line of its own. */
-function ownSummary(summary: string, work: readonly Work[]): string {
-  return work.reduce(
-    (text, { type, name, id, explanation }) =>
-      text.replace(` The ${type} ${name}: ${explanation}.`, "").replace(` (${id})`, ""),
-    summary,
-  );
 }
 
 function Paused({ of: { cause, reason, atMs, error } }: { of: Pause }) {

@@ -1,0 +1,40 @@
+/** What the command does to its output: it hides secrets, and names commands in advice. */
+import { expect, test } from "vitest";
+import { hideSecrets } from "../../src/cli/output.js";
+import { commandText, withCommands } from "../../src/cli/terminal/advice.js";
+
+test.each([
+  "cannot connect to postgres://ann:s3cret@db/shop",
+  'cannot connect to postgres://ann:a"s3cret@db/shop',
+  "host=db password=s3cret",
+  "Authorization: Bearer s3cret-1",
+  "-----BEGIN PRIVATE KEY-----\ns3cret\n-----END PRIVATE KEY-----",
+])("hides the secret in text and in JSON that stays valid: %s", (problem) => {
+  expect(hideSecrets(`shop  FAILED  ${problem}\n`)).not.toContain("s3cret");
+  for (const indent of [0, 2]) {
+    const hidden = hideSecrets(`${JSON.stringify([{ problem, [problem]: 1, restarts: 2 }], null, indent)}\n`);
+    expect(hidden).not.toContain("s3cret");
+    expect(JSON.parse(hidden)).toMatchObject([{ problem: expect.stringContaining("***"), restarts: 2 }]);
+  }
+});
+
+test("hides the fields of credentials, and no other data", () => {
+  const data = '"home":"http://localhost:80","mail":"ann@shop.example","nextPageToken":"p2","big":12345678901234567890';
+  for (const prefix of ["", "context: "]) {
+    expect(hideSecrets(`${prefix}{"dbPassword":"s3cret",${data}}\n`)).toBe(`${prefix}{"dbPassword":"***",${data}}\n`);
+  }
+});
+
+test("keeps the control sequences of top, and the token in the dashboard's link", () => {
+  expect(hideSecrets("password=s3cret\u001B[0m\u001B[2;1Hnext")).toBe("password=***\u001B[0m\u001B[2;1Hnext");
+  const link = "The dashboard of shop is at http://127.0.0.1:80/#/?token=abc\n";
+  expect(hideSecrets(link)).toBe(link);
+});
+
+test("advice names the command, for the run that the text has named last", () => {
+  const ofChild = "step a waits for its child: run r/a is failed, 1 of 2 steps have ended; step b has failed: no";
+  expect(withCommands(`${ofChild}; call retryUndo()`, "r")).toBe(`${ofChild}; use "fractal-tree run retry-undo r/a"`);
+  expect(withCommands("call rerun() to do them again", "r")).toBe('use "fractal-tree run retry r" to do them again');
+  expect(withCommands("nothing waits; use force to run it")).toBe("nothing waits; use --force to run it");
+  expect(commandText("actor", "resume", "order", "a b")).toBe(`"fractal-tree actor resume order 'a b'"`);
+});
