@@ -52,6 +52,29 @@ test("in a log, the steps of release 13405a03 only leave gaps", async () => {
   expect(await rollBackAndForth((api) => api.logActors(log, { shards: 1 }))).toEqual([[2], [1, 3], [2]]);
 });
 
+async function ignoreInTurns(stateOf: (api: Release) => ActorState): Promise<void> {
+  const old = await loadRelease("ca6f2a5a");
+  await withOrders(old, stateOf(old), (orders) => orders.create("o-1"));
+  for (const api of [current, old])
+    await withOrders(api, stateOf(api), (orders) => orders.send("o-1", { type: "note" }));
+  await withOrders(old, stateOf(old), async (orders) => expect(await orders.history("o-1")).toHaveLength(3));
+  await withOrders(current, stateOf(current), async (orders) => {
+    await orders.send("o-1", { type: "pay" });
+    const entries = await orders.history("o-1");
+    expect(entries.map(({ isHandled }) => isHandled)).toEqual([undefined, false, undefined, true]);
+  });
+}
+
+test("0.4.0 reads and continues a history with isHandled, in a log and in PostgreSQL", async () => {
+  expect.assertions(4);
+  const log = current.memoryLog();
+  await ignoreInTurns((api) => api.logActors(log, { shards: 1 }));
+  await using data = await dataFolder();
+  await writeDump(data.path, (connectionString) =>
+    ignoreInTurns((api) => api.postgresActors({ connectionString, shards: 1 })),
+  );
+});
+
 test.for(["current", "13405a03"])("a backup and restore by %s keep the history", async (release) => {
   const { backupLog, restoreLog } = await loadRelease(release);
   await using data = await dataFolder();

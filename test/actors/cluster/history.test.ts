@@ -7,6 +7,7 @@ import {
   type ActorKindOptions,
   actors,
   type ActorState,
+  type ActorView,
   sendToActor,
 } from "../../../src/actors.js";
 import { Cluster, listKind, range } from "./kit.js";
@@ -64,7 +65,7 @@ it("tells an ignored event from a handled one, whether a caller or an actor has 
   const orders = actors(cluster.client()).of("order");
   await cluster.settle(Promise.all([orders.create("a"), orders.create("b")]));
   for (const id of ["b", "b"]) await cluster.settle(orders.send(id, { type: "offer" }));
-  await cluster.settle(orders.until("a", ({ revision }) => revision === 3));
+  await cluster.settle(orders.until("a", ({ revision }: ActorView) => revision === 3));
   await cluster.settle(orders.send("a", { type: "accept" }));
   const { recentEvents } = await cluster.settle(orders.explain("a"));
   for (const steps of [await cluster.settle(orders.history("a")), recentEvents]) {
