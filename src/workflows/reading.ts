@@ -12,7 +12,7 @@ import { checkName } from "./definition/json.js";
 import { attemptId } from "./execution/assignment.js";
 import { isEnvelope } from "./execution/large-context.js";
 import { wallMs } from "./execution/waiting.js";
-import { topRunOf } from "./held/owners.js";
+import { topRunOf } from "./state/top-run.js";
 import { predecessorOf } from "./orchestration/predecessors.js";
 import { runNotFound } from "./orchestration/run-writer.js";
 import type { StateManager } from "./state/state-manager.js";

@@ -1,26 +1,15 @@
-/** Finds the durable actor that owns a run, and keeps a run from starting again where its owner would not know of it. */
+/** Keeps a run from starting again where its owner would not know of it. */
 import { isGivenUp } from "../../../machines/workflows/given-up.js";
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
-import type { StateManager } from "../state/state-manager.js";
 
 const USE_FORCE = "use force to run it anyway";
 
 /** Whether a change of a run was rejected because its actor or its top run has given it up. */
 export function isGivenUpError(error: unknown): boolean {
   return codeOf(error) === "WORKFLOW_REFUSED" && textOf(error).endsWith(USE_FORCE);
-}
-
-/** Returns the run itself, or for a child run the top run above it. Undefined if one of them is deleted. */
-export async function topRunOf(
-  state: Pick<StateManager, "list">,
-  run: RunSummary | undefined,
-): Promise<RunSummary | undefined> {
-  if (run === undefined || run.parent === null) return run;
-  const [parent] = await state.list({ ids: [run.parent] });
-  return await topRunOf(state, parent);
 }
 
 /** Returns why the steps of a run must not start again, or null. `top` is the result of `topRunOf`. */

@@ -4,7 +4,7 @@ import type { StepError } from "../../../machines/workflows/retry.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
-import { topRunOf } from "../held/owners.js";
+import { topRunOf } from "../state/top-run.js";
 import type { StateManager } from "../state/state-manager.js";
 
 interface LogPort {
