@@ -52,12 +52,13 @@ async function explainPath(source: Source, path: string): Promise<NodeExplanatio
   const incidents = all.filter(({ kind }) => kind !== "root").slice(-TOLD_MAX);
   const [own, ...below] = rows;
   const isSeen = own?.path === path;
+  const place = path.startsWith(`${source.root}.replicas.`) ? detail?.process : undefined;
   const lines = [
     isSeen ? "" : `${path} is not visible from the root`,
     own === undefined ? "" : lineOfRow(own),
     isSeen && own.link === "alive" ? unseen : "",
     ...(detail === null ? [] : linesOfDetail(detail)),
-    detail?.process === undefined ? "" : `it runs on ${detail.process.hostname}, pid ${detail.process.pid}`,
+    place === undefined ? "" : `it runs on ${place.hostname}, pid ${place.pid}`,
     ...below.slice(0, BELOW_MAX).map(lineOfRow),
     below.length > BELOW_MAX ? `${below.length - BELOW_MAX} more nodes below it are unhealthy` : "",
     ...incidents.map(lineOfIncident),
