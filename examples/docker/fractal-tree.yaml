@@ -1,4 +1,4 @@
-# The settings of `fractal-tree serve`: see docs/operations/operating.md.
+# The settings of `fractal-tree serve`: see docs/reference/serve.md.
 root: shop
 log: { engine: jetstream, replicas: 3 }
 pools:

@@ -30,7 +30,7 @@ test("work outlives a server and a root; doctor called a log without majority ok
   const first = await startServe(env);
   await first.logged("serve.leading");
   const link = /http:\/\/127.0.0.1:9464(\/dashboard#\S*)\$DASHBOARD_TOKEN/.exec(
-    readFileSync("docs/operations/operating.md", "utf8"),
+    readFileSync("docs/reference/serve.md", "utf8"),
   );
   expect(await explainedAt(`${first.url}${link?.[1]}${PASSWORD}`, "shop")).toContain("shop is ");
   await using line = await openLine(natsOptionsOf({}, ""));

@@ -33,7 +33,7 @@ test("the search works in a browser, from files and without a network", async ()
   await using browser = await startChromium();
   const page = await browser.newPage({ offline: true });
   page.setDefaultTimeout(PATIENCE_MS);
-  await page.goto(pathToFileURL(join(folder, "docs/operations/operating.html")).href);
+  await page.goto(pathToFileURL(join(folder, "docs/operations/deploying.html")).href);
   await page.keyboard.press("/");
   await page.keyboard.insertText("outboxmax");
   await expect.poll(() => page.locator("#site-results a").first().innerText()).toContain("outboxMax");

@@ -37,7 +37,7 @@ Runs the root of a tree with locks, barriers, elections, the store, tasks, works
 processes one leads and the others stand by. Each logs JSON to stdout and answers /livez, /readyz and /metrics;
 the leader shows /dashboard.
 
-  --config FILE        FRACTAL_TREE_CONFIG     YAML or JSON: see docs/operations/operating.md. Variables override it
+  --config FILE        FRACTAL_TREE_CONFIG     YAML or JSON: see docs/reference/serve.md. Variables override it
   --root NAME          FRACTAL_TREE_ROOT       the root's path. Default: the tree's name
   --check                                      checks the settings without connecting
   --json                                       the answer of --check, and any failure, as JSON

@@ -1,4 +1,4 @@
-/** Checks the formulas of docs/operations/scaling.md at a small size. `FULL_CAPACITY=1` runs the plan's own size. */
+/** Checks the formulas of docs/reference/nodes.md at a small size. `FULL_CAPACITY=1` runs the plan's own size. */
 import { expect, it } from "vitest";
 import { CapacityRun, OPERATIONS } from "./capacity.js";
 

@@ -1,4 +1,4 @@
-/** Simulates the capacity plan of docs/operations/scaling.md, and counts what the plan predicts. */
+/** Simulates the capacity plan of docs/reference/nodes.md, and counts what the plan predicts. */
 import { createClient, createNode, type Endpoint, pool, type Transport } from "../../../src/index.js";
 import { type Here, SimulatedWorld } from "../../../src/testing/world/simulated-world.js";
 
