@@ -2,7 +2,7 @@
  * The table and functions of actors' histories in PostgreSQL. A released migration never changes.
  *
  * They have a ledger of their own, so a database gets them only for a kind with `history` or from an explicit migration,
- * and older releases never see them. Users query the table: `docs/guides/actor-history.md` describes its columns.
+ * and older releases never see them. Users query the table: `docs/reference/actors.md` describes its columns.
  */
 import { PLANNING } from "../../../base/postgres/cached-statements.js";
 import type { Ledger } from "../../../base/postgres/migrations.js";
