@@ -101,7 +101,7 @@ async function createProject(): Promise<void> {
 }
 
 async function followGuide(): Promise<void> {
-  const guide = sectionOf("guides/frameworks.md", "NestJS");
+  const guide = sectionOf("guides/setup.md", "NestJS");
   for (const { code } of codeBlocksIn(guide)) {
     const file = /^\/\/ (.+)/.exec(code)?.[1];
     const onLoopback = code.replace("process.env.PORT ?? 3000)", '0, "127.0.0.1"); console.log(await nest.getUrl())');

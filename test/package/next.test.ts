@@ -102,7 +102,7 @@ beforeAll(async () => {
   await runAsUser(folder, "npm", "init", "-y");
   await runAsUser(folder, "npm", "pkg", "delete", "type");
   await runAsUser(folder, "npm", "install", "--no-audit", "--no-fund", `./${filename}`, ...PACKAGES, ...TYPES);
-  for (const { code } of codeBlocksIn(sectionOf("guides/frameworks.md", "Next.js"))) {
+  for (const { code } of codeBlocksIn(sectionOf("guides/setup.md", "Next.js"))) {
     guideFiles.set(/^\/\/ (.+)/.exec(code)?.[1] ?? "", code);
   }
   for (const [file, text] of [...guideFiles, ...Object.entries(OTHER_FILES)]) await write(file, text);
