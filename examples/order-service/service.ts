@@ -1,4 +1,4 @@
-// An order back end; docs/guides/order-service.md explains it. `npm run example:orders` needs no server.
+// An order back end; the README beside it explains the design. `npm run example:orders` needs no server.
 import Fastify, { type FastifyError } from "fastify";
 import { type App, operation, startApp, stopOnSignals, task } from "fractal-tree/app";
 import { dashboard } from "fractal-tree/dashboard";
