@@ -9,7 +9,7 @@ import { sectionOf } from "../support/manual.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
-const elections = sectionOf("guides/singletons.md", "Leader election");
+const elections = sectionOf("guides/from-parts.md", "Leader election");
 const [amongNodes = "", amongProcesses = ""] = codeBlocksIn(elections).map(({ code }) => code);
 
 /** The values that the first loop declares. */
