@@ -3,7 +3,7 @@ import { createMachine, fromCallback, fromPromise, setup } from "xstate";
 import { expect, expectTypeOf, it } from "vitest";
 import { actorKind, type App, fromTask, operation, startApp, task } from "../../src/app.js";
 import { createNode, executable, type StartContext } from "../../src/index.js";
-import { testApp } from "../../src/testing/index.js";
+import { testApp, type TestAppOptions } from "../../src/testing/index.js";
 import { recorder } from "./shop.js";
 
 const render = task("render", operation<undefined, string>());
@@ -27,7 +27,7 @@ const statesOf = ({ node }: App) => node.whichChildren().map(({ state, generatio
 describeStarts("startApp", (options) => startApp({ ...options, storage: "memory" }));
 describeStarts("testApp", testApp);
 
-function describeStarts(name: string, start: (options: Parameters<typeof testApp>[0]) => Promise<App>): void {
+function describeStarts(name: string, start: (options: Omit<TestAppOptions, "nats">) => Promise<App>): void {
   it(`${name} calls the function once, with the application that it returns`, async () => {
     const given: App[] = [];
     const children = (app: App) => (given.push(app), [loading(() => app.store.put("loaded", true))]);

@@ -21,7 +21,7 @@ class Shop extends Fleet {
   readonly renders: boolean[] = [];
   isHanging = false;
 
-  replica(loadMs: number, { load = (_: App): unknown => {}, critical = false } = {}) {
+  replica(loadMs: number, { load = (_: App): unknown => null, critical = false } = {}) {
     let isReady = false;
     const src = fromPromise(() => {
       this.renders.push(isReady);

@@ -1,6 +1,7 @@
-/** Singletons during a rolling deploy from the previous release. */
+/** Singletons and other children during a rolling deploy from the previous release. */
 import type { NodeFactory } from "fractal-tree";
 import { expect, test } from "vitest";
+import { createMachine } from "xstate";
 import { singletonsRunningNowhere } from "../../src/operations/observe/words.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
@@ -47,4 +48,24 @@ test("a singleton moves, and its alias follows, under a root of the previous rel
   await newest.node.terminateChild("feed");
   await expect.poll(marks, patiently).toEqual({ roles: [undefined, "withdrawn", "withdrawn"], nowhere: ["feed"] });
   expect([root.isRoot, errors]).toEqual([true, []]);
+});
+
+test("a replica takes shards from the previous release only when its children have started", async () => {
+  await using postgres = await startPostgres(await findPostgres());
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+  const logger = { debug() {}, info() {}, warn() {}, error() {} };
+  const options = { name: "shop", storage: postgres.connectionString, failoverMs: PATIENCE_MS, logger };
+  const machine = createMachine({});
+  await using old = await previous.startApp({ ...options, actors: [previous.actorKind("invoice", machine)] });
+  const ownsShards = async () => (await old.actors.kinds())[0]?.hosts.filter(({ shards }) => shards.length > 0).length;
+  const whileStarting: unknown[] = [];
+  const start: NodeFactory = async ({ path, transport }) => {
+    await Promise.all(Array.from({ length: 32 }, (_, n) => old.actors.of("invoice").create(`i${n}`)));
+    whileStarting.push((await old.actors.kinds())[0]?.hosts.length, await ownsShards());
+    return current.createNode({ path, transport });
+  };
+  const children = () => [{ id: "pdf", start, startTimeoutMs: PATIENCE_MS }];
+  await using _ = await current.startApp({ ...options, actors: [current.actorKind("invoice", machine)], children });
+  expect(whileStarting).toEqual([2, 1]);
+  await expect.poll(ownsShards, { timeout: PATIENCE_MS }).toBe(2);
 });

@@ -177,8 +177,8 @@ export const SCENARIO_BUGS: readonly Bug[] = [
     "read-only-keeps-shards",
     "a host that cannot write keeps its shards",
     `${CLUSTER}/hosting/shard-keeper.ts`,
-    "isServing && this.#storage.isEligible",
-    "isServing",
+    '!== "FAILED" && this.#storage.isEligible',
+    '!== "FAILED"',
   ],
   [
     "read-only-hosts",
