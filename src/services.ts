@@ -12,6 +12,7 @@ export { replicas } from "./coordination/replicas/replicas.js";
 export { schedules } from "./schedules/schedules.js";
 export { singleton } from "./coordination/elections/singleton.js";
 export { stores } from "./coordination/store/store.js";
+export { snooze } from "./tasks/snooze.js";
 export { task, taskFailureOf } from "./tasks/task-definition.js";
 export { tasks } from "./tasks/tasks.js";
 export { parseTemplate } from "./workstreams/template.js";
@@ -69,7 +70,13 @@ export type {
   TaskDefaults,
   TaskDefinition,
 } from "./tasks/task-definition.js";
-export type { CancelTaskOptions, RedriveOptions, TaskActionOptions, TaskDetails } from "./tasks/task-api.js";
+export type {
+  CancelTaskOptions,
+  RedriveOptions,
+  RescheduleOptions,
+  TaskActionOptions,
+  TaskDetails,
+} from "./tasks/task-api.js";
 export type { TaskRateLimit, TaskRetry } from "./tasks/task-policies.js";
 export type { StoredError } from "../machines/state/stored-error.js";
 export type { ClaimedTask, FailTaskOptions, RunningTask } from "./tasks/claimed-task.js";

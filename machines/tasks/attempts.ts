@@ -2,7 +2,7 @@
 import { spokenDuration } from "../state/spoken-duration.js";
 import type { Board, Worker } from "./board.js";
 import { assign, refill } from "./claims.js";
-import { closeClaim, endTask, failAttempt, releaseClaim, revoke } from "./ends.js";
+import { closeClaim, endTask, failAttempt, releaseClaim, revoke, snoozeAttempt } from "./ends.js";
 import { beginWindow } from "./rate-limits.js";
 import { refuseClaimant, refuseFull, refuseValue, staleToken, unknownTask, unknownWorker } from "./refusals.js";
 import type { ClaimName, RequestOf, TaskAnswer, TaskOutcome } from "./requests.js";
@@ -69,11 +69,18 @@ export function settle(board: Board, request: RequestOf<"task.complete" | "task.
   if (claim.isVoid) closeClaim(board, claim, "left");
   else if (request.type === "task.complete") return complete(board, claim, request.result);
   else if (request.type === "task.release") releaseClaim(board, claim, request.isDeclined ? claim.worker : null);
+  else if (request.isSnooze === true) return snooze(board, claim, request.error.retryAfterMs ?? 0);
   else {
     failAttempt(board, board.task(claim.task), request);
     closeClaim(board, claim, "failed");
   }
   return claim.isVoid ? VOID : NOTED;
+}
+
+function snooze(board: Board, claim: Claim, delayMs: number): TaskAnswer {
+  snoozeAttempt(board, board.task(claim.task), delayMs);
+  closeClaim(board, claim, "left");
+  return { type: "claim.snoozed" };
 }
 
 function complete(board: Board, claim: Claim, result: unknown): TaskOutcome {

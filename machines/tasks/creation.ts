@@ -184,7 +184,7 @@ function hasDate(board: Board, id: string): boolean {
 }
 
 /** A date follows the clock when that jumps, and a delay does not. */
-function wakeWhenDue(board: Board, id: string, dueMs: number): void {
+export function wakeWhenDue(board: Board, id: string, dueMs: number): void {
   const key = board.alarmOf("due", id);
   joinSequence(board, id, board.row(id), board.stand(id));
   if (hasDate(board, id)) board.wakeOnDate(key, dueMs, board.nowMs);

@@ -4,7 +4,7 @@ import type { Capabilities, Needs } from "./fitting.js";
 import type { TaskState } from "./task.js";
 
 export interface TaskError extends StoredError {
-  /** The delay that the error asked for before the next attempt, in milliseconds. */
+  /** The delay before the next attempt in milliseconds, if the error, a later snooze or `reschedule` has set it. */
   readonly retryAfterMs?: number;
 }
 

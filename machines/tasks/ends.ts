@@ -1,13 +1,14 @@
 /** How tasks end or are tried again. */
 import { graceMsOf } from "../state/grace-period.js";
+import { spokenDuration } from "../state/spoken-duration.js";
 import { admit, freePermit, limitWait, passAgain, withdraw } from "./admission.js";
-import { mustSpillRetry, spillRetry } from "./backlog/retries.js";
+import { mustSpillRetry, spillDelayed } from "./backlog/retries.js";
 import { backoffOf, isRetryable } from "./backoff.js";
 import { type Board, weigh } from "./board.js";
 import { refill } from "./claims.js";
 import { endLatest, replacedMessage, successorOf } from "./coalescing.js";
 import type { TaskFailure } from "./descriptions.js";
-import { dueMsOf } from "./waits.js";
+import { dueMsOf, setDueTime } from "./waits.js";
 import { offerResult } from "./holds.js";
 import { beginWindow } from "./rate-limits.js";
 import { INLINE_BYTES_MAX, type RequestOf, type TaskEnd } from "./requests.js";
@@ -128,8 +129,23 @@ export function failAttempt(board: Board, task: Task, { error, isFinal }: Failur
   const mustSpill = delayMs > 0 && delayMs >= waitMs && mustSpillRetry(board, task, dueMs);
   takeBack(board, task, { avoids: null });
   if (waitMs > delayMs) board.wakeAfter(board.alarmOf("due", id), waitMs);
-  else if (mustSpill) spillRetry(board, task, dueMs);
+  else if (mustSpill) spillDelayed(board, task, dueMs);
   else if (delayMs === 0) admit(board, task);
+  else board.wakeAt(board.alarmOf("due", id), dueMs);
+}
+
+/** Delays a running task without a failure. Even a delay of 0 takes a timer, so that others with its limits get a turn. */
+export function snoozeAttempt(board: Board, task: Task, delayMs: number): void {
+  const { id } = task;
+  if (cancelIfReplaced(board, task)) return;
+  const { attempts, worker } = board.stand(id);
+  const dueMs = board.nowMs + delayMs;
+  const mustSpill = mustSpillRetry(board, task, dueMs);
+  rememberRetrying(board, task, attempts, dueMs);
+  board.note("task.snoozed", id, worker, { message: `for ${spokenDuration(delayMs)}` });
+  takeBack(board, task, { avoids: null });
+  setDueTime(board, id, dueMs);
+  if (mustSpill) spillDelayed(board, task, dueMs);
   else board.wakeAt(board.alarmOf("due", id), dueMs);
 }
 

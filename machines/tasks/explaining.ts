@@ -58,11 +58,7 @@ export function explain(board: Board, id: string): string {
   const forMs = board.nowMs - board.past(stand.sinceMs);
   switch (stand.state) {
     case "delayed":
-      if (dueMsOf(board, task, stand) - stand.sinceMs < handlerWaitMs(board, task))
-        return explainHandler(board, task, forMs);
-      return stand.attempts === 0
-        ? `not due yet: it was created to begin ${spokenDuration(stand.dueMs - task.createdMs)} later, ${spokenDuration(board.nowMs - task.createdMs)} ago`
-        : `attempt ${stand.attempts} of ${task.attemptsMax} failed ${spokenDuration(forMs)} ago at ${stand.worker}; the next one is due in ${spokenDuration(dueMsOf(board, task, stand) - board.nowMs)}`;
+      return explainDelay(board, task, stand, forMs);
     case "limited":
       return (
         explainPause(board, task) ??
@@ -84,6 +80,20 @@ export function explain(board: Board, id: string): string {
       return `${stand.state} ${spokenDuration(forMs)} ago${message === "" ? "" : `: ${message}`}${explainRevoked(board, id)}`;
     }
   }
+}
+
+function explainDelay(board: Board, task: Task, stand: Stand, forMs: number): string {
+  const { attempts, token, sinceMs, worker } = stand;
+  const dueMs = dueMsOf(board, task, stand);
+  if (dueMs - sinceMs < handlerWaitMs(board, task)) return explainHandler(board, task, forMs);
+  if (token === null || (attempts === 0 && dueMs <= sinceMs))
+    return `not due yet: it was created to begin ${spokenDuration(dueMs - task.createdMs)} later, ${spokenDuration(board.nowMs - task.createdMs)} ago`;
+  const when = `${spokenDuration(forMs)} ago at ${worker}`;
+  const left = spokenDuration(dueMs - board.nowMs);
+  const hasFailed = attempts > 0 && (board.failures(task.id).at(-1)?.atMs ?? sinceMs) >= sinceMs;
+  return hasFailed
+    ? `attempt ${attempts} of ${task.attemptsMax} failed ${when}; the next one is due in ${left}`
+    : `its handler snoozed it ${when}; it is due in ${left}`;
 }
 
 function explainHandler(board: Board, task: Task, forMs: number): string {

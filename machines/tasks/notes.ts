@@ -30,6 +30,8 @@ const LETTERS = {
   "type.paused": "u",
   "type.resumed": "v",
   "task.deleted": "w",
+  "task.snoozed": "x",
+  "task.rescheduled": "y",
 } as const;
 
 /** A root of version 2 does not know the letters from here on. It takes the name from the entry's details instead. */

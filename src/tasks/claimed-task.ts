@@ -23,6 +23,7 @@ import type { FollowedTasks } from "./followed-tasks.js";
 import type { Isolated, Isolation } from "./isolation.js";
 import type { LocalAttempts } from "./local-attempts.js";
 import { ProgressReporter } from "./progress-reporter.js";
+import { isSnooze } from "./snooze.js";
 import { askForHelp, type BlockerOptions, HELP } from "./task-blockers.js";
 import { isOver, type RemoteBoard, unlessOver } from "./task-board.js";
 import { packResult, unpackValue } from "./task-values.js";
@@ -63,7 +64,7 @@ export interface RunningTask<Input = unknown> {
 export interface ClaimedTask<Input = unknown> extends RunningTask<Input>, AsyncDisposable {
   /** @throws TaskRevokedError, RequestRefusedError (`TOO_LARGE`, `STALE_TOKEN`), LeaseLostError */
   complete(result?: unknown, wait?: HostWaitOptions): Promise<void>;
-  /** Fails the attempt. Another one follows, unless the failure is final or this was the last. */
+  /** Fails the attempt. Another one follows, unless the failure is final or this was the last. `snooze(ms)` is no failure. */
   fail(error: unknown, options?: FailTaskOptions, wait?: HostWaitOptions): Promise<void>;
   /** Gives it back: that does not count as an attempt. */
   release(wait?: HostWaitOptions): Promise<void>;
@@ -416,10 +417,12 @@ export class Claim implements ClaimedTask {
     const { isFinal = hints.isFinal ?? false, retryAfterMs = hints.retryAfterMs } = options;
     const delay = retryAfterMs !== undefined && { retryAfterMs: duration("retryAfterMs", retryAfterMs, 0) };
     const error = { ...toStoredError(thrown), ...delay };
-    const closing = { type: "task.fail", token: this.token, error, isFinal: flag("isFinal", isFinal) } as const;
+    const snoozed = !flag("isFinal", isFinal) && isSnooze(thrown) && ({ isSnooze: true } as const);
+    const closing = { type: "task.fail", token: this.token, error, isFinal, ...snoozed } as const;
     const { crew, assignment } = this.#port;
     if (this.#isGivenUp) return;
-    if (this.isOpen && !this.isAborted && !this.isFailureLogged) logFailure(crew.board.node, assignment, thrown, error);
+    if (this.isOpen && !this.isAborted && !this.isFailureLogged && snoozed === false)
+      logFailure(crew.board.node, assignment, thrown, error);
     await crew.board.within(within, () => this.#close(closing));
   }
 
@@ -451,7 +454,11 @@ export class Claim implements ClaimedTask {
       const { type } = await (closing.type === "task.release"
         ? line.propose(closing)
         : line.proposeEnd(closing, assignment.worker, this.#startPosition));
-      if (type !== "claim.void") this.#measured?.end(endOf(closing));
+      if (type !== "claim.void")
+        this.#measured?.end(type === "claim.snoozed" ? { status: "released" } : endOf(closing));
+      // A root of 0.4.0 has counted the snooze as a failure.
+      if (type === "claim.noted" && "isSnooze" in closing)
+        logFailure(this.#port.crew.board.node, assignment, closing.error, closing.error);
       this.#end();
       return type !== "claim.void";
     } catch (error) {

@@ -73,6 +73,14 @@ export interface RedriveOptions extends HostWaitOptions {
   readonly force?: boolean;
 }
 
+/** The new due time of a task. Give one of `delayMs` and `runAt`. */
+export interface RescheduleOptions extends TaskActionOptions {
+  /** How long from now until the task is due, in milliseconds. 0 runs it now. */
+  readonly delayMs?: number | undefined;
+  /** When the task is due, by the root's clock. A time in the past means now. */
+  readonly runAt?: Date | number | undefined;
+}
+
 /** A task type, by its name or its declaration. */
 type TaskType = string | DeclaredTask<never, unknown>;
 
@@ -138,6 +146,17 @@ export interface Tasks {
    * differs from `cancelled` if it had ended before. A string stands for `{ reason }`.
    */
   cancel(id: string, options?: CancelTaskOptions | string, wait?: HostWaitOptions): Promise<TaskState>;
+  /**
+   * Sets the due time of a `delayed` task: one that was created for later, is snoozed or waits for a retry. Resolves
+   * with false, and changes nothing, if the task is in any other state or does not exist.
+   *
+   * @throws InvalidOptionError, RequestRefusedError (`ROOT_TOO_OLD`)
+   * @example
+   * ```ts
+   * await tasks(node).reschedule("reminder-7", { delayMs: 0 });
+   * ```
+   */
+  reschedule(id: string, options: RescheduleOptions, wait?: HostWaitOptions): Promise<boolean>;
   /**
    * Deletes an ended task with its input, result and failures, and frees its id and idempotency key. Resolves with
    * whether the task existed. The audit log keeps its entries about the task until `trailMs` has passed.

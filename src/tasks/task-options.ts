@@ -201,6 +201,17 @@ function checkConflicts(options: TaskOptions): void {
   if (other !== undefined) throw new InvalidOptionError(other, options[other], "left out when debounce is given");
 }
 
+/** Checks that exactly one of the two is given. @throws InvalidOptionError */
+export function toDueTime(options: {
+  readonly delayMs?: number | undefined;
+  readonly runAt?: Date | number | undefined;
+}): Pick<TaskWish, "delayMs" | "runAtMs"> {
+  const { delayMs, runAt } = options;
+  if (runAt !== undefined && delayMs === undefined) return { runAtMs: instant("runAt", runAt) };
+  if (delayMs !== undefined && runAt === undefined) return { delayMs: duration("delayMs", delayMs, 0) };
+  throw new InvalidOptionError("options", options, "an object with exactly one of delayMs and runAt");
+}
+
 /** @throws InvalidOptionError */
 export function toWorkerWish(handlers: object, options: WorkOptions, freeId: string): WorkerWish {
   known("options", record("options", options), WORK_OPTIONS);

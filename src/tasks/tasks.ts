@@ -8,10 +8,11 @@ import type {
   TrailEntry,
   WorkerDescription,
 } from "../../machines/tasks/descriptions.js";
+import { ROOT_TOO_OLD } from "../../machines/tasks/refusals.js";
 import type { Signed, TaskAnswer, TaskNotice, TaskRequest, TaskWish } from "../../machines/tasks/requests.js";
 import { fullNotice } from "../../machines/tasks/short-forms.js";
 import { TASK_STATES, type TaskState } from "../../machines/tasks/task.js";
-import { InvalidOptionError } from "../base/errors.js";
+import { InvalidOptionError, RequestRefusedError } from "../base/errors.js";
 import { shortened } from "../base/mishaps.js";
 import type { Endpoint } from "../tree/node/node.js";
 import type { WaitOptions } from "../tree/node/wait.js";
@@ -27,13 +28,14 @@ import type {
   CancelTaskOptions,
   InTransaction,
   RedriveOptions,
+  RescheduleOptions,
   Task,
   TaskActionOptions,
   TaskDetails,
   Tasks,
 } from "./task-api.js";
 import type { Blocker, OpenBlocker } from "./task-blockers.js";
-import { nullIfUnknown, RemoteBoard } from "./task-board.js";
+import { nullIfUnknown, reasonOf, RemoteBoard } from "./task-board.js";
 import { TaskCreator } from "./task-creator.js";
 import { Crew } from "./task-crew.js";
 import { checkInput, type DeclaredTask, isDeclared, specOf, typeOf } from "./task-definition.js";
@@ -56,7 +58,7 @@ import {
   toFilter,
 } from "./task-lists.js";
 import { taskName } from "./task-names.js";
-import { type TaskOptions, toWish, toWorkerWish, type WorkOptions } from "./task-options.js";
+import { type TaskOptions, toDueTime, toWish, toWorkerWish, type WorkOptions } from "./task-options.js";
 import { checkTrail, TaskTrail, type TrailOptions } from "./task-trail.js";
 import { packResult, unpackValue } from "./task-values.js";
 import { waitIn } from "./task-waits.js";
@@ -200,6 +202,22 @@ class TasksOfNode implements Tasks {
     const request = { type: "task.cancel", id: taskName("id", id), ...signed(options), ...guard } as const;
     // A cancellation is still sent after its caller has stopped waiting.
     return (await this.#board.within(within, () => this.#board.insist<"task.cancelled">(request))).state;
+  }
+
+  async reschedule(id: string, options: RescheduleOptions, wait?: HostWaitOptions): Promise<boolean> {
+    const within = waitIn(options, ["delayMs", "runAt", "reason", "by"], wait);
+    const request = {
+      type: "task.reschedule",
+      task: taskName("id", id),
+      ...toDueTime(options),
+      ...signed(options),
+    } as const;
+    try {
+      return (await this.#write<"task.rescheduled">(request, within)).isChanged;
+    } catch (error) {
+      // A root of 0.4.0 takes the request for one about a task without an id.
+      throw reasonOf(error) === "UNKNOWN_TASK" ? new RequestRefusedError(ROOT_TOO_OLD) : error;
+    }
   }
 
   async delete(id: string, given?: TaskActionOptions): Promise<boolean> {

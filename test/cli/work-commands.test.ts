@@ -64,6 +64,13 @@ test("task shows the progress of a long bulk action on stderr", async () => {
   expect(stderr).toMatch(/^fractal-tree: \d+ of 1100 done$/m);
 });
 
+test("task runs a delayed task now", async () => {
+  await tasks(shop).create({ type: "report", id: "tomorrow", delayMs: 86_400_000 });
+  expect(await cli("task run tomorrow")).toBe("task tomorrow is due now\n");
+  expect(await tasks(shop).result("tomorrow")).toBe("done");
+  expect(await cli("task run tomorrow", 1)).toContain("it is completed, not delayed");
+});
+
 test("task pauses and resumes a type", async () => {
   await cli("task pause report --reason maintenance");
   await create("report", "report-1");

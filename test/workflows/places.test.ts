@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { elect, memoryLog, type Node } from "../../src/index.js";
 import { SeverableLog } from "../../src/cli/demos/severable-log.js";
-import { hosting, stores } from "../../src/services.js";
+import { hosting, snooze, stores } from "../../src/services.js";
 import {
   diamond,
   type Executors,
@@ -19,6 +19,31 @@ import {
 import { forever, gate, World } from "../tree/node/kit.js";
 import { hostedTree } from "../coordination/kit.js";
 import { orchestrated, settling, work } from "./kit.js";
+
+describe("an executor at a worker that snoozes", () => {
+  const step = { id: "poll", needs: ["gpu"] };
+  const options = { capabilities: ["gpu"] };
+
+  it("uses no attempt of its step", async () => {
+    const { flows, world, b, ended } = await orchestrated();
+    const attempts: number[] = [];
+    const executors: Executors = {
+      poll: ({ attempt }) => (attempts.push(attempt) > 3 ? "ready" : Promise.reject(snooze(100))),
+    };
+    await world.settle(workSteps(b, executors, options));
+    expect((await ended(await flows.start([step]))).status).toBe("completed");
+    expect(attempts).toEqual([1, 1, 1, 1]);
+  });
+
+  it("does not hold up the cancellation of its run", async () => {
+    const { flows, world, b, ended } = await orchestrated();
+    await world.settle(workSteps(b, { poll: () => Promise.reject(snooze(86_400_000)) }, options));
+    const id = await flows.start([step]);
+    await world.run(1_000);
+    await flows.cancel(id);
+    expect((await ended(id)).status).toBe("cancelled");
+  });
+});
 
 describe.each([
   ["a node", { node: "shop.b" }, async (node: Node, executors: Executors) => serveSteps(node, executors)],

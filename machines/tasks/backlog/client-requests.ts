@@ -5,6 +5,7 @@ import { cancelTask, idOfKey, otherTypeIn } from "../creation.js";
 import { holdOf } from "../holds.js";
 import { notEnded, refuseValue, unfinished } from "../refusals.js";
 import type { RequestOf, TaskOutcome, TaskRequest, TaskWish } from "../requests.js";
+import { NOT_RESCHEDULED, rescheduleTask } from "../rescheduling.js";
 import { roundOfRow } from "../rows.js";
 import { serialLimitOf } from "../sequences.js";
 import { fullRequest } from "../short-forms.js";
@@ -101,7 +102,8 @@ function addListNeeds(board: Board, request: TaskRequest, lookup: Lookup): void 
 }
 
 function namedId(request: TaskRequest): string | null {
-  if (request.type === "task.pin" || request.type === "task.delete") return request.task;
+  if (request.type === "task.pin" || request.type === "task.delete" || request.type === "task.reschedule")
+    return request.task;
   return "id" in request && typeof request.id === "string" && request.id !== "" ? request.id : null;
 }
 
@@ -137,6 +139,8 @@ function answerOfRow(board: Board, request: TaskRequest, stored: StoredRow): Tas
       return followRow(board, request, stored);
     case "task.redrive":
       return { refusal: notEnded(id, state) };
+    case "task.reschedule":
+      return state === "delayed" ? rescheduleTask(board, request, stored) : NOT_RESCHEDULED;
     case "task.delete":
       return { refusal: unfinished(id, state) };
     case "task.cancel": {

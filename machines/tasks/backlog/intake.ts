@@ -174,7 +174,7 @@ export function pullToStart(board: Board, id: string): void {
   restore(board, toTask(id, row), row);
 }
 
-/** Brings a row's task to the root without offering it to a worker. The caller ends it in the same decision. */
+/** Brings a row's task to the root without offering it to a worker. The caller ends or reschedules it at once. */
 export function pullToEnd(board: Board, stored: StoredRow): void {
   if (stored.task === null) return buryUnreadable(board, stored);
   take(board, stored);

@@ -21,6 +21,13 @@ export function declaredSpecOf(board: Board, id: string, row: TaskRow): TaskWish
   return typeof declared === "object" ? { ...terms, ...declared, id, input: row[6] } : declared;
 }
 
+/** Makes the delay in a task's terms one of its given options, so that a later declaration does not undo it. */
+export function withGivenDelay(terms: NonNullable<TaskRow[1]>): TaskRow[1] {
+  if (terms.givenOptions === undefined) return terms;
+  const { runAt: _runAt, ...options } = JSON.parse(terms.givenOptions) as Record<string, unknown>;
+  return { ...terms, givenOptions: JSON.stringify({ ...options, delayMs: terms.delayMs }) };
+}
+
 /** Returns the row of a task that was created earlier, with the terms of `spec`. */
 export function rowWithSpec(board: Board, row: TaskRow, spec: TaskWish): TaskRow {
   const task = toTask(spec.id, row);

@@ -1,5 +1,5 @@
 /**
- * Moves a task that waits for a retry, or was redriven, to the backlog, and back.
+ * Moves a task that waits for a retry, or was snoozed, rescheduled or redriven, to the backlog, and back.
  *
  * Its row is that of a task which is delayed until the retry, and an older root runs it as one. The term `retried` has
  * the task's history, and the terms that the row has replaced.
@@ -19,7 +19,7 @@ export function mustSpillRetry(board: Board, task: Task, dueMs: number): boolean
   return maySpill(board, task, dueMs) && !hasRoomForDelayed(board, task.type);
 }
 
-function maySpill(board: Board, task: Task, dueMs: number): boolean {
+export function maySpill(board: Board, task: Task, dueMs: number): boolean {
   // A blocked task ends its helper without a lookup, and only a row with a delay can bring a history back.
   return hasBacklogFor(board, task) && board.get("blocks", task.id) === undefined && task.createdMs < dueMs;
 }
@@ -30,9 +30,11 @@ export function hasBacklogFor(board: Board, { id, creator }: Task): boolean {
   return board.window !== null && mayLeaveRoot(terms, creator);
 }
 
-/** The task has just become delayed. */
-export function spillRetry(board: Board, task: Task, dueMs: number): void {
-  moveToLane(board, task, "delayed", retryRowOf(board, task, dueMs));
+/** The task is delayed until `dueMs`, and has no alarm. One that has never run or ended has no history to keep. */
+export function spillDelayed(board: Board, task: Task, dueMs: number): void {
+  const { token, round } = board.stand(task.id);
+  const row = token === null && round === 0 ? board.row(task.id) : retryRowOf(board, task, dueMs);
+  moveToLane(board, task, "delayed", row);
 }
 
 /** A task that was just redriven waits where a new one would. Returns false if that is in memory. */

@@ -6,11 +6,12 @@ import { listOutputOf, printAction, printExplanation, printList, VERB_OPTIONS, v
 import { printHelp, visit } from "./visit.js";
 
 const USAGE =
-  "usage: fractal-tree task list | explain ID | retry ID|--all | cancel ID|--all | pause TYPE | resume TYPE | paused";
+  "usage: fractal-tree task list | explain ID | run ID | retry ID|--all | cancel ID|--all | pause TYPE | resume TYPE | paused";
 const HELP = `Lists and controls tasks.
 
   list                 the tasks that match the filter, newest first
   explain ID           the task's state, what it waits for, and why its attempts have failed
+  run ID               makes a delayed task due now, also one that is snoozed or waits for a retry
   retry ID|--all       queues a dead, cancelled or expired task again. --all means dead tasks unless --state is given
   cancel ID|--all      cancels a task. --all needs a filter
   pause TYPE           no task of this type starts until it is resumed
@@ -29,6 +30,7 @@ const FILTER = ["state", "type", "capability"];
 const VERBS = {
   list: { words: [], flags: [...FILTER, "limit"] },
   explain: { words: ["ID"], flags: [] },
+  run: { words: ["ID"], flags: ["reason"] },
   retry: { words: ["[ID]"], flags: ["force", "reason"], filter: FILTER },
   cancel: { words: ["[ID]"], flags: ["reason"], filter: FILTER, needsFilter: true },
   pause: { words: ["TYPE"], flags: ["reason"] },
@@ -49,6 +51,7 @@ export async function task(args: readonly string[]): Promise<number> {
       return printList(output, TASK_COLUMNS, (range) => read(here, "tasks", { ...filter, ...range }));
     if (verb === "paused") return printList(output, PAUSED_COLUMNS, (range) => read(here, "pausedTypes", range));
     if (verb === "explain") return printExplanation(here, flags, "task", id);
+    if (verb === "run") return printAction(here, flags, "task.run", { id, reason });
     if (verb === "pause" || verb === "resume")
       return printAction(here, flags, `task.${verb}Type`, { type: id, reason });
     if (flags.all === true) return printAction(here, flags, `task.${verb}Many`, { ...filter, reason });

@@ -108,6 +108,16 @@ export const TASK_ACTIONS = {
     },
   }),
 
+  "task.run": serviceAction(TARGET, {
+    check: ({ endpoint }, { id }) => tasks(endpoint).explain(id),
+    async run({ endpoint }, { id, reason }, who) {
+      const isChanged = await tasks(endpoint).reschedule(id, { delayMs: 0, ...signedBy(who, reason) });
+      if (isChanged) return { effect: `task ${id} is due now` };
+      const { state } = await tasks(endpoint).explain(id);
+      throw new WrongStateError(`cannot run task ${id} now: it is ${state}, not delayed`);
+    },
+  }),
+
   "task.cancel": serviceAction(TARGET, {
     async check({ endpoint }, { id }) {
       const { state } = await tasks(endpoint).explain(id);
@@ -222,8 +232,9 @@ function countVisited(stats: TasksStats): number {
 /** Adds what its state allows. */
 function withActions<Task extends TaskSummary>(
   task: Task,
-): Task & { readonly actions: readonly ("task.retry" | "task.cancel")[] } {
+): Task & { readonly actions: readonly ("task.retry" | "task.run" | "task.cancel")[] } {
   if (task.state === "completed") return { ...task, actions: [] };
+  if (task.state === "delayed") return { ...task, actions: ["task.cancel", "task.run"] };
   return { ...task, actions: [["dead", "cancelled", "expired"].includes(task.state) ? "task.retry" : "task.cancel"] };
 }
 

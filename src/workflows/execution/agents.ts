@@ -9,6 +9,7 @@ import { addService } from "../../tree/node/core/services.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { contract, operation } from "../../tree/node/options/contract.js";
 import { callable, record } from "../../base/option-checks.js";
+import { isSnooze, snooze } from "../../tasks/snooze.js";
 import type { TaskHandler, TaskWorker } from "../../tasks/task-worker.js";
 import type { WorkOptions } from "../../tasks/task-options.js";
 import { tasks } from "../../tasks/tasks.js";
@@ -75,6 +76,7 @@ export async function workSteps(
     const outcome = await answer(agent, task.input, task);
     // The queue then repeats the task, and the step counts no interruption.
     if (outcome.status === "lost") throw task.signal.reason;
+    if (outcome.status === "failed" && isSnooze(outcome.error)) throw snooze(outcome.error.retryAfterMs ?? 0);
     return outcome;
   };
   const handlers = Object.fromEntries([...agent.executors.keys()].map((type) => [taskTypeOf(type), handler]));

@@ -2,6 +2,7 @@
 import { graceMsOf } from "../../../machines/state/grace-period.js";
 import { isSameData } from "../../../machines/state/plain-data.js";
 import { HANDLER_RUNS } from "../../../machines/tasks/revoked-claims.js";
+import type { TaskState } from "../../../machines/tasks/task.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import { retryDelayMs } from "../../../machines/workflows/retry.js";
 import { sleep, sleepForLimit } from "../../base/async/sleep.js";
@@ -9,9 +10,10 @@ import { TaskFailedError } from "../../base/errors.js";
 import { codeOf, propertyOf } from "../../base/mishaps.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import type { Meta } from "../../tree/protocol/messages.js";
+import { isSnooze } from "../../tasks/snooze.js";
 import { fitsTask } from "../../tasks/task-options.js";
 import { tasks } from "../../tasks/tasks.js";
-import { toStepError } from "../definition/step-error.js";
+import { readStepError, toStepError } from "../definition/step-error.js";
 import { taskTypeOf } from "./agents.js";
 import type { Attempt } from "./attempt.js";
 import { timedOut } from "./executor.js";
@@ -73,15 +75,17 @@ export async function taskEndedMs(node: Endpoint, { id }: Attempt): Promise<numb
   }
 }
 
-async function withdraw(node: Endpoint, id: string, reason: string): Promise<void> {
+async function withdraw(node: Endpoint, id: string, reason: string, ifState: TaskState = "waiting"): Promise<void> {
   await tasks(node)
-    .cancel(id, { reason, ifState: "waiting" })
+    .cancel(id, { reason, ifState })
     .catch(() => {});
 }
 
 function taskFailed({ assignment: { stepId, step } }: Attempt, error: TaskFailedError): AttemptOutcome {
   const isTimeout = error.failure?.code === "TIMED_OUT";
   if (error.state === "dead" && step.timeoutMs !== undefined && isTimeout) return timedOut(stepId, step.timeoutMs);
+  // A root of 0.4.0 cannot snooze, so the step's own attempt fails with the delay.
+  if (isSnooze(error.failure)) return { status: "failed", error: readStepError(error.failure) };
   const why = error.state === "cancelled" ? error.message : "";
   const [reason, loss] = [why.split(NO_WORKER)[1], why.split(WORKER_LOST)[1]];
   if (loss !== undefined) return { status: "lost", reason: loss };
@@ -118,12 +122,12 @@ async function followTask(node: Endpoint, attempt: Attempt, signal: AbortSignal)
   }
 }
 
-/** Reads the task, and withdraws it if it has not started and its step is paused or cancelled. */
+/** Reads the task, and withdraws it if it has not started or is snoozed, and its step is paused or cancelled. */
 async function check(node: Endpoint, attempt: Attempt) {
   const task = await tasks(node)
     .explain(attempt.id)
     .catch(() => null);
-  if (task?.state === "waiting" && attempt.isHalted && !attempt.isOver)
-    await withdraw(node, task.id, NO_WORKER + WITHDRAWN);
+  if ((task?.state === "waiting" || task?.state === "delayed") && attempt.isHalted && !attempt.isOver)
+    await withdraw(node, task.id, NO_WORKER + WITHDRAWN, task.state);
   return task;
 }

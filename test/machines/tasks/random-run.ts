@@ -51,6 +51,8 @@ export const happening = fc.oneof(
   { weight: 8, arbitrary: fc.record({ what: fc.constant("create" as const), wish }) },
   { weight: 14, arbitrary: fc.record({ what: fc.constant("complete" as const), which }) },
   { weight: 3, arbitrary: fc.record({ what: fc.constant("fail" as const), which }) },
+  { weight: 2, arbitrary: fc.record({ what: fc.constant("snooze" as const), which }) },
+  { weight: 2, arbitrary: fc.record({ what: fc.constant("reschedule" as const), which, delayMs: fc.nat(12) }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("overdue" as const), which }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("release" as const), which }) },
   {
@@ -144,8 +146,13 @@ export class RandomRun {
         const task = this.#pick(board.stands, happened.which)?.[0] ?? "none";
         return void board.ask("boss", { type: "task.pin", task, worker: happened.to });
       }
+      case "reschedule": {
+        const task = this.#pick(board.stands, happened.which)?.[0] ?? "none";
+        return void board.ask("boss", { type: "task.reschedule", task, delayMs: happened.delayMs, reason: "" });
+      }
       case "complete":
       case "fail":
+      case "snooze":
       case "release":
         return this.#close(happened.what, happened.which);
       case "claim": {
@@ -215,7 +222,7 @@ export class RandomRun {
     if (found !== undefined) this.board.ask(found.lease, { type: `task.${what}`, token: found.token });
   }
 
-  #close(what: "complete" | "fail" | "release", place: number): void {
+  #close(what: "complete" | "fail" | "snooze" | "release", place: number): void {
     const { board } = this;
     const found = this.#pick(board.claims, place);
     if (found === undefined) return;
@@ -224,7 +231,10 @@ export class RandomRun {
       same(board.complete(owner, token), { type: isVoid ? "claim.void" : "claim.noted" });
       this.completed += Number(!isVoid);
     } else if (what === "release") board.ask(lease, { type: "task.release", token, isDeclined: place % 2 === 0 });
-    else board.fail(owner, token);
+    else if (what === "snooze") {
+      const error = { message: "", retryAfterMs: place % 10 };
+      board.ask(lease, { type: "task.fail", token, error, isFinal: false, isSnooze: true });
+    } else board.fail(owner, token);
     // A claim is closed once.
     same(board.complete(owner, token), "STALE_TOKEN");
   }

@@ -2,7 +2,7 @@
 import type { InTransaction } from "../../../src/tasks/task-api.js";
 import { expect, it, onTestFinished } from "vitest";
 import { createMachine } from "xstate";
-import { actorKind, type App, type AppOptions, fromTask, operation, task } from "../../../src/app.js";
+import { actorKind, type App, type AppOptions, fromTask, operation, snooze, task } from "../../../src/app.js";
 import { checkTaskLimits } from "../../../src/cli/doctor/jobs.js";
 import type { RunningTask, Task, TaskOptions } from "../../../src/services.js";
 import { eventually } from "../../support/eventually.js";
@@ -55,6 +55,56 @@ export function queueConformance(start: StartQueue): void {
     const high = await app.tasks.create({ type: "mail", input: "urgent", priority: 9 });
     expect(await assignmentOrder(app, [high, ...low])).toEqual(["urgent", ...NUMBERS]);
     expect(await resultsOf([high, ...low])).toEqual(["urgent", ...NUMBERS]);
+  });
+
+  it("snoozes tasks without using their attempts, and runs them when they are rescheduled", async () => {
+    const app = await open({});
+    const snoozed = new Set<string>();
+    await app.tasks.work({
+      mail({ id, attempt }) {
+        if (snoozed.has(id)) return attempt;
+        snoozed.add(id);
+        throw snooze(HOUR_MS);
+      },
+    });
+    const created = await createMany(app, { type: "mail", retry: { maxAttempts: 1 }, limit: { key: "k", max: 1 } });
+    await eventually(async () => expect((await app.tasks.stats()).tasks.delayed).toBe(MANY));
+    const changes = await Promise.all(created.map(({ id }) => app.tasks.reschedule(id, { delayMs: 0 })));
+    expect(changes).not.toContain(false);
+    expect(await resultsOf(created)).toEqual(NUMBERS.map(() => 1));
+  });
+
+  it("advances and postpones delayed tasks, and leaves any other as it is", async () => {
+    const app = await open({ tasks: { mail: echo } });
+    const created = await createMany(app, (index) => ({ type: "mail", id: `t${index}`, delayMs: HOUR_MS }));
+    const runAt = new Date(Date.now() + 2 * HOUR_MS);
+    for (const id of ["t0", "t10"]) {
+      expect(await app.tasks.reschedule(id, { runAt })).toBe(true);
+      expect(await app.tasks.get(id)).toMatchObject({ state: "delayed", dueMs: runAt.getTime() });
+    }
+    for (const id of ["t1", "t11"]) await app.tasks.reschedule(id, { delayMs: 0 });
+    expect(await resultsOf(created.filter(({ id }) => id === "t1" || id === "t11"))).toEqual([1, 11]);
+    const waiting = await createMany(app, { type: "print" });
+    for (const { id } of [...waiting, { id: "t11" }, { id: "unknown" }])
+      expect(await app.tasks.reschedule(id, { runAt })).toBe(false);
+    expect((await app.tasks.stats()).tasks).toMatchObject({ delayed: MANY - 2, waiting: MANY, completed: 2 });
+    for (const options of [{}, { delayMs: 0, runAt }, { delayMs: -1 }, { runAt: new Date(NaN) }])
+      await expect(app.tasks.reschedule("t0", options)).rejects.toMatchObject({ code: "INVALID_OPTION" });
+  });
+
+  it("keeps actors waiting for their tasks through a snooze and a reschedule", async () => {
+    const render = task("render", operation<undefined, string>(), { retry: { maxAttempts: 1 } });
+    const states = { rendering: { invoke: { src: fromTask(render), onDone: "done" } }, done: {} };
+    const page = actorKind("page", createMachine({ initial: "rendering", states }));
+    let isReady = false;
+    const tasks = render.handler(() => (isReady ? "pdf" : Promise.reject(snooze(HOUR_MS))));
+    const app = await open({ actors: [page], tasks });
+    const pages = app.actors.of(page);
+    await Promise.all(NUMBERS.map((id) => pages.create(String(id))));
+    await eventually(async () => expect((await app.tasks.stats()).tasks.delayed).toBe(MANY));
+    isReady = true;
+    for (const { id } of await app.tasks.list()) await app.tasks.reschedule(id, { delayMs: 0 });
+    for (const id of NUMBERS) await eventually(async () => expect((await pages.get(String(id)))?.value).toBe("done"));
   });
 
   it("finds a task by its id and by its idempotency key", async () => {

@@ -1,4 +1,4 @@
-import type { RunningTask, TaskOptions } from "../../../src/services.js";
+import { type RunningTask, snooze, type TaskOptions } from "../../../src/services.js";
 import { Calls, codeOf, overrun, type Scenario, type Setup, type Stage } from "./scenario.js";
 
 /** Creates tasks of one type, and compares the times of their attempts with these lower bounds. */
@@ -27,6 +27,28 @@ export const TASK_SCENARIOS: readonly Scenario[] = [
     expected: [true, true],
     setUp: (stage) =>
       timed(stage, "delayed", () => [{ delayMs: 2 * stage.unit }, { runAt: stage.nowMs() + 4 * stage.unit }], [2, 4]),
+  },
+  {
+    name: "a task is rescheduled, and snoozes more often than it has attempts",
+    covers: "RescheduleOptions.delayMs RescheduleOptions.runAt",
+    expected: [true, true, true],
+    setUp: (stage) => {
+      const calls = new Calls(stage);
+      let snoozes = 0;
+      const snoozing = (): void => {
+        calls.note();
+        if (++snoozes <= 2) throw snooze(stage.unit);
+      };
+      const start = async () => {
+        calls.start();
+        const { tasks } = stage.app;
+        const { id } = await tasks.create({ type: "snoozing", delayMs: 900 * stage.unit, retry: { maxAttempts: 1 } });
+        await tasks.reschedule(id, { runAt: stage.nowMs() + 800 * stage.unit });
+        await tasks.reschedule(id, { delayMs: 2 * stage.unit });
+        return calls.after(2, 3, 4);
+      };
+      return { tasks: { snoozing }, start };
+    },
   },
   {
     name: "a rate limit spaces tasks out",

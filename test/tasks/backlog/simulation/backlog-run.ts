@@ -2,7 +2,8 @@
  * One seed: tasks are created directly and in transactions that end out of order, and are read and cancelled, while the
  * root changes and the table's statements are late or fail. Each accepted task must start once, unless it is cancelled.
  * Tasks under one limit keep their order, and the worker is not left idle while a task is due. Some attempts fail, and
- * their tasks keep count of them wherever they wait. `EndedUsers` uses the tasks that have ended.
+ * their tasks keep count of them wherever they wait. With an even seed, tasks also snooze and are rescheduled.
+ * `EndedUsers` uses the tasks that have ended.
  */
 import { NO_CREATOR, NOT_CREATED } from "../../../../machines/tasks/backlog/contract.js";
 import type { SweepRest, TaskNotice, TaskRequest, TaskWish } from "../../../../machines/tasks/requests.js";
@@ -140,7 +141,13 @@ export class BacklogRun {
     return ids;
   }
 
+  /** Odd seeds draw no number for this, so that those of the regression tests keep their histories. */
+  #changesDueTime(chance: number): boolean {
+    return this.#seed % 2 === 0 && this.#random() < chance;
+  }
+
   #operate(): Promise<void> {
+    if (this.#changesDueTime(0.15)) return this.#reschedule();
     const chance = this.#random();
     if (chance < 0.55) return this.#create();
     if (chance < 0.8) return this.#transact();
@@ -207,8 +214,8 @@ export class BacklogRun {
     // The delay of a direct creation counts from its decision, which faults may hold up.
     const dueByMs = creation.isTransaction ? dueMs : Math.max(dueMs, this.#clock.now() + delayMs);
     const fate = type === "bulk" && this.#sweeps > 0 ? "either" : "runs";
-    if (!this.#accepted.has(id))
-      this.#accepted.set(id, { type, creation, lane, dueMs, dueByMs, starts: 0, failures: 0, fate, end: null });
+    const history = { starts: 0, failures: 0, hasSnoozed: false, end: null };
+    if (!this.#accepted.has(id)) this.#accepted.set(id, { type, creation, lane, dueMs, dueByMs, fate, ...history });
   }
 
   #revive(task: Accepted): void {
@@ -234,6 +241,30 @@ export class BacklogRun {
   async #cancel(): Promise<void> {
     const [id, task] = this.#any(SERVED) ?? [];
     if (id !== undefined && task !== undefined) await this.#find({ type: "task.cancel", id, reason: "" }, id, task);
+  }
+
+  /** Prefers a task that is not due. Under its limit, it then counts as created by this request. */
+  async #reschedule(): Promise<void> {
+    const isDelayed = (task: Accepted): boolean =>
+      isWaiting(task) && task.end === null && task.dueMs > this.#clock.now();
+    const delayed = [...this.#accepted].filter(([, task]) => SERVED.includes(task.type) && isDelayed(task));
+    const [id, task] = delayed[Math.floor(this.#random() * (delayed.length + 1))] ?? this.#any(SERVED) ?? [];
+    if (id === undefined || task === undefined) return;
+    const delayMs = pick(this.#random, 0, Math.floor(this.#random() * 1_500));
+    const dueMs = this.#clock.now() + delayMs - 1;
+    const creation = this.#begin({ ...task.creation.wish, runAtMs: 0, delayMs }, false);
+    await this.#roots.send({ type: "task.reschedule", task: id, delayMs, reason: "" }, (outcome) => {
+      if (answerIn<"task.rescheduled">(outcome)?.isChanged !== true) {
+        if (isDelayed(task) && !task.creation.isTransaction) this.breaks(`${id} is delayed, and not rescheduled`);
+        return;
+      }
+      this.#note(`${id} is rescheduled by ${delayMs} ms`);
+      if (!isWaiting(task)) this.breaks(`${id} is rescheduled in a wrong state`);
+      task.creation = creation();
+      task.lane = null;
+      task.dueMs = dueMs;
+      task.dueByMs = this.#clock.now() + delayMs;
+    });
   }
 
   async #find(request: TaskRequest, id: string, task: Accepted): Promise<void> {
@@ -271,11 +302,13 @@ export class BacklogRun {
   /** Some tasks with a limit are given back, as at a stop. */
   async #settle(id: string, token: number): Promise<void> {
     const task = this.#accepted.get(id);
+    if (task !== undefined && SERVED.includes(task.type) && this.#failures !== null && this.#changesDueTime(0.2))
+      return void this.#failures.push(this.#fail(task, token, "snoozes"));
     if (task !== undefined && this.#failures !== null && this.#random() < 0.3) {
       const mayDie = task.type === "mail" && task.creation.wish.limit === undefined;
       const mayRetry = SERVED.includes(task.type) && task.failures < RETRIES_MAX;
       const isFinal = mayDie && (!mayRetry || this.#random() < 0.5);
-      if (isFinal || mayRetry) return void this.#failures.push(this.#fail(task, token, isFinal));
+      if (isFinal || mayRetry) return void this.#failures.push(this.#fail(task, token, isFinal ? "dies" : "fails"));
     }
     const isReleased = task?.creation.wish.limit !== undefined && this.#random() < 0.15;
     const request: TaskRequest = isReleased
@@ -291,21 +324,24 @@ export class BacklogRun {
     });
   }
 
-  async #fail(task: Accepted, token: number, isFinal: boolean): Promise<void> {
+  async #fail(task: Accepted, token: number, how: "dies" | "fails" | "snoozes"): Promise<void> {
+    const isFinal = how === "dies";
+    const snoozed = how === "snoozes" && ({ isSnooze: true } as const);
     const retryAfterMs = 1 + Math.floor(this.#random() * 1_500);
     const dueMs = this.#clock.now() + retryAfterMs - 1;
     const error = { message: "no paper", retryAfterMs };
-    await this.#roots.send({ type: "task.fail", token, error, isFinal }, (outcome) => {
+    await this.#roots.send({ type: "task.fail", token, error, isFinal, ...snoozed }, (outcome) => {
       this.#running -= 1;
       this.#idleSinceMs = this.#clock.now();
-      if (answerIn(outcome)?.type !== "claim.noted") return;
-      this.#note(`${task.creation.wish.id} ${isFinal ? "dies" : `fails for ${retryAfterMs} ms`}`);
+      if (answerIn(outcome)?.type !== (how === "snoozes" ? "claim.snoozed" : "claim.noted")) return;
+      this.#note(`${task.creation.wish.id} ${how}${isFinal ? "" : ` for ${retryAfterMs} ms`}`);
       if (isFinal) {
         task.end = "dead";
         return;
       }
       task.starts -= 1;
-      task.failures += 1;
+      if (how === "snoozes") task.hasSnoozed = true;
+      else task.failures += 1;
       task.dueMs = dueMs;
       task.dueByMs = this.#clock.now() + retryAfterMs;
     });
@@ -319,7 +355,7 @@ export class BacklogRun {
     if (attempt !== task.failures + 1) this.breaks(`${id} starts with the wrong attempt`);
     const waits = (each: Accepted): boolean => each.lane === task.lane && isInLine(each);
     if (++task.starts > 1) return this.breaks(`${id} starts twice`);
-    if (task.failures > 0) return;
+    if (task.failures > 0 || task.hasSnoozed) return;
     const all = [...this.#accepted.values()];
     if (task.lane !== null && all.slice(0, all.indexOf(task)).some(waits)) this.breaks(`${id} overtakes its lane`);
     const passed = all.find((each) => isInLine(each) && comesBefore(each.creation, task.creation));
@@ -361,7 +397,7 @@ function isWaiting({ starts, fate }: Accepted): boolean {
   return starts === 0 && fate === "runs";
 }
 
-/** A retry may be overtaken. */
+/** A retry or a snoozed task may be overtaken. */
 function isInLine(task: Accepted): boolean {
-  return isWaiting(task) && task.failures === 0;
+  return isWaiting(task) && task.failures === 0 && !task.hasSnoozed;
 }

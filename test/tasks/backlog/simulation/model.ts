@@ -5,7 +5,7 @@ import type { Creation } from "./order.js";
 
 export interface Accepted {
   readonly type: string;
-  readonly creation: Creation;
+  creation: Creation;
   /** The tasks of one lane that were created directly start in order. */
   lane: string | null;
   /** The earliest and the latest time at which its next attempt may be due. */
@@ -17,6 +17,7 @@ export interface Accepted {
   /** Null while it is unfinished, and after a bulk cancellation, whose answers name no tasks. */
   end: "completed" | "dead" | "cancelled" | "deleted" | null;
   failures: number;
+  hasSnoozed: boolean;
 }
 
 export function answerIn<Type extends TaskAnswer["type"]>(

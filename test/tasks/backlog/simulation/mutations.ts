@@ -106,6 +106,13 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     replace: "",
   },
   {
+    name: "reschedule-keeps-row",
+    bug: "a rescheduled task returns to the backlog with its former delay",
+    file: "machines/tasks/rescheduling.ts",
+    find: "  board.add(id, row);",
+    replace: "",
+  },
+  {
     name: "overtakes-other-lane",
     bug: "a task passes its limit of 1 although another type has an earlier row",
     file: "machines/tasks/predecessors.ts",

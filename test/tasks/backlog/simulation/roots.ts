@@ -33,6 +33,8 @@ interface Root {
   readonly feeder: Feeder;
   /** By the keys of their alarms. */
   readonly timers: Map<string, Timer>;
+  /** The alarms of the decisions that do not count yet. Their keys do not ring meanwhile, as at a real host (HS3). */
+  readonly unconfirmed: Set<readonly { readonly key: string }[]>;
   /** Resolves when its latest decision has come back. */
   latest: Promise<unknown>;
 }
@@ -79,7 +81,14 @@ export class Roots {
     const rebuilt = (): void => this.#port.breaks("a root took the table for one that does not fit the log");
     const port = { clock, decisions, decide, log: "shop", term, table, failed: ignore, rebuilt };
     const feeder = new Feeder({ ...port, recordLimits: RECORD_LIMITS });
-    const root: Root = { tables, decisions, feeder, timers: new Map(), latest: Promise.resolve() };
+    const root: Root = {
+      tables,
+      decisions,
+      feeder,
+      timers: new Map(),
+      unconfirmed: new Set(),
+      latest: Promise.resolve(),
+    };
     this.#root = root;
     const begin = decisions.begin("shop", { number: term, follows: term - 1 });
     decide((all, facts) => {
@@ -114,10 +123,12 @@ export class Roots {
     const { changes = [], result: step } = decide(root.tables, facts);
     for (const change of changes) root.tables.apply(change, 0);
     for (const { key } of step.consequences.alarms) this.#clearTimer(root, key);
+    root.unconfirmed.add(step.consequences.alarms);
     const storing = Promise.all([root.latest, sleep(clock, random() < 0.02 ? 100 * random() : 5 * random())]);
     const counting = storing.then(() => {
       if (root !== this.#root) throw new TermOverError("shop");
       this.#log.push(...changes);
+      root.unconfirmed.delete(step.consequences.alarms);
       counted?.(step.result);
       this.#follow(root, step);
     });
@@ -133,7 +144,10 @@ export class Roots {
     }
     for (const notice of consequences.own) root.feeder.take(notice);
     for (const alarm of consequences.alarms) {
-      const ring = (): void => void this.#decide(root, root.decisions.ring(alarm)).catch(ignore);
+      const ring = (): void => {
+        if ([...root.unconfirmed].flat().some(({ key }) => key === alarm.key)) return;
+        this.#decide(root, root.decisions.ring(alarm)).catch(ignore);
+      };
       this.#clearTimer(root, alarm.key);
       if (alarm.afterMs !== null && alarm.key !== "forget")
         root.timers.set(alarm.key, this.#port.clock.setTimeout(ring, alarm.afterMs));

@@ -6,7 +6,8 @@
  * that are in memory already: a window, and a second one if only some of them wait at a limit. Its tenant may also miss
  * a turn for each slot before the feeder's next round. Each of these turns costs one start for every tenant.
  *
- * A retry is counted but has no bound: in memory it goes before younger tasks, and in the backlog behind its lane.
+ * A start after a failure or a snooze is counted but has no bound: in memory it goes before younger tasks, and in the
+ * backlog behind its lane.
  */
 import type { BacklogLimits } from "../../../../machines/tasks/backlog/contract.js";
 import type { TaskRequest } from "../../../../machines/tasks/requests.js";
@@ -64,7 +65,7 @@ function play({ actions, firstAttempts }: Workload, queue: Queue): History {
       const isFirst = !started.has(id);
       const fate = firstAttempts.get(id);
       started.add(id);
-      starts.push({ id, name: isFirst ? id : `${id}'`, isRetry: !isFirst && fate === "fails" });
+      starts.push({ id, name: isFirst ? id : `${id}'`, isRetry: !isFirst && (fate === "fails" || fate === "snoozes") });
       queue.send(endOf(token, isFirst ? fate : undefined));
     }
     for (const action of actions.get(tick) ?? []) {
@@ -83,6 +84,7 @@ function endOf(token: number, fate: string | undefined): TaskRequest {
     token,
     error: { message: "no paper", retryAfterMs: TICK_MS / 2 },
     isFinal: fate === "dies",
+    ...(fate === "snoozes" && { isSnooze: true }),
   };
 }
 

@@ -5,6 +5,8 @@ import { START_MS } from "./queue.js";
 
 export type Action = TaskRequest | "new root";
 
+type Fate = "dies" | "fails" | "snoozes" | "is released";
+
 export interface Workload {
   readonly summary: string;
   readonly tenants: number;
@@ -13,8 +15,8 @@ export interface Workload {
   /** By tick. */
   readonly actions: ReadonlyMap<number, readonly Action[]>;
   /** What happens to the first attempt of these tasks. All other attempts complete. */
-  readonly firstAttempts: ReadonlyMap<string, "dies" | "fails" | "is released">;
-  /** The tasks that may end before they start, depending on their place. */
+  readonly firstAttempts: ReadonlyMap<string, Fate>;
+  /** The tasks whose starts are not compared: they may end before they start, or an operator changes their place. */
   readonly optional: ReadonlySet<string>;
 }
 
@@ -61,10 +63,12 @@ export class SeededWorkload implements Workload {
   lines = 1;
   readonly tenants: number;
   readonly actions = new Map<number, Action[]>();
-  readonly firstAttempts = new Map<string, "dies" | "fails" | "is released">();
+  readonly firstAttempts = new Map<string, Fate>();
   readonly optional = new Set<string>();
   readonly #random: Random;
   readonly #ids: string[] = [];
+  /** When each rescheduled task becomes due. */
+  readonly #dueTicks = new Map<string, number>();
 
   constructor(random: Random) {
     this.#random = random;
@@ -87,14 +91,23 @@ export class SeededWorkload implements Workload {
     this.summary += `${tenant}: ${count} tasks at tick ${tick}, ${profile}${hasKey ? "" : ", no fair key"}. `;
     for (let index = 0; index < count; index += 1) {
       const id = `${tenant}${index}`;
-      const options = PROFILES[profile]?.(tenant, index);
+      const options = { ...PROFILES[profile]?.(tenant, index), ...(this.#random() < 0.04 && this.#runLater(id, tick)) };
       this.#ids.push(id);
       this.#at(tick, {
         type: "task.create",
         task: { id, type: "mail", ...(hasKey && { fairKey: tenant }), ...options },
       });
-      if (this.#random() < 0.04) this.firstAttempts.set(id, this.#pick(["fails", "is released"] as const));
+      if (this.#random() < 0.06) this.firstAttempts.set(id, this.#pick(["fails", "snoozes", "is released"] as const));
     }
+  }
+
+  /** Returns a date beyond the run's end, so that the task starts only because it is rescheduled. */
+  #runLater(id: string, createdTick: number): Partial<TaskWish> {
+    const delayMs = this.#pick([0, 0, 1.5 * TICK_MS]);
+    const tick = createdTick + 3 + this.#below(3);
+    this.#dueTicks.set(id, tick + Math.ceil(delayMs / TICK_MS));
+    this.#at(tick, { type: "task.reschedule", task: id, delayMs, reason: "" });
+    return { runAtMs: START_MS + 10_000 * TICK_MS };
   }
 
   /** Some floods first die or are cancelled. Returns the tick from which the flood waits. */
@@ -126,6 +139,8 @@ export class SeededWorkload implements Workload {
     this.summary += `Tick ${tick}: ${action}. `;
     switch (action) {
       case "pause":
+        // In memory, a task that becomes due in a pause goes before those that still wait in the line of its limit.
+        for (const [due, dueTick] of this.#dueTicks) if (Math.abs(dueTick - tick - 1) <= 2) this.optional.add(due);
         this.#at(tick, { type: "type.pause", taskType: "mail", reason: "" });
         return this.#at(tick + 2, { type: "type.resume", taskType: "mail" });
       case "cancel":

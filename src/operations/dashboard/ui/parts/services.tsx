@@ -144,6 +144,7 @@ export function Meter({ value, max, state }: { value: number; max: number; state
 /** The button's label and the dialog's explanation, for each action that takes one id. */
 const ACTIONS = {
   "task.retry": ["Retry", "The task is queued again, with its attempts reset."],
+  "task.run": ["Run now", "The task is due at once. Its limits still apply, and it keeps its attempts."],
   "task.cancel": ["Cancel", "The task ends, and its handler is aborted if it is running. You can retry it later."],
   "group.cancel": ["Cancel", "All its streams are aborted. Work that is already merged stays. This cannot be undone."],
   "run.hold": ["Hold", "No new step starts until you release it. Running attempts and timeouts continue."],

@@ -1,0 +1,75 @@
+/** Snoozed and rescheduled tasks, beside release 0.4.0 and after a rollback to it. */
+import { afterAll, expect, test } from "vitest";
+import { createNode, memoryLog } from "../../src/index.js";
+import { hosting, snooze, type Tasks, tasks } from "../../src/services.js";
+import { loadPackedRelease } from "../simulation/packed-release.js";
+import { World } from "../tree/node/kit.js";
+import { stopPostgres, writeDump } from "./postgres-dumps.js";
+import { loadRelease, PREVIOUS } from "./releases.js";
+import { withQueue } from "./stored-backlog.js";
+import { dataFolder } from "./stored-formats.js";
+
+const current = { createNode, memoryLog, hosting, tasks };
+const DAY_MS = 86_400_000;
+const SOON_MS = 1_000;
+/** The window holds one delayed task, so the first is in memory and the others are in the backlog. */
+const IDS = ["snoozed", "retry", "advanced", "snoozed too"];
+
+afterAll(stopPostgres);
+
+async function leaveDelayed(queue: Tasks): Promise<void> {
+  const worker = await queue.work({}, { types: ["mail"] });
+  const fail = async (id: string, error: Error): Promise<void> => {
+    await queue.create({ type: "mail", id, retry: { initialDelayMs: DAY_MS } });
+    await (await worker.claim(id))?.fail(error);
+  };
+  await fail("snoozed", snooze(DAY_MS));
+  await fail("retry", new Error("no paper"));
+  await queue.create({ type: "mail", id: "advanced", delayMs: DAY_MS, limit: { key: "account", max: 1 } });
+  await queue.create({ type: "mail", id: "postponed", delayMs: DAY_MS });
+  expect((await queue.stats()).backlog).toBe(3);
+  await fail("snoozed too", snooze(SOON_MS));
+  for (const id of IDS.slice(0, 3)) expect(await queue.reschedule(id, { delayMs: SOON_MS })).toBe(true);
+  await queue.reschedule("postponed", { runAt: Date.UTC(2150, 0) });
+}
+
+test("after a rollback, each snoozed and rescheduled task runs once, when it is due", async () => {
+  const [latest, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+  await using data = await dataFolder();
+  await writeDump(data.path, async (connectionString) => {
+    await withQueue(latest, connectionString, leaveDelayed);
+    await withQueue(previous, connectionString, async (queue) => {
+      const starts: string[] = [];
+      await queue.work({ mail: ({ id, attempt }) => void starts.push(`${id} ${attempt}`) });
+      await Promise.all(IDS.map((id) => queue.result(id)));
+      expect(starts.toSorted()).toEqual(["advanced 1", "retry 2", "snoozed 1", "snoozed too 1"]);
+      expect(await queue.explain("postponed")).toMatchObject({ state: "delayed", dueMs: Date.UTC(2150, 0) });
+      expect((await queue.stats()).tasks).toMatchObject({ delayed: 1, waiting: 0, running: 0, completed: 4 });
+    });
+  });
+});
+
+test("under an older root, a snooze is a failed attempt with its delay, and reschedule is rejected", async () => {
+  const old = await loadPackedRelease<typeof current>(PREVIOUS);
+  const world = new World();
+  const { clock } = world;
+  const logged: object[] = [];
+  const logger = { debug() {}, info() {}, warn() {}, error: (fields: object) => void logged.push(fields) };
+  const here = () => ({ clock, transport: world.process().transport });
+  const root = old.createNode({ path: "shop", ...here(), ...old.hosting(old.memoryLog({ clock })) });
+  const worker = createNode({ path: "shop.a", ...here(), logger });
+  await world.settle(root.start());
+  await world.settle(worker.start());
+  await world.settle(worker.until("SYNCHRONIZED"));
+  const queue = tasks(worker);
+  await world.settle(queue.work({ poll: () => Promise.reject(snooze(DAY_MS)) }));
+  const { id } = await world.settle(queue.create({ type: "poll" }));
+  await world.run(5_000);
+  expect(await world.settle(queue.explain(id))).toMatchObject({
+    state: "delayed",
+    attempts: 1,
+    failures: [{ code: "TASK_SNOOZED", retryAfterMs: DAY_MS }],
+  });
+  expect(logged).toMatchObject([{ event: "task.failed" }]);
+  expect(await world.failure(queue.reschedule(id, { delayMs: 0 }))).toMatchObject({ reason: "ROOT_TOO_OLD" });
+});
