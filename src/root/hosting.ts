@@ -24,7 +24,7 @@ import { onAbort } from "../base/shared-listeners.js";
 import { timetable } from "../schedules/timetable/timetable.js";
 import type { Subscription } from "../tree/transport/transport.js";
 import { partsOf } from "../tasks/backlog/table.js";
-import { limitsIn } from "../tasks/task-definition.js";
+import { limitsIn } from "../tasks/task-defaults.js";
 import { Host, type HostPort } from "./host.js";
 import { hostContractAt } from "../coordination/host/host-contract.js";
 import type { Machine } from "../coordination/host/host-decisions.js";

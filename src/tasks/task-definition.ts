@@ -1,6 +1,6 @@
 /** Typed tasks: one declaration that creators and workers both import. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import type { RateLimit, TaskLimit, TaskWish } from "../../machines/tasks/requests.js";
+import type { TaskWish } from "../../machines/tasks/requests.js";
 import { gateOf } from "../../machines/tasks/rows.js";
 import { InvalidOptionError, type TaskFailedError } from "../base/errors.js";
 import { codeOf, propertyOf } from "../base/mishaps.js";
@@ -13,9 +13,9 @@ import { callable, known, positiveInteger, record } from "../base/option-checks.
 import type { RunningTask } from "./claimed-task.js";
 import { withDefaults } from "./declared-defaults.js";
 import { withOwnSlots } from "./own-slots.js";
+import { hasLimits, inheritedBy, limitsIn, mergeOptions } from "./task-defaults.js";
 import { taskName } from "./task-names.js";
 import { type TaskOptions, toWish } from "./task-options.js";
-import { toRateLimit } from "./task-policies.js";
 import type { TaskHandler } from "./task-worker.js";
 
 /** The options of `create` for a declared task, which supplies the type and takes the input as an argument. */
@@ -23,7 +23,7 @@ export type DeclaredTaskOptions = Omit<TaskOptions, "type" | "input">;
 
 const PER_TASK = ["id", "idempotencyKey", "runAt"] as const;
 
-/** Options that all tasks of a declared type have, unless `create` overrides them. */
+/** Options that all tasks of a declared type have, unless `create` has the same option or a conflicting one. */
 export type TaskDefaults = Omit<DeclaredTaskOptions, (typeof PER_TASK)[number]>;
 
 /** A declared task as its creators see it. */
@@ -136,40 +136,11 @@ export interface Declaration {
 
 /** Returns the spec of one task of a declared type. It marks the limits that the task has from the declaration. @throws InvalidOptionError */
 export function specOf(declared: Declaration, input: unknown, options: DeclaredTaskOptions = {}): TaskWish {
-  const spec = toWish(mergeOptions(declared, input, options));
-  const { limit, rateLimit, limits } = declared.defaults;
-  if ((limit ?? rateLimit ?? limits) === undefined) return spec;
-  const inherited = limitsIn(declared.name, {
-    limit: options.limit === undefined ? limit : undefined,
-    rateLimit: options.rateLimit === undefined ? rateLimit : undefined,
-    limits: options.limits === undefined ? limits : undefined,
-  });
-  return inherited.length === 0 ? spec : { ...spec, declaredLimits: inherited.map(gateOf) };
-}
-
-interface LimitOptions {
-  readonly limit?: TaskOptions["limit"];
-  readonly rateLimit?: TaskOptions["rateLimit"];
-  readonly limits?: TaskOptions["limits"];
-}
-
-/** Returns all limits in the validated options of a task type. */
-export function limitsIn(
-  type: string,
-  { limit, rateLimit, limits = [] }: LimitOptions,
-): readonly (TaskLimit | RateLimit)[] {
-  const all = [...limits];
-  if (limit !== undefined) all.push(limit);
-  if (rateLimit !== undefined) all.push(toRateLimit(rateLimit, type));
-  return all;
-}
-
-/** Merges a declaration's defaults with the options of one task. @throws InvalidOptionError */
-function mergeOptions({ name, defaults }: Declaration, input: unknown, options: DeclaredTaskOptions = {}): TaskOptions {
   leftOut("", record("options", options), ["type", "input"]);
-  const given = Object.entries(options).filter(([, value]) => value !== undefined);
-  const retry = defaults.retry && options.retry && { retry: { ...defaults.retry, ...record("retry", options.retry) } };
-  return { ...defaults, ...Object.fromEntries(given), ...retry, type: name, input };
+  const inherited = inheritedBy(declared.name, declared.defaults, options);
+  const spec = toWish({ ...mergeOptions(inherited, options), type: declared.name, input });
+  const gates = hasLimits(inherited) ? limitsIn(declared.name, inherited).map(gateOf) : [];
+  return gates.length === 0 ? spec : { ...spec, declaredLimits: gates };
 }
 
 /** The input is stored as it was given: the worker applies the schema's transformations. @throws InvalidOptionError */

@@ -170,8 +170,16 @@ const FIELDS: Readonly<Partial<Record<string, string>>> = {
   timeoutMs: "runMs",
   runAt: "runAtMs",
 };
-/** A debounced call creates no task of its own, and takes its delay from `debounce`. */
-const NOT_WITH_DEBOUNCE = ["id", "idempotencyKey", "delayMs", "runAt", "replace"] as const;
+/** The pairs that one task cannot have. A debounced call creates no task of its own, and takes its delay from `debounce`. */
+export const CONFLICTS = [
+  ["timeoutMs", "runMs"],
+  ["runAt", "delayMs"],
+  ["debounce", "id"],
+  ["debounce", "idempotencyKey"],
+  ["debounce", "delayMs"],
+  ["debounce", "runAt"],
+  ["debounce", "replace"],
+] as const;
 const WORK_OPTIONS = ["id", "capabilities", "slots", "prefetch", "finishOnStop", "types", "metadata"];
 const PRIORITY_MAX = 9;
 
@@ -191,14 +199,14 @@ export function toWish(options: TaskOptions): TaskWish {
 
 function checkConflicts(options: TaskOptions): void {
   // oxlint-disable-next-line typescript/no-deprecated -- the older spellings stay supported
-  const { timeoutMs, runMs, retry, attempts, backoffMs, runAt, delayMs, debounce } = options;
+  const { timeoutMs, runMs, retry, attempts, backoffMs } = options;
   notBoth("timeoutMs", timeoutMs, "runMs", runMs);
   notBoth("retry.maxAttempts", retry?.maxAttempts, "attempts", attempts);
   notBoth("retry.initialDelayMs", retry?.initialDelayMs, "backoffMs", backoffMs);
-  if (runAt !== undefined && delayMs !== undefined)
-    throw new InvalidOptionError("delayMs", delayMs, "left out when runAt is given");
-  const other = debounce && NOT_WITH_DEBOUNCE.find((name) => options[name] !== undefined);
-  if (other !== undefined) throw new InvalidOptionError(other, options[other], "left out when debounce is given");
+  for (const [one, other] of CONFLICTS) {
+    if (options[one] === undefined || options[other] === undefined) continue;
+    throw new InvalidOptionError(other, options[other], `left out when ${one} is given`);
+  }
 }
 
 /** Checks that exactly one of the two is given. @throws InvalidOptionError */

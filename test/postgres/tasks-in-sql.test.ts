@@ -197,8 +197,9 @@ test("a task from SQL has its type's declared options, and is dead with a warnin
   await migrate("declared");
   const flaky = task("flaky", operation<unknown, number>(), { retry: { maxAttempts: 5, initialDelayMs: 0 } });
   const merged = task("merged", operation<unknown, void>(), { debounce: { key: "k", delayMs: 1 } });
-  await rows(`select declared.create_task('flaky', null, '{"id": "a"}'), declared.create_task('merged', '7', '{"id": "b"}'),
+  await rows(`select declared.create_task('flaky', null, '{"id": "a"}'), 
     declared.create_task('flaky', null, '{"id": "c", "retry": {"maxAttempts": 2}}')`);
+  const b = String((await rows("select declared.create_task('merged', '7') as id"))[0]?.["id"]);
   await rows("insert into declared.task_inbox (format, id, task) values (2, 'd', '{')");
   const frozen = '{"type": "flaky", "input": {"to": "zoë"}, "options": {"priority": 3}}';
   await rows("insert into declared.task_inbox (format, id, task) values (2, 'e', $1)", Buffer.from(frozen));
@@ -210,20 +211,39 @@ test("a task from SQL has its type's declared options, and is dead with a warnin
     warnings,
   );
   expect(await app.tasks.result("a")).toBe(5);
-  await expect(app.tasks.result("b")).rejects.toThrow("debounce");
+  await expect(app.tasks.result(b)).rejects.toThrow("debounce");
   await expect(app.tasks.result("c")).rejects.toThrow("attempt 2 failed");
-  await expect(app.tasks.redrive("b")).rejects.toThrow("create a new task");
-  for (const id of ["b", "d"])
+  await expect(app.tasks.redrive(b)).rejects.toThrow("create a new task");
+  for (const id of [b, "d"])
     expect(warnings).toContainEqual(expect.objectContaining({ event: "task.notAdmitted", task: id }));
   await expect
-    .poll(() => rows("select * from declared.tasks order by id"), PATIENT)
+    .poll(() => rows("select * from declared.tasks order by type = 'merged', id"), PATIENT)
     .toMatchObject([
       { id: "a", state: "completed", attempts: 4, result: 5, error: null, ended_at: expect.any(Date) as Date },
-      { id: "b", type: "merged", state: "dead", input: 7, error: expect.stringContaining("debounce") as string },
       { id: "c", state: "dead", attempts: 2, result: null, error: "busy" },
       { id: "d", state: "dead" },
       { id: "e", state: "completed", priority: 3, input: { to: "zoë" } },
+      { id: b, type: "merged", state: "dead", input: 7, error: expect.stringContaining("debounce") as string },
     ]);
+});
+
+test("an option from SQL replaces the default that it conflicts with, also in a declaration that comes later", async () => {
+  const limits = [{ key: "all", max: 5 }];
+  const remind = task("remind", operation<unknown, void>(), { delayMs: 86_400_000, timeoutMs: 60_000, limits });
+  const limit = { key: "own", max: 1 };
+  const create = (id: string, runAt: number) =>
+    rows("select replaced.create_task('remind', null, $1)", json({ id, runAt, runMs: 30_000, limit }));
+  await using app = await start("replaced");
+  await create("early", 0);
+  await create("moved", Date.UTC(2150, 0));
+  expect(await app.tasks.reschedule("moved", { delayMs: 0 })).toBe(true);
+  expect((await app.tasks.explain("early")).state).not.toBe("delayed");
+  await app.tasks.work(remind.handler(() => {}));
+  await create("late", 0);
+  for (const id of ["early", "moved", "late"]) {
+    await app.tasks.result(id);
+    expect((await app.tasks.explain(id)).limits).toEqual([limit, ...limits]);
+  }
 });
 
 test("the view agrees with the API on tasks in memory and in the backlog", async () => {

@@ -3,6 +3,7 @@ import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import { HandlerError, operation } from "../../src/index.js";
 import { task, taskFailureOf, tasks } from "../../src/services.js";
+import { type DeclaredTaskOptions, specOf, type TaskDefaults } from "../../src/tasks/task-definition.js";
 import { ENGINES } from "../coordination/engines.js";
 import { hostedTree } from "../coordination/kit.js";
 
@@ -36,6 +37,46 @@ test.for(ENGINES)("$name: a declaration types input, result and errors, and supp
   const failure = taskFailureOf(charge, error);
   expect(failure?.code === "DECLINED" && failure.details.limit).toBe(100);
   expect(taskFailureOf(ping, error)).toBeUndefined();
+});
+
+const DEBOUNCE = { key: "k", delayMs: 5 };
+const ONE = { key: "k", max: 1 };
+const TWO = { key: "k", max: 2 };
+const OTHER = { key: "other", max: 3 };
+
+test.for<readonly [TaskDefaults, DeclaredTaskOptions, object]>([
+  [{ delayMs: 9 }, { runAt: 7 }, { runAtMs: 7 }],
+  [{ delayMs: 9, replace: { key: "k" } }, { debounce: DEBOUNCE }, { debounce: DEBOUNCE }],
+  [{ debounce: DEBOUNCE }, { delayMs: 0 }, { delayMs: 0 }],
+  [{ debounce: DEBOUNCE }, { runAt: 7 }, { runAtMs: 7 }],
+  [{ debounce: DEBOUNCE }, { id: "x" }, { id: "x" }],
+  [{ debounce: DEBOUNCE }, { idempotencyKey: "x" }, { idempotencyKey: "x" }],
+  [{ debounce: DEBOUNCE }, { replace: { key: "k" } }, { replace: { key: "k", cancelsRunning: false } }],
+  [{ timeoutMs: 9 }, { runMs: 7 }, { runMs: 7 }],
+  [{ runMs: 9 }, { timeoutMs: 7 }, { runMs: 7 }],
+  [{ attempts: 9, backoffMs: 9 }, { retry: { maxAttempts: 7 } }, { attemptsMax: 7, backoffMs: 9 }],
+  [{ backoffMs: 9 }, { retry: { initialDelayMs: 7 } }, { backoffMs: 7 }],
+  [{ retry: { maxAttempts: 9, initialDelayMs: 9 } }, { attempts: 7 }, { attemptsMax: 7, backoffMs: 9 }],
+  [{ retry: { initialDelayMs: 9 } }, { backoffMs: 7 }, { backoffMs: 7 }],
+  [{ retry: { maxDelayMs: 5 } }, { retry: { initialDelayMs: 7 } }, { backoffMs: 7, retry: { maxDelayMs: 7 } }],
+  [{ retry: { initialDelayMs: 9 } }, { retry: { maxDelayMs: 7 } }, { backoffMs: 7, retry: { maxDelayMs: 7 } }],
+  [{ limit: ONE }, { limits: [TWO] }, { limits: [TWO] }],
+  [{ limits: [ONE, OTHER] }, { limit: TWO }, { limits: [TWO, OTHER], declaredLimits: ["permit other"] }],
+  [{ limits: [{ ...ONE, perMs: 9 }] }, { rateLimit: { max: 2, perMs: 7 } }, { rateLimit: { ...TWO, perMs: 7 } }],
+  [{ rateLimit: { max: 1, perMs: 9 } }, { limits: [{ ...TWO, perMs: 7 }] }, { limits: [{ ...TWO, perMs: 7 }] }],
+])("the declared %j gives way to %j", ([defaults, options, terms]) => {
+  expect(specOf(task("k", operation(), defaults), undefined, options)).toEqual({ id: "", type: "k", ...terms });
+});
+
+test.for<DeclaredTaskOptions>([
+  { runAt: 7, delayMs: 7 },
+  { retry: { initialDelayMs: 7, maxDelayMs: 5 } },
+  { limit: ONE, limits: [TWO] },
+  { limits: 7 as never },
+  { retry: null as never },
+])("a task's own options %j are still rejected", (options) => {
+  const declared = task("k", operation(), { delayMs: 9, limit: OTHER, retry: { maxDelayMs: 9 } });
+  expect(() => specOf(declared, undefined, options)).toThrow(expect.objectContaining({ code: "INVALID_OPTION" }));
 });
 
 test("schemas reject input at the creator, and fail a task for good at the worker", async () => {

@@ -16,7 +16,8 @@ import { creationMsOf } from "./inbox-order.js";
 /** Returns the task's spec with its declared options, or why they reject it. Undefined if no declaration is new to it. */
 export function declaredSpecOf(board: Board, id: string, row: TaskRow): TaskWish | string | undefined {
   if (row[1]?.givenOptions === undefined || row[1].retried !== undefined) return undefined;
-  const { givenOptions, ...terms } = row[1];
+  // The declaration may move the given `limit` and `rateLimit` into `limits`.
+  const { givenOptions, limit: _limit, rateLimit: _rateLimit, ...terms } = row[1];
   const declared = board.context.declare?.(row[0], givenOptions);
   return typeof declared === "object" ? { ...terms, ...declared, id, input: row[6] } : declared;
 }
