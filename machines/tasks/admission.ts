@@ -1,21 +1,17 @@
 /**
  * Flow control: what a due task passes before it is offered to the workers.
  *
- * It first takes a permit of its concurrency limit, then an allowance of its rate limit. While it lacks one it is
- * `limited`, and holds no worker slot. A task of a paused type holds neither, because other types may share its keys.
- *
- * A task with a fair key or with `limits` passes its limits one by one, and waits in the lines of `limit-lines.ts`.
+ * It passes its limits one by one, and waits for a full one in the lines of `limit-lines.ts`. Meanwhile it is `limited`,
+ * and holds no worker slot. A task of a paused type holds no limit, because other types may share its keys.
  */
 import { stallGate } from "./backlog/stored-order.js";
 import type { Board } from "./board.js";
 import { place } from "./claims.js";
 import { withDeclaredLimits } from "./declared-limits.js";
 import {
+  awaitedGate,
   type Gate,
   gateOf,
-  gateWaitOf,
-  hasLines,
-  isHeldInLine,
   isRateGate,
   joinLine,
   keyOfGate,
@@ -23,11 +19,13 @@ import {
   limitAt,
   linesAt,
   mayDeadlock,
+  permitGates,
+  plainLine,
   swapPlaces,
 } from "./limit-lines.js";
 import { findPredecessor } from "./predecessors.js";
 import { dequeue, givePermitBack, takePermit } from "./queues.js";
-import { nextThrottled, returnAllowances, takeAllowance, throttledTable } from "./rate-limits.js";
+import { returnAllowances, takeAllowance } from "./rate-limits.js";
 import type { RateLimit, TaskLimit } from "./requests.js";
 import { isRate, limitsOf, type Stand, type Task, usesFairness } from "./rows.js";
 import { endTurn, nextTurn } from "./turns.js";
@@ -35,6 +33,7 @@ import { waitStartMs } from "./waits.js";
 
 /** How many fair keys a gate passes over because their next tasks are in an overflow. */
 const SKIPPED_MAX = 16;
+const NO_GATES: readonly Gate[] = [];
 
 /** The task is due: a worker gets it, or it waits. */
 export function admit(board: Board, task: Task): void {
@@ -52,12 +51,12 @@ export function isKeyed({ limit, rateLimit, limits }: Task): boolean {
   return limit !== null || rateLimit !== null || limits !== null;
 }
 
+/** Without a fair key or `limits`, a task waits for its `limit` in order of arrival, whatever its priority. */
 export function passLimits(board: Board, task: Task): void {
-  if (usesFairness(task) && isKeyed(task)) passGates(board, task, []);
-  else if (task.limit !== null && !takeInOrder(board, task, task.limit))
-    hold(board, task.id, `limited ${task.limit.key}`);
-  else if (!isKeyed(task) || !board.isPaused(task.type)) passRateLimit(board, task);
-  else parkPermitted(board, task);
+  const { limit } = task;
+  if (limit === null || usesFairness(task)) passGates(board, task, NO_GATES);
+  else if (takeInOrder(board, task, limit)) passGates(board, task, [gateOf(limit)]);
+  else hold(board, task.id, plainLine(gateOf(limit)));
 }
 
 /** Takes a limit, unless an earlier task of the sequence has to (TK14). The gate then finds that task by an alarm. */
@@ -69,32 +68,14 @@ function takeInOrder(board: Board, { id, type }: Task, limit: TaskLimit | RateLi
   return false;
 }
 
-/** The task has a permit if it needs one. */
-function passRateLimit(board: Board, task: Task): void {
-  const { rateLimit } = task;
-  if (rateLimit === null) return place(board, task);
-  const gate = gateOf(rateLimit);
-  // TK13: `throttled` would hide that this task holds a permit.
-  if (hasLines(board, gate) || isHeldInLine(board, gate)) return passGates(board, task, permitGates(task));
-  const table = throttledTable(rateLimit.key);
-  if (board.size(table) === 0 && takeAllowance(board, rateLimit)) place(board, task);
-  else hold(board, task.id, table);
-}
-
 /** An interrupted task goes on with the permits that it had, unless its type is paused. */
 export function passAgain(board: Board, task: Task): void {
-  if (isKeyed(task) && (usesFairness(task) || board.isPaused(task.type))) passGates(board, task, permitGates(task));
-  else passRateLimit(board, task);
-}
-
-function permitGates(task: Task): readonly Gate[] {
-  return limitsOf(task)
-    .filter((limit) => !isRate(limit))
-    .map(gateOf);
+  passGates(board, task, permitGates(task));
 }
 
 /** Takes the limits that the task does not hold yet, and waits at the first that is full or has others waiting. */
 function passGates(board: Board, task: Task, passed: readonly Gate[]): void {
+  if (!isKeyed(task)) return place(board, task);
   if (board.isPaused(task.type)) {
     park(board, task);
     return freeGates(board, passed);
@@ -135,8 +116,8 @@ function freeGates(board: Board, gates: readonly Gate[]): void {
   }
 }
 
-/** Lets tasks through a gate that has lines, in turns (TK12). */
-function placeInTurns(board: Board, gate: Gate): void {
+/** Lets the tasks that wait at a gate through, in turns (TK12). */
+export function placeInTurns(board: Board, gate: Gate): void {
   let skipped = 0;
   while (!board.isFull) {
     const turn = nextTurn(board, linesAt(board, gate));
@@ -148,7 +129,7 @@ function placeInTurns(board: Board, gate: Gate): void {
       endTurn(board, turn);
       continue;
     }
-    const held = leaveLine(board, next, gate) ?? (isRateGate(gate) ? permitGates(next) : []);
+    const held = leaveLine(board, next, gate);
     endTurn(board, turn);
     passGates(board, next, board.isPaused(next.type) ? held : [...held, gate]);
   }
@@ -199,12 +180,6 @@ export function park(board: Board, { id, type }: Task): void {
   hold(board, id, `parked ${type}`);
 }
 
-/** The permit was taken a moment ago, so giving it back unblocks no other task. */
-function parkPermitted(board: Board, task: Task): void {
-  if (task.limit !== null) givePermitBack(board, task.limit.key);
-  park(board, task);
-}
-
 /** A task that has passed its limits will not start after all. */
 export function releaseLimits(board: Board, task: Task): void {
   if (isKeyed(task)) freeGates(board, limitsOf(task).map(gateOf));
@@ -212,61 +187,24 @@ export function releaseLimits(board: Board, task: Task): void {
 
 /** Removes a task that ends while it is `waiting` or `limited` from wherever it waits. */
 export function withdraw(board: Board, task: Task, { state, queue }: Stand): void {
-  const { id, type, limit, rateLimit } = task;
+  const { id, type } = task;
   if (queue !== null) dequeue(board, id, queue);
   if (state === "waiting") return releaseLimits(board, task);
   if (board.drop(`parked ${type}`, id)) return;
-  const wait = gateWaitOf(board, id);
-  if (wait !== undefined) {
-    const [gate, held] = wait;
-    leaveLine(board, task, gate);
-    placeInTurns(board, gate);
-    freeGates(board, held);
-  } else if (rateLimit !== null && board.drop(throttledTable(rateLimit.key), id)) {
-    placeThrottled(board, rateLimit.key);
-    if (limit !== null) freePermit(board, limit.key);
-  } else if (limit !== null) {
-    board.delete(`limited ${limit.key}`, id);
-    placePermitted(board, limit.key);
-  }
+  const gate = awaitedGate(board, task);
+  if (gate === undefined) return;
+  const held = leaveLine(board, task, gate);
+  placeInTurns(board, gate);
+  freeGates(board, held);
 }
 
 /** A task with this key has ended, or waits no more: the next ones may run. */
 export function freePermit(board: Board, key: string): void {
   givePermitBack(board, key);
-  placePermitted(board, key);
-}
-
-export function placePermitted(board: Board, key: string): void {
-  while (!board.isFull) {
-    if (hasLines(board, `permit ${key}`)) return placeInTurns(board, `permit ${key}`);
-    const first = board.table(`limited ${key}`).first();
-    const next = first === undefined ? "closed" : letThrough(board, `permit ${key}`, first);
-    if (next === "closed" || next === "skipped") return;
-    if (next === "changed") continue;
-    board.delete(`limited ${key}`, next.id);
-    if (board.isPaused(next.type)) park(board, next);
-    else passRateLimit(board, next);
-  }
-  board.wake(`permit ${key}`, 0);
+  placeInTurns(board, `permit ${key}`);
 }
 
 export function freeAllowances(board: Board, key: string, count: number): void {
   returnAllowances(board, key, count);
-  placeThrottled(board, key);
-}
-
-export function placeThrottled(board: Board, key: string): void {
-  while (!board.isFull) {
-    if (hasLines(board, `throttle ${key}`)) return placeInTurns(board, `throttle ${key}`);
-    const next = nextThrottled(board, key);
-    if (next === null) return;
-    if (!board.isPaused(next.type)) place(board, next);
-    else {
-      returnAllowances(board, key, 1);
-      park(board, next);
-      if (next.limit !== null) freePermit(board, next.limit.key);
-    }
-  }
-  board.wake(`throttle ${key}`, 0);
+  placeInTurns(board, `throttle ${key}`);
 }

@@ -1,6 +1,6 @@
 /** What the board does by itself: when a time is over, or where one record could not hold all. */
 import { spokenDuration } from "../state/spoken-duration.js";
-import { freeAllowances, placePermitted, placeThrottled } from "./admission.js";
+import { freeAllowances, placeInTurns } from "./admission.js";
 import { becomeDue } from "./backlog/inbox-order.js";
 import type { Board } from "./board.js";
 import { fill } from "./claims.js";
@@ -24,8 +24,8 @@ const RINGS: Readonly<Record<string, Ring>> = {
   left: endLease,
   fill: (board, worker) => fill(board, worker, expire),
   mark: markWorkers,
-  permit: placePermitted,
-  throttle: placeThrottled,
+  permit: (board, key) => placeInTurns(board, `permit ${key}`),
+  throttle: (board, key) => placeInTurns(board, `throttle ${key}`),
   window: (board, window) => freeAllowances(board, ...endWindow(board, window)),
   [DECLARED_ALARM]: applyDeclaredLimits,
   pause: parkWaiting,

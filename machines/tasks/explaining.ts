@@ -1,11 +1,14 @@
 /** Why a task does not go on, in one sentence with what would change that (TK6). */
+import { isSameData } from "../state/plain-data.js";
 import { spokenDuration } from "../state/spoken-duration.js";
 import { findEarlierOverflow, findEarlierRows } from "./backlog/stored-order.js";
 import type { Board } from "./board.js";
 import { ableKinds, isAble, isAvoided } from "./crew.js";
 import type { PausedType, TaskDescription, TaskSummary, WorkerDescription } from "./descriptions.js";
 import {
+  awaitedGate,
   contendedLimitOf,
+  countAt,
   gateOf,
   type GateWait,
   gateWaitOf,
@@ -13,17 +16,18 @@ import {
   limitAt,
   lineOf,
   linesAt,
+  plainLine,
 } from "./limit-lines.js";
 import { findObstacle } from "./obstacles.js";
 import { ownerOf } from "./owners.js";
 import { describePause } from "./pauses.js";
 import { permitsOf, queueFor } from "./queues.js";
-import { oldestWindowMs, throttledTable } from "./rate-limits.js";
+import { oldestWindowMs } from "./rate-limits.js";
 import type { RateLimit } from "./requests.js";
 import { explainHolders, explainRevoked, handlerWaitMs, revokedClaimOf } from "./revoked-claims.js";
 import { isRate, limitsOf, type Stand, type Task } from "./rows.js";
 import { positionOf, sequenceOf } from "./sequences.js";
-import { describeTurns } from "./turns.js";
+import { describeTurns, nextTurn } from "./turns.js";
 import { dueMsOf } from "./waits.js";
 
 export function summaryOf(board: Board, id: string): TaskSummary {
@@ -154,28 +158,27 @@ function explainObstacle(board: Board, task: Task): string {
   return obstacle === null ? "" : `; also, ${obstacle.message}`;
 }
 
+/** The limit of the task whose turn it is applies. An earlier start counts for the period that it had. */
 function explainGate(board: Board, task: Task, [gate, held]: GateWait): string {
-  const limit = limitAt(task, gate);
-  const waiting = linesAt(board, gate).reduce((sum, line) => sum + board.size(line), 0);
+  const own = limitAt(task, gate);
+  const first = nextTurn(board, linesAt(board, gate))?.task;
+  const limit = first === undefined ? own : limitAt(board.task(first), gate);
   const rule = isRate(limit) ? describeRate(limit) : describeLimit(board, limit.key, limit.max);
-  return [
-    `${rule}: ${describeWaiting(waiting)}`,
-    ...(task.fairKey === null ? [] : [describeTurns(board, lineOf(task, gate), task.fairKey)]),
-    ...(held.length === 0 ? [] : [`it has passed ${held.map(keyOfGate).join(", ")}`]),
-  ].join("; ");
+  const isInOrder = !isRate(limit) && board.get(plainLine(gate), task.id) !== undefined;
+  const clauses = [`${rule}: ${isInOrder ? "it waits until one ends" : describeWaiting(countAt(board, gate))}`];
+  if (task.fairKey !== null) clauses.push(describeTurns(board, lineOf(task, gate), task.fairKey));
+  if (held.length > 0) clauses.push(`it has passed ${held.map(keyOfGate).join(", ")}`);
+  if (!isSameData(limit, own)) clauses.push(`that is the limit of task ${first}, which is ahead of this one`);
+  const windowMs = isRate(limit) ? (oldestWindowMs(board, limit.key) ?? 0) : 0;
+  if (isRate(limit) && windowMs > limit.perMs)
+    clauses.push(`starts under an earlier limit still count for ${spokenDuration(windowMs)} each`);
+  return clauses.join("; ");
 }
 
 function explainLimit(board: Board, task: Task): string {
-  const { id, limit, rateLimit } = task;
-  const wait = gateWaitOf(board, id);
-  if (wait !== undefined) return explainGate(board, task, wait);
-  if (rateLimit !== null && board.get(throttledTable(rateLimit.key), id) !== undefined)
-    return explainRateLimit(board, id, rateLimit);
-  if (limit === null || board.get(`limited ${limit.key}`, id) === undefined) return explainLimitAhead(board, task);
-  const first = board.task(board.table(`limited ${limit.key}`).first() ?? id);
-  const { max } = first.limit ?? limit;
-  const whose = max === limit.max ? "" : `; that is the limit of task ${first.id}, which is ahead of this one`;
-  return `${describeLimit(board, limit.key, max)}: it waits until one ends${whose}`;
+  const gate = awaitedGate(board, task);
+  if (gate === undefined) return explainLimitAhead(board, task);
+  return explainGate(board, task, gateWaitOf(board, task.id) ?? [gate, []]);
 }
 
 function describeLimit(board: Board, key: string, max: number): string {
@@ -196,21 +199,6 @@ function explainLimitAhead(board: Board, task: Task): string {
   const limit = contendedLimitOf(board, task);
   if (limit === undefined) return "waits for others with its key";
   return explainGate(board, { ...task, fairKey: null }, [gateOf(limit), []]);
-}
-
-/** Tasks pass in order, so the limit of the first one applies. An earlier start counts for the period that it had. */
-function explainRateLimit(board: Board, id: string, own: RateLimit): string {
-  const waiting = board.table(throttledTable(own.key));
-  const first = board.task(waiting.first() ?? id);
-  const { key, max, perMs } = first.rateLimit ?? own;
-  const windowMs = oldestWindowMs(board, key) ?? perMs;
-  return [
-    `${describeRate({ key, max, perMs })}: ${describeWaiting(waiting.size)}`,
-    ...(max === own.max && perMs === own.perMs
-      ? []
-      : [`that is the limit of task ${first.id}, which is ahead of this one`]),
-    ...(windowMs > perMs ? [`starts under an earlier limit still count for ${spokenDuration(windowMs)} each`] : []),
-  ].join("; ");
 }
 
 function explainWait(board: Board, task: Task, stand: Stand): string {

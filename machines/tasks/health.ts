@@ -5,8 +5,7 @@ import { describeFullMemory, isMemoryFullFor } from "./backlog/room.js";
 import { stalledGates } from "./backlog/stored-order.js";
 import type { Board } from "./board.js";
 import type { OldRate, TasksHealth } from "./descriptions.js";
-import { countAt } from "./limit-lines.js";
-import { throttledTable } from "./rate-limits.js";
+import { countAt, type Gate, limitAt, linesAt } from "./limit-lines.js";
 import type { RateLimit } from "./requests.js";
 import { recentCuts } from "./retention-cuts.js";
 import { findRetrying } from "./retrying.js";
@@ -23,7 +22,7 @@ const OLD_RATES_MAX = 5;
 export function healthOf(board: Board): TasksHealth {
   const lanes = allLanes(board);
   const keys = Array.from(board.entries("allowances"), ([key]) => key);
-  const throttled = keys.filter((key) => board.size(throttledTable(key)) > 0);
+  const throttled = keys.filter((key) => countAt(board, `throttle ${key}`) > 0);
   const windows = throttled.length === 0 ? new Map<string, Window[]>() : windowsByKey(board);
   const rated = lanesByRateKey(lanes);
   const oldRates = throttled.flatMap(
@@ -74,9 +73,11 @@ function findBehindMemory(board: Board, lanes: readonly Lane[]): NonNullable<Tas
 /** The newest waiting task has the rate that is wanted now. */
 function findOldRate(board: Board, key: string, windows: readonly Window[], lanes: readonly Lane[]): OldRate | null {
   let [newestMs, newest, slowest]: [number, RateLimit | null, RateLimit | null] = [-Infinity, null, null];
-  for (const [id] of board.entries(throttledTable(key))) {
-    const { rateLimit, createdMs } = board.task(id);
-    if (rateLimit === null) continue;
+  const gate: Gate = `throttle ${key}`;
+  for (const [id] of linesAt(board, gate).flatMap((line) => Array.from(board.entries(line)))) {
+    const task = board.task(id);
+    const { createdMs } = task;
+    const rateLimit = limitAt(task, gate) as RateLimit;
     if (createdMs >= newestMs) [newestMs, newest] = [createdMs, rateLimit];
     if (slowest === null || isSlower(rateLimit, slowest)) slowest = rateLimit;
   }
@@ -88,7 +89,7 @@ function findOldRate(board: Board, key: string, windows: readonly Window[], lane
     : oldWindows(newest, windows);
   if (cause === null) return null;
   const reason = `the rate limit ${key} is now ${rateText(newest)}, but ${cause}`;
-  return { key, waiting: board.size(throttledTable(key)) + countIn(lanes), reason };
+  return { key, waiting: countAt(board, gate) + countIn(lanes), reason };
 }
 
 function lanesByRateKey(lanes: readonly Lane[]): ReadonlyMap<string, readonly Lane[]> {

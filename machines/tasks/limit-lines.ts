@@ -1,16 +1,16 @@
 /**
- * Where a task with a fair key or with several limits waits for one of its limits.
+ * Where a task waits for one of its limits.
  *
  * A gate names a limit by its kind and key. `lines <gate>` has its lines (see `turns.ts`), one for each priority. A task
  * keeps the gates that it has passed while it waits at the next: `at gate` has both for each task. `awaits <gate>` counts,
  * by the gate at which they wait, the tasks that hold a gate. That graph has no cycle (TK13).
  *
- * Other tasks wait in `limited <key>` and `throttled <key>`, which count as one more line of the gate.
+ * Each gate has one more line, its plain line, which ignores priority. `limited <key>` has the tasks that wait for their
+ * `limit` and have no fair key. `throttled <key>` has those that release 0.4.0 has queued for their `rateLimit`.
  */
 import { type Board, weigh } from "./board.js";
-import { throttledTable } from "./rate-limits.js";
 import type { RateLimit, TaskLimit } from "./requests.js";
-import { type Gate, gateOf, limitsOf, type Task } from "./rows.js";
+import { type Gate, gateOf, isRate, limitsOf, type Task } from "./rows.js";
 import { countTurns, joinTurns, leaveTurns, type LineCounts } from "./turns.js";
 
 export { type Gate, gateOf };
@@ -36,20 +36,29 @@ export function gateWaitOf(board: Board, id: string): GateWait | undefined {
   return board.get(AT_GATE, id) as GateWait | undefined;
 }
 
-export function hasLines(board: Board, gate: Gate): boolean {
-  return board.size(AT_GATE) > 0 && board.size(`lines ${gate}`) > 0;
-}
-
 export function lineOf({ priority, fairKey }: Task, gate: Gate): string {
   return `line ${priority} ${fairKey !== null} ${gate}`;
 }
 
-function plainLine(gate: Gate): string {
-  return isRateGate(gate) ? throttledTable(keyOfGate(gate)) : `limited ${keyOfGate(gate)}`;
+export function plainLine(gate: Gate): string {
+  return `${isRateGate(gate) ? "throttled" : "limited"} ${keyOfGate(gate)}`;
+}
+
+export function permitGates(task: Task): readonly Gate[] {
+  return limitsOf(task)
+    .filter((limit) => !isRate(limit))
+    .map(gateOf);
 }
 
 export function isWaitingAt(board: Board, id: string, gate: Gate): boolean {
   return gateWaitOf(board, id)?.[0] === gate || board.get(plainLine(gate), id) !== undefined;
+}
+
+/** Returns the gate in one of whose lines the task waits. */
+export function awaitedGate(board: Board, task: Task): Gate | undefined {
+  return limitsOf(task)
+    .map(gateOf)
+    .find((gate) => isWaitingAt(board, task.id, gate));
 }
 
 /** Whether the task `id` has the same list of `limits` as `other`, and waits at one that comes before this gate. */
@@ -75,8 +84,10 @@ export function countInLine(board: Board, task: Task, gate: Gate): LineCounts {
 
 /** Those in which tasks wait. */
 export function linesAt(board: Board, gate: Gate): readonly string[] {
-  const lines = Array.from(board.entries(`lines ${gate}`), ([line]) => line);
-  return board.size(plainLine(gate)) === 0 ? lines : [plainLine(gate), ...lines];
+  const plain = plainLine(gate);
+  const lines = board.size(plain) === 0 ? [] : [plain];
+  if (board.size(AT_GATE) > 0) for (const [line] of board.entries(`lines ${gate}`)) lines.push(line);
+  return lines;
 }
 
 /** Returns the first of the task's limits for which tasks wait. */
@@ -91,17 +102,18 @@ export function joinLine(board: Board, task: Task, wait: GateWait): void {
   if (task.fairKey === null) board.set(line, task.id, true);
   else joinTurns(board, line, task.id, task.fairKey);
   board.set(AT_GATE, task.id, wait);
+  board.usesFairness = true;
   board.count(weigh(wait));
   countWait(board, wait, 1);
 }
 
-/** Returns the gates that the task holds, or null if it was in the gate's plain line. */
-export function leaveLine(board: Board, task: Task, gate: Gate): readonly Gate[] | null {
+/** Returns the gates that the task holds. */
+export function leaveLine(board: Board, task: Task, gate: Gate): readonly Gate[] {
   const wait = gateWaitOf(board, task.id);
   const line = wait === undefined ? plainLine(gate) : lineOf(task, gate);
   leaveTurns(board, line, task.id);
   board.delete(line, task.id);
-  if (wait === undefined) return null;
+  if (wait === undefined) return isRateGate(gate) ? permitGates(task) : [];
   if (board.size(line) === 0) board.delete(`lines ${gate}`, line);
   board.delete(AT_GATE, task.id);
   countWait(board, wait, -1);
@@ -123,11 +135,6 @@ function countWait(board: Board, [gate, held]: GateWait, change: number): void {
     const count = Number(board.get(`awaits ${each}`, gate) ?? 0) + change;
     board.set(`awaits ${each}`, gate, count === 0 ? undefined : count);
   }
-}
-
-/** Whether a task holds this gate while it waits at another. */
-export function isHeldInLine(board: Board, gate: Gate): boolean {
-  return board.size(AT_GATE) > 0 && board.size(`awaits ${gate}`) > 0;
 }
 
 /** Whether this wait could close a cycle. Tasks in `throttled <key>` may hold a permit that the graph does not show. */

@@ -5,16 +5,11 @@
  * after the root has learned that the handler started, or that it never will. Counting from the assignment would not do:
  * a slow link or a prefetching worker could bunch the starts together.
  *
- * `allowances` counts by key those in use. `throttled <key>` has the tasks that wait for one, `starting` the claims
- * whose start is not reported yet, and `cooling` counts those that each timer gives back.
+ * `allowances` counts by key those in use. `starting` has the claims whose start is not reported yet, and `cooling`
+ * counts the allowances that each timer gives back. Tasks wait for one in the lines of `limit-lines.ts`.
  */
 import type { Board } from "./board.js";
 import type { RateLimit } from "./requests.js";
-import type { Task } from "./rows.js";
-
-export function throttledTable(key: string): string {
-  return `throttled ${key}`;
-}
 
 /** Returns false if all are in use. */
 export function takeAllowance(board: Board, { key, max }: RateLimit): boolean {
@@ -27,16 +22,6 @@ export function takeAllowance(board: Board, { key, max }: RateLimit): boolean {
 export function returnAllowances(board: Board, key: string, count: number): void {
   const used = Number(board.get("allowances", key) ?? 0) - count;
   board.set("allowances", key, used === 0 ? undefined : used);
-}
-
-/** Returns the first task that waits for this key and now has an allowance, or null. */
-export function nextThrottled(board: Board, key: string): Task | null {
-  const table = board.table(throttledTable(key));
-  const id = table.first();
-  const next = id === undefined ? null : board.task(id);
-  if (next === null || next.rateLimit === null || !takeAllowance(board, next.rateLimit)) return null;
-  table.delete(next.id);
-  return next;
 }
 
 export function awaitStart(board: Board, token: number, rateLimit: RateLimit | readonly RateLimit[]): void {
