@@ -16,7 +16,7 @@ import { countUnfinished } from "./reserve.js";
 import { keepEnd } from "./retention.js";
 import { forgetRetrying, rememberRetrying } from "./retrying.js";
 import { forgetRevoked, handlerWaitMs, rememberRevoked } from "./revoked-claims.js";
-import type { Claim, Stand, Task } from "./rows.js";
+import { type Claim, type Stand, type Task, toTaskRow } from "./rows.js";
 
 type Ending = Pick<TaskEnd, "state" | "message" | "result"> & Partial<Pick<TaskEnd, "by">>;
 
@@ -134,7 +134,7 @@ export function failAttempt(board: Board, task: Task, { error, isFinal }: Failur
   else board.wakeAt(board.alarmOf("due", id), dueMs);
 }
 
-/** Delays a running task without a failure. Even a delay of 0 takes a timer, so that others with its limits get a turn. */
+/** Delays a running task without a failure. */
 export function snoozeAttempt(board: Board, task: Task, delayMs: number): void {
   const { id } = task;
   if (cancelIfReplaced(board, task)) return;
@@ -145,8 +145,18 @@ export function snoozeAttempt(board: Board, task: Task, delayMs: number): void {
   board.note("task.snoozed", id, worker, { message: `for ${spokenDuration(delayMs)}` });
   takeBack(board, task, { avoids: null });
   setDueTime(board, id, dueMs);
+  movePosition(board, task, dueMs);
   if (mustSpill) spillDelayed(board, task, dueMs);
   else board.wakeAt(board.alarmOf("due", id), dueMs);
+}
+
+/** With its old position, a snoozed task would hold its limit of 1 while all older tasks get a worker before it. */
+function movePosition(board: Board, task: Task, dueMs: number): void {
+  const [, terms] = board.row(task.id);
+  if (terms?.position === undefined) return;
+  const row = toTaskRow(task, { ...terms, position: [Math.ceil(dueMs), board.token()] }, null);
+  board.add(task.id, row);
+  board.count(weigh(row)); // TK7
 }
 
 /** Ends a running task instead of queueing it again, if it has a successor (TK11). Returns whether it did. */

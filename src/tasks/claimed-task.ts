@@ -421,8 +421,8 @@ export class Claim implements ClaimedTask {
     const closing = { type: "task.fail", token: this.token, error, isFinal, ...snoozed } as const;
     const { crew, assignment } = this.#port;
     if (this.#isGivenUp) return;
-    if (this.isOpen && !this.isAborted && !this.isFailureLogged && snoozed === false)
-      logFailure(crew.board.node, assignment, thrown, error);
+    const isLogged = this.isOpen && !this.isAborted && !this.isFailureLogged && snoozed === false;
+    if (isLogged) logFailure(crew.board.node, assignment, thrown, error);
     await crew.board.within(within, () => this.#close(closing));
   }
 

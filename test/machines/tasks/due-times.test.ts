@@ -50,6 +50,15 @@ test.each([0, 50])("a snooze of %i ms gives the slot and the limit to the next t
   expect(board.see("b")).toBe("running w");
 });
 
+test("under a limit of 1, a snoozed task returns behind the tasks that were due before it", () => {
+  const board = withWorker();
+  for (const id of ["a", "b", "c"]) board.create(id, { limit: ONE });
+  snooze(board, "a", 50);
+  board.pass(50);
+  board.complete("w", tokenOf(board, "b"));
+  expect([board.see("c"), board.see("a")]).toEqual(["running w", "limited"]);
+});
+
 test("a task that was replaced while it ran is cancelled by its snooze", () => {
   const board = withWorker();
   for (const id of ["a", "b"]) board.create(id, { replace: { key: "k" } });

@@ -253,7 +253,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "failure-not-logged",
     bug: "a failed attempt reaches no logger",
     file: "src/tasks/claimed-task.ts",
-    find: "if (this.isOpen && !this.isAborted && !this.isFailureLogged) logFailure",
+    find: "if (isLogged) logFailure",
     replace: "if (false) logFailure",
   },
   {
