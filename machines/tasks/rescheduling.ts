@@ -1,4 +1,5 @@
 /** Gives a delayed task another due time. The task stays where it waits: in memory, or in the backlog. */
+import { spokenDuration } from "../state/spoken-duration.js";
 import type { StoredRow } from "./backlog/contract.js";
 import { pullToEnd } from "./backlog/intake.js";
 import { withGivenDelay } from "./backlog/late-declarations.js";
@@ -24,7 +25,7 @@ export function rescheduleTask(board: Board, request: Reschedule, stored?: Store
   const dueMs = Math.max(board.nowMs, runAtMs ?? board.nowMs + delayMs);
   rewriteDelay(board, id, dueMs, runAtMs !== undefined && runAtMs > board.nowMs);
   setDueTime(board, id, dueMs);
-  const message = `${board.actor(by)} rescheduled it to ${new Date(dueMs).toISOString()}`;
+  const message = `${board.actor(by)} made it due in ${spokenDuration(dueMs - board.nowMs)}`;
   board.note("task.rescheduled", id, null, { message: reason === "" ? message : `${message}: ${reason}` });
   const task = board.task(id);
   const { attempts, sinceMs } = board.stand(id);

@@ -19,7 +19,7 @@ export function setDueTime(board: Board, id: string, dueMs: number): void {
   const failures = board.failures(id);
   const last = failures.at(-1);
   if (stand.attempts === 0 || last === undefined) return;
-  board.set("failures", id, failures.with(-1, { ...last, retryAfterMs: dueMs - sinceMs }));
+  board.set("failures", id, [...failures.slice(0, -1), { ...last, retryAfterMs: dueMs - sinceMs }]);
   board.count(weigh(failures)); // TK7
 }
 

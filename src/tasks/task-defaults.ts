@@ -61,9 +61,8 @@ export function hasLimits({ limit, rateLimit, limits }: LimitOptions): boolean {
 function inheritedLimits(type: string, defaults: LimitOptions, options: LimitOptions): LimitOptions {
   const { limit, rateLimit, limits } = options;
   toWish({ type, limit, rateLimit, limits } as TaskOptions);
-  const given = limitsIn(type, options).map(gateOf);
-  const stays = (declared: LimitOptions): boolean =>
-    limitsIn(type, declared).every((each) => !given.includes(gateOf(each)));
+  const given = new Set(limitsIn(type, options).map(gateOf));
+  const stays = (declared: LimitOptions): boolean => limitsIn(type, declared).every((each) => !given.has(gateOf(each)));
   return {
     limit: limit === undefined && stays({ limit: defaults.limit }) ? defaults.limit : undefined,
     rateLimit: rateLimit === undefined && stays({ rateLimit: defaults.rateLimit }) ? defaults.rateLimit : undefined,
