@@ -48,7 +48,7 @@ export const SLOW = [
   "test/tree/supervision/{executable,orphans,program-logs,program-output,program-stop,repeated-signals,separate-processes}.test.ts",
   "test/web/gateway/frameworks.test.ts",
   "test/workflows/features/saga-simulation.test.ts",
-  "test/workflows/{places,store}.test.ts",
+  "test/workflows/{cancelled-work,places,store}.test.ts",
   "test/workflows/simulation/simulation.test.ts",
   "test/workstreams/{fidelity,merge-recovery,stuck}.test.ts",
 ];

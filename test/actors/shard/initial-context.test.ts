@@ -21,7 +21,7 @@ async function host(machine: AnyStateMachine) {
 
 it("keeps what an entry action or an event changes in place out of the next actor", async () => {
   const context = literal();
-  const machine = createMachine({ context, entry: push, on: { add: { actions: push } } });
+  const machine: AnyStateMachine = createMachine({ context, entry: push, on: { add: { actions: push } } } as never);
   const { create, add } = await host(machine);
   await create("ada");
   await add("ada", "for Ada");
@@ -38,7 +38,7 @@ const children = {
 
 it.each(Object.entries(children))("copies the context of a child machine that is %s", async (_, configOf) => {
   const context = literal();
-  const child = createMachine({ context, on: { add: { actions: push } } });
+  const child: AnyStateMachine = createMachine({ context, on: { add: { actions: push } } } as never);
   const wrapped = Object.create(child) as AnyStateMachine;
   const on = { add: { actions: sendTo("child", ({ event }) => event) } };
   const { create, add } = await host(
