@@ -1,11 +1,11 @@
 /** `create_task` and the view `tasks`, on a real PostgreSQL. The schema's name is a keyword of SQL. */
-import { readFileSync } from "node:fs";
 import { Client } from "pg";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type AppOptions, connectApp, operation, startApp, task } from "../../src/app.js";
 import { postgresBacklog } from "../../src/tasks/backlog/postgres-backlog.js";
 import { type TaskOptions, toWish } from "../../src/tasks/task-options.js";
 import { encodePayload } from "../../src/tree/protocol/payload.js";
+import { sectionOf } from "../support/manual.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { startPgBouncer } from "../support/pgbouncer.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
@@ -49,7 +49,8 @@ function json(value: unknown): string {
 
 test("the page's examples work with its grants alone, behind a pooler, while no replica runs", async () => {
   await migrate("order");
-  const page = readFileSync(new URL("../../docs/guides/tasks-in-sql.md", import.meta.url), "utf8");
+  const page =
+    sectionOf("guides/transactions.md", "Create a task from SQL") + sectionOf("reference/tasks.md", "Tasks in SQL");
   const blocks = Array.from(page.matchAll(/```sql\n(.*?)```/gs), ([, sql = ""]) =>
     sql.replaceAll("fractal_tree", '"order"'),
   );
