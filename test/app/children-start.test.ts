@@ -138,7 +138,7 @@ it("runs what the awaited work awaits in turn, also for a nested child", async (
   const job = kindThatInvokes("job", async () => {});
   const tasks = render.handler(async () => {
     await shop.actors.of(job).create("a");
-    return String((await shop.actors.of(job).until("a", "done")).value);
+    return JSON.stringify((await shop.actors.of(job).until("a", "done")).value);
   });
   const children = [loading(async () => (await shop.tasks.create(render, undefined)).result)];
   await using app = await testApp({

@@ -21,7 +21,7 @@ class Shop extends Fleet {
   readonly renders: boolean[] = [];
   isHanging = false;
 
-  replica(loadMs: number, { load = (_: App): unknown => null, critical = false } = {}) {
+  replica(loadMs: number, { load, critical = false }: { load?: (app: App) => unknown; critical?: boolean } = {}) {
     let isReady = false;
     const src = fromPromise(() => {
       this.renders.push(isReady);
@@ -31,7 +31,7 @@ class Shop extends Fleet {
     const children = (app: App) => {
       const start = async ({ path, transport, clock, random }: StartContext) => {
         await sleep(clock, loadMs);
-        await load(app);
+        await load?.(app);
         isReady = true;
         return createNode({ path, transport, clock, random });
       };

@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import pg from "pg";
+import { Client } from "pg";
 import { expect, inject, it, onTestFinished } from "vitest";
 import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { startApp } from "../../src/app.js";
@@ -83,7 +83,7 @@ it.each(["begin", "commit"])(
   async (at) => {
     await using postgres = await startPostgres(await findPostgres());
     const storage = postgres.connectionString;
-    const client = new pg.Client(storage);
+    const client = new Client(storage);
     await client.connect();
     await using _ = { [Symbol.asyncDispose]: () => client.end() };
     await client.query(migration);
