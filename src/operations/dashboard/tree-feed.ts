@@ -7,7 +7,8 @@ import type { Client } from "../../tree/node/client.js";
 import type { Node } from "../../tree/node/node.js";
 import type { TreeRow, TreeView } from "../../tree/node/view/tree-view.js";
 import type { Source } from "../observe/source.js";
-import type { RowPatch, StreamEvent } from "./wire.js";
+import { takeChanged, takeRemoved } from "./row-patches.js";
+import type { StreamEvent } from "./wire.js";
 
 /** Between two events to one browser. */
 const PAUSE_MS = 250;
@@ -73,37 +74,4 @@ function outageOf({ endpoint, root }: Source): string {
   return connected === false
     ? `the root ${root} cannot be reached: it is down, or the server that carries its messages is`
     : "";
-}
-
-function takeChanged(told: Map<string, TreeRow>, rows: TreeView["rows"]): readonly RowPatch[] {
-  const patches: RowPatch[] = [];
-  let previous: TreeRow | undefined;
-  for (const row of rows.values()) {
-    const old = told.get(row.path);
-    if (old === row) continue;
-    patches.push(patchOf(row, old ?? previous));
-    told.set(row.path, row);
-    previous = row;
-  }
-  return patches;
-}
-
-function takeRemoved(told: Map<string, TreeRow>, rows: TreeView["rows"]): readonly string[] {
-  const removed = told.size === rows.size ? [] : [...told.keys()].filter((path) => !rows.has(path));
-  for (const path of removed) told.delete(path);
-  return removed;
-}
-
-function isSame(value: unknown, other: unknown): boolean {
-  if (!Array.isArray(value) || !Array.isArray(other)) return value === other;
-  return value.length === other.length && value.every((each, place) => each === other[place]);
-}
-
-function patchOf(row: TreeRow, base: TreeRow | undefined): RowPatch {
-  const patch: Record<string, unknown> = { path: row.path };
-  let field: keyof TreeRow;
-  for (field in row) {
-    if (!isSame(row[field], base?.[field])) patch[field] = row[field];
-  }
-  return patch as RowPatch;
 }

@@ -1,6 +1,6 @@
 /** What the handler and its page say to each other. Both come from one build, so this is no public protocol. */
 import type { Statechart } from "../../../machines/state/statechart.js";
-import type { TreeRow } from "../../tree/node/view/tree-view.js";
+import type { RowPatch } from "./row-patches.js";
 
 /** Not `Authorization`, which a proxy may need; not a cookie, which every other port of the host would get, too. */
 export const TOKEN_HEADER = "x-dashboard-token";
@@ -16,9 +16,6 @@ export interface Session {
   /** The statechart that every node runs. */
   readonly chart: Statechart;
 }
-
-/** What differs from the node's last row; for a new node, from the row before it in the same event. */
-export type RowPatch = Partial<TreeRow> & Pick<TreeRow, "path">;
 
 export interface RowsEvent {
   readonly kind: "rows";

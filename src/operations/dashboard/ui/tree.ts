@@ -1,6 +1,7 @@
 /** The tree as the stream has told it. */
 import { signal } from "@preact/signals";
 import type { TreeRow } from "../../../tree/node/view/tree-view.js";
+import { patchedRows } from "../row-patches.js";
 import type { RowsEvent } from "../wire.js";
 
 export interface Entry {
@@ -37,10 +38,8 @@ export function takeRows({ isFirst, changed, removed }: RowsEvent): void {
 /** Returns the new entries. */
 function applyPatches(patches: RowsEvent["changed"]): readonly Entry[] {
   const added: Entry[] = [];
-  let row: TreeRow | undefined;
-  for (const patch of patches) {
-    const entry = entries.get(patch.path);
-    row = { ...(entry?.row ?? row), ...patch } as TreeRow;
+  for (const row of patchedRows(patches, (path) => entries.get(path)?.row)) {
+    const entry = entries.get(row.path);
     if (entry !== undefined) entry.row = row;
     else
       added.push({
