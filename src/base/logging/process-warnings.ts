@@ -2,12 +2,12 @@
 import { codeOf, propertyOf, textOf, WARNING_NAME } from "../mishaps.js";
 import { deliverIfExiting } from "./last-warnings.js";
 import { type Logger, loggerFrom } from "./logger.js";
+import { isOutageError, type OutageLines } from "./outage-lines.js";
 import type { Repeats } from "./repeats.js";
 import { safeLine } from "./safe-text.js";
 
 /** A caller gets the first two as errors. A pool is also short after an orderly stop, and a lost member has its own line. */
 const UNPRINTED_EVENTS: ReadonlySet<string> = new Set(["handler.failed", "command.undelivered", "pool.short"]);
-const OUTAGE_CODES: ReadonlySet<string> = new Set(["LOG_UNAVAILABLE", "STATE_UNAVAILABLE", "TRANSPORT_UNAVAILABLE"]);
 /** Events such as `task.failed`, whose stack can lead to the user's code. */
 const FAILURE_EVENT = /(?:failed|crashed)$/i;
 const SUBJECT_FIELDS: readonly string[] = ["kind", "id", "path"];
@@ -25,7 +25,7 @@ export function isDefaultLogLine(warning: Error): boolean {
 }
 
 /** Expects lines that have passed `safeLogger`. */
-export function processWarnings(repeats: Repeats): Logger {
+export function processWarnings(repeats: Repeats, outages: OutageLines): Logger {
   return loggerFrom(() => (fields, message) => {
     const { event, err } = fields as { readonly event: string; readonly err?: unknown };
     // Some messages are the same for every error.
@@ -33,9 +33,10 @@ export function processWarnings(repeats: Repeats): Logger {
     const text = hasReason ? message : `${message}: ${safeLine(textOf(err))}`;
     const line = withSubject(text, fields);
     const actorId = actorIdOf(event, fields);
+    if (outages.absorb(fields, text)) return;
     if (!repeats.admit(event, actorId === "" ? text : line, actorId)) return;
     // The stack of an outage shows only the library's attempts to connect.
-    const isOutage = OUTAGE_CODES.has(codeOf(err)) && !FAILURE_EVENT.test(event) && hasReason;
+    const isOutage = isOutageError(err) && !FAILURE_EVENT.test(event) && hasReason;
     const detail = isOutage || err === undefined ? undefined : stacksOf(err);
     deliverIfExiting(() => Object.assign(new Error(line), { name: WARNING_NAME, code: event, detail }));
     process.emitWarning(line, { type: WARNING_NAME, code: event, detail });

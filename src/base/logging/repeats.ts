@@ -30,11 +30,25 @@ export class Repeats {
       window.printed.add(pattern);
       return true;
     }
+    this.omit(event, message);
+    return false;
+  }
+
+  /** Counts a message that is not printed. */
+  omit(event: string, message: string): void {
+    const window = this.#windows.get(event) ?? this.#open(event);
     window.omitted += 1;
     window.lastOmitted = message;
     if (unreported.size === 0) process.on("beforeExit", reportRepeats).on("exit", reportAtExit);
     unreported.add(window);
-    return false;
+  }
+
+  /** Returns the event's count, which the caller then reports itself. */
+  takeOmitted(event: string): number {
+    const window = this.#windows.get(event);
+    const omitted = window?.omitted ?? 0;
+    if (window !== undefined) resetCount(window);
+    return omitted;
   }
 
   #open(event: string): Window {
@@ -71,9 +85,14 @@ function summaryOf({ omitted, lastOmitted }: Window): string {
 }
 
 function report(window: Window): void {
-  if (!unreported.delete(window)) return;
-  if (unreported.size === 0) process.off("beforeExit", reportRepeats).off("exit", reportAtExit);
+  if (!unreported.has(window)) return;
   const message = summaryOf(window);
-  window.omitted = 0;
+  resetCount(window);
   process.emitWarning(message, { type: WARNING_NAME, code: window.event });
+}
+
+function resetCount(window: Window): void {
+  window.omitted = 0;
+  unreported.delete(window);
+  if (unreported.size === 0) process.off("beforeExit", reportRepeats).off("exit", reportAtExit);
 }

@@ -1,8 +1,10 @@
 /** Turns the option `logger` into a logger. Every line passes `safeLogger` once, whatever receives it. */
 import { callUser, surface, surfaceOnce } from "../mishaps.js";
 import { oneOf, withMethods } from "../option-checks.js";
+import { CrashEchoes } from "./crash-echoes.js";
 import { createPino } from "./create-pino.js";
 import { LOG_LEVELS, type Logger, loggerFrom, type LogLevel } from "./logger.js";
+import { OutageLines } from "./outage-lines.js";
 import { isPrinted, processWarnings } from "./process-warnings.js";
 import { Repeats } from "./repeats.js";
 import { safeFields } from "./safe-fields.js";
@@ -21,7 +23,15 @@ export function resolveLogger(option: Logger | LogLevel | undefined): Logger {
 }
 
 export function defaultLogger(repeats: Repeats = new Repeats(), isWanted = isPrinted): Logger {
-  return asResolved(safeLogger(processWarnings(repeats), "warn", isWanted));
+  const echoes = new CrashEchoes();
+  const outages = new OutageLines(repeats);
+  const isNews = (fields: object): boolean => isWanted(fields) && !echoes.isEcho(fields);
+  const observe = (fields: object): void => outages.observe(fields);
+  return asResolved({
+    ...safeLogger(processWarnings(repeats, outages), "warn", isNews),
+    debug: observe,
+    info: observe,
+  });
 }
 
 /** Marks a logger of this package that writes nothing, or writes only to a resolved logger. */
