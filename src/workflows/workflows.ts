@@ -60,7 +60,7 @@ import { queueSignal } from "./orchestration/queued-signals.js";
 import { deleteRun, prune } from "./orchestration/retention.js";
 import { explainRun, loadHistory, loadRun, loadVersion, runAwaiting } from "./reading.js";
 import { replan } from "./replanning.js";
-import type { Retention, RunQuery, StateManager } from "./state/state-manager.js";
+import type { Peer, Retention, RunQuery, StateManager } from "./state/state-manager.js";
 
 const services = new WeakMap<Endpoint, WorkflowsOfNode>();
 
@@ -106,6 +106,11 @@ export function workflowsToObserve(node: Endpoint): Workflows {
   return service;
 }
 
+/** The live orchestrators. Null for an object that another copy of the package has made. */
+export async function orchestratorsOf(flows: Workflows): Promise<readonly Peer[] | null> {
+  return flows instanceof WorkflowsOfNode ? await flows.listOrchestrators() : null;
+}
+
 /** Why it is refused, or null. */
 type Decide<Options> = (run: Run, options: Options) => string | null;
 
@@ -131,6 +136,10 @@ class WorkflowsOfNode implements Workflows {
 
   get isOpen(): boolean {
     return !this.#orchestrator.signal.aborted;
+  }
+
+  listOrchestrators(): Promise<readonly Peer[]> {
+    return this.#reading({}, "the orchestrators", () => this.#state.peers());
   }
 
   register(type: string | { implement(executor: Executor): Executors }, executor: Executor): void {

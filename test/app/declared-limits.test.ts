@@ -5,13 +5,13 @@ import { Closers } from "../../src/app/closers.js";
 import { resolveAppOptions } from "../../src/app/options.js";
 import { Replica } from "../../src/app/replica.js";
 import { sleep } from "../../src/base/async/sleep.js";
-import { checkSettings } from "../../src/cli/doctor/settings.js";
 import type { Log } from "../../src/log/log.js";
 import { memoryLog } from "../../src/log/memory-log.js";
 import type { DeclaredTaskOptions, TaskDefaults } from "../../src/tasks/task-definition.js";
 import { SimulatedClock } from "../../src/testing/index.js";
 import { memoryTransport } from "../../src/tree/transport/memory.js";
 import type { Transport } from "../../src/tree/transport/transport.js";
+import { findings } from "../support/findings.js";
 
 const HOUR_MS = 3_600_000;
 
@@ -174,7 +174,7 @@ it("calls no declaration a leftover, and logs no header of one", async () => {
   expect(lines.join()).toContain("running replicas disagree on tasks.sync");
   await settled(Promise.all([one.stop(), other.stop()]));
   await clock.advance(2_000);
-  expect(await settled(checkSettings(web.node))).toEqual([]);
+  expect(await settled(findings(web.node, "settings"))).toEqual([]);
   expect(lines.join()).not.toMatch(/secret|settingKept/);
 });
 

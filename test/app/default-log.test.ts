@@ -23,8 +23,10 @@ async function crashOnce(options: Partial<AppOptions>): Promise<void> {
   };
   const children = [{ id: "pdf", machine: createMachine({ on: { render: { actions: crash } } }) }];
   await using app = await startApp({ name: "shop", storage: "memory", children, ...options });
+  const child = () => app.node.whichChildren()[0];
+  const generation = child()?.generation ?? 0;
   await expect(machineAt(app.node, `${app.node.path}.pdf`).send({ type: "render" })).rejects.toThrow("no font");
-  await expect.poll(() => app.node.whichChildren()[0]).toMatchObject({ state: "running", restarts: 1 });
+  await expect.poll(child).toMatchObject({ state: "running", generation: generation + 1 });
 }
 
 test("a crash is printed once", async () => {

@@ -7,7 +7,6 @@ import { actorKind, type App, type AppOptions } from "../../src/app.js";
 import { Closers } from "../../src/app/closers.js";
 import { resolveAppOptions } from "../../src/app/options.js";
 import { Replica } from "../../src/app/replica.js";
-import { checkSettings } from "../../src/cli/doctor/settings.js";
 import type { Log } from "../../src/log/log.js";
 import { memoryLog } from "../../src/log/memory-log.js";
 import { createNode } from "../../src/create-node.js";
@@ -19,6 +18,7 @@ import { SimulatedClock } from "../../src/testing/index.js";
 import { memoryTransport } from "../../src/tree/transport/memory.js";
 import type { Transport } from "../../src/tree/transport/transport.js";
 import { double, recorder, type Warning } from "./shop.js";
+import { findings } from "../support/findings.js";
 
 type Options = Omit<AppOptions, "name" | "storage">;
 
@@ -97,7 +97,7 @@ describe("the limits of the root", () => {
     const kept = { event: "app.settingKept", setting: "parts.services.tasks.endedMax" };
     expect(warnings).toMatchObject([kept, { event: "tasks.retentionCut", bound: "endedMax" }]);
     const advice = { status: "warn", found: "parts.services.tasks.endedMax is 3, but no running replica gives it" };
-    expect(await settled(checkSettings(web.node))).toMatchObject([advice]);
+    expect(await settled(findings(web.node, "settings"))).toMatchObject([advice]);
     await stop(web);
 
     const next = await start({ tasks: double.handler(({ input }) => input) });
@@ -293,13 +293,15 @@ it("names each disagreement and the value that applies, in the log and for docto
     `schedules.purge: version 2 (task purge every 2 days) in ${two}, but version 1 (task purge every 1 day) in ${one}; version 2 (task purge every 2 days) applies, because its replica started last`,
   ].map((text) => `running replicas disagree on ${text}`);
   expect(warnings).toMatchObject(messages.map((message) => ({ event: "app.settingsDiffer", message })));
-  expect(await settled(checkSettings(older.node))).toMatchObject([
+  expect(await settled(findings(older.node, "settings"))).toMatchObject([
     ...messages.map((found) => ({ status: "warn", found })),
     { status: "ok", found: "parts.services.tasks.endedMax is 2" },
   ]);
 
   await settled(older.schedules.remove("purge"));
-  expect((await settled(checkSettings(older.node)))[2]?.found).toMatch(/none applies, .* at run time$/);
+  expect((await settled(findings(older.node, "settings")))[2]?.found).toMatch(/none applies, .* at run time$/);
   await stop(newer);
-  expect(await settled(checkSettings(older.node))).toMatchObject([{ found: "parts.services.tasks.endedMax is 1" }]);
+  expect(await settled(findings(older.node, "settings"))).toMatchObject([
+    { found: "parts.services.tasks.endedMax is 1" },
+  ]);
 });

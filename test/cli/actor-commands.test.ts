@@ -2,12 +2,12 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { assign, createMachine, fromCallback, fromPromise } from "xstate";
 import { actorKind, actors, sendToActor } from "../../src/actors.js";
-import { checkActors } from "../../src/cli/doctor/actors.js";
 import { createNode, type Node, type Transport } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { shopCli } from "./run-cli.js";
+import { findings } from "../support/findings.js";
 
 let server: NatsServer;
 let transport: Transport;
@@ -112,8 +112,8 @@ test("a paused actor is found by doctor, explained and resumed", async () => {
   await orders.create("stuck");
   await orders.send("stuck", { type: "debit" });
   await orders.until("stuck", ({ status }) => status === "paused", WAIT);
-  expect(await checkActors(shop, PATIENCE_MS)).toMatchObject([
-    { status: "warn", found: "order: 1 host; 1 paused", cure: expect.stringMatching(/: stuck$/) },
+  expect(await findings(shop, "actors")).toMatchObject([
+    { status: "warn", found: "1 paused order actor", cure: expect.stringMatching(/: stuck$/) },
     { status: "ok" },
   ]);
   expect(await cli("actor explain order stuck")).toMatch(/is paused in the state bank[^]*the bank is down[^]*debit/);
@@ -121,7 +121,7 @@ test("a paused actor is found by doctor, explained and resumed", async () => {
   isBankDown = false;
   expect(await cli("actor resume order stuck")).toBe("order stuck is resumed\n");
   await orders.until("stuck", "paid", WAIT);
-  expect(await checkActors(shop, PATIENCE_MS)).toMatchObject([{ status: "ok" }, { status: "ok" }]);
+  expect(await findings(shop, "actors")).toMatchObject([{ status: "ok" }, { status: "ok" }]);
 });
 
 test("resume --discard drops the timer that paused an actor, and a finished actor shows its output", async () => {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { RunSummary } from "../../machines/workflows/records.js";
 import { checkDurability, type Varz } from "../../src/cli/doctor/monitor.js";
-import { whyStuck } from "../../src/cli/doctor/runs.js";
+import { whyStuck } from "../../src/operations/observe/problems/runs.js";
 import { createNode, elect, memoryLog, memoryTransport } from "../../src/index.js";
 import { formatNatsPermissions, jetStreamLog, type JetStreamLogOptions, natsPermissions } from "../../src/nats.js";
 import { hosting, schedules, tasks } from "../../src/services.js";
@@ -124,9 +124,7 @@ test("dead tasks and runs without their executor are named", async () => {
   await expect
     .poll(() => examined({ NATS_URL: url }))
     .toMatch(
-      new RegExp(
-        `\ntasks warn 1 dead task .*task retry ID.*bill-7 \\(bill\\)\nruns warn .*${id} \\(it waits for the executor ship`,
-      ),
+      new RegExp(`\ntasks warn 1 dead task .*task retry ID.*bill-7 \\(bill\\)\nruns warn .*the executor ship.*${id}`),
     );
 });
 
@@ -138,7 +136,7 @@ test("a nearly full queue and the schedules are checked", async () => {
   await tasks(root).create({ type: "bill" });
   await schedules(root).declare("bill", { cron: "@yearly", task: { type: "bill" }, isPaused: true });
   expect(await examined({ NATS_URL: url })).toMatch(
-    /\ntasks warn 1 of at most 1 .*\nschedules ok 1 schedule; 1 paused/,
+    /\ntasks warn .*is full: 1 of at most 1 .*\nschedules warn 1 paused schedule/,
   );
 });
 
@@ -166,7 +164,9 @@ test("PostgreSQL: a stuck run, a read-only database, and a server without SSL", 
   await node.start();
   const flows = workflows(node, { state });
   void flows.execute(await flows.create([{ id: "a", type: "ship" }])).catch(() => {});
-  await eventually(async () => expect(await check()).toMatch(/\npostgres ok .*\nruns warn PostgreSQL: 1 of 1/));
+  await eventually(async () =>
+    expect(await check()).toMatch(/\npostgres ok .*\nruns warn PostgreSQL: .*the executor ship/),
+  );
   expect(await check("&options=-cdefault_transaction_read_only%3Don")).toMatch(
     /\npostgres fail transactions are read-only/,
   );

@@ -84,7 +84,7 @@ describe("the server of the guide", () => {
     const root = await startServe({ ...as("root"), FRACTAL_TREE_NAME: "shop", FRACTAL_TREE_POOLS: "orders" });
     await root.logged("supervision.ready");
     expect(await examined(as("root"), "--node", "shop", "--log", "shop")).toMatch(/^exit 0.*log ok.*\nclock ok/s);
-    expect(await examined(as("cli"))).toMatch(/tree warn .* shop.orders \(/);
+    expect(await examined(as("cli"))).toMatch(/tree warn Child shop.orders: children are missing/);
     vi.stubEnv("NATS_PASSWORD", "orders-pw");
     await using transport = await openTransport({ tree: "shop", user: "orders" }, "");
     await using member = createNode({ path: memberPath("shop.orders"), transport });

@@ -3,7 +3,6 @@ import { Pool, type PoolClient } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import type { NewRow } from "../../machines/tasks/backlog/contract.js";
 import { type App, type AppOptions, startApp } from "../../src/app.js";
-import { checkTaskLimits } from "../../src/cli/doctor/jobs.js";
 import { createNode, memoryLog, memoryTransport, type Node } from "../../src/index.js";
 import type { CachedStatement } from "../../src/base/postgres/cached-statements.js";
 import { Database } from "../../src/base/postgres/database.js";
@@ -17,6 +16,7 @@ import { recorder } from "../app/shop.js";
 import { assignmentOrder, createMany, queueConformance, resultsOf } from "../tasks/backlog/conformance.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
+import { limitFindings } from "../support/findings.js";
 
 type Options = Omit<AppOptions, "name" | "storage">;
 
@@ -190,8 +190,8 @@ it("names tasksMax while tasks in memory keep a type's due tasks in the backlog"
   const due = (await createMany(app, { type: "mail" }, 3))[2] ?? expect.unreachable();
   await eventually(async () => {
     expect((await app.tasks.explain(due.id)).explanation).toContain("have reached tasksMax (16)");
-    expect(await checkTaskLimits(app.node)).toMatchObject([
-      { found: "17 of at most 16 tasks are unfinished" },
+    expect(await limitFindings(app.node)).toMatchObject([
+      { found: "The task queue is full: 17 of at most 16 tasks are unfinished" },
       { found: expect.stringContaining("tasksMax keeps") },
     ]);
     expect(warnings).toContainEqual(expect.objectContaining({ event: "tasks.heldUp", bound: "tasksMax" }));
@@ -220,7 +220,7 @@ it("runs further keys while limited keys have all of keysMax, and reports one th
   const later = await app.tasks.create({ type: "mail", input: "later", fairKey: "f0" });
   await eventually(async () => {
     expect((await app.tasks.explain(later.id)).explanation).toMatch(/keysMax.*waits for the limit k4/);
-    expect(await checkTaskLimits(app.node)).toMatchObject([{ found: expect.stringContaining("beyond keysMax") }]);
+    expect(await limitFindings(app.node)).toMatchObject([{ found: expect.stringContaining("beyond keysMax") }]);
     expect(warnings).toContainEqual(expect.objectContaining({ event: "tasks.heldUp", bound: "keysMax" }));
   });
   for (const { id } of beyond.slice(2)) await app.tasks.cancel(id);
@@ -355,8 +355,8 @@ it.for(["no", "another"])("keeps the backlog's tasks while a root with %s backlo
   });
   await lead(which === "no" ? { ignoreBacklog: true } : { backlog: wrong }, async (_, root) => {
     await eventually(() => expect(warnings).toContainEqual(expect.objectContaining(warning)));
-    const findings = which === "no" ? [{ found: "the root ignores a backlog with 1 task" }] : [];
-    expect(await checkTaskLimits(root)).toMatchObject(findings);
+    const findings = which === "no" ? [{ found: "The root ignores a backlog with 1 task" }] : [];
+    expect(await limitFindings(root)).toMatchObject(findings);
   });
   await lead({ backlog }, async (queue) => {
     await queue.work({ mail: echo });

@@ -1,10 +1,10 @@
 /** Handlers that ignore their signal: after a timeout, after a cancellation, and at a stop. */
 import { expect, test } from "vitest";
-import { checkHandlers } from "../../src/cli/doctor/handlers.js";
 import { memoryLog, type Node } from "../../src/index.js";
 import { readGauges } from "../../src/operations/telemetry/gauges.js";
 import { hosting, type RunningTask, tasks, type WorkOptions } from "../../src/services.js";
 import { World } from "../tree/node/kit.js";
+import { findings } from "../support/findings.js";
 
 const GRACE_MS = 5_000;
 const ONCE = { timeoutMs: 1_000, retry: { maxAttempts: 1 } };
@@ -128,14 +128,13 @@ test("abandoned handlers show in the metric and in doctor, and fail liveness unt
   await world.run(2_000 + GRACE_MS);
   expect(a.health).toMatchObject({ live: false, ready: true, why: expect.stringContaining("2 abandoned handlers") });
   expect(await readGauges(a)).toContainEqual(["handlers.abandoned", 1, "task", "t"]);
-  const rows = await world.settle(shop.tree("shop"));
-  expect(await world.settle(checkHandlers(shop, rows, 1_000))).toMatchObject([
+  expect(await world.settle(findings(shop, "handlers"))).toMatchObject([
     { status: "warn", found: "shop.a still runs 2 abandoned handlers", cure: expect.stringContaining("task x (t)") },
   ]);
   for (const start of starts) start.end("late");
   await world.run(10);
   expect(a.health).toEqual({ live: true, ready: true, why: "" });
-  expect(await world.settle(checkHandlers(shop, rows, 1_000))).toEqual([]);
+  expect(await world.settle(findings(shop, "handlers"))).toEqual([]);
 });
 
 test.each([1, 1_000, 15_000])("a stop of %i ms hands the task over, and counts as nothing", async (timeoutMs) => {

@@ -76,7 +76,7 @@ async function* examineNotifications(plan: AppExamination, name: string): AsyncI
   yield* await attempt("tree", check, silentRootAdvice(false));
 }
 
-async function checkStoredRuns(storage: Storage): Promise<Finding> {
+async function checkStoredRuns(storage: Storage): Promise<readonly Finding[]> {
   await using state = postgresState({ ...storage, autoMigrate: false });
-  return await checkRuns(state, "PostgreSQL");
+  return await checkRuns(state);
 }

@@ -57,7 +57,7 @@ async function checkPostgres(options: PostgresStateOptions, timeoutMs: number): 
   const { connectionString = "" } = options;
   await using state = postgresState(options);
   await state.initialize();
-  return [await withSession({ connectionString }, timeoutMs, checkWritable), await checkRuns(state, "PostgreSQL")];
+  return [await withSession({ connectionString }, timeoutMs, checkWritable), ...(await checkRuns(state))];
 }
 
 /** Checks the servers, and then the tree on them. */

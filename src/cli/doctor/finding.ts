@@ -1,3 +1,5 @@
+import type { Problem, Report } from "../../operations/observe/problems/problem.js";
+
 /** What one check of `fractal-tree doctor` has found. */
 export interface Finding {
   readonly check: string;
@@ -15,6 +17,24 @@ export type Rule = readonly [applies: boolean, status: "warn" | "fail", cure: st
 export function judged(check: string, found: string, ...rules: readonly Rule[]): Finding {
   const rule = rules.find(([applies]) => applies);
   return rule === undefined ? { check, status: "ok", found } : { check, status: rule[1], found, cure: rule[2] };
+}
+
+/** One finding for each problem, or else the report's summary. */
+export function findingsOf({ check, problems, summary }: Report): readonly Finding[] {
+  if (problems.length > 0) return problems.map((problem) => findingOf(check, problem));
+  return summary === undefined ? [] : [judged(check, summary)];
+}
+
+function findingOf(check: string, { text: found, remedy, commands, isFatal, code }: Problem): Finding {
+  if (code === "NOT_HOSTED") return judged(check, "the root does not host this service");
+  if (code === "FORBIDDEN") return { check, status: "skip", found, cure: "give another name with --as" };
+  const cure = commands === undefined ? remedy : `${remedy}; ${commands}`;
+  return { check, status: isFatal === true ? "fail" : "warn", found, cure };
+}
+
+/** Says where the runs of a finding are kept. */
+export function foundIn(where: string, finding: Finding): Finding {
+  return { ...finding, found: `${where}: ${finding.found}` };
 }
 
 export function isOlder(version: string, than: string): boolean {

@@ -88,7 +88,7 @@ class Routes {
 
   constructor(endpoint: Endpoint, options: DashboardOptions) {
     this.admission = new Admission(options);
-    this.#observer = new Observer(endpoint, { ...options, signal: this.closing.signal });
+    this.#observer = new Observer(endpoint, { ...options, signal: this.closing.signal }, () => this.#feed.rows());
     this.#feed = new TreeFeed(this.#observer.source);
   }
 

@@ -37,6 +37,12 @@ export class TreeFeed {
     throw new Error(`${this.#source.endpoint.path}, through which the dashboard sees the tree, has ended`);
   }
 
+  /** The present rows. While a browser looks, they cost the tree no request. */
+  async rows(): Promise<readonly TreeRow[]> {
+    using shared = this.#join();
+    return [...(await shared.view).rows.values()];
+  }
+
   #join(): SharedView {
     if (this.#shared === null || this.#shared.closing.signal.aborted) this.#shared = new SharedView(this.#source);
     this.#shared.readers += 1;

@@ -10,6 +10,7 @@ const KEPT_FACTOR = 20;
 export class Memo {
   readonly #endpoint: Endpoint;
   readonly #kept = new Map<string, { readonly answer: Promise<unknown>; stopTimer?: () => void }>();
+  readonly #lasting = new Map<string, { readonly answer: Promise<unknown>; untilMs: number }>();
 
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
@@ -38,7 +39,20 @@ export class Memo {
     return answer;
   }
 
+  /** As `get`, but without a limit on the time. Use it for a fixed set of names whose answers are small. */
+  async keep<Value>(name: string, load: () => Promise<Value>, keptMs: (value: Value) => number): Promise<Value> {
+    const { clock } = this.#endpoint;
+    const known = this.#lasting.get(name);
+    if (known !== undefined && clock.now() < known.untilMs) return known.answer as Promise<Value>;
+    const entry = { answer: load(), untilMs: Infinity };
+    this.#lasting.set(name, entry);
+    const forMs = await entry.answer.then(keptMs, () => 0);
+    entry.untilMs = clock.now() + forMs;
+    return entry.answer;
+  }
+
   clear(): void {
+    this.#lasting.clear();
     for (const { stopTimer } of this.#kept.values()) stopTimer?.();
     this.#kept.clear();
   }

@@ -3,14 +3,15 @@ import { ACTOR_FAILURE_READINGS } from "./actor-failure.js";
 import { ACTOR_HISTORY_READINGS } from "./actor-history.js";
 import { ACTOR_ACTIONS, ACTOR_READINGS } from "./actors.js";
 import { AGREEMENT_READINGS } from "./agreement.js";
-import { ATTENTION_READINGS } from "./attention.js";
 import { BULK_ACTOR_ACTIONS, BULK_ACTOR_READINGS } from "./bulk-actors.js";
 import { BULK_RUN_ACTIONS } from "./bulk-runs.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
+import { FEATURE_READINGS } from "./features.js";
 import { LIVE_READINGS } from "./live-actors.js";
 import { MACHINE_ACTIONS, MACHINE_READINGS } from "./machines.js";
 import { NODE_ACTIONS, NODE_READINGS } from "./nodes.js";
 import type { Given } from "./params.js";
+import { ATTENTION_READINGS } from "./problems/checks.js";
 import { SCHEDULE_ACTIONS, SCHEDULE_READINGS } from "./schedules.js";
 import { SEQUENCE_READINGS } from "./sequence.js";
 import { TREND_READINGS } from "./task-trend.js";
@@ -35,6 +36,7 @@ export const READINGS = {
   ...EXPLANATION_READINGS,
   ...SEQUENCE_READINGS,
   ...ATTENTION_READINGS,
+  ...FEATURE_READINGS,
 };
 
 export const ACTIONS = {

@@ -53,11 +53,13 @@ export class Observer {
   /** Counts actions: a reading that began before one is not shared after it. */
   #acted = 0;
 
-  /** @throws InvalidOptionError */
-  constructor(endpoint: Endpoint, options: ObserverOptions = {}) {
+  /** `knownRows` spares the tree a request if the caller already has its rows. @throws InvalidOptionError */
+  constructor(endpoint: Endpoint, options: ObserverOptions = {}, knownRows?: Source["rows"]) {
     const { timeoutMs = 10_000, signal = new AbortController().signal, runs = () => runsOf(endpoint) } = options;
     const within = { timeoutMs: delay("timeoutMs", timeoutMs), signal };
-    this.source = { endpoint, root: rootOf(endpoint.path), within, runs, memo: new Memo(endpoint) };
+    const root = rootOf(endpoint.path);
+    const rows = knownRows ?? (() => endpoint.tree(root, within));
+    this.source = { endpoint, root, within, runs, rows, memo: new Memo(endpoint) };
   }
 
   /** @throws InvalidOptionError or InvalidPathError for the name or a parameter; WaitTimeoutError, NotHostedError, what the service throws */

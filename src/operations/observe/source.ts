@@ -1,5 +1,6 @@
 /** What readings and actions are made of. */
 import type { Endpoint } from "../../tree/node/node.js";
+import type { TreeRow } from "../../tree/node/view/tree-view.js";
 import type { Workflows } from "../../workflows/api.js";
 import type { Memo } from "./memo.js";
 import type { Checked, Params } from "./params.js";
@@ -13,6 +14,8 @@ export interface Source {
   readonly within: { readonly timeoutMs: number; readonly signal: AbortSignal };
   /** Reads and changes the runs of workflows. */
   readonly runs: () => Promise<Workflows>;
+  /** The rows of the whole tree. */
+  readonly rows: () => Promise<readonly TreeRow[]>;
   readonly memo: Memo;
   /** Receives the progress of a bulk action. */
   readonly onProgress?: ((progress: { readonly count: number; readonly total: number }) => void) | undefined;

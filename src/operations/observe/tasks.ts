@@ -176,17 +176,21 @@ export function keptUnhandledTasks({ endpoint, memo }: Source): Promise<readonly
   );
 }
 
-export function keptSlowQueues(source: Source): Promise<readonly TaskQueue[]> {
-  return keptByLimited(source, "slow queues", () => slowQueues(source.endpoint));
+export function keptSlowQueues(source: Source, stats: TasksStats): Promise<readonly TaskQueue[]> {
+  return keptByLimited(source, stats, "slow queues", () => slowQueues(source.endpoint));
 }
 
-export function keptTasksHealth(source: Source): Promise<TasksHealth> {
-  return keptByLimited(source, "tasks' health", () => tasksHealth(source.endpoint));
+export function keptTasksHealth(source: Source, stats: TasksStats): Promise<TasksHealth> {
+  return keptByLimited(source, stats, "tasks' health", () => tasksHealth(source.endpoint));
 }
 
 /** For an answer for which the root looks at each limited task. */
-async function keptByLimited<Value>(source: Source, name: string, read: () => Promise<Value>): Promise<Value> {
-  const stats = await statsOf(source);
+function keptByLimited<Value>(
+  source: Source,
+  stats: TasksStats,
+  name: string,
+  read: () => Promise<Value>,
+): Promise<Value> {
   return source.memo.get([name], read, () => Math.min(stats.tasks.limited, countVisited(stats)) / TASKS_PER_MS);
 }
 

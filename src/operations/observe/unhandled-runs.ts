@@ -1,5 +1,6 @@
 /** The failed workflow runs that need an operator. The overview counts them, and links to their list. */
 import type { RunSummary } from "../../../machines/workflows/records.js";
+import type { RunQuery } from "../../workflows/state/state-manager.js";
 import { param } from "./params.js";
 import type { Source } from "./source.js";
 
@@ -12,7 +13,7 @@ const FAILED_RUNS_MAX = 1_000;
 /** How long a list is kept for each run that was read for it. */
 export const RUN_KEPT_MS = 3;
 
-interface UnhandledRuns {
+export interface UnhandledRuns {
   readonly items: readonly RunSummary[];
   readonly isPartial: boolean;
 }
@@ -26,14 +27,20 @@ export function keptUnhandledRuns(source: Source): Promise<UnhandledRuns> {
   );
 }
 
+export async function unhandledRuns({ runs, endpoint }: Source): Promise<UnhandledRuns> {
+  return await findUnhandledRuns(await runs(), endpoint.clock.wallNow());
+}
+
 /**
  * A run is settled if it was undone, or if its actor no longer waits for it. A failed undo has an entry of its own, and a
  * child is its parent's concern. With `isPartial`, there may be more.
  */
-export async function unhandledRuns({ runs, endpoint }: Source): Promise<UnhandledRuns> {
-  const flows = await runs();
+export async function findUnhandledRuns(
+  flows: { list(query: RunQuery): Promise<readonly RunSummary[]> },
+  nowMs: number,
+): Promise<UnhandledRuns> {
   const latest = await flows.list({ status: "failed", parent: null, orderBy: "endedMs", limit: FAILED_RUNS_MAX });
-  const recent = latest.filter(({ endedMs }) => (endedMs ?? Infinity) >= endpoint.clock.wallNow() - FAILED_RUN_MS);
+  const recent = latest.filter(({ endedMs }) => (endedMs ?? Infinity) >= nowMs - FAILED_RUN_MS);
   const items = recent.filter(({ undo, isAwaited }) => undo === undefined && isAwaited !== false);
   return { items, isPartial: recent.length === FAILED_RUNS_MAX };
 }

@@ -1,5 +1,4 @@
 /** Words that the dashboard and the terminal share. It runs in browsers, too. */
-import type { RetryingTasks } from "../../../machines/tasks/descriptions.js";
 import type { ScheduleTiming } from "../../../machines/schedules/requests.js";
 import type { NodeHold } from "../../tree/node/handlers/hold.js";
 import type { TreeRow } from "../../tree/node/view/tree-view.js";
@@ -74,6 +73,17 @@ export function toneOfNode({ state, link, draining, held, unseen, singleton }: T
   if (singleton === "standby") return "good";
   if (state === "FAILED" || link === "dead") return "bad";
   return state === "SYNCHRONIZED" && link === "alive" && !draining && !held && unseen === "" ? "good" : "warning";
+}
+
+const REASONS = { children: "children are missing", uplink: "its parent is missing" };
+
+/** What a node's state alone does not say. */
+export function troubleOf({ link, draining, held, reasons, problem, unseen, singleton }: TreeRow): string {
+  if (singleton === "standby") return "";
+  const words = reasons.map((reason) => REASONS[reason]);
+  return [problem || (link !== "alive" && link), draining && "draining", held && "held", ...words, unseen]
+    .filter(Boolean)
+    .join(" · ");
 }
 
 const TONES = {
@@ -153,9 +163,4 @@ export function payloadText(payload: Payload | null): string {
 /** Without the zeros that make epochs comparable as texts. */
 export function epochText(dotted: string): string {
   return dotted.replaceAll(/\b0+(?=\d)/g, "");
-}
-
-export function describeRetrying({ type, count, id, attempts }: RetryingTasks): string {
-  const others = count === 1 ? "" : `, like ${counted(count - 1, "other task")} of this type`;
-  return `Task ${id} of type ${type} has failed ${attempts} times and keeps retrying${others}`;
 }

@@ -1,5 +1,5 @@
 /** After each event of the tree's stream, the page has exactly the rows that the server has. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { patchedRows, type RowPatch, takeChanged, takeRemoved } from "../../../src/operations/dashboard/row-patches.js";
 import type { TreeRow } from "../../../src/tree/node/view/tree-view.js";
@@ -15,7 +15,7 @@ const anyRow = fc.record(
     serves: fc.subarray(["orders@1", "ping"]),
   },
   { requiredKeys: ["path"] },
-) as fc.Arbitrary<unknown> as fc.Arbitrary<TreeRow>;
+) as fc.Arbitrary<TreeRow>;
 
 const anyChange = fc.record({ set: fc.array(anyRow, { maxLength: 5 }), deleted: fc.array(anyRow, { maxLength: 2 }) });
 

@@ -35,7 +35,7 @@ test("a standby needs no attention, and a singleton that runs nowhere does", asy
   await second.node.terminateChild("bot");
   await first.node.terminateChild("bot");
   await stage.sees("Singleton bot runs on no replica", "Needs attention");
-  expect(await warnings()).toContain("the singleton bot runs on no replica");
+  expect(await warnings()).toContain("Singleton bot runs on no replica");
   await stage.look("singletons");
   await stage.page.getByRole("link", { name: "Singleton bot" }).click();
   await stage.sees("2 of", "Nodes");

@@ -5,6 +5,7 @@ import { createMachine, setup } from "xstate";
 import {
   actorKind,
   type App,
+  type AppOptions,
   fromTask,
   fromWorkflow,
   liveKind,
@@ -15,7 +16,6 @@ import {
   workflow,
 } from "../../../src/app.js";
 import { machineAt } from "../../../src/index.js";
-import { recorder } from "../../app/shop.js";
 
 type Trouble = "card" | "stock" | "label" | null;
 
@@ -73,27 +73,28 @@ function failIf(isFailing: boolean, message: string): void {
   if (isFailing) throw new Error(message);
 }
 
+export const WEB_SHOP = {
+  name: "webshop",
+  logger: "silent",
+  actors: [order],
+  children: [
+    { id: "pdf", machine: pdf },
+    { id: "prices", machine: createMachine({}) },
+  ],
+  tasks: {
+    ...charge.handler(({ input }) => failIf(input === "card", "the card has expired")),
+    ...printLabel.handler(({ input }) => failIf(input === "label", "the carrier does not know the postcode")),
+    email: ({ input }) => sleep(Number(input)),
+    export: () => {},
+  },
+  workflows: {
+    definitions: [reserve],
+    executors: reserveStock.implement(({ input }) => failIf(input === "stock", "article A-7 is out of stock")),
+  },
+} satisfies Partial<AppOptions>;
+
 export function startWebShop(storage: string): Promise<App> {
-  return startApp({
-    name: "webshop",
-    storage,
-    logger: recorder().logger,
-    actors: [order],
-    children: [
-      { id: "pdf", machine: pdf },
-      { id: "prices", machine: createMachine({}) },
-    ],
-    tasks: {
-      ...charge.handler(({ input }) => failIf(input === "card", "the card has expired")),
-      ...printLabel.handler(({ input }) => failIf(input === "label", "the carrier does not know the postcode")),
-      email: ({ input }) => sleep(Number(input)),
-      export: () => {},
-    },
-    workflows: {
-      definitions: [reserve],
-      executors: reserveStock.implement(({ input }) => failIf(input === "stock", "article A-7 is out of stock")),
-    },
-  });
+  return startApp({ ...WEB_SHOP, storage });
 }
 
 /** Takes an order as far as it gets, or to `goal`. */
@@ -139,4 +140,6 @@ export async function keepBusy(apps: readonly [App, App]): Promise<void> {
     if (second % 7 === 0) await here.send({ type: "checkOut" });
     await sleep(1_000);
   }
+  const mails = async () => (await apps[0].tasks.stats({ type: "email" })).tasks;
+  await expect.poll(mails).toMatchObject({ limited: 0, waiting: 0, running: 0 });
 }

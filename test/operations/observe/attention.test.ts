@@ -142,7 +142,7 @@ test("a queue whose first task has waited for over a minute is named with its ca
   await app.pass(59_000);
   expect(await concernsOf(app)).toEqual([]);
   await app.pass(121_000);
-  expect(await new Observer(app.node).read("attention", {})).toEqual([
+  expect(await new Observer(app.node).read("attention", {})).toMatchObject([
     {
       state: "slow",
       text: "Tasks of type mail have waited for 3 min: the rate limit smtp allows 1 start in 10 min: 2 tasks wait for it",
@@ -196,9 +196,9 @@ test("five slow task types are named, and paused or unrunnable ones are not name
   await app.pass(120_000);
   expect(await concernsOf(app)).toEqual([
     "blocked: 1 unrunnable task",
-    "paused: 1 paused task type",
     ...types.slice(0, 5).map((type) => expect.stringContaining(`slow: Tasks of type ${type} have waited`)),
     "slow: 2 more slow task types",
+    "paused: 1 paused task type",
   ]);
 });
 
@@ -227,7 +227,7 @@ test("a schedule and a kind that have lost their only node are listed", async ()
   await world.settle(schedules(a, { workflows: workflows(a) }).declare("bill", { everyMs: DAY_MS, workflow: "bill" }));
   await world.settle(a.stop());
   expect(await world.settle(concernsAt(b))).toEqual([
-    "unknown: cart actors: No node hosts this kind now.",
+    "blocked: The actor kind cart has no host",
     "blocked: 1 blocked schedule",
   ]);
 });

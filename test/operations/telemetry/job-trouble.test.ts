@@ -1,11 +1,11 @@
 /** Trouble with schedules and with the task queue shows in the root's log, in metrics and in `doctor`. */
 import { expect, test } from "vitest";
-import { checkSchedules, checkTaskLimits } from "../../../src/cli/doctor/jobs.js";
 import { memoryLog } from "../../../src/index.js";
 import { prometheusMetrics } from "../../../src/prometheus.js";
 import { hosting, type HostingOptions, schedules, tasks } from "../../../src/services.js";
 import { workflows } from "../../../src/workflows.js";
 import { logbook, World } from "../../tree/node/kit.js";
+import { findings, limitFindings } from "../../support/findings.js";
 
 const task = { type: "dump" };
 
@@ -24,8 +24,8 @@ async function watchedRoot(options: HostingOptions = {}) {
     metric: async (series: string): Promise<number> =>
       parseFloat((await world.settle(telemetry.text())).split(`\nfractal_tree_${series} `)[1] ?? ""),
     doctor: async (): Promise<readonly string[]> => {
-      const findings = await world.settle(Promise.all([checkTaskLimits(shop), checkSchedules(shop)]));
-      return findings.flat().map(({ status, found, cure = "" }) => `${status} ${found} ${cure}`.trim());
+      const all = await world.settle(Promise.all([limitFindings(shop), findings(shop, "schedules")]));
+      return all.flat().map(({ status, found, cure = "" }) => `${status} ${found} ${cure}`.trim());
     },
   };
 }
@@ -42,7 +42,7 @@ test("ticks that overlap are all counted, and logged once a minute", async () =>
     { schedule: "dump", outcome: "overlapped", suppressed: 0 },
     { schedule: "dump", outcome: "overlapped", suppressed: 5 },
   ]);
-  expect(await doctor()).toEqual([expect.stringMatching(/^warn 1 of 1 .*dropped.* dump: .*has not ended/)]);
+  expect(await doctor()).toEqual([expect.stringMatching(/^warn 1 schedule has dropped.* dump: .*has not ended/)]);
   await world.settle(tasks(shop).work({ dump: () => {} }));
   await world.run(60_000);
   expect(await doctor()).toEqual(["ok 1 schedule; 0 paused"]);
@@ -55,7 +55,7 @@ test("many schedules that drop ticks cause a bounded number of lines", async () 
   await world.settle(Promise.all(Array.from({ length: 30 }, declare)));
   await world.run(3_500);
   expect(logged("schedule.dropped")).toHaveLength(20);
-  expect((await doctor()).join().match(/30 of 30|was dropped/g)).toHaveLength(6);
+  expect((await doctor()).join().match(/30 schedules|was dropped/g)).toHaveLength(6);
 });
 
 test("a full queue is reported, and so are the schedule that it blocks and the ticks that are missed", async () => {
@@ -78,8 +78,8 @@ test("a full queue is reported, and so are the schedule that it blocks and the t
   expect(logged("schedule.dropped")).toMatchObject([{ schedule: "dump", outcome: "missed" }]);
   expect(await metric('schedules{node="shop",state="blocked"}')).toBe(1);
   expect(await doctor()).toEqual([
-    expect.stringMatching(/^warn 5 of at most 5 tasks.*tasksMax/),
-    expect.stringMatching(/^warn 1 of 1 schedule is blocked dump: .*tasksMax/),
+    expect.stringMatching(/^warn .*is full: 5 of at most 5 tasks.*tasksMax/),
+    expect.stringMatching(/^warn 1 blocked schedule dump: .*tasksMax/),
     expect.stringMatching(/^warn .* dump: .*graceMs/),
   ]);
 });
@@ -97,7 +97,7 @@ test("a workflow schedule that no process can start is reported until it is paus
   expect(await doctor()).toEqual([expect.stringContaining("bill: no running process")]);
   await world.settle(schedules(shop).pause("bill"));
   expect(await metric('schedules{node="shop",state="paused"}')).toBe(1);
-  expect(await doctor()).toEqual(["ok 1 schedule; 1 paused"]);
+  expect(await doctor()).toEqual([expect.stringMatching(/^warn 1 paused schedule /)]);
 });
 
 test("doctor names a stored schedule that is easily misread", async () => {

@@ -3,9 +3,9 @@ import type { InTransaction } from "../../../src/tasks/task-api.js";
 import { expect, it, onTestFinished } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, type App, type AppOptions, fromTask, operation, snooze, task } from "../../../src/app.js";
-import { checkTaskLimits } from "../../../src/cli/doctor/jobs.js";
 import type { RunningTask, Task, TaskOptions } from "../../../src/services.js";
 import { eventually } from "../../support/eventually.js";
+import { limitFindings } from "../../support/findings.js";
 
 export type StartQueue = (options: Omit<AppOptions, "name" | "storage">) => Promise<App>;
 
@@ -157,9 +157,7 @@ export function queueConformance(start: StartQueue): void {
     ]);
     expect((await app.tasks.explain(last?.id ?? "")).explanation).toMatch(/the key one.*no worker .* handles print/);
     expect((await app.tasks.explain(raised[2]?.id ?? "")).explanation).toContain("the rate limit slow");
-    expect(await checkTaskLimits(app.node)).toMatchObject([
-      { found: `${MANY + 2} tasks wait behind an old rate limit` },
-    ]);
+    expect(await limitFindings(app.node)).toMatchObject([{ found: `${MANY + 2} tasks wait behind an old rate limit` }]);
     await createMany(app, rated("fax", 50), 3);
     expect(await app.tasks.queues({ includeLimited: true, offset: 1, limit: 1 })).toMatchObject([
       { type: "fax", waiting: 0, limited: 3 },

@@ -3,17 +3,18 @@ import "./theme.css";
 import "./parts/parts.css";
 import { render } from "preact";
 import { useErrorBoundary } from "preact/hooks";
-import { token } from "./api.js";
+import { token, useReading } from "./api.js";
 import { time } from "./format.js";
 import { onKey, showKeys, switchTheme } from "./keys.js";
 import { dialog } from "./parts/controls.js";
 import { Badge, Heading, Icon, Notice } from "./parts/layout.js";
 import { href, route } from "./router.js";
-import { entryOf, menu, SCREENS } from "./screens.js";
+import { entryOf, menu, numberedScreens, SCREENS } from "./screens.js";
 import { failure, liveAtMs, session, whyStale } from "./stream.js";
-import { tree } from "./tree.js";
+import { replicaPool, tree } from "./tree.js";
 
 const LOGO = document.querySelector<HTMLLinkElement>("[rel=icon]")?.href;
+const FEATURES_PAUSE_MS = 60_000;
 
 function Side() {
   return (
@@ -22,7 +23,7 @@ function Side() {
         <img src={LOGO} alt="" width={24} height={24} />
         fractal-tree
       </div>
-      <nav aria-label="Screens">{(tree.value.top ?? whyStale.value) ? <Menu /> : null}</nav>
+      <nav aria-label="Screens">{(tree.value.top ?? whyStale.value) ? <Screens /> : null}</nav>
       <button onClick={switchTheme}>
         <Icon path="M20 14A8 8 0 1 1 10 4a7 7 0 0 0 10 10z" />
         Theme<kbd aria-hidden="true">t</kbd>
@@ -36,14 +37,24 @@ function Side() {
   );
 }
 
-function Menu() {
-  const { main, more } = menu();
+function Screens() {
+  return replicaPool() ? <ApplicationMenu /> : <Menu unused={[]} />;
+}
+
+function ApplicationMenu() {
+  const { value = [] } = useReading("unusedFeatures", {}, FEATURES_PAUSE_MS);
+  return <Menu unused={value} />;
+}
+
+function Menu({ unused }: { unused: readonly string[] }) {
+  const { main, more } = menu(unused);
+  const numbered = numberedScreens();
   const current = entryOf(route.value.screen);
-  const entry = (name: string, place: number) => (
+  const entry = (name: string) => (
     <a key={name} href={href(name)} aria-current={name === current && "page"}>
       <Icon path={SCREENS[name]?.icon ?? ""} />
       {SCREENS[name]?.title}
-      {main.includes(name) && <kbd aria-hidden="true">{place + 1}</kbd>}
+      {numbered.includes(name) && <kbd aria-hidden="true">{numbered.indexOf(name) + 1}</kbd>}
     </a>
   );
   return (

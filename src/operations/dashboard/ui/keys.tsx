@@ -3,7 +3,7 @@ import { effect } from "@preact/signals";
 import { dialog, Dialog, DialogButtons } from "./parts/controls.js";
 import { Facts } from "./parts/layout.js";
 import { href } from "./router.js";
-import { menu } from "./screens.js";
+import { numberedScreens } from "./screens.js";
 import { stored } from "./stored.js";
 
 const HELP = {
@@ -36,7 +36,7 @@ export function switchTheme(): void {
 export function showKeys(): void {
   dialog.value = (
     <Dialog title="Keys">
-      <Facts of={{ [`1 to ${menu().main.length}`]: "Go to a screen", ...HELP }} />
+      <Facts of={{ [`1 to ${numberedScreens().length}`]: "Go to a screen", ...HELP }} />
       <DialogButtons />
     </Dialog>
   );
@@ -56,7 +56,9 @@ export function onKey(event: KeyboardEvent): void {
     Escape: () => target.blur(),
     ...(target.matches("[type=search]") && { Enter: () => focusRow(1) }),
   };
-  const screens = Object.fromEntries(menu().main.map((name, place) => [place + 1, () => location.assign(href(name))]));
+  const screens = Object.fromEntries(
+    numberedScreens().map((name, place) => [place + 1, () => location.assign(href(name))]),
+  );
   const run = (target.matches("input, textarea, select") ? inField : { ...screens, ...KEYS })[event.key];
   if (run === undefined) return;
   event.preventDefault();

@@ -64,14 +64,22 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
 const OF_TREE = ["tree", "agreement", "tasks", "workstreams", "workflows", "incidents", "schedules", "machines"];
 const OF_APPLICATION = ["", "actors", "tasks", "workflows", "schedules", "incidents"];
 
-/** `main` is in the order of the keys 1, 2, 3, … `more` is folded away. */
-export function menu(): { readonly main: readonly string[]; readonly more: readonly string[] } {
-  const main = replicaPool() ? OF_APPLICATION : OF_TREE;
-  return { main, more: OF_TREE.filter((name) => !main.includes(name)) };
+/** In the order of the keys 1, 2, 3, … A key works also while its screen is folded away. */
+export function numberedScreens(): readonly string[] {
+  return replicaPool() ? OF_APPLICATION : OF_TREE;
+}
+
+/** `more` is folded away: the screens of the tree that an application rarely needs, and those of its unused features. */
+export function menu(unused: readonly string[]): {
+  readonly main: readonly string[];
+  readonly more: readonly string[];
+} {
+  const main = numberedScreens().filter((name) => !unused.includes(name));
+  return { main, more: [...new Set([...unused, ...OF_TREE])].filter((name) => !main.includes(name)) };
 }
 
 /** The menu's entry that is lit for a screen. */
 export function entryOf(screen: string): string {
   const under = SCREENS[screen]?.under;
-  return under === undefined || menu().main.includes(screen) ? screen : entryOf(under);
+  return under === undefined || numberedScreens().includes(screen) ? screen : entryOf(under);
 }

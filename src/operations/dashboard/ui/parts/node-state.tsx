@@ -5,17 +5,6 @@ import { toneOfNode } from "../../../observe/words.js";
 import { href } from "../router.js";
 import { Badge } from "./layout.js";
 
-const REASONS = { children: "children are missing", uplink: "its parent is missing" };
-
-/** What its state alone does not say. */
-export function troubleOf({ link, draining, held, reasons, problem, unseen, singleton }: TreeRow): string {
-  if (singleton === "standby") return "";
-  const words = reasons.map((reason) => REASONS[reason]);
-  return [problem || (link !== "alive" && link), draining && "draining", held && "held", ...words, unseen]
-    .filter(Boolean)
-    .join(" · ");
-}
-
 export function titled(word: string): string {
   return word.charAt(0).toUpperCase() + word.slice(1).toLowerCase();
 }

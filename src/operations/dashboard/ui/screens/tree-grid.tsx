@@ -1,9 +1,9 @@
 /** A list of any number of nodes. Only the rows in sight exist in the document. */
 import { useState } from "preact/hooks";
-import { epochText, isOfApplication, toneOfNode } from "../../../observe/words.js";
+import { epochText, isOfApplication, toneOfNode, troubleOf } from "../../../observe/words.js";
 import { count, duration } from "../format.js";
 import { Icon } from "../parts/layout.js";
-import { StateBadge, troubleOf } from "../parts/node-state.js";
+import { StateBadge } from "../parts/node-state.js";
 import { useSize } from "../parts/size.js";
 import { href, route, setQuery } from "../router.js";
 import type { Entry } from "../tree.js";

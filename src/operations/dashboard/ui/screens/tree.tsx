@@ -1,11 +1,11 @@
 /** The live tree, or the subtree that the route names: its sums, a map and the list of its nodes. */
 import "./tree.css";
 import type { TreeRow } from "../../../../tree/node/view/tree-view.js";
-import { isOfApplication, stateOf, toneOfNode } from "../../../observe/words.js";
+import { isOfApplication, stateOf, toneOfNode, troubleOf } from "../../../observe/words.js";
 import { count } from "../format.js";
 import { Choice, Filter } from "../parts/controls.js";
 import { Heading, Stats } from "../parts/layout.js";
-import { Ancestors, troubleOf } from "../parts/node-state.js";
+import { Ancestors } from "../parts/node-state.js";
 import type { Route } from "../router.js";
 import { type Entry, flatten, tree } from "../tree.js";
 import { SORTS, TreeGrid } from "./tree-grid.js";

@@ -1,9 +1,9 @@
 /** The live tree of an application: its root, the replicas, and their children and live actors. */
 import type { Read } from "../../../../observe/model.js";
-import { counted, toneOfNode } from "../../../../observe/words.js";
+import { counted, toneOfNode, troubleOf } from "../../../../observe/words.js";
 import { count } from "../../format.js";
 import { Badge, Card, type Parent } from "../../parts/layout.js";
-import { StateBadge, troubleOf } from "../../parts/node-state.js";
+import { StateBadge } from "../../parts/node-state.js";
 import { Name } from "../../parts/services.js";
 import { href } from "../../router.js";
 import { type Entry, flatten, tree } from "../../tree.js";

@@ -1,0 +1,104 @@
+/** Finds the problems that the rows of the tree and its incidents show. The page runs this on its live rows. */
+import { spokenDuration } from "../../../../machines/state/spoken-duration.js";
+import type { TreeRow } from "../../../tree/node/view/tree-view.js";
+import type { Incident } from "../../../tree/protocol/incident.js";
+import { singletonsRunningNowhere, toneOfNode, troubleOf } from "../words.js";
+import { NAMED_MAX, type Problem, type Report } from "./problem.js";
+
+/** A child that has failed so often within this time is crashing, even if it runs at present. */
+const CRASHES = { min: 2, withinMs: 300_000 };
+const CAUSE_LENGTH_MAX = 200;
+/** The pool in which `startApp` puts its replicas, a replica, and a child of a replica. */
+const POOL = /^[^.]+\.replicas$/;
+const REPLICA = /^[^.]+\.replicas\.([^.]+)$/;
+const OF_REPLICA = /^[^.]+\.replicas\.([^.]+)\.(.+)$/;
+
+export function checkNodes(rows: readonly TreeRow[], incidents: readonly Incident[], nowMs: number): Report {
+  const recent = incidents.filter(({ kind, atMs }) => kind === "restart" && atMs >= nowMs - CRASHES.withinMs);
+  const problems = [...replicaProblems(rows), ...singletonProblems(rows), ...childProblems(rows, recent)];
+  const active = rows.filter(({ singleton }) => singleton !== "standby");
+  const synchronized = active.filter(({ state }) => state === "SYNCHRONIZED");
+  return { check: "tree", problems, summary: `${synchronized.length} of ${active.length} nodes are SYNCHRONIZED` };
+}
+
+function replicaProblems(rows: readonly TreeRow[]): readonly Problem[] {
+  const replicas = rows.filter(({ path }) => REPLICA.test(path));
+  if (replicas.length === 0 && rows.some(({ path }) => POOL.test(path)))
+    return [{ state: "blocked", text: "No replica is running", remedy: "start a replica", link: ["incidents"] }];
+  return replicas.filter(isUnwell).map(nodeProblem);
+}
+
+function singletonProblems(rows: readonly TreeRow[]): readonly Problem[] {
+  return singletonsRunningNowhere(rows).map((id) => ({
+    state: "blocked",
+    text: `Singleton ${id} runs on no replica`,
+    remedy: "fix the cause, then restart it on one replica",
+    link: ["tree", "", { q: `singleton .${id}` }],
+    commands: 'see why with "fractal-tree tree"',
+  }));
+}
+
+/** All nodes but the replicas and their pool. Those that have failed come first. */
+function childProblems(rows: readonly TreeRow[], restarts: readonly Incident[]): readonly Problem[] {
+  const restarted = new Set(restarts.map(({ path }) => path));
+  const degraded = new Set(rows.filter(({ reasons }) => reasons.includes("children")).map(({ path }) => path));
+  // A child that has ended in order, as after one job, matters only if its parent lacks it.
+  const unwell = new Set(rows.filter((row) => isUnwell(row) && (!hasEndedInOrder(row) || degraded.has(parentOf(row)))));
+  const parentsOfUnwell = new Set(Array.from(unwell, parentOf));
+  const found = rows.flatMap((row): readonly Problem[] => {
+    if (POOL.test(row.path) || REPLICA.test(row.path)) return [];
+    const own = restarted.has(row.path) ? restarts.filter(({ path }) => path === row.path) : [];
+    if (own.length >= CRASHES.min) return [crashProblem(row, own)];
+    const isExplainedByChild = lacksOnlyChildren(row) && parentsOfUnwell.has(row.path);
+    return unwell.has(row) && !isExplainedByChild ? [nodeProblem(row)] : [];
+  });
+  const problems = found.toSorted((one, other) => Number(other.state === "failed") - Number(one.state === "failed"));
+  if (problems.length <= NAMED_MAX + 1) return problems;
+  const more: Problem = {
+    state: problems[NAMED_MAX]?.state ?? "failed",
+    text: `${problems.length - NAMED_MAX} more children are unhealthy`,
+    remedy: "look for a common cause",
+    link: ["tree"],
+    commands: 'list them with "fractal-tree tree"',
+  };
+  return [...problems.slice(0, NAMED_MAX), more];
+}
+
+function isUnwell(row: TreeRow): boolean {
+  return toneOfNode(row) !== "good";
+}
+
+function hasEndedInOrder(row: TreeRow): boolean {
+  return toneOfNode(row) !== "bad" && (row.link === "left" || row.singleton === "withdrawn");
+}
+
+function parentOf({ path }: TreeRow): string {
+  return path.slice(0, Math.max(0, path.lastIndexOf(".")));
+}
+
+function lacksOnlyChildren(row: TreeRow): boolean {
+  return row.reasons.join() === "children" && !isUnwell({ ...row, state: "SYNCHRONIZED" });
+}
+
+function nodeProblem(row: TreeRow): Problem {
+  const text = `${nameOf(row)}: ${troubleOf(row) || row.state.toLowerCase()}`;
+  if (toneOfNode(row) === "bad") return { state: "failed", text, remedy: "fix the cause", ...pointersTo(row) };
+  if (row.held) return { state: "paused", text, remedy: "release it, so that its commands run", ...pointersTo(row) };
+  return { state: "warning", text, remedy: "if this lasts, find out what it waits for", ...pointersTo(row) };
+}
+
+function crashProblem(row: TreeRow, restarts: readonly Incident[]): Problem {
+  const cause = (restarts.at(-1)?.text ?? "").replace(/^restarts[^:]*: /, "").slice(0, CAUSE_LENGTH_MAX);
+  const text = `${nameOf(row)} has restarted ${restarts.length} times in ${spokenDuration(CRASHES.withinMs)}: ${cause}`;
+  return { state: "failed", text, remedy: "fix the cause", ...pointersTo(row) };
+}
+
+function pointersTo({ path }: TreeRow): Pick<Problem, "link" | "commands"> {
+  return { link: ["node", path], commands: `see why with "fractal-tree explain node ${path}"` };
+}
+
+function nameOf({ path }: TreeRow): string {
+  if (REPLICA.test(path)) return path.replace(REPLICA, "Replica $1");
+  if (OF_REPLICA.test(path)) return path.replace(OF_REPLICA, "Child $2 of $1");
+  return `${path.includes(".") ? "Child" : "Root"} ${path}`;
+}
