@@ -19,7 +19,7 @@ import {
 /** Tests that run processes, servers or connections, or replace the process's timers. They wait for events, so that they bear all others beside them. */
 const REAL = [
   "test/{benchmarks,cli,compat,nats,operations/dashboard,postgres,web}/**/*.test.ts",
-  "test/app/{children-outage,folder-restart,singleton-processes}.test.ts",
+  "test/app/{children-outage,default-log,folder-restart,singleton-processes}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/package/{pino,required-programs,site}.test.ts",
   "test/tree/supervision/{executable,interrupted-waits,orphans,program-*,repeated-signals}.test.ts",

@@ -11,7 +11,7 @@ export const SLOW = [
   "test/actors/live/{rooms,slow-calls}.test.ts",
   "test/nats/rooms.test.ts",
   "test/postgres/{narrow-link,rooms-in-a-stop}.test.ts",
-  "test/app/{erasure,failover,folder-restart,lifecycle,memory-limit,partitions,singleton-processes}.test.ts",
+  "test/app/{default-log,erasure,failover,folder-restart,lifecycle,memory-limit,partitions,singleton-processes}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/cli/{actor-backup,consensus,doctor*,explain,folder-backup,serve,terminal,work-commands}.test.ts",
   "test/compat/{create-option,transactions,workflow-features}.test.ts",
@@ -80,12 +80,12 @@ export const COMPATIBILITY = [
 
 /** Slow files for which the gate has no time, even if `SLOW` names them. Only `npm run test:release` runs them. */
 export const LONG = [
-  "test/app/{children-outage,slow-folder}.test.ts",
+  "test/app/{children-outage,default-log,slow-folder}.test.ts",
   "test/benchmarks/harness.test.ts",
   "test/cli/{actor-commands,compose,runbook}.test.ts",
   "test/nats/{fuzz,jet-stream-{accounts,copies,damage,faults,split},raft-recovery,workflow-features}.test.ts",
   "test/nats/processes/{restarts,rolling,stalls}.test.ts",
-  "test/operations/dashboard/{inspector,live-actors,machines,nodes,overview,programs,services}.test.ts",
+  "test/operations/dashboard/{inspector,live-actors,machines,nodes,overview,problems,programs,services}.test.ts",
   "test/package/required-programs.test.ts",
   "test/postgres/{cached-statements,idle,long-snapshot,same-as-test-app}.test.ts",
   "test/simulation/routes/capacity.test.ts",
