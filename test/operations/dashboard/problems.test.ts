@@ -7,7 +7,7 @@ import type { Finding } from "../../../src/cli/doctor/finding.js";
 import { dashboard } from "../../../src/dashboard.js";
 import { executable } from "../../../src/index.js";
 import { sequential } from "../../../src/workflows.js";
-import { PATIENCE_MS } from "../../support/patience.js";
+import { PATIENCE_MS, PATIENTLY } from "../../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
 import { Stage } from "./stage.js";
 import { crashChild, placeOrder, visitor, WEB_SHOP } from "./web-shop.js";
@@ -108,7 +108,11 @@ test("both list one fault of each kind", async () => {
   });
   await using app = await start("faulty", options(100));
   await using other = await start("faulty", options(200));
-  await using leaver = await start("faulty", { ...options(200), actors: [actorKind("cart", createMachine({}))] });
+  await using leaver = await start("faulty", {
+    ...options(200),
+    shutdownTimeoutMs: PATIENCE_MS,
+    actors: [actorKind("cart", createMachine({}))],
+  });
   await leaver.stop();
   await crashChild(app, 2);
   for (const { node } of [other, app]) await node.terminateChild("feed");
@@ -163,8 +167,10 @@ test("both list one fault of each kind", async () => {
     .toEqual(expect.arrayContaining(expected.map(([check, text]) => [check, expect.stringMatching(text)])));
 
   await using _ = await show(other);
-  const ofDoctor = comparable((await complaintsOfDoctor("faulty")).map(({ found }) => found));
-  await expect.poll(async () => comparable(await stage.page.locator(".concern a").allInnerTexts())).toEqual(ofDoctor);
+  await vi.waitFor(async () => {
+    const ofDoctor = (await complaintsOfDoctor("faulty")).map(({ found }) => found);
+    expect(comparable(await stage.page.locator(".concern a").allInnerTexts())).toEqual(comparable(ofDoctor));
+  }, PATIENTLY);
   await stage.sees("fix the cause, then retry the undo", "Needs attention");
   await stage.look("problems");
 });

@@ -23,7 +23,8 @@ export function Attention({ pool }: { pool: Entry }) {
   const { value, failure } = useOverviewReading("attention", {});
   const incidents = useOverviewReading("incidents", {});
   const rows = flatten(tree.value.top ?? pool).map(({ row }) => row);
-  const problems = [...checkNodes(rows, incidents.value ?? [], Date.now()).problems, ...(value ?? [])];
+  const found = [...checkNodes(rows, incidents.value ?? [], Date.now()).problems, ...(value ?? [])];
+  const problems = found.toSorted((one, other) => Number(isSevere(other)) - Number(isSevere(one)));
   const whyUnknown = whyStale.value || pool.row.unseen || (failure ?? incidents.failure)?.message;
   if (whyUnknown) problems.unshift(outOfDate(whyUnknown));
   const isLoading = value === undefined || incidents.value === undefined;
@@ -46,6 +47,10 @@ export function Attention({ pool }: { pool: Entry }) {
       )}
     </Card>
   );
+}
+
+function isSevere({ state }: Problem): boolean {
+  return TONES[state] === "bad";
 }
 
 function outOfDate(why: string): Problem {
