@@ -80,7 +80,7 @@ export const COMPATIBILITY = [
 
 /** Slow files for which the gate has no time, even if `SLOW` names them. Only `npm run test:release` runs them. */
 export const LONG = [
-  "test/app/{children-outage,default-log,slow-folder}.test.ts",
+  "test/app/{children-outage,slow-folder}.test.ts",
   "test/benchmarks/harness.test.ts",
   "test/cli/{actor-commands,compose,runbook}.test.ts",
   "test/nats/{fuzz,jet-stream-{accounts,copies,damage,faults,split},raft-recovery,workflow-features}.test.ts",
