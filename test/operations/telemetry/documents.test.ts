@@ -36,8 +36,8 @@ test("docs/reference/log-events.md has every event that is logged, with its leve
   expect(listed.toSorted()).toEqual([...new Set(logged)].toSorted());
 });
 
-test("docs/operations/telemetry.md has every metric", () => {
-  expect(rowsOf("docs/operations/telemetry.md").filter(([name]) => name?.startsWith("fractal_tree_"))).toEqual(
+test("docs/reference/telemetry.md has every metric", () => {
+  expect(rowsOf("docs/reference/telemetry.md").filter(([name]) => name?.startsWith("fractal_tree_"))).toEqual(
     METRIC_NAMES.map((name) => [
       prometheusName(name),
       METRICS[name].type,
