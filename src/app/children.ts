@@ -18,13 +18,13 @@ type ChildOptions = Pick<MachineNodeOptions, "children" | "supervision"> & Pick<
 const NEVER = { count: Number.MAX_SAFE_INTEGER };
 
 /** Returns the options of the replica's node that concern its children. @throws InvalidOptionError */
-export function childOptionsOf({ children, parts }: ResolvedAppOptions): ChildOptions {
+export function childOptionsOf({ children, parts, startTimeoutMs }: ResolvedAppOptions): ChildOptions {
   const { supervision = {}, thresholds = {}, children: ofNode } = parts.node ?? {};
   if (children !== undefined && ofNode !== undefined)
     throw new InvalidOptionError("parts.node.children", "a list", "left out where the option children is given");
   if (children !== undefined && typeof children !== "function" && !Array.isArray(children))
     throw new InvalidOptionError("children", children, "a list, or a function that returns one");
-  const ofReplica = { ...record("supervision", supervision), [OF_REPLICA]: true };
+  const ofReplica = { ...record("supervision", supervision), [OF_REPLICA]: { startTimeoutMs } };
   return {
     ...(children !== undefined && typeof children !== "function" && { children }),
     supervision: ofReplica,

@@ -7,7 +7,8 @@ import { World } from "./kit.js";
 
 test("every option of createNode has a row, and no other name is known", () => {
   expectTypeOf(NODE_OPTIONS).toExtend<Record<keyof AllNodeOptions, unknown>>();
-  const create = (): unknown => new World().node({ path: "shop", ...{ colour: "red" } });
+  const options = { path: "shop", colour: "red" };
+  const create = (): unknown => new World().node(options);
   expect(create).toThrow(`one of the options ${Object.keys(NODE_OPTIONS).join(", ")}`);
 });
 

@@ -274,8 +274,8 @@ describe("runChild", () => {
 });
 
 test("a supervisor in a thread learns of the limits above it", async () => {
-  const children = [{ id: "workers", start: workerThread(programUrl("patient.mjs")), startTimeoutMs: PATIENCE_MS }];
-  await using shop = createNode({ path: "shop", transport: memoryTransport(), children });
+  const workers = { id: "workers", start: workerThread(programUrl("patient.mjs")), startTimeoutMs: PATIENCE_MS };
+  await using shop = createNode({ path: "shop", transport: memoryTransport(), children: [workers] });
   await shop.start();
   await shop.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   expect(await shop.command("workers", "warnings")).toEqual([

@@ -141,9 +141,14 @@ export interface ResolvedSupervision extends SupervisorOptions {
   readonly adoptionMs: number;
   readonly template: ChildTemplate | null;
   readonly isOfReplica: boolean;
+  /** How long `startApp` waits for the first starts of a replica's children; null for other nodes. */
+  readonly appStartTimeoutMs: number | null;
 }
 
-/** Marks the option `supervision` of a replica's node, whose defaults keep a child's crashes from its neighbours. */
+/**
+ * Marks the option `supervision` of a replica's node, whose defaults keep a child's crashes from its neighbours. Its value
+ * has the application's `startTimeoutMs`.
+ */
 export const OF_REPLICA = Symbol("of a replica");
 
 /** How long a replica's child that is not critical cools down, in milliseconds. */
@@ -312,7 +317,9 @@ function toProgress(name: string, requireProgress: ProgressRequirement): Require
 }
 
 /** @throws InvalidOptionError */
-export function resolveSupervision(options: SupervisionOptions): ResolvedSupervision {
+export function resolveSupervision(
+  options: SupervisionOptions & { readonly [OF_REPLICA]?: { readonly startTimeoutMs: number } },
+): ResolvedSupervision {
   known("supervision", record("supervision", options), Object.keys(SUPERVISION_OPTIONS));
   const resolved = resolveTable(SUPERVISION_OPTIONS, "supervision.", options);
   const { template, autoShutdown } = resolved;
@@ -322,6 +329,7 @@ export function resolveSupervision(options: SupervisionOptions): ResolvedSupervi
   return {
     ...resolved,
     isOfReplica,
+    appStartTimeoutMs: options[OF_REPLICA]?.startTimeoutMs ?? null,
     ...(isOfReplica && options.cooldownMs === undefined && { nonCriticalCooldownMs: REPLICA_COOLDOWN_MS }),
   };
 }

@@ -42,18 +42,26 @@ export class LimitCheck {
     };
   }
 
-  /** A node gets ready without a slow child that is not critical, as long as it has a quicker one. */
-  #startLimitsOf({ plan }: ResolvedOwnership, above: readonly TimeLimit[]): readonly TimeLimit[] {
+  /** The limits of those who wait for the child's start. */
+  #startLimitsOf(child: ResolvedOwnership, above: readonly TimeLimit[]): readonly TimeLimit[] {
     const { path, options } = this.#core;
+    const { appStartTimeoutMs } = options.supervision;
+    const ofApp = appStartTimeoutMs === null ? [] : [{ name: "startTimeoutMs of startApp", ms: appStartTimeoutMs }];
+    if (!this.#isAwaited(child)) return ofApp;
     const own = options.isInitTimeoutSet ? [{ name: `initTimeoutMs of ${path}`, ms: options.initTimeoutMs }] : [];
-    const limits = [...own, ...above];
-    if (plan.isCritical === true || limits.length === 0) return limits;
-    this.#quickestStartMs ??= options.children.reduce(
+    return [...own, ...above, ...ofApp];
+  }
+
+  /** A node gets ready without a child that is not critical, if it is a replica or has a quicker child. */
+  #isAwaited({ plan }: ResolvedOwnership): boolean {
+    const { children, supervision } = this.#core.options;
+    if (plan.isCritical === true) return true;
+    if (supervision.isOfReplica) return false;
+    this.#quickestStartMs ??= children.reduce(
       (ms, { owned }) => Math.min(ms, owned?.plan.startTimeoutMs ?? 0),
       Infinity,
     );
-    const isAwaited = !options.supervision.isOfReplica && plan.startTimeoutMs <= this.#quickestStartMs;
-    return isAwaited ? limits : [];
+    return plan.startTimeoutMs <= this.#quickestStartMs;
   }
 
   #warnIfCut({ spec }: ResolvedOwnership, option: keyof TimeLimits, limits: readonly TimeLimit[]): void {
