@@ -1,5 +1,5 @@
 /** Makes nodes: the public face over the running parts. */
-import { inheritedLogger } from "../supervision/inherited-logger.js";
+import { inheritedLogger } from "../supervision/inherited-settings.js";
 import type { CoordinationState } from "../../../machines/node/coordination.js";
 import { formatEpoch } from "../../../machines/node/epoch.js";
 import { unlessAborted } from "../../base/async/abort.js";

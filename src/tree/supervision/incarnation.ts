@@ -5,7 +5,7 @@
  * I2. A stop or kill aborts a start that is in flight. It reaches what the starter has reported as spawned at once, and
  *     any other child once its start is over.
  */
-import { offerLogger } from "./inherited-logger.js";
+import { offerLogger } from "./inherited-settings.js";
 import type { Logger } from "../../base/logging/logger.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { callUser, type Complain, withCode } from "../../base/mishaps.js";

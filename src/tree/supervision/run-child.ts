@@ -7,7 +7,7 @@
  * RC3. Signals of a terminal are its parent's to answer: a process ignores SIGINT, and its node stops at SIGTERM.
  */
 import { isMainThread, parentPort } from "node:worker_threads";
-import { offerLogger } from "./inherited-logger.js";
+import { offerLogger } from "./inherited-settings.js";
 import { resolveLogger } from "../../base/logging/resolve-logger.js";
 import { realClock } from "../../base/time/real-clock.js";
 import { type MessagePort, PortTransport } from "../transport/port-transport.js";

@@ -4,7 +4,7 @@
  * SC1. `exited` resolves with the exit of the thread or process itself, never with what it said before.
  * SC2. A start that fails or is aborted has left nothing running when it rejects.
  */
-import { inheritedLogger } from "./inherited-logger.js";
+import { inheritedLogger } from "./inherited-settings.js";
 import { givenLevelOf } from "../../base/logging/resolve-logger.js";
 import { FractalTreeError } from "../../base/errors.js";
 import { toError } from "../../base/mishaps.js";

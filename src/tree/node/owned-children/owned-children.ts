@@ -12,7 +12,7 @@ import type {
   SupervisionDecision,
 } from "../../../../machines/supervision/supervision.js";
 import { textOf, toError } from "../../../base/mishaps.js";
-import { inheritedTimeLimits } from "../../supervision/inherited-logger.js";
+import { inheritedTimeLimits } from "../../supervision/inherited-settings.js";
 import { Supervision, type SupervisionPort } from "../../supervision/supervision.js";
 import type { TimeLimits } from "../../supervision/time-limits.js";
 import type { ChildLink } from "../children/child-link.js";
