@@ -2,7 +2,7 @@
 import { graceMsOf } from "../state/grace-period.js";
 import { spokenDuration } from "../state/spoken-duration.js";
 import { admit, freePermit, limitWait, passAgain, withdraw } from "./admission.js";
-import { mustSpillRetry, spillDelayed } from "./backlog/retries.js";
+import { mustSpillDelayed, mustSpillRetry, spillDelayed } from "./backlog/retries.js";
 import { backoffOf, isRetryable } from "./backoff.js";
 import { type Board, weigh } from "./board.js";
 import { refill } from "./claims.js";
@@ -140,7 +140,7 @@ export function snoozeAttempt(board: Board, task: Task, delayMs: number): void {
   if (cancelIfReplaced(board, task)) return;
   const { attempts, worker } = board.stand(id);
   const dueMs = board.nowMs + delayMs;
-  const mustSpill = mustSpillRetry(board, task, dueMs);
+  const mustSpill = mustSpillDelayed(board, task, dueMs);
   rememberRetrying(board, task, attempts, dueMs);
   board.note("task.snoozed", id, worker, { message: `for ${spokenDuration(delayMs)}` });
   takeBack(board, task, { avoids: null });

@@ -1,9 +1,9 @@
-/** Gives a delayed task another due time. The task stays where it waits: in memory, or in the backlog. */
+/** Gives a delayed task another due time. It then waits where a new one would: in memory, or in the backlog. */
 import { spokenDuration } from "../state/spoken-duration.js";
 import type { StoredRow } from "./backlog/contract.js";
 import { pullToEnd } from "./backlog/intake.js";
 import { withGivenDelay } from "./backlog/late-declarations.js";
-import { maySpill, spillDelayed } from "./backlog/retries.js";
+import { mustSpillDelayed, spillDelayed } from "./backlog/retries.js";
 import { type Board, weigh } from "./board.js";
 import { wakeWhenDue } from "./creation.js";
 import type { RequestOf, TaskAnswer } from "./requests.js";
@@ -31,8 +31,10 @@ export function rescheduleTask(board: Board, request: Reschedule, stored?: Store
   const { attempts, sinceMs } = board.stand(id);
   rememberRetrying(board, task, attempts, dueMs);
   const handlerEndMs = sinceMs + handlerWaitMs(board, task); // TK18
-  if (handlerEndMs > dueMs) board.wakeAt(board.alarmOf("due", id), handlerEndMs);
-  else if (stored !== undefined && maySpill(board, task, dueMs)) spillDelayed(board, task, dueMs);
+  const alarm = board.alarmOf("due", id);
+  board.wake(alarm, null);
+  if (handlerEndMs > dueMs) board.wakeAt(alarm, handlerEndMs);
+  else if (mustSpillDelayed(board, task, dueMs)) spillDelayed(board, task, dueMs);
   else wakeWhenDue(board, id, dueMs);
   return { type: "task.rescheduled", isChanged: true };
 }

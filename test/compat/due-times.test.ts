@@ -12,7 +12,7 @@ import { dataFolder } from "./stored-formats.js";
 const current = { createNode, memoryLog, hosting, tasks };
 const DAY_MS = 86_400_000;
 const SOON_MS = 1_000;
-/** The window holds one delayed task, so the first is in memory and the others are in the backlog. */
+/** `retry` stays in memory because of its `replace` key. The others overflow the window of one delayed task. */
 const IDS = ["snoozed", "retry", "advanced", "snoozed too"];
 
 afterAll(stopPostgres);
@@ -20,14 +20,15 @@ afterAll(stopPostgres);
 async function leaveDelayed(queue: Tasks): Promise<void> {
   const worker = await queue.work({}, { types: ["mail"] });
   const fail = async (id: string, error: Error): Promise<void> => {
-    await queue.create({ type: "mail", id, retry: { initialDelayMs: DAY_MS } });
+    const inMemory = id === "retry" && { replace: { key: id } };
+    await queue.create({ type: "mail", id, retry: { initialDelayMs: DAY_MS }, ...inMemory });
     await (await worker.claim(id))?.fail(error);
   };
   await fail("snoozed", snooze(DAY_MS));
   await fail("retry", new Error("no paper"));
   await queue.create({ type: "mail", id: "advanced", delayMs: DAY_MS, limit: { key: "account", max: 1 } });
   await queue.create({ type: "mail", id: "postponed", delayMs: DAY_MS });
-  expect((await queue.stats()).backlog).toBe(3);
+  expect((await queue.stats()).backlog).toBe(2);
   await fail("snoozed too", snooze(SOON_MS));
   for (const id of IDS.slice(0, 3)) expect(await queue.reschedule(id, { delayMs: SOON_MS })).toBe(true);
   await queue.reschedule("postponed", { runAt: Date.UTC(2150, 0) });

@@ -10,7 +10,7 @@ import { type Retried, type Task, type TaskRow, toStand, toStandRow, toTask, toT
 import { sequenceOf } from "../sequences.js";
 import type { LaneSort } from "./contract.js";
 import { placeNoneBefore } from "./inbox-order.js";
-import { laneFor, spill } from "./outbox.js";
+import { delayedLaneFor, laneFor, spill } from "./outbox.js";
 import { hasRoomForDelayed } from "./room.js";
 import { mayLeaveRoot } from "./window.js";
 
@@ -19,7 +19,12 @@ export function mustSpillRetry(board: Board, task: Task, dueMs: number): boolean
   return maySpill(board, task, dueMs) && !hasRoomForDelayed(board, task.type);
 }
 
-export function maySpill(board: Board, task: Task, dueMs: number): boolean {
+/** As `mustSpillRetry`, for a task that counts from its new due time, and so belongs behind the due rows of its type. */
+export function mustSpillDelayed(board: Board, task: Task, dueMs: number): boolean {
+  return maySpill(board, task, dueMs) && delayedLaneFor(board, task) !== null;
+}
+
+function maySpill(board: Board, task: Task, dueMs: number): boolean {
   // A blocked task ends its helper without a lookup, and only a row with a delay can bring a history back.
   return hasBacklogFor(board, task) && board.get("blocks", task.id) === undefined && task.createdMs < dueMs;
 }
