@@ -12,8 +12,15 @@ export type ShardClaim = readonly [shard: number, token: number];
 /** Shards that a host with this machine version has owned. */
 export type VersionFloor = readonly [version: string, shards: readonly number[]];
 
-/** Where the host's replica is in its life. A host outside an application is always `serving`. */
-export type HostPhase = "starting" | "serving" | "leaving";
+/**
+ * Where the host's replica is in its life. `calling` is a start in which a child has called an actor, so that invocations
+ * already run. A host outside an application is always `serving`.
+ */
+export type HostPhase = "starting" | "calling" | "serving" | "leaving";
+
+export function isStarting(phase: HostPhase | undefined): boolean {
+  return phase === "starting" || phase === "calling";
+}
 
 /** What a host says about itself. */
 export interface HostReport {

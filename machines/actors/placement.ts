@@ -10,7 +10,7 @@
  *      of 0.4.0 compute the same placement.
  */
 import { hashOf } from "../pools/choice.js";
-import { type HostEntry, ownersOf, type VersionFloor } from "./hosts.js";
+import { type HostEntry, isStarting, ownersOf, type VersionFloor } from "./hosts.js";
 
 /** Negative if `left` is the older machine version. */
 export type VersionOrder = (left: string, right: string) => number;
@@ -45,15 +45,26 @@ export function placeShards(hosts: readonly HostEntry[], shards: number, order: 
  * Whether a host is to be eligible, as far as its phase goes (AP4). `host.isEligible` is the previous result.
  *
  * A host that has shards keeps them from others that start or leave. Starting hosts that stepped in together leave all
- * shards to one of them, because a replica rejects the others' calls until its critical children run.
+ * shards to one of them, because a replica rejects the others' calls until its critical children run. A host whose
+ * start calls actors takes them from one whose start does not, which may be waiting for a lock of that start.
+ *
+ * `earlier` has the paths of the hosts that the root listed before this one. One of them that starts may be claiming the
+ * shards already, before its report says so.
  */
 export function wantsShards(
   host: Pick<HostEntry, "path" | "phase" | "isEligible">,
   others: readonly HostEntry[],
+  earlier: readonly string[] = [],
 ): boolean {
   if (host.phase === "serving") return true;
-  const goesFirst = (other: HostEntry): boolean =>
-    other.phase === "serving" || !host.isEligible || (host.phase === "starting" && other.path < host.path);
+  const mayStepIn = ({ path, phase }: HostEntry): boolean => isStarting(phase) && earlier.includes(path);
+  if (host.phase === "starting" && !host.isEligible && others.some(mayStepIn)) return false;
+  const goesFirst = (other: HostEntry): boolean => {
+    if (other.phase === "serving") return true;
+    if (isStarting(host.phase) && isStarting(other.phase) && host.phase !== other.phase)
+      return other.phase === "calling";
+    return !host.isEligible || (isStarting(host.phase) && other.path < host.path);
+  };
   return !others.some((other) => other.isEligible && goesFirst(other));
 }
 

@@ -34,8 +34,11 @@ export function childOptionsOf({ children, parts, startTimeoutMs }: ResolvedAppO
 
 /** Starts the children that the option `children` has returned, as if the node had listed them. @throws InvalidOptionError */
 export function addChildren(node: Node, nodeOptions: AllNodeOptions, children: ChildOptions["children"]): void {
-  if (!Array.isArray(children))
+  if (!Array.isArray(children)) {
+    // The rejection of an async function would otherwise end the process.
+    Promise.resolve(children).catch(() => {});
     throw new InvalidOptionError("children", children, "a function that returns a list, and is not async");
+  }
   const runtime = runtimeOf(node);
   const resolved = resolveNodeOptions(withoutMachines({ ...nodeOptions, children }, createNode));
   for (const { id, critical, owned } of resolved.children) {

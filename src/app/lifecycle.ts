@@ -111,6 +111,8 @@ export class Lifecycle implements ReplicaLife {
     // Tasks that were claimed earlier would wait at the gate, while their time limits run.
     const working = Promise.race([children, this.handlers.opened]).then(() => this.#steps.takeTasks(signal));
     await Promise.all([hosted, children, working]);
+    // A stop has cut the children's start short, so the work at the gates is left to other replicas.
+    if (this.#hasReached("stopping")) return;
     this.#hasStarted = true;
     this.#member.clock.defer(() => this.#serve()); // AZ4
   }

@@ -179,6 +179,7 @@ it("names what is wrong with the function's result", async () => {
   await expect(start(async () => [])).rejects.toThrow(
     /children must be a function that returns a list, and is not async/,
   );
+  await expect(start(() => Promise.reject(new Error("no licence")))).rejects.toMatchObject({ option: "children" });
   await expect(start(() => [{ id: "a", start: 1 }])).rejects.toMatchObject({ option: "children[0].start" });
   await expect(start(() => JSON.parse("{") as [])).rejects.toThrow(SyntaxError);
 });

@@ -8,6 +8,7 @@ import { actorKind, type App } from "../../src/app.js";
 import { sleep } from "../../src/base/async/sleep.js";
 import { createNode, type StartContext } from "../../src/index.js";
 import { announceSignal } from "../../src/tree/node/signals.js";
+import { recorder } from "./shop.js";
 import { feedOf, Fleet, type Member } from "./singleton-fleet.js";
 
 const SHARDS = 8;
@@ -19,6 +20,7 @@ class Shop extends Fleet {
   readonly state = memoryActors({ shards: SHARDS });
   /** For each invocation, whether its replica's renderer was ready. */
   readonly renders: boolean[] = [];
+  readonly log = recorder();
   isHanging = false;
 
   replica(loadMs: number, { load, critical = false }: { load?: (app: App) => unknown; critical?: boolean } = {}) {
@@ -38,6 +40,7 @@ class Shop extends Fleet {
       return [{ id: "pdf", start, critical }];
     };
     return this.launch(children, {
+      node: { logger: this.log.logger },
       actors: [actorKind("invoice", machine, { interruptionsMax: 2 })],
       state: this.state,
     });
@@ -130,6 +133,45 @@ describe("a starting replica", () => {
     await shop.settle(Promise.all(both.map(({ started }) => started)));
     expect(both.map(({ member }) => member.node.whichChildren()[0]?.generation)).toEqual([1, 1]);
   });
+
+  it.each(SEEDS)("claims no shard that another one claims at the same moment (seed %i)", async (seed) => {
+    const shop = new Shop(seed);
+    await shop.start([]);
+    await shop.settle(Promise.all([1_000, 1_000, 1_000].map((loadMs) => shop.replica(loadMs).started)));
+    await shop.world.run(5_000);
+    expect(shop.log.warnings).toEqual([]);
+  });
+
+  it.each([false, true])("gives its shards to a start whose lock it waits for (critical: %s)", async (critical) => {
+    const shop = new Shop();
+    await shop.start([]);
+    const load = async ({ locks, actors }: App) => {
+      await using _ = await locks.acquire("migration");
+      await actors.of("invoice").create("a");
+      await actors.of("invoice").until("a", "sent");
+    };
+    const host = shop.replica(2_000, { load, critical });
+    await shop.world.run(500);
+    const both = [host, shop.replica(0, { load, critical })];
+    await shop.settle(Promise.all(both.map(({ started }) => started)));
+    const children = both.map(({ member }) => member.node.whichChildren()[0]);
+    expect(children).toMatchObject(both.map(() => ({ state: "running", generation: 1 })));
+  });
+});
+
+it("a replica that stops during its children's start runs no step that has waited for them", async () => {
+  const fleet = new Fleet();
+  let steps = 0;
+  const workflows = { definitions: [{ name: "bill", steps: [{ id: "pdf" }] }], executors: { pdf: () => ++steps } };
+  const children = (app: App) => {
+    void app.workflows.start("bill");
+    return [{ id: "pdf", start: () => new Promise(() => {}) }];
+  };
+  const { member, started } = fleet.launch(children, { workflows });
+  await fleet.world.run(5_000);
+  await fleet.settle(Promise.all([member.stop({ timeoutMs: 2_000 }), started]));
+  await fleet.world.run(1_000);
+  expect(steps).toBe(0);
 });
 
 describe.each([

@@ -24,6 +24,7 @@ interface MemberOptions {
   readonly services?: object;
   readonly actors?: readonly object[];
   readonly state?: ActorState;
+  readonly workflows?: object;
 }
 
 export class Fleet {
@@ -69,12 +70,12 @@ export class Fleet {
   }
 
   /** Begins a start, and lets no time pass. */
-  launch(children: object, { node = {}, root = {}, services = {}, actors = [], state }: MemberOptions) {
+  launch(children: object, { node = {}, root = {}, services = {}, actors = [], state, workflows }: MemberOptions) {
     const host = this.world.network.host(`replica-${this.#count++}`);
     const { clock, transport, random } = host;
     const parts = { node: { random, ...node }, root: { random, ...root }, services };
     const { logger } = recorder();
-    const given = { name: "shop", storage: "postgres://simulated/shop", logger, actors, children, parts };
+    const given = { name: "shop", storage: "postgres://simulated/shop", logger, actors, workflows, children, parts };
     const log = simulatedLog(this.#server, host, { cutUntilMs: 0 });
     const storage = { transport, log, actors: state, workflows: undefined };
     const app = new Replica({ ...resolveAppOptions(given as never), clock }, storage, new Closers(clock, () => {}));

@@ -1,6 +1,6 @@
 /** `actors(node)`: one object for each node or client, made at the first call. */
 import type { AnyStateMachine } from "xstate";
-import { ownersOf } from "../../../machines/actors/hosts.js";
+import { isStarting, ownersOf } from "../../../machines/actors/hosts.js";
 import { type WaitOptions, withDeadline } from "../../base/async/deadline.js";
 import { sleep } from "../../base/async/sleep.js";
 import { InvalidOptionError, NodeEndedError } from "../../base/errors.js";
@@ -171,7 +171,7 @@ function toKindInfo({ kind, hosts }: KindListing): KindInfo {
       path: host.path,
       version: host.version,
       shards: [...owners.keys()].filter((shard) => owners[shard]?.host === host),
-      isLeaving: !host.isEligible && host.phase !== "starting",
+      isLeaving: !host.isEligible && !isStarting(host.phase),
     })),
   };
 }

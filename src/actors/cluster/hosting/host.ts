@@ -79,7 +79,11 @@ export class Hosts {
     const refreshAll = (): void => this.#byKind.forEach((host) => host?.keeper.refresh());
     this.#port = port;
     node.serve(directoryEvents, { changed });
-    replicaLifeOf(runtime.core)?.onPhase(refreshAll);
+    const life = replicaLifeOf(runtime.core);
+    life?.onPhase(refreshAll);
+    life?.invocations.onOpen(() => {
+      if (life.phase === "starting") refreshAll();
+    });
     if (runtime.isRoot) directoryOf(runtime).onChanged = changed;
     node.on("state.changed", refreshAll);
     node.on("transport.changed", refreshAll);

@@ -17,6 +17,7 @@ import {
   type HostEntry,
   type HostPhase,
   type HostReport,
+  isStarting,
   ownersOf,
   type ShardClaim,
   type ShardOwner,
@@ -74,6 +75,8 @@ export class ShardKeeper {
   #owners: readonly (ShardOwner | undefined)[] = [];
   /** The latest result of `wantsShards`. */
   #wantsShards: boolean;
+  /** The other hosts in the root's first answer. */
+  #earlierPaths: readonly string[] | undefined;
   #isLeaving = false;
   #isStopped = false;
   /** Whether a shard has ended without an orderly close, and so may hold crash marks of this host. */
@@ -188,7 +191,8 @@ export class ShardKeeper {
 
   get #phase(): HostPhase {
     if (this.#life === undefined || this.#life.phase === "serving") return "serving";
-    return this.#life.isLeaving ? "leaving" : "starting";
+    if (this.#life.isLeaving) return "leaving";
+    return this.#life.invocations.isOpen ? "calling" : "starting";
   }
 
   get #canRunShards(): boolean {
@@ -255,7 +259,9 @@ export class ShardKeeper {
 
   #reviewEligibility(): void {
     const host = { path: this.#path, phase: this.#phase, isEligible: this.#wantsShards };
-    this.#wantsShards = wantsShards(host, this.membership.others);
+    const { others } = this.membership;
+    this.#earlierPaths ??= others.map(({ path }) => path);
+    this.#wantsShards = wantsShards(host, others, this.#earlierPaths);
     if (this.#wantsShards !== host.isEligible) this.membership.renew();
   }
 
@@ -263,7 +269,7 @@ export class ShardKeeper {
     const { shards } = this.#port.store;
     const placement = placeShards(hosts, shards, compareVersions);
     const isLastResort = placement.length === 0 && this.#life?.phase === "draining" && this.#canRunShards;
-    if (!isLastResort || hosts.some(({ phase }) => phase === "starting")) return placement;
+    if (!isLastResort || hosts.some(({ phase }) => isStarting(phase))) return placement;
     return this.#owners.map((owner, shard) => (this.slots.has(shard) ? this.#path : (owner?.host.path ?? this.#path))); // AK6
   }
 
