@@ -41,7 +41,9 @@ test("a session that creates the table waits for another that is creating it", a
   await first.query("begin");
   await first.query(GUARD_TABLE);
   const created = second.query(guardTable({ schema: "public" }));
-  await expect.poll(async () => (await observer.query("select pid from pg_locks where not granted")).rows).toHaveLength(1);
+  await expect
+    .poll(async () => (await observer.query("select pid from pg_locks where not granted")).rows)
+    .toHaveLength(1);
   await first.query("commit");
   await created;
   await expect(guardTransaction(second, "stock/A1", 1)).resolves.toBeUndefined();

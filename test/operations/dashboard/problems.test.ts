@@ -60,8 +60,8 @@ async function complaintsOfDoctor(schema: string): Promise<readonly Finding[]> {
   const flags = ["--storage", postgres.connectionString, "--schema", schema, "--timeout-ms", String(PATIENCE_MS)];
   expect(await doctor([...flags, "--json"])).toBe(0);
   const { findings } = JSON.parse(String(printed.mock.lastCall)) as { findings: Finding[] };
-  const ofServers = ["node", "postgres", "durability"];
-  return findings.filter(({ check, status }) => status !== "ok" && !ofServers.includes(check));
+  const ofServers = new Set(["node", "postgres", "durability"]);
+  return findings.filter(({ check, status }) => status !== "ok" && !ofServers.has(check));
 }
 
 /** The page shows local times, and `doctor` says where the runs are. */
