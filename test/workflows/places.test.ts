@@ -45,6 +45,27 @@ describe("an executor at a worker that snoozes", () => {
   });
 });
 
+it.each([
+  ["ends", 3_000, 3_000],
+  ["is abandoned", 3_600_000, 5_100],
+])("an executor at a node that has timed out keeps its slot until it %s", async (_, runMs, freeAtMs) => {
+  const { flows, world, stepsOf } = await orchestrated();
+  const narrow = world.node({ path: "shop.narrow", concurrency: 1 });
+  await world.up(narrow);
+  serveSteps(narrow, {
+    slow: () => new Promise<void>((resolve) => void world.clock.setTimeout(resolve, runMs)),
+    next: () => "done",
+  });
+  const first = await flows.start([{ id: "slow", node: narrow.path, timeoutMs: 100 }]);
+  await world.run(500);
+  expect(await stepsOf(first)).toEqual({ slow: "failed" });
+  const second = await flows.start([{ id: "next", node: narrow.path }]);
+  await world.run(freeAtMs - 1_000);
+  expect(await stepsOf(second)).toEqual({ next: "running" });
+  await world.run(1_000);
+  expect(await stepsOf(second)).toEqual({ next: "completed" });
+});
+
 describe.each([
   ["a node", { node: "shop.b" }, async (node: Node, executors: Executors) => serveSteps(node, executors)],
   [

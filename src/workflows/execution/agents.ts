@@ -5,9 +5,11 @@ import { sleepForLimit } from "../../base/async/sleep.js";
 import { WrongStateError } from "../../base/errors.js";
 import { guardedController } from "../../base/guarded-signal.js";
 import { callUser, propertyOf } from "../../base/mishaps.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { addService } from "../../tree/node/core/services.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { contract, operation } from "../../tree/node/options/contract.js";
+import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { callable, record } from "../../base/option-checks.js";
 import { isSnooze, snooze } from "../../tasks/snooze.js";
 import type { TaskHandler, TaskWorker } from "../../tasks/task-worker.js";
@@ -104,9 +106,14 @@ function agentOf(node: Endpoint, executors: Executors, via: Agent["via"]): Agent
 interface Carrier {
   readonly signal: AbortSignal;
   readonly progress: (value: unknown) => unknown;
+  /** Called when an aborted executor has ended, or is abandoned. */
+  readonly released?: () => void;
 }
 
-/** Answers without the executor at the step's timeout, and when the node's stop can wait no longer. */
+/**
+ * Answers without the executor at the step's timeout, and when the node's stop can wait no longer. After a timeout, the
+ * executor keeps a slot of the node until it ends or is abandoned.
+ */
 async function answerInTime(
   agent: Agent,
   message: unknown,
@@ -123,6 +130,8 @@ async function answerInTime(
   const over = guardedController(`step ${stepId}`);
   const finished = new AbortController();
   const unfollows = [whenAborted(call.signal, () => over.abort(call.signal.reason))];
+  let freeSlot: (() => void) | undefined;
+  const released = (): void => freeSlot?.();
   try {
     return await new Promise<AttemptOutcome>((resolve, reject) => {
       const giveUp = (outcome: AttemptOutcome, reason: Error): void => {
@@ -132,17 +141,23 @@ async function answerInTime(
       const expire = async (afterMs: number): Promise<void> => {
         await sleepForLimit(agent.node.clock, afterMs, finished.signal);
         if (finished.signal.aborted) return;
+        freeSlot = takeSlot(agent.node);
         giveUp(timedOut(stepId, afterMs), attemptIsOver(stepId, "timeout", `it took longer than ${afterMs} ms`));
       };
       unfollows.push(whenAborted(stopping, () => giveUp(stopped, attemptIsOver(stepId, "stop", NODE_STOPPED))));
-      const carrier = { signal: over.signal, progress: (value: unknown) => call.progress(value) };
-      answer(agent, message, carrier).then(resolve, reject);
+      const carrier = { signal: over.signal, progress: (value: unknown) => call.progress(value), released };
+      void answer(agent, message, carrier).then(resolve, reject).then(released);
       if (typeof timeoutMs === "number") void expire(timeoutMs);
     });
   } finally {
     finished.abort();
     for (const unfollow of unfollows) unfollow();
   }
+}
+
+function takeSlot(node: Endpoint): (() => void) | undefined {
+  const runtime = coreOf(node)?.owner as NodeRuntime | null | undefined;
+  return runtime?.work.executor.takeSlot();
 }
 
 async function answer(
@@ -164,8 +179,10 @@ async function answer(
   const progress = (value: unknown): void => callUser(carrier.progress, value, () => {}); // it may be lost
   const surroundings = { handoff, signal, progress, write: refuseWrite, valueBytesMax: Infinity };
   const ended = running.track(assignment, surroundings, () => execute(executor, assignment, surroundings));
-  const aborted = (): void =>
-    running.aborted(assignment, propertyOf(signal.reason, "reason") === "timeout" ? "timeout" : "cancelled");
+  const aborted = (): void => {
+    const reason = propertyOf(signal.reason, "reason") === "timeout" ? "timeout" : "cancelled";
+    running.aborted(assignment, reason, carrier.released);
+  };
   const unfollow = via === "call" ? whenAborted(signal, aborted) : null;
   const outcome = await ended;
   unfollow?.();

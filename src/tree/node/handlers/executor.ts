@@ -185,6 +185,8 @@ export class Executor implements AlarmPort {
   #parked = 0;
   /** Made for the first handler that outlives its call. */
   #late: LateHandlers | null = null;
+  /** Slots that `takeSlot` has given out. */
+  #taken = 0;
   /** Made for the first handler that returns a promise. */
   #await: ((entry: Entry, promise: PromiseLike<unknown>) => Promise<void>) | null = null;
 
@@ -331,6 +333,18 @@ export class Executor implements AlarmPort {
     this.#parked++;
   }
 
+  /** Takes a slot for work that goes on after its handler has answered. The returned function frees it, once. */
+  takeSlot(): () => void {
+    let isTaken = true;
+    this.#taken++;
+    return () => {
+      if (!isTaken) return;
+      isTaken = false;
+      this.#taken--;
+      this.#pump();
+    };
+  }
+
   /** Asks again whether handlers may start. */
   resume(): void {
     this.#pump();
@@ -464,7 +478,7 @@ export class Executor implements AlarmPort {
   }
 
   #hasRoom({ urgent }: Call): boolean {
-    const busy = this.running + (this.#late?.size ?? 0); // X5
+    const busy = this.running + (this.#late?.size ?? 0) + this.#taken; // X5
     return busy < this.#core.options.concurrency + (urgent ? URGENT_CALLS_MAX : 0);
   }
 
