@@ -46,6 +46,9 @@ test("after a rollback, each snoozed and rescheduled task runs once, when it is 
       expect(starts.toSorted()).toEqual(["advanced 1", "retry 2", "snoozed 1", "snoozed too 1"]);
       expect(await queue.explain("postponed")).toMatchObject({ state: "delayed", dueMs: Date.UTC(2150, 0) });
       expect((await queue.stats()).tasks).toMatchObject({ delayed: 1, waiting: 0, running: 0, completed: 4 });
+      const noted: string[] = [];
+      for await (const { what } of queue.trail()) noted.push(what);
+      expect(noted).toEqual(expect.arrayContaining(["task.snoozed", "task.rescheduled"]));
     });
   });
 });
