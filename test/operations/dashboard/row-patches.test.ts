@@ -15,7 +15,7 @@ const anyRow = fc.record(
     serves: fc.subarray(["orders@1", "ping"]),
   },
   { requiredKeys: ["path"] },
-) as fc.Arbitrary<TreeRow>;
+) as unknown as fc.Arbitrary<TreeRow>;
 
 const anyChange = fc.record({ set: fc.array(anyRow, { maxLength: 5 }), deleted: fc.array(anyRow, { maxLength: 2 }) });
 
