@@ -1,7 +1,8 @@
 /**
  * Hides secrets in all that the command writes to stdout and stderr, so that no subcommand has to remember it.
  *
- * JSON is filtered string by string, because a pattern that ran over a closing quote would make it invalid.
+ * JSON is filtered string by string, because a pattern that ran over a closing quote would make it invalid. Data that
+ * scripts pass on stays exact: ids, results, and the events of dead letters.
  */
 import { withoutSecrets } from "../base/logging/safe-text.js";
 import { toJson } from "./terminal/text.js";
@@ -9,6 +10,10 @@ import { toJson } from "./terminal/text.js";
 /** Narrower than the log's rule: in users' data, a field such as `nextPageToken` is no credential. */
 const SECRET_FIELD =
   /(?:password|passwd|secret|authorization|(?:api|access|private|secret)[_-]?key|(?:access|refresh|auth)[_-]?token)"$/i;
+const ID_FIELD = /^"(?:id|runId|stepId|file)"$/;
+/** The beginning of a payload that stays exact. It cannot occur inside a string, where quotes are escaped. */
+const EXACT_PAYLOAD = /(?<=[{,])"(?:output|result|event)":(?=\{"kind":"shown")/g;
+const STRING_OR_BRACE = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}]/g;
 /** A string, with the name of its field if it has one. */
 const JSON_STRING = /(?:("[^"\\]*(?:\\.[^"\\]*)*")(: ?))?("[^"\\]*(?:\\.[^"\\]*)*")/g;
 /** What may be JSON at the end of a line, as in `context: {…}`. */
@@ -26,7 +31,7 @@ export function hideSecretsIn(stream: NodeJS.WriteStream): void {
     write(typeof chunk === "string" && !showsSecrets ? hideSecrets(chunk) : chunk, ...rest);
 }
 
-/** Prints a line as it is, for a user who has asked to see its secrets. */
+/** Prints data that the user has asked for, as it is. */
 export function printWithSecrets(text: string): void {
   showsSecrets = true;
   try {
@@ -38,7 +43,7 @@ export function printWithSecrets(text: string): void {
 
 /** Returns the output with `***` in place of each secret. */
 export function hideSecrets(output: string): string {
-  if (isJson(output)) return hideInJson(output);
+  if (isJson(output)) return hideAroundPayloads(output);
   const parts = output.split(CONTROL_SEQUENCE);
   return parts.map((part, index) => (index % 2 === 0 ? hideInLines(part) : part)).join("");
 }
@@ -54,9 +59,34 @@ function hideInLines(lines: string): string {
   return hidden + withoutSecrets(lines.slice(start));
 }
 
+function hideAroundPayloads(json: string): string {
+  let hidden = "";
+  let start = 0;
+  for (const { index } of json.matchAll(EXACT_PAYLOAD)) {
+    if (index < start) continue;
+    const end = endOfObject(json, index);
+    hidden += hideInJson(json.slice(start, index)) + json.slice(index, end);
+    start = end;
+  }
+  return hidden + hideInJson(json.slice(start));
+}
+
+/** Returns the offset behind the first object that begins after `from`. */
+function endOfObject(json: string, from: number): number {
+  let depth = 0;
+  for (const { 0: token, index } of json.slice(from).matchAll(STRING_OR_BRACE)) {
+    if (token === "{") depth += 1;
+    if (token !== "}") continue;
+    depth -= 1;
+    if (depth === 0) return from + index + 1;
+  }
+  return from;
+}
+
 function hideInJson(json: string): string {
   return json.replaceAll(JSON_STRING, (_, name: string | undefined, colon: string, value: string) => {
     if (name === undefined) return hideInString(value);
+    if (ID_FIELD.test(name)) return name + colon + value;
     const isSecret = SECRET_FIELD.test(name) && value !== '""';
     return hideInString(name) + colon + (isSecret ? '"***"' : hideInString(value));
   });

@@ -144,9 +144,8 @@ test("a singleton is found by its alias", async () => {
   expect(await cli("call shop.other address", 1)).toContain("there is no child other");
 });
 
-test("call hides a password in its result unless it is asked not to", async () => {
-  expect(JSON.parse(await cli("call shop.vault address"))).toEqual({ url: "postgres://***@db/shop" });
-  expect(JSON.parse(await cli("call shop.vault address --show-secrets"))).toEqual({ url: DATABASE });
+test("call prints its result unchanged, and an error hides a password", async () => {
+  expect(JSON.parse(await cli("call shop.vault address"))).toEqual({ url: DATABASE });
   expect(await cli(`tree shop ${DATABASE}`, 2)).toContain("Unexpected argument 'postgres://***@db/shop'");
 });
 

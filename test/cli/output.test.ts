@@ -1,5 +1,6 @@
 /** What the command does to its output: it hides secrets, and names commands in advice. */
 import { expect, test } from "vitest";
+import { findingsOf } from "../../src/cli/doctor/finding.js";
 import { hideSecrets } from "../../src/cli/output.js";
 import { commandText, withCommands } from "../../src/cli/terminal/advice.js";
 
@@ -25,10 +26,26 @@ test("hides the fields of credentials, and no other data", () => {
   }
 });
 
+test("keeps ids, outputs and the events of dead letters exact in JSON, and still filters what is beside them", () => {
+  const id = "https://shop.example/feed?key=spring";
+  const exact = { kind: "shown", value: { note: 'a "}" b', login: { accessToken: "t-1" }, url: id } };
+  const lineWith = (reason: string): string =>
+    `${JSON.stringify([{ to: { id }, reason, event: exact, error: reason, output: exact, problem: reason }])}\n`;
+  expect(hideSecrets(lineWith("password=s3cret"))).toBe(lineWith("password=***"));
+});
+
 test("keeps the control sequences of top, and the token in the dashboard's link", () => {
   expect(hideSecrets("password=s3cret\u001B[0m\u001B[2;1Hnext")).toBe("password=***\u001B[0m\u001B[2;1Hnext");
   const link = "The dashboard of shop is at http://127.0.0.1:80/#/?token=abc\n";
   expect(hideSecrets(link)).toBe(link);
+});
+
+test("doctor names commands in the advice that it passes on from a service", () => {
+  const remedy = "nightly: the undo has failed; call retryUndo()";
+  const problems = [{ state: "blocked", text: "1 blocked schedule", remedy, link: ["schedules"] }] as const;
+  expect(findingsOf({ check: "schedules", problems })).toMatchObject([
+    { cure: 'nightly: the undo has failed; use "fractal-tree run retry-undo ID"' },
+  ]);
 });
 
 test("advice names the command, for the run that the text has named last", () => {

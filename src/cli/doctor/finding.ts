@@ -1,4 +1,5 @@
 import type { Problem, Report } from "../../operations/observe/problems/problem.js";
+import { withCommands } from "../terminal/advice.js";
 
 /** What one check of `fractal-tree doctor` has found. */
 export interface Finding {
@@ -29,7 +30,7 @@ function findingOf(check: string, { text: found, remedy, commands, isFatal, code
   if (code === "NOT_HOSTED") return judged(check, "the root does not host this service");
   if (code === "FORBIDDEN") return { check, status: "skip", found, cure: "give another name with --as" };
   const cure = commands === undefined ? remedy : `${remedy}; ${commands}`;
-  return { check, status: isFatal === true ? "fail" : "warn", found, cure };
+  return { check, status: isFatal === true ? "fail" : "warn", found: withCommands(found), cure: withCommands(cure) };
 }
 
 /** Says where the runs of a finding are kept. */

@@ -9,15 +9,14 @@ import { atNodeOrAlias } from "./aliases.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, visit, type Visit, VISIT_OPTIONS } from "./visit.js";
 
-const USAGE = "usage: fractal-tree call PATH [OPERATION [INPUT]] [--idempotent] [--key KEY] [--show-secrets] [--json]";
+const USAGE = "usage: fractal-tree call PATH [OPERATION [INPUT]] [--idempotent] [--key KEY] [--json]";
 const HELP = `Calls a node or a pool, and prints the result. Without an operation it lists what is served there.
 INPUT is JSON, or - to read that from stdin. Progress goes to stderr. In the result, bigints are strings and bytes are
 base64. PATH may be a singleton's alias, such as shop.feed.
 
   --idempotent         it may be sent again when it is lost
-  --key KEY            by which a pool chooses its member
-  --show-secrets       prints the result as it is, with any password or token in it`;
-const OPTIONS = { ...VISIT_OPTIONS, idempotent: FLAG, key: TEXT, "show-secrets": FLAG } as const;
+  --key KEY            by which a pool chooses its member`;
+const OPTIONS = { ...VISIT_OPTIONS, idempotent: FLAG, key: TEXT } as const;
 
 export async function call(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 3 });
@@ -30,9 +29,7 @@ export async function call(args: readonly string[]): Promise<number> {
   return visit({ flags, usage: USAGE, path }, async (here) => {
     const options = { ...here.within, idempotent, onProgress, ...(key !== undefined && { key }) };
     const answer = await atNodeOrAlias(here, (real) => here.client.call(real, name, input, options));
-    const result = toJson(answer, json ? 0 : 2);
-    if (flags["show-secrets"] === true) printWithSecrets(result);
-    else console.log(result);
+    printWithSecrets(toJson(answer, json ? 0 : 2));
   });
 }
 

@@ -83,7 +83,10 @@ function lacksOnlyChildren(row: TreeRow): boolean {
 function nodeProblem(row: TreeRow): Problem {
   const text = `${nameOf(row)}: ${troubleOf(row) || row.state.toLowerCase()}`;
   if (toneOfNode(row) === "bad") return { state: "failed", text, remedy: "fix the cause", ...pointersTo(row) };
-  if (row.held) return { state: "paused", text, remedy: "release it, so that its commands run", ...pointersTo(row) };
+  if (row.held) {
+    const commands = `use "fractal-tree hold node ${row.path} --release"`;
+    return { state: "paused", text, remedy: "release it, so that its commands run", ...pointersTo(row), commands };
+  }
   return { state: "warning", text, remedy: "if this lasts, find out what it waits for", ...pointersTo(row) };
 }
 

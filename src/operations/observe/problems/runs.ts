@@ -110,6 +110,7 @@ function stuckProblems(open: readonly RunSummary[], peers: readonly Peer[], nowM
     state: "blocked",
     remedy: `start an orchestrator that can run them, or cancel them: ${named(stuck)}`,
     link: ["workflows", "", { status: "running" }],
+    commands: 'use "fractal-tree run explain ID" and "fractal-tree run cancel ID"',
   });
 }
 
