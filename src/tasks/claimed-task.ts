@@ -5,7 +5,7 @@ import type { Assignment, RequestOf } from "../../machines/tasks/requests.js";
 import { waitOptionsOf } from "../base/async/deadline.js";
 import type { Registry } from "../tree/calls/registry.js";
 import { TaskRevokedError } from "../base/errors.js";
-import { abandonHandler, type AbandonedHandler, logLeftBehind } from "../tree/node/core/abandoned-handlers.js";
+import { abandonHandler, type AwaitedHandler, logLeftBehind } from "../tree/node/core/abandoned-handlers.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { ActivityEnd } from "../tree/node/options/activity.js";
 import type { Measured } from "../tree/node/options/instruments.js";
@@ -247,8 +247,8 @@ export class Claim implements ClaimedTask {
     this.#unlist?.();
   }
 
-  get #handlerName(): AbandonedHandler {
-    return { kind: "task", name: this.type, id: this.id };
+  get #handlerName(): AwaitedHandler {
+    return { kind: "task", name: this.type, id: this.id, actor: this.#port.assignment.actor };
   }
 
   /** The grace period is over. Nothing reports the end of work that was claimed by hand, so it is only logged. */

@@ -63,6 +63,17 @@ test("a restart of the database is printed when it begins and when it is over", 
   expect(lines()).toHaveLength(2);
 });
 
+test("a fault that hits many actors does not hide another fault", () => {
+  const lines = printed();
+  const log = resolveLogger(undefined);
+  const fail = (id: string, message: string): void =>
+    log.warn({ event: "task.failed", actor: { kind: "user", id } }, message);
+  for (const id of ["ann", "bo", "cy", "di", "ed", "flo", "gus"]) fail(id, "the mail server is down");
+  fail("hal", "the card was declined");
+  expect(lines()).toHaveLength(6);
+  expect(lines().at(-1)).toBe("task.failed the card was declined (kind user, id hal)");
+});
+
 test("an outage is not called over while a part still fails, and a lasting one or a rejection shows its cause", () => {
   vi.useFakeTimers();
   const lines = printed();
@@ -81,9 +92,10 @@ test("an outage is not called over while a part still fails, and a lasting one o
   expect(lines()).toEqual([
     "transport.disconnected lost",
     "app.transportError wrong password",
+    "actors.storageUnusable unusable (kind order)",
     "app.transportError refused",
   ]);
   log.info({ event: "actors.storageUsable", kind: "order" }, "usable");
   vi.advanceTimersByTime(3_000);
-  expect(lines().slice(3)).toEqual([expect.stringMatching(/^actors.storageUsable the outage is over; 2 more/)]);
+  expect(lines().slice(4)).toEqual([expect.stringMatching(/^actors.storageUsable the outage is over; 2 more/)]);
 });

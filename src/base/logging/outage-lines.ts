@@ -1,7 +1,7 @@
 /**
  * Every part of a process notices the same outage of a server. The default log prints the first of their warnings, counts
  * the others, and prints one more when all parts have recovered. An outage that lasts is reported in full again, because
- * its later lines may name the cause.
+ * its later lines may name the cause. A condition is logged only once, so a counted one that lasts is printed late.
  */
 import { codeOf, propertyOf, WARNING_NAME } from "../mishaps.js";
 import type { Repeats } from "./repeats.js";
@@ -40,6 +40,8 @@ interface Outage {
   readonly event: string;
   /** The path of each condition that has not ended, by its key. */
   readonly conditions: Map<string, unknown>;
+  /** Prints the counted line of each of those conditions. */
+  readonly unprinted: Map<string, () => void>;
   /** The nodes that have noticed it, and still run. */
   readonly paths: Set<unknown>;
   readonly startMs: number;
@@ -61,8 +63,8 @@ export class OutageLines {
     this.#repeats = repeats;
   }
 
-  /** Takes a warning or error. Returns whether it was counted, and so must not be printed. */
-  absorb(fields: object, message: string): boolean {
+  /** Takes a warning or error. Returns whether it was counted, and so must not be printed now. */
+  absorb(fields: object, message: string, print: () => void): boolean {
     const event = String(propertyOf(fields, "event"));
     const known = this.#outage;
     if (!isSymptom(event, fields) && !(known !== null && CONSEQUENCES.has(event))) return false;
@@ -75,6 +77,7 @@ export class OutageLines {
     this.#endWhenSettled(outage);
     if (known === null || performance.now() - known.startMs >= COUNTED_MS) return false;
     this.#repeats.omit(outage.event, message);
+    if (recovery !== undefined) outage.unprinted.set(keyOf(recovery, fields), print);
     return true;
   }
 
@@ -93,9 +96,23 @@ export class OutageLines {
   }
 
   #begin(event: string): Outage {
-    const startMs = performance.now();
-    this.#outage = { event, conditions: new Map(), paths: new Set(), startMs, recovery: null, hasRestarted: false };
-    return this.#outage;
+    const outage: Outage = {
+      event,
+      conditions: new Map(),
+      unprinted: new Map(),
+      paths: new Set(),
+      startMs: performance.now(),
+      recovery: null,
+      hasRestarted: false,
+    };
+    this.#outage = outage;
+    setTimeout(() => this.#printLasting(outage), COUNTED_MS).unref();
+    return outage;
+  }
+
+  #printLasting(outage: Outage): void {
+    if (this.#outage !== outage) return;
+    for (const [key, print] of outage.unprinted) if (outage.conditions.has(key)) print();
   }
 
   /** A node that has ended reports no recovery, and the log prints nothing after its last node. */

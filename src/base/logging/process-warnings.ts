@@ -33,13 +33,15 @@ export function processWarnings(repeats: Repeats, outages: OutageLines): Logger 
     const text = hasReason ? message : `${message}: ${safeLine(textOf(err))}`;
     const line = withSubject(text, fields);
     const actorId = actorIdOf(event, fields);
-    if (outages.absorb(fields, text)) return;
-    if (!repeats.admit(event, actorId === "" ? text : line, actorId)) return;
-    // The stack of an outage shows only the library's attempts to connect.
-    const isOutage = isOutageError(err) && !FAILURE_EVENT.test(event) && hasReason;
-    const detail = isOutage || err === undefined ? undefined : stacksOf(err);
-    deliverIfExiting(() => Object.assign(new Error(line), { name: WARNING_NAME, code: event, detail }));
-    process.emitWarning(line, { type: WARNING_NAME, code: event, detail });
+    const print = (): void => {
+      if (!repeats.admit(event, actorId === "" ? text : line, actorId)) return;
+      // The stack of an outage shows only the library's attempts to connect.
+      const isOutage = isOutageError(err) && !FAILURE_EVENT.test(event) && hasReason;
+      const detail = isOutage || err === undefined ? undefined : stacksOf(err);
+      deliverIfExiting(() => Object.assign(new Error(line), { name: WARNING_NAME, code: event, detail }));
+      process.emitWarning(line, { type: WARNING_NAME, code: event, detail });
+    };
+    if (!outages.absorb(fields, text, print)) print();
   });
 }
 
@@ -53,7 +55,7 @@ function actorIdOf(event: string, fields: object): string {
 function withSubject(message: string, fields: object): string {
   const words = new Set(message.split(/[\s,:;"()]+/).flatMap((word) => [word, ...word.split(/[./]/)]));
   const missing = SUBJECT_FIELDS.flatMap((name) => {
-    const value = propertyOf(fields, name) ?? propertyOf(propertyOf(fields, "actor"), name);
+    const value = propertyOf(propertyOf(fields, "actor"), name) ?? propertyOf(fields, name);
     return typeof value === "string" && value !== "" && !words.has(value) ? [`${name} ${safeLine(value)}`] : [];
   });
   return missing.length === 0 ? message : `${message} (${missing.join(", ")})`;

@@ -4,11 +4,15 @@ import { WARNING_NAME } from "../mishaps.js";
 const WINDOW_MS = 60_000;
 /** The most different messages of one event that are printed in a window. */
 const MESSAGES_MAX = 5;
+/** The most actors for which one message is printed in a window. */
+const ACTORS_MAX = 5;
 const COMPARED_LENGTH_MAX = 1_000;
+const WORD = /[\p{L}\w-]+/gu;
 
 interface Window {
   readonly event: string;
-  readonly printed: Set<string>;
+  /** For the pattern of each printed message, the ids of the actors that it was about. */
+  readonly printed: Map<string, Set<string>>;
   omitted: number;
   lastOmitted: string;
 }
@@ -21,13 +25,17 @@ export class Repeats {
 
   /**
    * Returns whether to print the message, and otherwise counts it. The message must have passed `safeLine`. Messages
-   * about different actors are no repeats, because users search for an actor's id.
+   * about different actors are no repeats, because users search for an actor's id. They count as one message, so that
+   * a fault that hits many actors does not hide another.
    */
   admit(event: string, message: string, actorId = ""): boolean {
     const window = this.#windows.get(event) ?? this.#open(event);
-    const pattern = `${actorId} ${withoutNumbers(message.slice(0, COMPARED_LENGTH_MAX))}`;
-    if (!window.printed.has(pattern) && window.printed.size < MESSAGES_MAX) {
-      window.printed.add(pattern);
+    const pattern = patternOf(message.slice(0, COMPARED_LENGTH_MAX), actorId);
+    const actors = window.printed.get(pattern);
+    const isNews =
+      actors === undefined ? window.printed.size < MESSAGES_MAX : !actors.has(actorId) && actors.size < ACTORS_MAX;
+    if (isNews) {
+      window.printed.set(pattern, (actors ?? new Set<string>()).add(actorId));
       return true;
     }
     this.omit(event, message);
@@ -52,7 +60,7 @@ export class Repeats {
   }
 
   #open(event: string): Window {
-    const window: Window = { event, printed: new Set(), omitted: 0, lastOmitted: "" };
+    const window: Window = { event, printed: new Map(), omitted: 0, lastOmitted: "" };
     this.#windows.set(event, window);
     const close = (): void => {
       this.#windows.delete(event);
@@ -64,9 +72,10 @@ export class Repeats {
   }
 }
 
-/** Messages that differ only in counters and generated ids are repeats. */
-function withoutNumbers(message: string): string {
-  return message.replaceAll(/[\w-]+/g, (word) => (/\d/.test(word) ? "#" : word));
+/** Messages that differ only in counters, generated ids and the actor's id have one pattern. */
+function patternOf(message: string, actorId: string): string {
+  const wordsOfId = new Set(actorId.match(WORD));
+  return message.replaceAll(WORD, (word) => (/\d/.test(word) || wordsOfId.has(word) ? "#" : word));
 }
 
 function reportRepeats(): void {

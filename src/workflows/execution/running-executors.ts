@@ -4,6 +4,7 @@
  * `aborted` when its signal aborts.
  */
 import { graceMsOf } from "../../../machines/state/grace-period.js";
+import type { RunSummary } from "../../../machines/workflows/records.js";
 import { followAborted } from "../../tree/node/core/aborted-handlers.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Endpoint } from "../../tree/node/node.js";
@@ -14,6 +15,7 @@ export type AttemptName = Pick<Assignment, "runId" | "stepId" | "attempt" | "ide
 
 interface Running {
   readonly assignment: Assignment;
+  readonly actor: RunSummary["actor"];
   readonly startedMs: number;
   /** Set once its signal has aborted. */
   onEnd?: () => void;
@@ -34,9 +36,10 @@ export class RunningExecutors {
     assignment: Assignment,
     attempt: Pick<Surroundings, "signal">,
     execute: () => Promise<Result>,
+    actor?: RunSummary["actor"],
   ): Promise<Result> {
     const { clock } = this.#node;
-    const running: Running = { assignment, startedMs: intervalNow(clock) };
+    const running: Running = { assignment, actor, startedMs: intervalNow(clock) };
     this.#byStep.set(keyOf(assignment), running);
     this.#byAttempt.set(assignment, running);
     try {
@@ -59,6 +62,7 @@ export class RunningExecutors {
       kind: "step",
       name: step.type ?? step.id,
       id: `${runId}/${stepId}`,
+      actor: running.actor,
       graceMs: graceLeftMs(step.timeoutMs, ranMs, reason),
       release: () => {
         this.#forget(running);
@@ -82,8 +86,9 @@ export class RunningExecutors {
     }
     this.#byStep.delete(key);
     const { runId, stepId } = next;
+    const { actor } = running;
     coreOf(this.#node)?.log?.warn(
-      { event: "step.overlapped", path: this.#node.path, runId, stepId },
+      { event: "step.overlapped", path: this.#node.path, runId, stepId, ...(actor && { actor }) },
       `an executor of step ${stepId} of run ${runId} ignores its signal and has not ended; the next attempt starts beside it`,
     );
     return false;

@@ -231,8 +231,11 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   #perform(attempt: Attempt, { vertex: { kind, type } }: Step, meta: Meta | null): Promise<AttemptOutcome> {
     const { assignment } = attempt;
     if (kind === "local")
-      return this.running.track(assignment, attempt, () =>
-        execute(this.#executors.get(type) as Executor, assignment, attempt),
+      return this.running.track(
+        assignment,
+        attempt,
+        () => execute(this.#executors.get(type) as Executor, assignment, attempt),
+        attempt.summary.actor,
       );
     if (kind === "node") return runAtNode(this.node, attempt, meta);
     return kind === "task" ? runAsTask(this.node, attempt, meta) : runAsChild(this.node, attempt, this);

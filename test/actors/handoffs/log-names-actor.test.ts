@@ -72,3 +72,31 @@ test("the default warnings name each actor, although their failures are alike", 
     );
   }
 });
+
+test("the default warnings name the actor of a task and of a step that ignore their signals", async () => {
+  const emit = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => emit.mockRestore());
+  const hang = (): Promise<never> => new Promise(() => {});
+  const slow = workflow("slow", operation<object, void>()).step("transfer", transfer, { timeoutMs: 1 }).build();
+  const machine = setup({
+    actors: { geocode: fromTask(geocode, { timeoutMs: 1 }), slow: fromWorkflow(slow) },
+  }).createMachine({
+    invoke: [
+      { src: "geocode", input: {}, onError: {} },
+      { src: "slow", input: {}, onError: {} },
+    ],
+  });
+  const parcel = actorKind("parcel", machine);
+  await using app = await startApp({
+    name: "shop",
+    storage: "memory",
+    shutdownTimeoutMs: 1_000,
+    actors: [parcel],
+    tasks: geocode.handler(hang),
+    workflows: { definitions: [slow], executors: transfer.implement(hang) },
+  });
+  await app.actors.of(parcel).create("p-1");
+  const lines = (): string[] => emit.mock.calls.map(([line]) => String(line));
+  for (const kind of ["task", "step"])
+    await expect.poll(lines).toContainEqual(expect.stringMatching(`^the handler of ${kind} .*abandoned.*id p-1`));
+});

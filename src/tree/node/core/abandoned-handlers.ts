@@ -17,17 +17,22 @@ export interface AbandonedHandler {
   readonly id: string;
 }
 
+/** A handler with the actor that waits for its task or step. Only the log shows that actor. */
+export interface AwaitedHandler extends AbandonedHandler {
+  readonly actor?: { readonly kind: string; readonly id: string } | undefined;
+}
+
 /** Names a handler in the log. The handler of a call is only logged, and never listed. */
-export type HandlerName = AbandonedHandler | { readonly kind: "call"; readonly name: string; readonly id: string };
+export type HandlerName = AwaitedHandler | { readonly kind: "call"; readonly name: string; readonly id: string };
 
 const abandoned = new WeakMap<NodeCore, Set<AbandonedHandler>>();
 
 /** Logs the handler and lists it. Call the returned function when the handler ends. */
-export function abandonHandler(core: NodeCore, { kind, name, id }: AbandonedHandler): () => void {
+export function abandonHandler(core: NodeCore, { kind, name, id, actor }: AwaitedHandler): () => void {
   const handler = { kind, name, id };
   const handlers = abandoned.get(core) ?? new Set();
   abandoned.set(core, handlers.add(handler));
-  logAbandoned(core, handler);
+  logAbandoned(core, { ...handler, ...(actor && { actor }) });
   return () => void handlers.delete(handler);
 }
 
@@ -39,8 +44,8 @@ export function logAbandoned(core: NodeCore, handler: HandlerName): void {
   );
 }
 
-export function logLeftBehind(core: NodeCore, { kind, name, id }: AbandonedHandler): void {
-  const handler = { kind, name, id };
+export function logLeftBehind(core: NodeCore, { kind, name, id, actor }: AwaitedHandler): void {
+  const handler = { kind, name, id, ...(actor && { actor }) };
   core.log.warn(
     { event: "handler.leftBehind", path: core.path, ...handler },
     `the stop leaves ${describeHandler(handler)} running, and its result will not count: make it end when its signal aborts`,

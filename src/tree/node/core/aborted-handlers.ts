@@ -4,7 +4,7 @@
  */
 import { DELAY_MAX_MS } from "../../../base/option-checks.js";
 import { setLimit } from "../../../base/time/manual-clock.js";
-import { abandonHandler, type AbandonedHandler, logLeftBehind } from "./abandoned-handlers.js";
+import { abandonHandler, type AwaitedHandler, logLeftBehind } from "./abandoned-handlers.js";
 import type { NodeCore } from "./core.js";
 import { coreOf } from "./endpoint-core.js";
 
@@ -12,7 +12,7 @@ export interface EndingNode {
   readonly ended: Promise<unknown>;
 }
 
-export interface AbortedHandler extends AbandonedHandler {
+export interface AbortedHandler extends AwaitedHandler {
   /** How long it may still run, in milliseconds. With `Infinity` it is never abandoned. */
   readonly graceMs: number;
   /** It may end without a sign, so its abandonment is only logged, and does not count against liveness. */
