@@ -126,6 +126,7 @@ test("explain and history mark an ignored event", async () => {
   await first.actors.of(order).create("o-1");
   for (let courier = 0; courier < 2; courier++) await first.actors.of(order).send("o-1", { type: "accept" });
   expect(await cli("explain actor order o-1")).toMatch(/accept \(ignored in assigned\)\n.* accept -> assigned\n/);
+  expect(await cli("explain actor order o-1")).toContain("Its last event, accept, was ignored.");
   expect(await cli("actor history order o-1")).toMatch(/accept +assigned\b.*\n.*accept \(ignored\) +assigned/);
 });
 

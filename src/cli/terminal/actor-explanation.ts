@@ -4,7 +4,7 @@ import { textOf } from "../../base/mishaps.js";
 import type { Explanation } from "../../operations/observe/explanations.js";
 import type { Read } from "../../operations/observe/model.js";
 import { counted } from "../../operations/observe/words.js";
-import { summaryWithoutWork } from "../../operations/observe/actor-summary.js";
+import { ignoredNote, summaryWithoutWork } from "../../operations/observe/actor-summary.js";
 import { commandText, withCommands } from "./advice.js";
 import { read, timeOf } from "./list-page.js";
 import { historyLines, payloadLines } from "./machine-text.js";
@@ -28,7 +28,7 @@ export async function explainActor(here: Visit, kind: string, id: string): Promi
   const resume = commandText("actor", "resume", kind, id);
   const lines = [
     `${kind} ${id} is ${status} in the state ${state}, at revision ${revision}, on ${host} (shard ${shard})`,
-    summary,
+    summary + ignoredNote(found),
     ...found.invocations.map((invocation) => invocationLine(invocation, summary)),
     ...(found.pause === null ? [] : [`to continue: fix the cause, then use ${resume}`]),
     ...handled.lines,

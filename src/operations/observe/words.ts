@@ -55,7 +55,7 @@ export function signedBy(by: string, reason: string | undefined): { readonly by:
   return reason === undefined ? { by } : { by, reason };
 }
 
-const idOf = ({ path }: TreeRow): string => path.slice(path.lastIndexOf(".") + 1);
+export const idOf = ({ path }: TreeRow): string => path.slice(path.lastIndexOf(".") + 1);
 
 /** A replica also leads while its child fails to start. */
 function isRunningSingleton({ singleton, state }: TreeRow): boolean {

@@ -143,7 +143,7 @@ test("both list one fault of each kind", async () => {
   const expected = [
     ["tree", /^Singleton feed runs on no replica/],
     ["tree", /^Child pdf of .* has restarted 2 times in 5 min: .*Inter is missing/],
-    ["services", /^1 unrunnable task/],
+    ["services", /^1 unrunnable task .*telex/],
     ["tasks", /^2 dead tasks .*hang-1/],
     ["tasks", /^1 paused task type .*email/],
     ["tasks", /^Task fax-1 of type fax has failed 3 times/],

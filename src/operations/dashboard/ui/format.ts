@@ -19,3 +19,10 @@ export function time(atMs: number): string {
 export function withLocalTimes(text: string): string {
   return text.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]{12}Z/g, (iso) => time(Date.parse(iso)));
 }
+
+/** Services word their explanations for programmers. The page names its button in place of the method. */
+export function forOperator(explanation: string): string {
+  return withLocalTimes(explanation)
+    .replaceAll("call retryUndo()", 'press "Retry undo"')
+    .replaceAll(/(?:call |(?<=and then ))rerun\(\)/g, 'press "Retry"');
+}

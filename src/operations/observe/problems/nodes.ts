@@ -2,7 +2,7 @@
 import { spokenDuration } from "../../../../machines/state/spoken-duration.js";
 import type { TreeRow } from "../../../tree/node/view/tree-view.js";
 import type { Incident } from "../../../tree/protocol/incident.js";
-import { singletonsRunningNowhere, toneOfNode, troubleOf } from "../words.js";
+import { idOf, singletonsRunningNowhere, toneOfNode, troubleOf } from "../words.js";
 import { NAMED_MAX, type Problem, type Report } from "./problem.js";
 
 /** A child that has failed so often within this time is crashing, even if it runs at present. */
@@ -15,7 +15,14 @@ const OF_REPLICA = /^[^.]+\.replicas\.([^.]+)\.(.+)$/;
 
 export function checkNodes(rows: readonly TreeRow[], incidents: readonly Incident[], nowMs: number): Report {
   const recent = incidents.filter(({ kind, atMs }) => kind === "restart" && atMs >= nowMs - CRASHES.withinMs);
-  const problems = [...replicaProblems(rows), ...singletonProblems(rows), ...childProblems(rows, recent)];
+  const crashing = crashingSingletons(rows, recent);
+  const others = rows.filter((row) => row.singleton === undefined || !crashing.has(idOf(row)));
+  const problems = [
+    ...replicaProblems(rows),
+    ...crashing.values(),
+    ...singletonProblems(others),
+    ...childProblems(others, recent),
+  ];
   const active = rows.filter(({ singleton }) => singleton !== "standby");
   const synchronized = active.filter(({ state }) => state === "SYNCHRONIZED");
   return { check: "tree", problems, summary: `${synchronized.length} of ${active.length} nodes are SYNCHRONIZED` };
@@ -28,11 +35,21 @@ function replicaProblems(rows: readonly TreeRow[]): readonly Problem[] {
   return replicas.filter(isUnwell).map(nodeProblem);
 }
 
+/** One problem for each singleton's id, although a crash loop moves it between replicas and often leaves it on none. */
+function crashingSingletons(rows: readonly TreeRow[], restarts: readonly Incident[]): ReadonlyMap<string, Problem> {
+  const problems = new Map<string, Problem>();
+  for (const row of rows.filter(({ singleton }) => singleton !== undefined)) {
+    const own = restarts.filter(({ path }) => path === row.path);
+    if (own.length >= CRASHES.min && !problems.has(idOf(row))) problems.set(idOf(row), crashProblem(row, own));
+  }
+  return problems;
+}
+
 function singletonProblems(rows: readonly TreeRow[]): readonly Problem[] {
   return singletonsRunningNowhere(rows).map((id) => ({
     state: "blocked",
     text: `Singleton ${id} runs on no replica`,
-    remedy: "fix the cause, then restart it on one replica",
+    remedy: "fix the cause; it restarts by itself, unless it was stopped on every replica",
     link: ["tree", "", { q: `singleton .${id}` }],
     commands: 'see why with "fractal-tree tree"',
   }));

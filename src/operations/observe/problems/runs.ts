@@ -58,7 +58,7 @@ async function reportOf(runs: Runs, open: OpenRuns, unhandled: UnhandledRuns): P
 function failureProblems({ items, isPartial }: UnhandledRuns): readonly Problem[] {
   const problem: Omit<Problem, "text"> = {
     state: "failed",
-    remedy: "fix the cause, then retry the run",
+    remedy: "see why it failed: unless its work was cancelled on purpose, fix the cause and retry the run",
     link: ["workflows", "", { status: "failed", show: "unhandled" }],
     commands: `use "fractal-tree run explain ID" and "fractal-tree run retry ID": ${idsOf(items)}`,
   };

@@ -11,15 +11,16 @@ import { ifAny, named, NAMED_MAX, type Problem, type Report } from "./problem.js
 export async function checkTasks(source: Source): Promise<readonly Report[]> {
   const stats = await TASK_READINGS.board.read(source, { type: undefined });
   const { dead, waiting, limited } = stats.tasks;
-  const [deadTasks, pausedTypes, health, slowQueues] = await Promise.all([
+  const [deadTasks, pausedTypes, health, slowQueues, unrunnable] = await Promise.all([
     dead === 0 ? [] : deadProblems(source),
     pausedProblems(source),
     keptTasksHealth(source, stats),
     waiting + limited === 0 ? [] : slowProblems(source, stats),
+    stats.unrunnable === 0 ? [] : unrunnableProblems(source, stats),
   ]);
   const summary = `the host answers; ${describeStats(stats)}`;
   return [
-    { check: "services", problems: [...unrunnableProblems(stats), ...slowQueues], summary },
+    { check: "services", problems: [...unrunnable, ...slowQueues], summary },
     { check: "tasks", problems: [...deadTasks, ...pausedTypes, ...retryProblems(health), ...limitProblems(health)] },
   ];
 }
@@ -30,10 +31,14 @@ function describeStats({ workers, unrunnable, backlog = 0, tasks }: TasksStats):
   return `${counted(workers, "worker")}; tasks: ${tasks.waiting} waiting, ${limited}${unrunnable} unrunnable, ${tasks.dead} dead${stored}`;
 }
 
-function unrunnableProblems(stats: TasksStats): readonly Problem[] {
+async function unrunnableProblems(source: Source, stats: TasksStats): Promise<readonly Problem[]> {
+  const query = { type: undefined, show: "unrunnable", offset: 0, limit: LIMIT_MAX } as const;
+  // The count is reported even if the queues cannot be listed.
+  const queues = await TASK_READINGS.queues.read(source, query).catch(() => null);
+  const types = [...new Set(queues?.items.map(({ type }) => type))];
   return ifAny(stats.unrunnable, "unrunnable task", {
     state: "blocked",
-    remedy: "start a worker with the handlers and capabilities that these tasks need",
+    remedy: `start a worker with the handlers and capabilities that these tasks need${types.length === 0 ? "" : `: ${named(types)}`}`,
     link: ["tasks", "", { show: "unrunnable" }],
     commands: `find them with "fractal-tree task list --state waiting" (${describeStats(stats)})`,
   });

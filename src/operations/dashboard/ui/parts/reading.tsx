@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import type { ReadingParams } from "../../../observe/model.js";
 import type { Payload } from "../../../observe/payloads.js";
 import { type Live, useReading } from "../api.js";
-import { count, time, withLocalTimes } from "../format.js";
+import { count, time, forOperator } from "../format.js";
 import { whyStale } from "../stream.js";
 import { tree } from "../tree.js";
 import { dialog, Dialog, DialogButtons } from "./controls.js";
@@ -46,7 +46,7 @@ export function Explanation({ kind, id }: ReadingParams<"explain">) {
       {({ lines }) => (
         <div class="lines">
           {lines.map((line, place) => (
-            <p key={place}>{withLocalTimes(line)}</p>
+            <p key={place}>{forOperator(line)}</p>
           ))}
         </div>
       )}

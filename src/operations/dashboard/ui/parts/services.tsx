@@ -59,12 +59,12 @@ export function Name({ of, screen, link }: { of: string | null | undefined; scre
 }
 
 /** The durable actor or workflow step that has started a task or run, and whether it still waits for the result. */
-export function Owner({ of: { actor, isAwaited } }: { of: Owned }) {
+export function Owner({ of: { actor, isAwaited, status } }: { of: Owned & { readonly status?: string } }) {
   if (actor === undefined && isAwaited === undefined) return <span class="muted">–</span>;
   return (
     <span class="row">
       {actor ? <ActorLink of={actor} /> : "Workflow step"}
-      {isAwaited !== undefined && (
+      {isAwaited !== undefined && status !== "completed" && (
         <Badge tone={isAwaited ? "warning" : "plain"}>{isAwaited ? "Waits" : "No longer waits"}</Badge>
       )}
     </span>

@@ -1,8 +1,8 @@
 /** The head of an actor's screen: why it is where it is, with the cause of each task or run that has failed. */
-import { summaryWithoutWork } from "../../../observe/actor-summary.js";
+import { ignoredNote, summaryWithoutWork } from "../../../observe/actor-summary.js";
 import type { Read } from "../../../observe/model.js";
 import { useReading } from "../api.js";
-import { withLocalTimes } from "../format.js";
+import { forOperator } from "../format.js";
 import { Card, Facts, Time } from "../parts/layout.js";
 import { age, State, Thrown } from "../parts/services.js";
 import { href } from "../router.js";
@@ -44,7 +44,7 @@ export function ActorWhy({ of }: { of: Actor }) {
     );
   return (
     <section class={`card why ${toneOf(of, work[0])}`} aria-label="Why">
-      <p>{withLocalTimes(summaryWithoutWork(of.summary, work))}</p>
+      <p>{forOperator(summaryWithoutWork(of.summary, work)) + ignoredNote(of)}</p>
       {lines}
     </section>
   );
@@ -85,7 +85,7 @@ function WorkLine({ of: { type, id, name, state, explanation = "" } }: { of: Wor
       <a href={href(type === "task" ? "task" : "run", id)}>
         {type === "task" ? "Task" : "Run"} {name}
       </a>
-      : {withLocalTimes(explanation)}
+      : {forOperator(explanation)}
     </p>
   );
 }

@@ -2,7 +2,7 @@
 import "./actor.css";
 import type { Read } from "../../../observe/model.js";
 import { useReading } from "../api.js";
-import { withLocalTimes } from "../format.js";
+import { forOperator } from "../format.js";
 import { ActionButton } from "../parts/action.js";
 import { Card, Facts, Heading, NodeLink, TableCard, Time } from "../parts/layout.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
@@ -106,7 +106,7 @@ function handoffStatus({ handoff }: Actor["invocations"][number]) {
   const { state, attempts = 0, explanation = "" } = handoff;
   return (
     <Prose>
-      <State of={state} /> {withLocalTimes(explanation)}
+      <State of={state} /> {forOperator(explanation)}
       {attempts > 0 && <div class="muted">Failed attempts: {attempts}</div>}
     </Prose>
   );

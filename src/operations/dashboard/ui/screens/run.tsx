@@ -2,7 +2,7 @@
 import "./run.css";
 import type { Read } from "../../../observe/model.js";
 import { isWait, toneOfState } from "../../../observe/words.js";
-import { count, duration, withLocalTimes } from "../format.js";
+import { count, duration, forOperator } from "../format.js";
 import { Badge, Card, Facts, Heading, Time } from "../parts/layout.js";
 import { ActiveFilters, hrefWith, Pager, useSteady } from "../parts/lists.js";
 import {
@@ -38,7 +38,7 @@ export function RunScreen({ id, query: { step, status, steps, events } }: Route)
       <Hosted live={live}>
         {(run) => (
           <>
-            <Why state={run.status}>{withLocalTimes(run.explanation)}</Why>
+            <Why state={run.status}>{forOperator(run.explanation)}</Why>
             <div class="run">
               <Graph graph={run.graph} selected={step ?? ""} />
               <Timeline run={run} />
@@ -213,7 +213,7 @@ function Step({ run, step }: { run: Run; step: NonNullable<Run["selected"]> }) {
                 {step.isPaused && <State of="paused" />}
               </span>
             ),
-            Why: withLocalTimes(step.explanation),
+            Why: forOperator(step.explanation),
             Deadline: step.dueMs !== undefined && <Deadline atMs={step.dueMs} />,
             Type: step.undoes === undefined ? `${step.type} (${step.kind})` : `undo of ${step.undoes}`,
             Node: step.node && <Name of={step.node} screen="node" />,
