@@ -29,6 +29,8 @@ interface History {
   readonly decisions: number;
 }
 
+type Comparison = Pick<Workload, "tenants" | "lines" | "optional" | "unordered">;
+
 const LIMITS: BacklogLimits = { windowSize: 4, windowBytes: 1_000, keysMax: 1_000 };
 const TICKS_MAX = 400;
 
@@ -88,19 +90,24 @@ function endOf(token: number, fate: string | undefined): TaskRequest {
   };
 }
 
-function compare({ tenants, lines, optional }: Workload, inMemory: History, paged: History): readonly BrokenRule[] {
+export function compare(workload: Comparison, inMemory: History, paged: History): readonly BrokenRule[] {
+  const { tenants, lines, optional, unordered } = workload;
   const broken: BrokenRule[] = [];
   const breaks = (invariant: string, what = invariant): void => void broken.push({ invariant, what, atMs: 0 });
   const required = ({ starts }: History): readonly Start[] => starts.filter(({ id }) => !optional.has(id));
-  const expected = required(inMemory);
-  const names = required(paged).map(({ name }) => name);
+  const ordered = (history: History): readonly Start[] => required(history).filter(({ id }) => !unordered.has(id));
+  const expected = ordered(inMemory);
+  const names = ordered(paged).map(({ name }) => name);
+  const started = new Set(namesOf(paged));
   const bound = (lines * LIMITS.windowSize + SLOTS) * tenants;
   if (!inMemory.isDrained || !paged.isDrained) breaks("a task never ends");
-  if (names.length > expected.length) breaks("a task starts too often");
+  if (required(paged).length > required(inMemory).length) breaks("a task starts too often");
+  for (const { name } of required(inMemory)) {
+    if (!started.has(name)) breaks("a task never starts", `${name} never starts`);
+  }
   for (const [place, { name, isRetry }] of expected.entries()) {
     const later = names.indexOf(name) - place;
-    if (!names.includes(name)) breaks("a task never starts", `${name} never starts`);
-    else if (later > bound && !isRetry)
+    if (later > bound && !isRetry)
       breaks(
         "a task starts too late",
         `${name} starts ${later} places later than in memory, and the bound is ${bound}`,

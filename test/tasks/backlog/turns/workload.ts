@@ -16,8 +16,10 @@ export interface Workload {
   readonly actions: ReadonlyMap<number, readonly Action[]>;
   /** What happens to the first attempt of these tasks. All other attempts complete. */
   readonly firstAttempts: ReadonlyMap<string, Fate>;
-  /** The tasks whose starts are not compared: they may end before they start, or an operator changes their place. */
+  /** The tasks that may end before they start, depending on their place. */
   readonly optional: ReadonlySet<string>;
+  /** The rescheduled tasks that become due around a pause. They must start, but their place is not compared. */
+  readonly unordered: ReadonlySet<string>;
 }
 
 type Options = (tenant: string, index: number) => Partial<TaskWish>;
@@ -65,6 +67,7 @@ export class SeededWorkload implements Workload {
   readonly actions = new Map<number, Action[]>();
   readonly firstAttempts = new Map<string, Fate>();
   readonly optional = new Set<string>();
+  readonly unordered = new Set<string>();
   readonly #random: Random;
   readonly #ids: string[] = [];
   /** When each rescheduled task becomes due. */
@@ -140,7 +143,7 @@ export class SeededWorkload implements Workload {
     switch (action) {
       case "pause":
         // In memory, a task that becomes due in a pause goes before those that still wait in the line of its limit.
-        for (const [due, dueTick] of this.#dueTicks) if (Math.abs(dueTick - tick - 1) <= 2) this.optional.add(due);
+        for (const [due, dueTick] of this.#dueTicks) if (Math.abs(dueTick - tick - 1) <= 2) this.unordered.add(due);
         this.#at(tick, { type: "type.pause", taskType: "mail", reason: "" });
         return this.#at(tick + 2, { type: "type.resume", taskType: "mail" });
       case "cancel":
