@@ -13,19 +13,32 @@ const POOL = /^[^.]+\.replicas$/;
 const REPLICA = /^[^.]+\.replicas\.([^.]+)$/;
 const OF_REPLICA = /^[^.]+\.replicas\.([^.]+)\.(.+)$/;
 
+/** Returns `nodeProblems` with what only a terminal shows: a summary, and commands in place of links. */
 export function checkNodes(rows: readonly TreeRow[], incidents: readonly Incident[], nowMs: number): Report {
+  const problems = nodeProblems(rows, incidents, nowMs).map(withCommands);
+  const active = rows.filter(({ singleton }) => singleton !== "standby");
+  const synchronized = active.filter(({ state }) => state === "SYNCHRONIZED");
+  return { check: "tree", problems, summary: `${synchronized.length} of ${active.length} nodes are SYNCHRONIZED` };
+}
+
+function withCommands(problem: Problem): Problem {
+  const [screen, path] = problem.link;
+  if (screen === "tree") return { ...problem, commands: 'see why with "fractal-tree tree"' };
+  if (screen !== "node") return problem;
+  if (problem.state === "paused") return { ...problem, commands: `use "fractal-tree hold node ${path} --release"` };
+  return { ...problem, commands: `see why with "fractal-tree explain node ${path}"` };
+}
+
+export function nodeProblems(rows: readonly TreeRow[], incidents: readonly Incident[], nowMs: number): Problem[] {
   const recent = incidents.filter(({ kind, atMs }) => kind === "restart" && atMs >= nowMs - CRASHES.withinMs);
   const crashing = crashingSingletons(rows, recent);
   const others = rows.filter((row) => row.singleton === undefined || !crashing.has(idOf(row)));
-  const problems = [
+  return [
     ...replicaProblems(rows),
     ...crashing.values(),
     ...singletonProblems(others),
     ...childProblems(others, recent),
   ];
-  const active = rows.filter(({ singleton }) => singleton !== "standby");
-  const synchronized = active.filter(({ state }) => state === "SYNCHRONIZED");
-  return { check: "tree", problems, summary: `${synchronized.length} of ${active.length} nodes are SYNCHRONIZED` };
 }
 
 function replicaProblems(rows: readonly TreeRow[]): readonly Problem[] {
@@ -51,7 +64,6 @@ function singletonProblems(rows: readonly TreeRow[]): readonly Problem[] {
     text: `Singleton ${id} runs on no replica`,
     remedy: "fix the cause; it restarts by itself, unless it was stopped on every replica",
     link: ["tree", "", { q: `singleton .${id}` }],
-    commands: 'see why with "fractal-tree tree"',
   }));
 }
 
@@ -76,7 +88,6 @@ function childProblems(rows: readonly TreeRow[], restarts: readonly Incident[]):
     text: `${problems.length - NAMED_MAX} more children are unhealthy`,
     remedy: "look for a common cause",
     link: ["tree"],
-    commands: 'list them with "fractal-tree tree"',
   };
   return [...problems.slice(0, NAMED_MAX), more];
 }
@@ -99,22 +110,16 @@ function lacksOnlyChildren(row: TreeRow): boolean {
 
 function nodeProblem(row: TreeRow): Problem {
   const text = `${nameOf(row)}: ${troubleOf(row) || row.state.toLowerCase()}`;
-  if (toneOfNode(row) === "bad") return { state: "failed", text, remedy: "fix the cause", ...pointersTo(row) };
-  if (row.held) {
-    const commands = `use "fractal-tree hold node ${row.path} --release"`;
-    return { state: "paused", text, remedy: "release it, so that its commands run", ...pointersTo(row), commands };
-  }
-  return { state: "warning", text, remedy: "if this lasts, find out what it waits for", ...pointersTo(row) };
+  const link = ["node", row.path] as const;
+  if (toneOfNode(row) === "bad") return { state: "failed", text, remedy: "fix the cause", link };
+  if (row.held) return { state: "paused", text, remedy: "release it, so that its commands run", link };
+  return { state: "warning", text, remedy: "if this lasts, find out what it waits for", link };
 }
 
 function crashProblem(row: TreeRow, restarts: readonly Incident[]): Problem {
   const cause = (restarts.at(-1)?.text ?? "").replace(/^restarts[^:]*: /, "").slice(0, CAUSE_LENGTH_MAX);
   const text = `${nameOf(row)} has restarted ${restarts.length} times in ${spokenDuration(CRASHES.withinMs)}: ${cause}`;
-  return { state: "failed", text, remedy: "fix the cause", ...pointersTo(row) };
-}
-
-function pointersTo({ path }: TreeRow): Pick<Problem, "link" | "commands"> {
-  return { link: ["node", path], commands: `see why with "fractal-tree explain node ${path}"` };
+  return { state: "failed", text, remedy: "fix the cause", link: ["node", row.path] };
 }
 
 function nameOf({ path }: TreeRow): string {

@@ -1,5 +1,5 @@
 /** What needs an operator: what the server's checks have found, and what the live tree shows. */
-import { checkNodes } from "../../../../observe/problems/nodes.js";
+import { nodeProblems } from "../../../../observe/problems/nodes.js";
 import type { Problem } from "../../../../observe/problems/problem.js";
 import { withLocalTimes } from "../../format.js";
 import { Badge, Card } from "../../parts/layout.js";
@@ -23,7 +23,7 @@ export function Attention({ pool }: { pool: Entry }) {
   const { value, failure } = useOverviewReading("attention", {});
   const incidents = useOverviewReading("incidents", {});
   const rows = flatten(tree.value.top ?? pool).map(({ row }) => row);
-  const found = [...checkNodes(rows, incidents.value ?? [], Date.now()).problems, ...(value ?? [])];
+  const found = [...nodeProblems(rows, incidents.value ?? [], Date.now()), ...(value ?? [])];
   const problems = found.toSorted((one, other) => Number(isSevere(other)) - Number(isSevere(one)));
   const whyUnknown = whyStale.value || pool.row.unseen || (failure ?? incidents.failure)?.message;
   if (whyUnknown) problems.unshift(outOfDate(whyUnknown));
