@@ -48,7 +48,8 @@ test.for(Object.entries(KINDS))("a stop during the start of %s is a shutdown", a
   const complain = (_: object, text: string): void => void complaints.push(text);
   const logger = { debug() {}, info() {}, warn: complain, error: complain };
   const children = [{ id: "a", start: starterOf(file), startTimeoutMs: PATIENCE_MS, shutdown: PATIENCE_MS }];
-  await using shop = createNode({ path: "shop", transport: memoryTransport(), logger, children });
+  const options = { logger, children, shutdownTimeoutMs: PATIENCE_MS };
+  await using shop = createNode({ path: "shop", transport: memoryTransport(), ...options });
   const exits = record(shop, "child.exited");
   // Incidents and metrics follow from these two events.
   const decisions = record(shop, "supervision.decided");
