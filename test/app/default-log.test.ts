@@ -60,7 +60,18 @@ test("a restart of the database is printed when it begins and when it is over", 
   await using _ = await startApp({ name: "shop", storage: postgres.connectionString, failoverMs: 60_000, ...work });
   await postgres.restart(2_000);
   await expect.poll(() => lines().at(-1)).toMatch(/the outage is over.* more not printed/);
-  expect(lines()).toHaveLength(2);
+  expect(lines(), lines().join("\n")).toHaveLength(2);
+});
+
+test.for([
+  ["failed", 1],
+  ["fenced", 2],
+] as const)("two kinds whose shards have %s give %i lines", ([cause, count]) => {
+  const lines = printed();
+  const log = resolveLogger(undefined);
+  for (const kind of ["order", "cart"])
+    log.warn({ event: "actors.shardLost", path: "a", kind, cause }, `a shard of ${kind} has stopped`);
+  expect(lines()).toHaveLength(count);
 });
 
 test("a fault that hits many actors does not hide another fault", () => {

@@ -24,7 +24,7 @@ const RETRY_EVENTS: ReadonlySet<string> = new Set([
   "backlog.unavailable",
 ]);
 const RESTART_EVENTS: ReadonlySet<string> = new Set(["actors.storageRestarted", "workflows.stateRestarted"]);
-/** These have other causes too, so they begin no outage. */
+/** These have other causes too, so they begin no outage, except for a shard whose storage has failed. */
 const CONSEQUENCES: ReadonlySet<string> = new Set(["actors.shardLost", "actors.hostLost", "node.fenced"]);
 const OUTAGE_CODES: ReadonlySet<string> = new Set(["LOG_UNAVAILABLE", "STATE_UNAVAILABLE", "TRANSPORT_UNAVAILABLE"]);
 /** PostgreSQL's codes, except those for a lost connection and a restart: a wrong password, a full disk. */
@@ -147,6 +147,7 @@ export class OutageLines {
 
 function isSymptom(event: string, fields: object): boolean {
   if (RECOVERY_OF.has(event) || RESTART_EVENTS.has(event)) return true;
+  if (event === "actors.shardLost") return propertyOf(fields, "cause") === "failed";
   const error = propertyOf(fields, "err");
   return RETRY_EVENTS.has(event) && isOutageError(error) && !REJECTION_CODE.test(codeOf(propertyOf(error, "cause")));
 }
