@@ -22,7 +22,7 @@ import { callTree, executable, machineAt, nodeOf } from "fractal-tree";
 import { mergers } from "fractal-tree/machines";
 import { HandoffProtocol, parallel, postgresState, sequential, serveSteps, variable, workflows, workSteps } from "fractal-tree/workflows";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import { parseTemplate, schedules, task, taskFailureOf, workstreams } from "fractal-tree/services";
+import { parseTemplate, schedules, snooze, task, taskFailureOf, workstreams } from "fractal-tree/services";
 import { backupLog, type Log, restoreLog, restoreLogs } from "fractal-tree";
 import { actorKind, actorLogNames, actors, fromTask, fromWorkflow, logActors, postgresActors } from "fractal-tree/actors";
 import { connectApp, enqueueTask, sharedApp, startApp } from "fractal-tree/app";
