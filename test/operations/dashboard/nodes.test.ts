@@ -79,7 +79,7 @@ test("a node shows its state, children, calls and events, and why commands wait"
   await stage.sees(/eu-2\s+Synchronized/, "Children");
   await stage.sees("the database refuses connections", "Last events");
   expect(await litState()).toBe("Synchronized");
-  await stage.sees(/Version\s+2.4.1\s+Serves\s+echo, export, orders@1/, "Explanation");
+  await stage.sees(/Version\s+2.4.1\s+Process\s+\S+, pid \d+\s+Serves\s+echo, export, orders@1/, "Explanation");
   await stage.sees(/Lag\s+[\d.]+ m?s/);
   await stage.look("node", "light");
   work.abort();
