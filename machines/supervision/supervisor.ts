@@ -274,10 +274,11 @@ export class Supervisor {
     return this.#settle(nowMs);
   }
 
-  /** No child could become ready lately: those that start have their time anew. */
-  excuse(nowMs: number): void {
+  /** No child could become ready until `untilMs`: those that start have their whole time from then on. */
+  excuse(untilMs: number): void {
     for (const child of this.#order.all()) {
-      if (child.state === "starting") child.deadlineAtMs = nowMs + child.plan.startTimeoutMs;
+      if (child.state !== "starting") continue;
+      child.deadlineAtMs = Math.max(child.deadlineAtMs, untilMs + child.plan.startTimeoutMs);
     }
   }
 

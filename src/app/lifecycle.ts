@@ -14,6 +14,8 @@
  * AZ1. A replica stops its member first, which needs a root to hand its work over, then its root, then its storage.
  * AZ4. Users' work waits for the phase `serving`, because it may need the children and the variable `app`.
  * AZ5. A gate opens earlier if a child's start may depend on the work behind it. Otherwise each would wait for the other.
+ * AZ6. A start can also depend on an invocation unnoticed, such as through another process. So if invocations wait when
+ *      a start reaches its time limit, they run, and the time of each unfinished start counts from then.
  */
 import { runtimeOf } from "../actors/cluster/directory-client.js";
 import { observeStarts, type StartObserver } from "../base/start-observer.js";
@@ -50,6 +52,8 @@ export class Lifecycle implements ReplicaLife {
   readonly #observer: StartObserver;
   readonly #listeners = new Set<() => void>();
   readonly #resigned = new AbortController();
+  /** When waiting invocations were released for an overdue start. */
+  #releasedAtMs: number | null = null;
   #phase: ReplicaPhase = "joining";
   #hasStarted = false;
   #standing: Promise<void> = Promise.resolve();
@@ -67,6 +71,7 @@ export class Lifecycle implements ReplicaLife {
         if (usesHandlers(kind)) this.handlers.open();
       },
       awaitsResult: () => this.handlers.open(),
+      releaseForOverdueStart: () => this.#releaseForOverdueStart(),
     };
     this.invocations = new StartGate(this.#observer);
     this.handlers = new StartGate(this.#observer);
@@ -129,6 +134,16 @@ export class Lifecycle implements ReplicaLife {
     await untilChildrenStarted(this.#member, signal);
     // The member is DEGRADED until its critical children run.
     if (this.#member.state !== "SYNCHRONIZED") await this.#member.until("SYNCHRONIZED", { signal });
+  }
+
+  /** AZ6 */
+  #releaseForOverdueStart(): number | null {
+    const nowMs = this.#member.clock.now();
+    if (this.invocations.isAwaited) {
+      this.#releasedAtMs = nowMs;
+      this.invocations.open();
+    }
+    return this.#releasedAtMs === null ? null : nowMs - this.#releasedAtMs;
   }
 
   #serve(): void {

@@ -7,6 +7,7 @@ export type Handlers<Argument> = Readonly<Record<string, (argument: Argument) =>
 
 export class StartGate implements WorkGate {
   readonly #listeners = new Set<() => void>();
+  readonly #waiting = new Set<() => void>();
   readonly #observer: StartObserver;
   readonly opened = new Promise<void>((resolve) => void this.onOpen(resolve));
   #isOpen = false;
@@ -22,6 +23,16 @@ export class StartGate implements WorkGate {
   onOpen(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
+  }
+
+  /** Whether work has called `wait`, and still waits. */
+  get isAwaited(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  wait(resume: () => void): () => void {
+    this.#waiting.add(resume);
+    return () => void this.#waiting.delete(resume);
   }
 
   /** Work that runs during the start does so for a child, which then needs whatever that work waits for. */
@@ -43,9 +54,14 @@ export class StartGate implements WorkGate {
 
   open(): void {
     this.#isOpen = true;
-    for (const listener of this.#listeners) {
-      this.#listeners.delete(listener);
-      listener();
-    }
+    callOnce(this.#listeners);
+    callOnce(this.#waiting);
+  }
+}
+
+function callOnce(listeners: Set<() => void>): void {
+  for (const listener of listeners) {
+    listeners.delete(listener);
+    listener();
   }
 }

@@ -14,6 +14,8 @@ export interface StartObserver {
   awaitsActor(kind: string): void;
   /** The start waits for the result of a task or a run. */
   awaitsResult(): void;
+  /** A start has reached its time limit. Returns how long ago held work was released for such a start, or null. */
+  releaseForOverdueStart(): number | null;
 }
 
 interface Scope {
@@ -37,8 +39,13 @@ export function observeStarts(observer: StartObserver): Disposable {
 
 /** Runs the starter of the child with this path. What the starter leaves running is not observed. */
 export function runStarter<Result>(path: string, start: () => Promise<Result>): Promise<Result> {
-  const observer = [...observers].find((each) => path.startsWith(`${each.path}.`));
+  const observer = observerOf(path);
   return observer === undefined ? start() : runObserved({ observer }, start);
+}
+
+/** Returns the observer of the replica above the child with this path, while that replica starts. */
+export function observerOf(path: string): StartObserver | undefined {
+  return [...observers].find((each) => path.startsWith(`${each.path}.`));
 }
 
 async function runObserved<Result>(scope: Scope, start: () => Promise<Result>): Promise<Result> {

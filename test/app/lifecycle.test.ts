@@ -159,6 +159,67 @@ describe("a starting replica", () => {
   });
 });
 
+describe("a start that reaches its time limit", () => {
+  /** Returns a promise of another process, so the replica cannot tell that a start awaits it. */
+  async function sentElsewhere(web: Member): Promise<void> {
+    await sleep(web.node.clock, 1_000);
+    await web.actors.of("invoice").create("a");
+    await web.actors.of("invoice").until("a", "sent");
+  }
+
+  const generationOf = ({ node }: Member) => node.whichChildren()[0]?.generation;
+
+  it.each([false, true])("gets the invocation that it awaits unnoticed (critical: %s)", async (critical) => {
+    const shop = new Shop();
+    const sent = sentElsewhere(await shop.start([]));
+    const { member, started } = shop.replica(0, { load: () => sent, critical });
+    await shop.world.run(14_000);
+    expect(shop.renders).toEqual([]);
+    await shop.settle(started);
+    expect(member.node.whichChildren()).toMatchObject([{ state: "running", generation: 1 }]);
+    expect(shop.log.warnings).toEqual([]);
+  });
+
+  it("gets it also as a nested child", async () => {
+    const fleet = new Shop();
+    const sent = sentElsewhere(await fleet.start([]));
+    let starts = 0;
+    const inner = async ({ path, transport, clock, random }: StartContext) => {
+      starts++;
+      await sent;
+      return createNode({ path, transport, clock, random });
+    };
+    const outer = async ({ path, transport, clock, random }: StartContext) => {
+      await sleep(clock, 10);
+      return createNode({ path, transport, clock, random, children: [{ id: "cache", start: inner }] });
+    };
+    const src = fromPromise(() => sleep(fleet.world.clock, 1_000));
+    const machine = createMachine({ initial: "open", states: { open: { invoke: { src, onDone: "sent" } }, sent: {} } });
+    const options = { actors: [actorKind("invoice", machine)], state: fleet.state };
+    const { member, started } = fleet.launch(() => [{ id: "web", start: outer }], options);
+    await fleet.settle(started);
+    expect([generationOf(member), starts]).toEqual([1, 1]);
+  });
+
+  it("gets its time only once more if it hangs", async () => {
+    const shop = new Shop();
+    void sentElsewhere(await shop.start([]));
+    const { member } = shop.replica(0, { load: () => new Promise(() => {}) });
+    await shop.world.run(29_000);
+    expect(shop.log.warnings).toEqual([]);
+    await shop.world.run(3_000);
+    expect(member.node.whichChildren()[0]?.state).not.toBe("starting");
+  });
+
+  it("fails at once if no invocation waits", async () => {
+    const shop = new Shop();
+    await shop.start([]);
+    const { member } = shop.replica(0, { load: () => new Promise(() => {}) });
+    await shop.world.run(17_000);
+    expect(member.node.whichChildren()[0]?.state).not.toBe("starting");
+  });
+});
+
 it("a replica that stops during its children's start runs no step that has waited for them", async () => {
   const fleet = new Fleet();
   let steps = 0;

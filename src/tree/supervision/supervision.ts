@@ -18,6 +18,7 @@ import type {
 } from "../../../machines/supervision/supervision.js";
 import { Supervisor } from "../../../machines/supervision/supervisor.js";
 import { atMost } from "../../base/async/sleep.js";
+import { observerOf } from "../../base/start-observer.js";
 import type { Clock, Random, Timer } from "../../base/time/clock.js";
 import { isManual, setLimit, type UserWork } from "../../base/time/manual-clock.js";
 import { nextStopAtMs } from "./stop-order.js";
@@ -449,7 +450,17 @@ export class Supervision {
     this.#timerAtMs = Infinity;
     // A process that stood still meanwhile has not heard what the children said.
     if (!this.#port.transport.connected || latenessMs >= STALL_MS) this.forgive();
+    this.#extendHeldStarts();
     this.#do(this.#machine.tick(this.nowMs, (id) => this.processOf(id) !== undefined));
+  }
+
+  /** An overdue start may only have waited for work that its replica has held back. Its time counts from the release. */
+  #extendHeldStarts(): void {
+    for (const { state, deadlineAtMs, plan } of this.#machine.all()) {
+      if (state !== "starting" || deadlineAtMs > this.nowMs) continue;
+      const releasedAgoMs = observerOf(`${this.#port.path}.${plan.id}`)?.releaseForOverdueStart() ?? null;
+      if (releasedAgoMs !== null) return this.#machine.excuse(this.nowMs - releasedAgoMs);
+    }
   }
 }
 

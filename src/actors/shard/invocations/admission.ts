@@ -96,7 +96,7 @@ export class Admission implements Isolated, SlotHolder {
   }
 
   #waitAt(gate: WorkGate): void {
-    this.#leaveGate = gate.onOpen(() => this.request());
+    this.#leaveGate = gate.wait(() => this.request());
     this.#unmark();
   }
 

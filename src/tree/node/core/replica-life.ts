@@ -8,8 +8,10 @@ export type ReplicaPhase = (typeof REPLICA_PHASES)[number];
 /** Holds back one kind of users' work while the replica starts. */
 export interface WorkGate {
   readonly isOpen: boolean;
-  /** Calls the listener when the gate opens. Returns a function that ends the wait. */
+  /** Calls the listener when the gate opens. Returns a function that unregisters. */
   onOpen(listener: () => void): () => void;
+  /** As `onOpen`, for work that waits at the gate. */
+  wait(resume: () => void): () => void;
   /** Runs work that has passed the gate. */
   run<Result>(work: () => Result): Result;
 }
