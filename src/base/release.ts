@@ -2,7 +2,7 @@
 import { RequestRefusedError } from "./errors.js";
 
 /** The version in package.json, which a user's bundle may lack. */
-export const RELEASE = "0.4.0";
+export const RELEASE = "0.5.0";
 
 /** `peer` is a phrase such as "the root shop". Releases up to 0.3.0 do not send their version, so the text gives a range. */
 export function tooOldMessage(peer: string): string {
