@@ -206,9 +206,9 @@ describe("a start that reaches its time limit", () => {
     void sentElsewhere(await shop.start([]));
     const { member } = shop.replica(0, { load: () => new Promise(() => {}) });
     await shop.world.run(29_000);
-    expect(shop.log.warnings).toEqual([]);
+    expect(generationOf(member)).toBe(1);
     await shop.world.run(3_000);
-    expect(member.node.whichChildren()[0]?.state).not.toBe("starting");
+    expect(generationOf(member)).toBe(2);
   });
 
   it("fails at once if no invocation waits", async () => {
@@ -216,7 +216,7 @@ describe("a start that reaches its time limit", () => {
     await shop.start([]);
     const { member } = shop.replica(0, { load: () => new Promise(() => {}) });
     await shop.world.run(17_000);
-    expect(member.node.whichChildren()[0]?.state).not.toBe("starting");
+    expect(generationOf(member)).toBe(2);
   });
 });
 
