@@ -15,12 +15,12 @@ const PROBES = 5;
 /** Linux rejects longer keepalive times. */
 const KEEPALIVE_MAX_S = 32_767;
 
-/** A pooler gives its clients made-up process ids. Lower settings stay. */
+/** A pooler gives its clients made-up process ids. Lower settings stay. Reading `pg_settings` would take milliseconds. */
 const LIMIT_SESSION = `
   select set_config(name, wanted::text, false)
-  from pg_settings join (values ('tcp_user_timeout', $2::integer), ('tcp_keepalives_idle', $3::integer),
-    ('tcp_keepalives_interval', $4::integer), ('tcp_keepalives_count', ${PROBES})) limits (name, wanted) using (name)
-  where pg_backend_pid() = $1::bigint and case when name ~ '^tcp_' then setting::integer not between 1 and wanted end`;
+  from (values ('tcp_user_timeout', $2::integer), ('tcp_keepalives_idle', $3::integer),
+    ('tcp_keepalives_interval', $4::integer), ('tcp_keepalives_count', ${PROBES})) limits (name, wanted)
+  where pg_backend_pid() = $1::bigint and current_setting(name, true)::integer not between 1 and wanted`;
 
 /** The SQLSTATE classes of a server that forbids or lacks a setting. The connection still works. */
 const REJECTED = /^(?:0A|22|42|55)/;
