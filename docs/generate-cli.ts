@@ -1,5 +1,5 @@
 /**
- * Generates the section "Commands" of docs/reference/cli.md from the help texts. What stands before it is written by hand.
+ * Generates docs/reference/cli.md, from the heading "Commands" on, from the help texts. The rest is written by hand.
  *
  * `npm run docs:cli` writes it; with `-- --check` it only compares and exits 1 when the file is stale.
  */
@@ -24,6 +24,11 @@ const SHARED: Readonly<Record<string, string>> = {
   "NATS flags": CONNECTION_HELP,
 };
 
+/** The commands that change stored data, and `serve`, whose settings other pages cite. The page has their whole help. */
+const IN_FULL = new Set(["actor", "task", "run", "schedule", "migrate", "backup", "restore", "serve"]);
+/** The page states these once, for all commands. */
+const USUAL_EXIT_CODES = /^Exit codes: 0 done, 1 failed(?: or rejected)?, 2 bad arguments\.$/m;
+
 async function helpOf({ load }: Command): Promise<string> {
   const run = await load();
   const { log } = console;
@@ -45,23 +50,52 @@ function link(text: string, heading: string): string {
   return `[${text}](#${heading.toLowerCase().replaceAll(" ", "-")})`;
 }
 
-function commandSection(name: string, help: string): string {
+const code = (text: string): string => `\`${text}\``;
+const flagsIn = (text: string): readonly string[] => text.match(/--[a-z][a-z-]*/g) ?? [];
+
+/** A help text without what the page has elsewhere. */
+function ownPartOf(help: string): string {
+  return Object.values(SHARED).reduce((rest, text) => rest.replace(text, ""), help.replace(USUAL_EXIT_CODES, ""));
+}
+
+function fullSection(name: string, help: string): string {
   const shared = Object.entries(SHARED).filter(([, text]) => help.includes(text));
-  const own = shared.reduce((rest, [, text]) => rest.replace(text, ""), help);
   const links = shared.map(([heading]) => link(heading, heading)).join(", ");
-  return [`### ${name}`, block(own), ...(shared.length === 0 ? [] : [`Also: ${links}.`])].join("\n\n");
+  return [`### ${name}`, block(ownPartOf(help)), ...(shared.length === 0 ? [] : [`Also: ${links}.`])].join("\n\n");
+}
+
+/** A command's purpose and usage, and the names of the flags that the usage leaves out. */
+function briefSection(name: string, { summary }: Command, help: string): string {
+  const lines = ownPartOf(help).split("\n");
+  const usage = lines.filter((line) => line.startsWith(`usage: fractal-tree ${name} `)).join("\n");
+  const listed = lines.filter((line) => line.startsWith("  ")).join(" ");
+  const further = [...new Set(flagsIn(listed))].filter((flag) => !flagsIn(usage).includes(flag)).map(code);
+  const sentences = [
+    `${summary.charAt(0).toUpperCase()}${summary.slice(1)}.`,
+    ...(further.length > 0 ? [`Further flags: ${further.join(", ")}.`] : []),
+  ];
+  return [`### ${name}`, sentences.join(" "), block(usage.replaceAll("usage: ", ""))].join("\n\n");
 }
 
 async function render(): Promise<string> {
   const { Demos: demos = {}, ...others } = SECTIONS;
-  const commands = Object.values(others).flatMap((section) => Object.entries(section));
-  const parts = [
-    commands.map(([name, { summary }]) => `- ${link(`\`${name}\``, name)} ${summary}.`).join("\n"),
+  const full: string[] = [];
+  const brief: string[] = [];
+  for (const [name, command] of Object.values(others).flatMap((section) => Object.entries(section))) {
+    const help = await helpOf(command);
+    if (IN_FULL.has(name)) full.push(fullSection(name, help));
+    else brief.push(briefSection(name, command, help));
+  }
+  return [
+    ...full,
+    "## Other commands",
+    "`fractal-tree COMMAND --help` explains each flag, and lists the [shared flags](#shared-flags) that apply.",
+    ...brief,
+    "### Demos",
+    `\`fractal-tree --help\` describes the demos: ${Object.keys(demos).map(code).join(", ")}.`,
+    "## Shared flags",
     ...Object.entries(SHARED).map(([heading, text]) => `### ${heading}\n\n${block(text)}`),
-  ];
-  for (const [name, command] of commands) parts.push(commandSection(name, await helpOf(command)));
-  const demoLines = Object.entries(demos).map(([name, { summary }]) => `- \`${name}\`: ${summary}.`);
-  return [...parts, "### Demos", demoLines.join("\n")].join("\n\n");
+  ].join("\n\n");
 }
 
 const [byHand, generated] = readFileSync(join(import.meta.dirname, "..", PAGE), "utf8").split(MARKER);
