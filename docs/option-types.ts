@@ -9,9 +9,9 @@ const names = (list: string): ReadonlySet<string> => new Set(list.split(/\s+/));
 
 /** Results, messages, and the interfaces of storages and transports. They look like options, or take some. */
 const NOT_WRITTEN_BY_USERS = names(
-  `ActionRecord ActorErrorDetails ActorFilter AlarmChange Asker CommandErrorDetails DeadLetterQuery Decided EpochStore
-  Facts HostOptions Log LogMachine MessageQuery NodeActionInput OpenKindOptions PublishOptions ReadOptions RetryOptions
-  Starter StateManager StoreOperation WorkflowStarter`,
+  `ActionRecord ActorErrorDetails ActorFilter AlarmChange Asker ChildCounts CommandErrorDetails DeadLetterQuery Decided
+  EpochStore Facts HostOptions Log LogMachine MessageQuery NodeActionInput OpenKindOptions PublishOptions ReadOptions
+  RetryOptions Starter StateManager StoreOperation WorkflowStarter`,
 );
 
 /** Types that users write only as a part of one other type. That type's table shows their properties. */
