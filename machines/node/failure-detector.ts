@@ -111,7 +111,9 @@ export function deadAfterMs(detector: Detector, options: DetectorOptions, localH
 /**
  * The longest stall of a peer that is forgiven, milliseconds, also when a fifth of all messages is lost: it is heard
  * a promise before the stall at the latest, or, if that beat is lost, answers a question within a pause; and it is heard
- * within another pause after the stall. docs/reference/nodes.md says how sure that is.
+ * within another pause after the stall.
+ *
+ * That holds with high probability if messages are lost independently of each other, and arrive in well under a second.
  */
 export function forgivenStallMs(heartbeatMaxMs: number, options: DetectorOptions): number {
   return Math.max(0, options.deadMs - heartbeatMaxMs - 2 * options.pauseMs);

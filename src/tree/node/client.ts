@@ -66,6 +66,9 @@ const INSTANCE_LENGTH = 10;
 /**
  * Creates a client, which looks for the root at once, and for the next one whenever that is gone. End it by `stop` or `await using`.
  *
+ * A client can serve calls, through `commands` or `serve`. Listings, fan-outs and `shutdownTree()` leave clients out.
+ * Its stop gives calls in flight up to `shutdownTimeoutMs`.
+ *
  * @example
  * ```ts
  * await using gateway = createClient({ root: "shop", name: "gateway", transport: memoryTransport() });

@@ -86,7 +86,12 @@ export type Endpoint = Pick<
 /** A node of the tree. Create with `createNode`, end with `stop`, `shutdownTree` or `await using`. */
 export interface Node extends Calls, AsyncDisposable {
   readonly path: string;
-  /** Names this very node among all that ever stood at its path: a random id, known from `createNode` on. See `child.exited`. */
+  /**
+   * Names this very node among all that ever stood at its path: a random id, known from `createNode` on.
+   *
+   * `child.exited` lists in `boots` the ids of all nodes that ran in the child's thread or process. If a node writes
+   * its id into the database rows that it claims, you can release those rows on that event.
+   */
   readonly boot: string;
   readonly state: CoordinationState;
   /**
@@ -128,6 +133,10 @@ export interface Node extends Calls, AsyncDisposable {
    *
    * Given by a hook of `onStart` it is called only if that came so far; given to a node that has ended it is called at once.
    *
+   * A quarter of `shutdownTimeoutMs` is reserved for the hooks. Together they get at least 500 ms from the start of the
+   * first, even past the deadline or when a supervisor kills a child in its own process. Those of a singleton that has
+   * lost its lease are called, but not awaited.
+   *
    * @returns a function that takes it back
    * @throws InvalidOptionError
    *
@@ -154,6 +163,9 @@ export interface Node extends Calls, AsyncDisposable {
    *
    * A handler of the node may wait for it: there it resolves as soon as nothing new is accepted, and the node ends when the
    * handler has answered. So do `shutdownTree` and `drain`.
+   *
+   * If the transport is disconnected and results of calls are still unsent, the stop waits for the connection until
+   * shortly before its deadline.
    *
    * @example
    * ```ts
@@ -237,7 +249,11 @@ export interface Node extends Calls, AsyncDisposable {
    */
   report(data: unknown): void;
   /**
-   * Gives the children a new version of the shared document; returns the version. @throws NodeEndedError
+   * Gives the children a new version of the shared document; returns the version.
+   *
+   * The direct children get the event `sync.received`, and keep the latest document in `synced`.
+   *
+   * @throws NodeEndedError
    *
    * @example
    * ```ts
@@ -255,6 +271,8 @@ export interface Node extends Calls, AsyncDisposable {
    * Lists the node at a path from the root and all below it: each before its children, siblings by id. A node further down that
    * does not answer fails nothing: its row says so in `unseen`.
    *
+   * The list is not an atomic snapshot. Most fields are sampled once a second, so a shorter change can be missed.
+   *
    * @throws CommandError when the node at `path` does not answer; InvalidOptionError, InvalidPathError, NodeEndedError,
    * WrongStateError, the signal's reason
    *
@@ -266,6 +284,9 @@ export interface Node extends Calls, AsyncDisposable {
   tree(path: string, options?: TreeOptions): Promise<readonly TreeRow[]>;
   /**
    * As `tree`, and keeps the rows up to date until the view is closed. Resolves once all have answered, and rejects as `tree` does.
+   *
+   * The view continues across an outage or a change of root. Meanwhile, `unseen` in the topmost row says why the rows
+   * may be out of date.
    *
    * @example
    * ```ts

@@ -16,6 +16,9 @@ import type { InnerStarter, NodeRuntime } from "./runtime.js";
  * they are gone. A call to the pool's path goes to the ready member with the fewest calls, or by its `key`; what has certainly
  * not started there goes to another one at once. With `direct: true`, callers reach the members without passing the tree.
  *
+ * The pool is a node in its parent's process, and uses the parent's transport, limits, logger and `authorize` rule. At
+ * most `linkQueueMax` calls wait in it.
+ *
  * @throws InvalidOptionError, InvalidPathError
  *
  * @example

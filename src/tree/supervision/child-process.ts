@@ -27,7 +27,12 @@ export interface ChildProcessOptions {
   readonly env?: Readonly<Record<string, string>>;
   /**
    * The process goes on when this one ends or is killed, so that a redeployed parent adopts it. Its output is then
-   * discarded unless `stdio` says otherwise. @default false: it ends with this process
+   * discarded unless `stdio` says otherwise.
+   *
+   * The child still ends on `shutdownTree()`, when a supervisor stops its parent, or when its parent exceeds a restart
+   * limit, calls `fail()` or ends as failed.
+   *
+   * @default false: it ends with this process
    */
   readonly outlivesParent?: boolean;
   /** Input and output, as for `fork`; "ipc" is added. @default this process's, or "ignore" if it outlives it */

@@ -77,6 +77,10 @@ let isCalled = false;
  * Runs the node that `build` makes, as its supervisor's child. Resolves when the node has ended; the thread or process then
  * ends, too.
  *
+ * A stop during `build` aborts the context's `signal`, and the child has its `shutdown` time to exit. Before this call,
+ * a stop sends a process SIGTERM and terminates a thread. After it, a process ignores SIGINT, and SIGTERM stops the
+ * child with a `normal` exit.
+ *
  * @throws InvalidOptionError; WrongStateError when the program was not started by `workerThread` or `childProcess`, or has
  * called this before
  */

@@ -42,6 +42,8 @@ export interface WatchNodeOptions extends WatchOptions {
 /**
  * A watch under way. Iterating it yields each end as it is learned, 1,024 kept at most for a slow consumer; it is over
  * after the one end, or with `subtree` when the watch is closed.
+ *
+ * An open watch keeps the process alive. To end it, call `close()`, leave its loop or abort its `signal`.
  */
 export interface NodeWatch extends AsyncIterable<NodeEnd>, Disposable {
   readonly path: string;

@@ -23,10 +23,23 @@ import type { PathCallOptions } from "../options/calls.js";
 import { NODE_DEFAULTS } from "../options/defaults.js";
 import { FOLLOW_MACHINE, machineContract, type StepCursor } from "./operations.js";
 
-/** The machine of a node, as `machineAt` returns it. Every method rejects with `MachineError` or `CommandError`. */
+/**
+ * The machine of a node, as `machineAt` returns it. Every method rejects with `MachineError` or `CommandError`.
+ *
+ * In a view, a reference to an actor arrives as `{ id }`, and an error as `{ name, message, code }`.
+ *
+ * After a `machine` child has finished, its parent answers `get` and `until` with the last view, unless the child was
+ * `"temporary"` or came from a `template`. For a child that was declared with `start`, they reject with
+ * `MACHINE_NOT_RUNNING`.
+ */
 export interface MachineHandle<Machine extends AnyStateMachine = AnyStateMachine> {
   readonly path: string;
-  /** Sends an event, and resolves with the view after the machine has processed it. Takes the options of `call`. */
+  /**
+   * Sends an event, and resolves with the view after the machine has processed it. Takes the options of `call`.
+   *
+   * While a crashed child waits for its restart, this rejects with `UNAVAILABLE`. After `MACHINE_CRASHED`, the machine
+   * has processed part of the event.
+   */
   send(event: EventFromLogic<Machine>, options?: PathCallOptions): Promise<MachineView<Machine>>;
   /** Reads the current view. Waits for a node that is starting, by default for the caller's `commandTimeoutMs`. */
   get(options?: WaitOptions): Promise<MachineView<Machine>>;
@@ -42,6 +55,8 @@ export interface MachineHandle<Machine extends AnyStateMachine = AnyStateMachine
   /**
    * Yields the current view and then each change, also across restarts. Ends when the machine has ended for good, when the signal
    * aborts, or when the caller's own node stops.
+   *
+   * A watcher that falls too far behind skips the oldest views.
    */
   watch(options?: WaitOptions): AsyncIterableIterator<MachineView<Machine>>;
 }

@@ -54,7 +54,12 @@ export interface MachineNodeOptions<Machine extends AnyStateMachine = AnyStateMa
    * and a final state stops it. Reach it with `machineAt`. @default none
    */
   readonly machine?: Machine;
-  /** The machine's input at each start. */
+  /**
+   * The machine's input at each start.
+   *
+   * `createNode` does not check its type. To check it, spread
+   * `{ machine, input } satisfies MachineNodeOptions<typeof machine>` into the options.
+   */
   readonly input?: InputFrom<Machine>;
   /** How the node runs `machine`: the validation of events, the visible context and limits. */
   readonly machineOptions?: MachineOptions<Machine>;

@@ -121,6 +121,8 @@ const action = builtIn<NodeActionInput, NodeActionResult>;
  * The operations that every node has for its operators. They pass full queues and need no readiness, only a session. A call fails
  * with FORBIDDEN where it is not allowed, and with UNKNOWN_COMMAND at a node of an older release.
  *
+ * An `authorize` rule and `fractal-tree call` name them with the prefix `ft.node.`, as in `ft.node.hold`.
+ *
  * @example
  * ```ts
  * const { done, text } = await node.call("shop.orders", nodeOperations.hold, { by: "ada", reason: "migration" });

@@ -43,14 +43,29 @@ export interface CommandOptions {
   readonly idempotent?: boolean;
   /** How an idempotent command is retried. @default { maxAttempts: 10, initialDelayMs: 100, maxDelayMs: 5_000 } */
   readonly retry?: CallRetryOptions;
-  /** Your own key, 1 to 64 characters: the executor runs one key once. @default one that no other call has */
+  /**
+   * Your own key, 1 to 64 characters: the executor runs one key once.
+   *
+   * A handler that runs again repeats its own calls. Pass its `context.commandId` here, so that their targets recognize
+   * the duplicates. That works only if the handler runs again at the same path, and not in another member of a pool.
+   * Different calls to one target need different ids, even for different operations, or the second gets the first one's
+   * outcome. `request` and `fanOut` lack this option.
+   *
+   * @default one that no other call has
+   */
   readonly commandId?: string;
   /**
    * Calls to a pool with the same key go to the same member, as long as that one takes them; 1 to 256 characters. It travels as
    * the header `pool-key`. @default none: the least loaded member
    */
   readonly key?: string;
-  /** The next node on the way runs it, or passes it on, only with at least this version of our document. @default 0 */
+  /**
+   * The next node on the way runs it, or passes it on, only with at least this version of our document.
+   *
+   * The document is that of `synchronize`. `call` and `request` lack this option.
+   *
+   * @default 0
+   */
   readonly minSyncVersion?: number;
   /**
    * When there is no room for the call: refuse it at once, or wait for room until its deadline, behind those that wait already.
@@ -64,7 +79,11 @@ export interface CommandOptions {
   readonly urgent?: boolean;
   /** Headers for the handler, for example a traceparent: at most 32 texts. */
   readonly meta?: Meta;
-  /** Receives the progress values that the handler reports while the call runs. */
+  /**
+   * Receives the progress values that the handler reports while the call runs.
+   *
+   * The values arrive only from descendants and over direct routes, and can be lost.
+   */
   readonly onProgress?: (value: unknown) => void;
 }
 

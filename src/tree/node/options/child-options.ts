@@ -21,7 +21,13 @@ export interface ChildTemplate {
   readonly start: Starter | NodeFactory;
   /** Which ends call for a new incarnation. @default "permanent" */
   readonly restart?: RestartType;
-  /** Milliseconds in which it may end in order before it is killed, "brutal_kill" or "infinity". @default 5_000 */
+  /**
+   * Milliseconds in which it may end in order before it is killed, "brutal_kill" or "infinity".
+   *
+   * With `"brutal_kill"`, the child cannot tell its remote children to shut down.
+   *
+   * @default 5_000
+   */
   readonly shutdown?: Shutdown;
   /** Its end by itself can shut this node down, see `autoShutdown`; not for permanent children. @default false */
   readonly significant?: boolean;
@@ -34,7 +40,13 @@ export interface ChildTemplate {
   /**
    * Decides what follows when it has failed, by what it failed of: `"restart"` is what `restart` and the budgets say, `"stop"`
    * leaves it down until `restartChild`, `"escalate"` fails this node, whose own parent decides next. Not asked when a first
-   * start by `startChild` fails, which rejects. @default "restart"
+   * start by `startChild` fails, which rejects.
+   *
+   * It is not called while `restartChild` waits for the child either. If it throws, `restart` decides. After `"stop"`,
+   * the siblings keep running whatever the `strategy`, and the parent of a `critical` child is DEGRADED. The failure's
+   * `code` is empty if the child went silent, made no progress or was adopted.
+   *
+   * @default "restart"
    *
    * @example
    * ```ts
@@ -116,7 +128,14 @@ export interface SupervisionOptions {
   readonly stableMs?: number;
   /** A child that was restarted too often rests so long instead of failing the node, milliseconds; null to fail. @default null */
   readonly cooldownMs?: number | null;
-  /** Whether ends of significant children shut the node down. @default "never" */
+  /**
+   * Whether ends of significant children shut the node down.
+   *
+   * With `"any_significant"`, the node shuts down when a `significant` child has finished and is not restarted.
+   * `"all_significant"` waits for the last such child.
+   *
+   * @default "never"
+   */
   readonly autoShutdown?: AutoShutdown;
   /** What children added at run time are made from: `startChild({ id, args })`. @default none */
   readonly template?: ChildTemplate;

@@ -150,9 +150,23 @@ export interface NodeOptions {
    * @default 30_000
    */
   readonly handoverMs?: number;
-  /** After FAILED: try again after a backoff, or end. A child that its parent starts always ends. @default "recover" */
+  /**
+   * After FAILED: try again after a backoff, or end. A child that its parent starts always ends.
+   *
+   * If the node is FAILED only because children are missing, its healthy children keep running while it retries. A node
+   * that ends stops the children that it started.
+   *
+   * @default "recover"
+   */
   readonly onFailed?: FailurePolicy;
-  /** What happens to accepted work while there is no parent. @default "continue" */
+  /**
+   * What happens to accepted work while there is no parent.
+   *
+   * With `"pause"`, the node starts no more handlers. With `"stop"`, it shuts down its subtree once its parent has left
+   * or is dead.
+   *
+   * @default "continue"
+   */
   readonly onOrphaned?: OrphanPolicy;
   /**
    * How many command handlers run at once. Request handlers have the same limit. A handler that outlives its call counts
@@ -189,7 +203,13 @@ export interface NodeOptions {
   readonly logger?: Logger | LogLevel;
   /**
    * An XState inspector, such as `inspect` of @statelyai/inspect. It receives the node's transitions and messages. Nodes
-   * that share one appear as a tree. @default none
+   * that share one appear as a tree.
+   *
+   * Pools, live actors and children declared with `machine` inherit it. A node without it appears with its messages,
+   * but without its states. A function of your own receives copies of XState's inspection events. Its exceptions are
+   * reported, and the node keeps running.
+   *
+   * @default none
    */
   readonly inspect?: Inspect;
   /**

@@ -38,7 +38,11 @@ export interface PoolOptions {
   readonly direct?: boolean;
   /**
    * How long the tree's permission to call a direct pool lasts, milliseconds. Callers renew it after a third of this time, so
-   * they outlast an absent root for at least two thirds of it. @default 60_000
+   * they outlast an absent root for at least two thirds of it.
+   *
+   * A shorter `authorizeCacheMs` of a node on the way shortens the ticket.
+   *
+   * @default 60_000
    */
   readonly ticketMs?: number;
 }

@@ -19,7 +19,11 @@ export type MemberOutcome<Output = unknown> =
 
 /** Each method rejects as `call` does: with `UNKNOWN_CHILD` or `UNKNOWN_COMMAND` where the path is no pool's. */
 export interface Pool {
-  /** Its members and what they do, now. */
+  /**
+   * Its members and what they do, now.
+   *
+   * The counts leave out calls over direct routes.
+   */
   status(options?: Patience): Promise<PoolStatus>;
   /** Resolves once `membersMin` members are ready; rejects with `DEADLINE_EXCEEDED` otherwise. */
   untilReady(options?: Patience): Promise<PoolStatus>;
