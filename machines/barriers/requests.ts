@@ -11,7 +11,13 @@ import type { Threshold } from "../node/thresholds.js";
 export interface BarrierOptions {
   /** The number of participants, or their names. Other barriers are participants of their parent, by their names. */
   readonly participants: number | readonly string[];
-  /** How many of the participants must arrive: a `count` or a `fraction`. @default { fraction: 1 } */
+  /**
+   * How many of the participants must arrive: a `count` or a `fraction`.
+   *
+   * Once enough have arrived, they continue. A later `arrive()` resolves at once with `late: true`.
+   *
+   * @default { fraction: 1 }
+   */
   readonly threshold?: Threshold;
   /** Counts from the first arrival of each generation; null for no limit. @default 30_000 */
   readonly timeoutMs?: number | null;
@@ -19,7 +25,13 @@ export interface BarrierOptions {
   readonly onTimeout?: "fail" | "release";
   /** When a participant's process has ended: nobody goes on, one less is expected, or it may come back. @default "break" */
   readonly onCrash?: "break" | "shrink" | "wait";
-  /** A barrier that has to be released first; this one is an arrival there. @default null */
+  /**
+   * A barrier that has to be released first; this one is an arrival there.
+   *
+   * Create the parent first. The participants of this barrier continue when the parent opens.
+   *
+   * @default null
+   */
   readonly parent?: string | null;
   /** Participants enter together and leave together. @default false */
   readonly isDouble?: boolean;

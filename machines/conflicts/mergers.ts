@@ -58,7 +58,13 @@ function isFields(value: unknown): value is Fields {
   return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
-/** The counter after `change` by this actor, which is the writing replica's own. */
+/**
+ * The counter after `change` by this actor, which is the writing replica's own.
+ *
+ * In a tree, pass `node.path` as `actor`, write the result as the key's value, and read the count with `counterTotal`.
+ * Until a restarted member has heard from all the others (its list `unmet` is empty), it may read too low a total, but
+ * it loses no count.
+ */
 export function addToCounter(counter: Counter | undefined, actor: string, change: number): Counter {
   const [added, taken] = counter?.[actor] ?? [0, 0];
   return { ...counter, [actor]: change < 0 ? [added, taken - change] : [added + change, taken] };

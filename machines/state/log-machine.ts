@@ -117,7 +117,13 @@ export interface LogMachine<Request, Answer, Told = never> {
    * later one in `Effects.version`. @default `version`
    */
   readonly latestVersion?: number;
-  /** A small request may change more than fits into a record of the log; without this such a request fails. @default false */
+  /**
+   * A small request may change more than fits into a record of the log; without this such a request fails.
+   *
+   * A record holds about 1 MiB. With this option, that limit applies to each single change.
+   *
+   * @default false
+   */
   readonly maySpanRecords?: boolean;
   /** The key of an alarm that rings when a host begins, or its clock jumps, with `clockMs` well behind `nowMs`. @default none */
   readonly clockBehindAlarm?: string;

@@ -26,7 +26,12 @@ export type StoreOperation =
   | { readonly type: "delete"; readonly key: string; readonly token?: number }
   | { readonly type: "get"; readonly key: string };
 
-/** All that it names must hold. A key that is not there has version, created and revision 0, and no value. */
+/**
+ * All that it names must hold. A key that is not there has version, created and revision 0, and no value.
+ *
+ * Values are equal whatever the order of their properties. Every condition on the `value` of a missing key is false,
+ * even with `"unequal"`.
+ */
 export interface StoreCompare {
   /** The key whose stored entry is compared. */
   readonly key: string;

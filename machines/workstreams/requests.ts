@@ -28,10 +28,20 @@ export interface GroupSettings {
   readonly target: string | null;
   /**
    * What is neither copied nor merged, besides `.git` and `node_modules`. An entry with `/` or `*` is a `.gitignore`
-   * pattern; any other entry is a literal name at any depth. @default []
+   * pattern; any other entry is a literal name at any depth.
+   *
+   * A pattern can be an exception, such as `!keep*.log`.
+   *
+   * @default []
    */
   readonly ignore: readonly string[];
-  /** Also ignores what the target's `.gitignore` files list. @default false */
+  /**
+   * Also ignores what the target's `.gitignore` files list.
+   *
+   * That includes matching files that Git tracks.
+   *
+   * @default false
+   */
   readonly gitignore?: boolean;
   /** Whether each stream works in a copy of the target, or all in the target itself. @default "isolated" */
   readonly workspace: (typeof WORKSPACE_TYPES)[number];

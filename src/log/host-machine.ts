@@ -28,6 +28,8 @@ export interface HostedMachine<Request, Answer> {
   /**
    * Has the machine decide, and answers when that counts for everybody.
    *
+   * Even a read-only request waits for the log, so a leader that has been replaced never gives a stale answer.
+   *
    * @throws RequestRefusedError, TermOverError, LogBusyError, UnsupportedPayloadError, PayloadTooLargeError, and whatever
    * the machine throws
    */

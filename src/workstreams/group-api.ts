@@ -49,6 +49,8 @@ export interface WorkstreamGroup<Result = unknown> extends AsyncIterable<Converg
   /**
    * Adds streams, all or none; each starts as soon as its dependencies have results. To register the same again does nothing.
    *
+   * The streams of one call must fit into one message.
+   *
    * @throws RequestRefusedError (`CYCLIC_DEPENDENCIES`, `UNKNOWN_DEPENDENCY`, `STREAM_EXISTS`, `TOO_MANY_STREAMS`, `GROUP_ENDED`, `REGISTRATION_OFF`)
    */
   register(...streams: readonly WorkstreamOptions[]): Promise<void>;

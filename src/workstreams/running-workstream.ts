@@ -22,7 +22,13 @@ export interface ResourceGrant extends FileLock {
 }
 
 export interface SendOptions extends WorkstreamWaitOptions {
-  /** Kept for a stream that has not begun, and delivered again to each attempt until one has saved after reading it. @default false */
+  /**
+   * Kept for a stream that has not begun, and delivered again to each attempt until one has saved after reading it.
+   *
+   * Without this option, `send` rejects if the receiving stream is not running, and `broadcast` skips such streams.
+   *
+   * @default false
+   */
   readonly isDurable?: boolean;
 }
 
@@ -69,6 +75,8 @@ export interface RunningWorkstream<Input = unknown, Saved = unknown> {
   /**
    * Waits for resources, all together: `{ cpu_cores: 2, memory_mb: 1_024 }`. With `atLeast` it takes a counter-offer rather than wait.
    *
+   * The operating system does not enforce the reservation.
+   *
    * @throws WaitTimeoutError, RequestRefusedError (`UNKNOWN_RESOURCE`, `OVER_CAPACITY` with `details.offer`, `RESOURCE_BUSY`, `TOO_MANY_GRANTS`)
    */
   readonly request: (
@@ -77,6 +85,9 @@ export interface RunningWorkstream<Input = unknown, Saved = unknown> {
   ) => Promise<ResourceGrant>;
   /**
    * Waits for a lock on a path, absolute or relative to the target, against the streams of all groups. `mode` is "write" unless given.
+   *
+   * The lock is advisory: it does not stop code that does not take it. Between isolated workspaces, it does not prevent
+   * a merge conflict.
    *
    * @throws WaitTimeoutError; WrongStateError for a write lock in a `read_only` group
    */
@@ -93,6 +104,9 @@ export interface RunningWorkstream<Input = unknown, Saved = unknown> {
   };
   /**
    * Replaces a file of the workspace atomically, and makes its directory; under a write lock if that is shared with `exclusive_write`.
+   *
+   * In a shared workspace, it rejects a write from an attempt that has ended or lost its lease. A write that began
+   * before its worker stalled still completes, and writes with other tools are not checked.
    *
    * @throws InvalidOptionError for a path outside the workspace, WrongStateError in a `read_only` group
    */

@@ -64,6 +64,9 @@ export interface Workstreams {
    * Opens a group of streams that converge together. With the name and options of one that exists it gives that one: a process that was
    * restarted runs the same code and goes on.
    *
+   * A name has at most 128 characters. If a workflow step opens the group, use the step's `idempotencyKey` or a hash of
+   * it as the name, so that a retry finds the same group. The `streams` must fit into one message.
+   *
    * @throws InvalidOptionError, NotHostedError, RequestRefusedError (`GROUP_EXISTS`, `TOO_MANY_GROUPS`, and those of `register`)
    */
   open<Result = unknown>(

@@ -31,7 +31,11 @@ export interface ArriveOptions {
 
 /** How a participant came through. */
 export interface Passage {
-  /** Grows from one to the next: a fencing token of what is done until the next barrier. */
+  /**
+   * Grows from one to the next: a fencing token of what is done until the next barrier.
+   *
+   * It does not count from 1.
+   */
   readonly generation: number;
   readonly arrived: number;
   readonly expected: number;
@@ -57,7 +61,11 @@ export interface Barrier extends Disposable {
   add(participant: string, options?: HostWaitOptions): Promise<void>;
   /** One less is expected; the others may go on at once. Without participants the barrier is gone. */
   drop(participant: string, options?: HostWaitOptions): Promise<void>;
-  /** Who is there, and who is missing. */
+  /**
+   * Who is there, and who is missing.
+   *
+   * It lists up to 100 arrived and 100 missing participants.
+   */
   describe(options?: HostWaitOptions): Promise<BarrierDescription>;
   /** Whoever waits is told that it broke. */
   remove(options?: HostWaitOptions): Promise<void>;

@@ -44,6 +44,8 @@ export const GUARD_TABLE: string = guardTable();
  *
  * Above read committed, a caller that had to wait gets a serialization failure, and repeats its transaction as usual.
  *
+ * Call it before `set local role`, or grant that role access to the guard's table.
+ *
  * @throws StaleTokenError: roll back; InvalidOptionError, and whatever the client throws
  * @example
  * ```ts

@@ -18,13 +18,22 @@ export interface HeldLock extends AsyncDisposable {
   readonly token: number;
   /** Aborts when others may get the lock although it was not given back: this process was silent for too long, or its node ends. */
   readonly signal: AbortSignal;
-  /** Whether nobody else can have it at this moment. */
+  /**
+   * Whether nobody else can have it at this moment.
+   *
+   * It reads the clock, so it is correct even directly after a stall.
+   */
   readonly isHeld: boolean;
   /** How long others wait for it if this process falls silent, milliseconds: it grows when the host's answers come late. */
   readonly leaseMs: number;
   /** The token of one of several. @throws InvalidOptionError */
   tokenOf(name: string): number;
-  /** Calls back whenever the host has not answered for long, and when it answers again. The returned function forgets the listener. */
+  /**
+   * Calls back whenever the host has not answered for long, and when it answers again. The returned function forgets
+   * the listener.
+   *
+   * The first call comes after two thirds of the lease. Start no new work until the host answers again.
+   */
   onSuspended(listener: (isSuspended: boolean) => void): () => void;
   /** Lets readers in from now on, by the same token; whoever reads cannot write again before it has released. */
   downgrade(options?: HostWaitOptions): Promise<void>;

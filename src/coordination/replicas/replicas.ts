@@ -15,7 +15,11 @@ import { type Reception, type ReplicaNews, ReplicaTeller } from "./replica-telle
 import { strategyOf, text } from "../client/request-checks.js";
 
 export interface ReplicaOfTreeOptions {
-  /** Paths of all nodes that have a copy, this one's too; the same at each. What one of them has not got is kept for it. */
+  /**
+   * Paths of all nodes that have a copy, this one's too; the same at each. What one of them has not got is kept for it.
+   *
+   * If a member will not return, remove it from this list, so that changes are no longer kept for it.
+   */
   readonly members: readonly string[];
   /**
    * How concurrent writes to a key are resolved, by key prefix; the same at each member. @default last_writer_wins for

@@ -11,10 +11,20 @@ import type { HostWaitOptions } from "../client/client.js";
 export interface PutOptions extends HostWaitOptions {
   /**
    * The key lasts as long as this process: until it ends, or was silent for a whole lease. A process that puts the key again takes it over.
+   *
+   * A `put` or `update` without this option makes such a key permanent.
+   *
    * @default false
    */
   readonly isLeased?: boolean;
-  /** The fencing token of the lock that the writer holds. The write is rejected (`STALE_TOKEN`) once the key was written with a greater token. @default none */
+  /**
+   * The fencing token of the lock that the writer holds. The write is rejected (`STALE_TOKEN`) once the key was written
+   * with a greater token.
+   *
+   * Writes without a token are not checked. A deleted key's token is forgotten when the deletion leaves the history.
+   *
+   * @default none
+   */
   readonly token?: number;
 }
 
@@ -60,6 +70,10 @@ export interface StoreHistory {
 export interface StoreWatchOptions {
   /**
    * Goes on after this revision: that of a list, or of a change whose revision was read to its end; a transaction's changes have one.
+   *
+   * Revisions do not always grow by one. To resume a watch that stopped in the middle of a transaction, pass the
+   * previous revision. You then receive the whole transaction again.
+   *
    * @default the present one, once the host has taken the watch
    */
   readonly after?: number;

@@ -37,6 +37,9 @@ const STATEMENT_TIMEOUT_MIN_MS = 5_000;
  * Stores logs in PostgreSQL 12 or newer, through the `pg` package. With `hosting`, the tasks, schedules, locks and the
  * store of a tree then live in the database. It connects at the first use, and then creates its tables.
  *
+ * All logs of one `postgresLog()` share one connection, which may go through a pooler in transaction mode. Give a
+ * backup its own `postgresLog()`, so that it does not delay heartbeats.
+ *
  * @throws InvalidOptionError
  * @example
  * ```ts

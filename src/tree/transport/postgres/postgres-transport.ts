@@ -64,6 +64,9 @@ const CONTROL = {
  * Connects to PostgreSQL and returns a transport that sends its messages as notifications. It keeps one connection,
  * reconnects for ever, and needs no table. Every role that may connect to the database can read and forge its messages.
  *
+ * If you pass your own `pool`, allow at least three connections, so that one stays free for heartbeats. Close the
+ * transport before the pool.
+ *
  * @throws InvalidOptionError, InvalidPathError; StateManagerError if the server cannot be reached, is read-only, or is
  * behind a pooler that drops notifications
  * @example
