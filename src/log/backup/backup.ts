@@ -19,6 +19,8 @@ export interface BackupOptions extends BackupFileOptions {
  * Writes a consistent, checksummed copy of a log to a file, while the log stays in service. The copy has every write that
  * was acknowledged before the call. The log of a root is named after the root's path.
  *
+ * The copy does not include a task backlog.
+ *
  * @throws RequestRefusedError with the reason `UNKNOWN_LOG`, `RESTORE_INCOMPLETE` or `BACKUP_EXISTS`
  * @throws InvalidOptionError, InvalidPathError, WaitTimeoutError, and whatever keeps this process from reading the log
  * @example

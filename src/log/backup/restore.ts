@@ -43,6 +43,9 @@ export interface Destination {
  * Terms and fencing tokens continue above those that the original log issued, also after the backup. Restored leases
  * cannot be renewed: what they hold is released one lease length after the first host has started.
  *
+ * A stream's size limit must be at least four times the backup. If a stored value exceeds the NATS server's
+ * `max_payload`, the restore fails before it writes anything.
+ *
  * @throws RequestRefusedError with the reason `BACKUP_DAMAGED`, `BACKUP_TOO_NEW`, `BACKUP_UNREADABLE`, `LOG_NOT_EMPTY`,
  * `LOG_TOO_SMALL` or `RESTORE_INCOMPLETE`
  * @throws InvalidOptionError, PayloadTooLargeError, WaitTimeoutError, and whatever keeps this process from using the log

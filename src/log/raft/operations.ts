@@ -17,6 +17,8 @@ export interface TransferOptions extends RaftWaitOptions {
 /**
  * All of these need a majority, and may be repeated. They reject with `RequestRefusedError`, whose `reason` is named below, with
  * `WaitTimeoutError`, `RaftMemberError`, `InvalidOptionError` or `InvalidPathError`.
+ *
+ * Once the members have agreed on a change, it completes even if its caller dies.
  */
 export interface RaftOperations {
   /**

@@ -51,9 +51,22 @@ export interface RaftLogOptions extends Partial<RaftSettings> {
   readonly silenceMs?: number;
   /** How long a silent process keeps its locks and tasks, in milliseconds. @default 10_000, with `wan` 30_000 */
   readonly leaseMs?: number;
-  /** The write-ahead log is rewritten when it has grown by so many bytes, and to twice its size. @default 8_388_608 */
+  /**
+   * The write-ahead log is rewritten when it has grown by so many bytes, and to twice its size.
+   *
+   * So the file can grow to several times the size of the data. The member acknowledges no write during the rewrite.
+   *
+   * @default 8_388_608
+   */
   readonly checkpointBytes?: number;
-  /** Receives a warning when there has been no leader for seconds, when another member is rejected, and when this member fails. @default a warning of the process */
+  /**
+   * Receives a warning when there has been no leader for seconds, when another member is rejected, and when this member
+   * fails.
+   *
+   * The warning of a missing leader comes after about 5 seconds, or 32 with the preset `"wan"`.
+   *
+   * @default a warning of the process
+   */
   readonly onWarning?: (warning: Error) => void;
   /** The source of time and timers, which tests replace with a virtual clock. @default the process's real time */
   readonly clock?: Clock;

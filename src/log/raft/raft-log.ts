@@ -17,7 +17,12 @@ import { Folder } from "./storage/folder.js";
 
 /** One member. It keeps every log of its tree, whether or not this process uses it. */
 export interface RaftLog extends Log, RaftOperations, AsyncDisposable {
-  /** Resolves, with the reason, when it has ended and its folder is free: it was closed or removed, or its disk has failed. */
+  /**
+   * Resolves, with the reason, when it has ended and its folder is free: it was closed or removed, or its disk has
+   * failed.
+   *
+   * `ready()` and the loop over `elect` throw the same error, and a root with `hosting(log)` stops.
+   */
   readonly ended: Promise<RaftMemberError>;
   /**
    * Until it is in touch with a majority. Nothing needs this first: `elect` and `hosting` wait by themselves.
@@ -40,6 +45,8 @@ const WARNING_TIMEOUTS = 16;
  *
  * What is wrong with the folder is found later, as a `RaftMemberError`: `elect` and `ready()` throw it, and with `hosting`
  * it is the `cause` of the failed start.
+ *
+ * A process that calls this but not `elect` stores data and votes, but never becomes the root.
  *
  * @throws InvalidOptionError, InvalidPathError
  * @example

@@ -32,7 +32,13 @@ export interface NatsOptions extends NatsTransportSettings {
   readonly name?: string;
   /** Where answers of JetStream come in, see `natsPermissions`; what else a tree does needs none. @default "_INBOX" */
   readonly inboxPrefix?: string;
-  /** Limit for one attempt to connect, milliseconds. @default 5_000 */
+  /**
+   * Limit for one attempt to connect, milliseconds.
+   *
+   * At the first connection, each silent server costs this much time.
+   *
+   * @default 5_000
+   */
   readonly connectTimeoutMs?: number;
   /**
    * While no server can be reached, tries again instead of rejecting. It says so through `onError` or a process warning, at once

@@ -4,7 +4,14 @@ import { InvalidOptionError } from "../../base/errors.js";
 export interface JetStreamAddress {
   /** The JetStream domain that stores the logs, such as that of the hub behind a leaf node. @default the server's own */
   readonly domain?: string;
-  /** The full prefix of JetStream's API subjects, for an API that is mapped or imported. Excludes `domain`. @default "$JS.API" */
+  /**
+   * The full prefix of JetStream's API subjects, for an API that is mapped or imported. Excludes `domain`.
+   *
+   * The log's own subjects (`<namespace>.<tree>.log.<log>.*`), the inbox subjects and `$JS.FC.>` must still pass
+   * between the process and JetStream unchanged.
+   *
+   * @default "$JS.API"
+   */
   readonly apiPrefix?: string;
 }
 

@@ -28,7 +28,13 @@ export interface NatsPermissionsOptions extends JetStreamAddress {
   readonly tree: string;
   /** First token of every subject, as for `connectNats`. @default "ft" */
   readonly namespace?: string;
-  /** The user's process also holds nodes below the path, for example children that it starts itself. @default false */
+  /**
+   * The user's process also holds nodes below the path, for example children that it starts itself.
+   *
+   * The user can then act as every node of the subtree.
+   *
+   * @default false
+   */
   readonly subtree?: boolean;
   /** The path is a pool's, and the user is for its members, whatever their ids: each can speak as any other. @default false */
   readonly members?: boolean;
@@ -36,20 +42,37 @@ export interface NatsPermissionsOptions extends JetStreamAddress {
   readonly pools?: readonly string[];
   /**
    * The process takes direct calls: as an actor host, as a member of a direct pool (with `members`), or as the parent of direct
-   * pools (with `pools`). With `subtree`, pass an array instead to add pools and actor hosts below the path. @default false
+   * pools (with `pools`). With `subtree`, pass an array instead to add pools and actor hosts below the path.
+   *
+   * The user can then read all direct calls to its pool, answer as any member, and sign the pool's tickets.
+   *
+   * @default false
    */
   readonly direct?: boolean | readonly string[];
   /**
    * Paths of the direct pools and actor hosts that the process calls directly. `"shop.hosts.*"` stands for every child of
-   * `shop.hosts`, and `"*"` for every path. Calls to other paths go through the tree. @default none
+   * `shop.hosts`, and `"*"` for every path. Calls to other paths go through the tree.
+   *
+   * The user can then also flood those targets, and read their member lists.
+   *
+   * @default none
    */
   readonly directTo?: readonly string[];
-  /** Paths of nodes elsewhere whose end the process wants to learn by `watch(path)`. @default none */
+  /**
+   * Paths of nodes elsewhere whose end the process wants to learn by `watch(path)`.
+   *
+   * The user can then also read those nodes' reports, requests and broadcasts.
+   *
+   * @default none
+   */
   readonly watch?: readonly string[];
   /** Paths that the process watches with all nodes below, by `watch(path, { subtree: true })`. @default none */
   readonly watchSubtrees?: readonly string[];
   /**
    * Names of logs on JetStream that the process reads or leads, by `elect`, `watchLeader` or `hosting`: that of a root is its path.
+   *
+   * The user can then read, write and purge those logs.
+   *
    * @default none
    */
   readonly logs?: readonly string[];

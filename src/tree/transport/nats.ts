@@ -86,7 +86,13 @@ export interface NatsTransportSettings {
 }
 
 export interface NatsTransportOptions extends NatsTransportSettings {
-  /** Opened, and later closed, by the caller; have it reconnect for ever (`maxReconnectAttempts: -1`, `ignoreAuthErrorAbort: true`). */
+  /**
+   * Opened, and later closed, by the caller; have it reconnect for ever (`maxReconnectAttempts: -1`,
+   * `ignoreAuthErrorAbort: true`).
+   *
+   * Every node on the connection stops if the NATS client gives up. The transport also moves this connection away from
+   * a silent server.
+   */
   readonly connection: NatsConnectionLike;
 }
 

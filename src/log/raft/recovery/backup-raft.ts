@@ -29,6 +29,8 @@ const STATUS_MS = 5_000;
  * Writes a backup of a Raft log from outside its members. Give either `transport` or `dir`. Inside a member's process,
  * `backupLog` does the same.
  *
+ * A member sends at most four backups at once.
+ *
  * @throws RequestRefusedError with the reason `UNKNOWN_LOG`, `NO_MAJORITY`, `FOLDER_EMPTY`, `BACKUP_UNAVAILABLE` or `BACKUP_EXISTS`
  * @throws InvalidOptionError, InvalidPathError, RaftMemberError, WaitTimeoutError
  */
