@@ -5,14 +5,16 @@
  *
  * `npx tsx docs/generate-protocol-tables.ts` writes; with `--check` it only compares and exits 1 when the file is stale.
  */
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { Packr } from "msgpackr";
 import { encodeFrame } from "../src/tree/protocol/codec.js";
 import { type Field, type FieldType, LAYOUTS, UNSEQUENCED } from "../src/tree/protocol/layouts.js";
 import { type Frame, type Message, Type } from "../src/tree/protocol/messages.js";
 import { decodePayload } from "../src/tree/protocol/payload.js";
+import { toFrame } from "../test/tree/protocol/examples-document.js";
+import { writeOrCheck } from "./generated-page.js";
 
-const FILE = new URL("reference/protocol.md", import.meta.url);
+const PAGE = "docs/reference/protocol.md";
 
 const KINDS = Object.keys(LAYOUTS) as Message["kind"][];
 
@@ -47,19 +49,6 @@ function cell(row: readonly string[], column: number): string {
 }
 
 // The bytes of an example
-
-/** In examples a field of type bin is written as hexadecimal text. */
-function toFrame(json: string): KnownFrame {
-  const frame = JSON.parse(json) as KnownFrame;
-  return { ...frame, messages: frame.messages.map(withBytes) };
-}
-
-function withBytes(message: Message): Message {
-  const fields = LAYOUTS[message.kind].fields.filter(([, type]) => type === "bin").map(([name]) => name);
-  const record = message as unknown as Record<string, string>;
-  const bytes = fields.map((name) => [name, new Uint8Array(Buffer.from(record[name] ?? "", "hex"))]);
-  return { ...message, ...Object.fromEntries(bytes) };
-}
 
 interface Part {
   readonly bytes: Uint8Array;
@@ -99,7 +88,7 @@ function messageParts(message: Message): readonly Part[] {
     { bytes: start, comment: told },
     ...fields.map(([name, field]) => {
       const value = field === "origin" && values[name] ? Object.values(values[name]) : values[name];
-      return { bytes: pack(value), comment: `${name} ${tell(field, value)}` };
+      return { bytes: pack(value), comment: `${name} ${tell(name, field, value)}` };
     }),
   ];
 }
@@ -115,8 +104,12 @@ function saysSomething(value: unknown): boolean {
   return value instanceof Uint8Array || typeof value === "string" ? value.length > 0 : Boolean(value);
 }
 
-function tell(type: FieldType, value: unknown): string {
+/** Fields of type bin that hold raw bytes, and no MessagePack payload. */
+const RAW_FIELDS: ReadonlySet<string> = new Set(["signature", "ticketKey"]);
+
+function tell(name: string, type: FieldType, value: unknown): string {
   if (type !== "bin") return value === null ? "nil" : JSON.stringify(value);
+  if (RAW_FIELDS.has(name)) return "(bin)";
   const bytes = value as Uint8Array;
   return bytes.length === 0 ? "(no bytes: undefined)" : `(bin) ${JSON.stringify(decodePayload(bytes, "example"))}`;
 }
@@ -165,13 +158,5 @@ function render(text: string): string {
     );
 }
 
-const before = readFileSync(FILE, "utf8");
-const after = render(before);
-if (!process.argv.includes("--check")) {
-  writeFileSync(FILE, after);
-} else if (before !== after) {
-  console.error(
-    "docs/reference/protocol.md is stale. Run `npx tsx docs/generate-protocol-tables.ts` and commit the file.",
-  );
-  process.exitCode = 1;
-}
+const current = readFileSync(new URL(`../${PAGE}`, import.meta.url), "utf8");
+writeOrCheck(PAGE, render(current), "npx tsx docs/generate-protocol-tables.ts");

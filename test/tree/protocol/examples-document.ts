@@ -67,7 +67,8 @@ function toBytes(hex: string): Uint8Array {
   return new Uint8Array(Buffer.from(digits, "hex"));
 }
 
-function toFrame(json: string): KnownFrame {
+/** Parses the value of an example, and fills in the optional fields that it leaves out. */
+export function toFrame(json: string): KnownFrame {
   const frame = JSON.parse(json) as KnownFrame;
   return { ...frame, messages: frame.messages.map(withBytes) };
 }
