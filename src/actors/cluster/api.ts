@@ -38,7 +38,12 @@ export interface Actors {
   ): ActorsOf<Machine>;
   /** Lists the kinds that have had a host since the root started, by name. */
   kinds(options?: WaitOptions): Promise<readonly KindInfo[]>;
-  /** A dry run before a deploy: checks every stored actor against these machines, and changes no actor. It needs no host. */
+  /**
+   * A dry run before a deploy: checks every stored actor against these machines, and changes no actor. It needs no
+   * host.
+   *
+   * On a folder or JetStream, it loads all actors of a kind into memory.
+   */
   check(kinds: readonly ActorKind[], options: ActorCheckOptions): Promise<ActorCheck>;
 }
 
@@ -149,12 +154,16 @@ export type InputArguments<Input, Options> = undefined extends Input
  *
  * Calls reject with `ActorError`, whose `outcome` says whether the call may have been committed. They also reject with
  * `InvalidOptionError`, with `CommandError` if `authorize` forbids them, and with `NodeEndedError`.
+ *
+ * After `NodeEndedError`, a call may still be applied, even after later calls. A call waits up to `timeoutMs` (3 s by
+ * default) for a kind's first host, and then rejects with `ACTOR_KIND_UNKNOWN`.
  */
 export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   readonly kind: string;
   /**
    * Stores an actor's creation in your open PostgreSQL transaction, in order with the posts to it. Calls to the actor
    * find it once you have committed. If it exists already, nothing changes. If its first step fails, a dead letter says why.
+   * That dead letter's event is `{ type: "create", input }`.
    *
    * @throws InvalidOptionError if the actors are not stored in the transaction's database; the transaction stays usable
    */
@@ -178,14 +187,18 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   /**
    * Stores an event in your open PostgreSQL transaction. It is applied exactly once if you commit, and never otherwise.
    * It becomes a dead letter if it fails the kind's schema, or if the actor does not exist and `create` is not given.
+   * The dead letter of an event with more than 262,144 values shows only its `type`.
    *
    * @throws InvalidOptionError if the actors are not stored in the transaction's database; the transaction stays usable
+   * @throws ActorError (`ACTOR_KIND_UNKNOWN` if no host has ever run the kind there, `ACTOR_TOO_LARGE` above 5,000,000 bytes)
    */
   post(id: string, event: ActorEvent<Machine>, options: PostEventOptions<Machine>): Promise<void>;
   /** Returns the committed state of an actor, or null if there is no such actor. */
   get(id: string, options?: ActorCallOptions): Promise<ActorView<Machine> | null>;
   /**
    * Waits until an actor is in a state, or until a function accepts it. By default there is no time limit.
+   *
+   * It can miss a state that the actor leaves again quickly.
    *
    * @throws WaitTimeoutError; ActorError if the actor does not exist, is deleted, or ends in another state;
    * InvalidOptionError if `of` was given a kind whose machine has no such state
@@ -199,6 +212,8 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
    * Yields an actor's current state, and then each committed revision, until the actor is done or deleted, the signal
    * aborts or the node ends. Revisions may be skipped when the actor moves to another host or the reader falls behind.
    *
+   * A revision is repeated only if the storage has lost commits.
+   *
    * @throws ActorError if the actor does not exist
    */
   watch(id: string, options?: Pick<WaitOptions, "signal">): AsyncIterableIterator<ActorChange<Machine>>;
@@ -206,12 +221,22 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
    * Yields what an actor's invocations pass to `emit`: the running ones from offset 0, and then every later one, until the
    * actor is done or deleted, the signal aborts or the node ends. Chunks are not stored, and a jump in `offset` is a gap.
    *
+   * A reader reconnects by itself, gets no chunk twice, and does not keep the actor in memory.
+   *
    * @throws ActorError if the actor does not exist; WrongStateError if its host runs a release without streams
    */
   stream(id: string, options?: StreamOptions): AsyncIterableIterator<StreamChunk>;
-  /** Lists the matching actors in the order of their ids. It wakes none. */
+  /**
+   * Lists the matching actors in the order of their ids. It wakes none.
+   *
+   * The result is not a snapshot of one moment. A misspelled state name matches nothing.
+   */
   list(options?: ActorListOptions<Machine>): Promise<readonly ListedActor[]>;
-  /** Counts the matching actors by status, state and version. */
+  /**
+   * Counts the matching actors by status, state and version.
+   *
+   * The result is not a snapshot of one moment. It reads every matching row, so avoid frequent calls on a large kind.
+   */
   count(options?: ActorCountOptions<Machine>): Promise<ActorCount>;
   /** Tells what an actor waits for, why it is paused, and what has happened to it lately. */
   explain(id: string, options?: ActorCallOptions): Promise<ActorExplanation<Machine> & ActorLocation>;
@@ -225,7 +250,7 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   /** Continues a paused actor. */
   resume(id: string, options?: ActorResumeOptions): Promise<ActorView<Machine>>;
   /**
-   * Deletes an actor with its timers, and stops its invocations. Resolves with whether it existed.
+   * Deletes an actor with its timers, and stops its invocations. It runs no exit action. Resolves with whether it existed.
    *
    * @throws ActorError (`ACTOR_KEY_REUSED`) if the actor exists, and another kind of call has used the idempotency key
    */

@@ -23,6 +23,9 @@ import { checkInputNow, optionsFor } from "./input-checks.js";
  * The input and the options may be functions of the context and the event. The options are those of `tasks.create`,
  * except `transaction`, and `delayMs` counts from the step. Invalid input or options fail the step.
  *
+ * The delay of `debounce` begins only when the queue gets the task. While the queue is unavailable or full, the task
+ * counts towards `maxOutbox`. Under `testActor`, the action creates no task.
+ *
  * @throws InvalidOptionError
  * @example
  * ```ts

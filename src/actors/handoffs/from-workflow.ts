@@ -40,6 +40,9 @@ const OPTIONS = ["context", "tags", "maxParallel", "cancelMode"];
  *
  * `onDone` gets the run's `output`. `onError` gets an `ExecutionError`, which `workflows.of(workflow).failureOf` reads.
  *
+ * An ended run lists `actor:<shard>` in `waitsFor` until the actor has its result. A new run lists `earlierRun` until
+ * the actor's earlier run has been undone or deleted. A crash can leave a cancelled run `pending`; it executes no step.
+ *
  * @throws InvalidOptionError
  * @example
  * ```ts

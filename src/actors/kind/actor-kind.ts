@@ -42,7 +42,14 @@ export interface ActorRetryOptions {
 
 /** Sets how long a kind's stored data is kept. */
 export interface ActorRetention {
-  /** How long an actor is kept after it has reached a final state. @default until it is deleted */
+  /**
+   * How long an actor is kept after it has reached a final state.
+   *
+   * An actor that finished before you set this option expires only once a call or a message loads it. Remove such
+   * actors with `deleteMany`.
+   *
+   * @default until it is deleted
+   */
   readonly doneMs?: number;
   /** The least time for which an idempotency key is remembered. @default 86_400_000 (24 hours) */
   readonly keysMs?: number;
@@ -56,6 +63,9 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   /**
    * Converts a snapshot that an older `version` of the machine wrote. It runs when the actor is next loaded, must be
    * synchronous and pure, and may run more than once. `from` is empty if the older machine had no version.
+   *
+   * It never runs for finished actors. Errors and actor references in the context appear as marker objects, which it
+   * should pass on unchanged.
    */
   migrate?(this: void, snapshot: StoredSnapshot, from: string): StoredSnapshot<unknown>;
   /** Returns the fields by which `list` can filter. It runs after every step. */
@@ -78,7 +88,11 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   readonly promisesMax?: number;
   /**
    * How long running promises may go on when their host stops gracefully or their shard moves, in milliseconds. The host
-   * applies events meanwhile. A node's stop gives them at most half of its time. @default 0
+   * applies events meanwhile. A node's stop gives them at most half of its time.
+   *
+   * New promises wait during that time, and start on the next host.
+   *
+   * @default 0
    */
   readonly finishTimeoutMs?: number;
   /** How long finished actors, idempotency keys and dead letters are kept. */

@@ -7,7 +7,11 @@ import type { ActorAddress } from "./views.js";
 export interface InvocationAttempt extends ActorAddress {
   /** The same for every run of this invocation, on any host, and for no other invocation. Pass it to what you call. */
   readonly idempotencyKey: string;
-  /** 1, plus the number of runs that failed. A run that was interrupted by a crash or a move does not count. */
+  /**
+   * 1, plus the number of runs that failed. A run that was interrupted by a crash or a move does not count.
+   *
+   * It starts at 1 again after `resume`.
+   */
   readonly attempt: number;
   /** The fencing token of the host. It is higher on each later owner of the actor. */
   readonly token: number;

@@ -20,6 +20,12 @@ export interface StreamChunk extends StreamPosition {
 export interface StreamOptions {
   /** Ends the stream without an error. */
   readonly signal?: AbortSignal;
-  /** The last chunk that the reader has, or one for each of up to 1,000 runs. Other runs start at offset 0. @default none */
+  /**
+   * The last chunk that the reader has, or one for each of up to 1,000 runs. Other runs start at offset 0.
+   *
+   * A run can be resumed for 90 seconds after its end, unless the actor moves or a buffer is full.
+   *
+   * @default none
+   */
   readonly after?: StreamPosition | readonly StreamPosition[] | undefined;
 }

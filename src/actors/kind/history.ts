@@ -5,7 +5,13 @@ import type { StepSource } from "./views.js";
 
 /** Makes a kind store an entry for each revision of its actors, in the same commit as the step. */
 export interface ActorHistoryOptions {
-  /** The least time for which an entry is kept. A change also applies to stored entries. @default 2_592_000_000 (30 days) */
+  /**
+   * The least time for which an entry is kept. A change also applies to stored entries.
+   *
+   * The maximum is 100 years. An entry is removed within about an hour after it has expired.
+   *
+   * @default 2_592_000_000 (30 days)
+   */
   readonly keepMs?: number;
   /**
    * Returns the event to store, or null to store only its type. It gets a copy of every event, also of XState's own,
@@ -33,6 +39,8 @@ export interface ActorHistoryEntry {
   /**
    * For the source `create` it is `{ type: "xstate.init", input }`, or `{ type: "imported" }`. For `runtime` its type is
    * `migrated`, `paused`, `resumed` or `deleted`.
+   *
+   * An `Error` from an invocation is stored without its stack.
    */
   readonly event: AnyEventObject;
   /** Why `event` has only its type; null if it is whole, or as `redact` returned it. */

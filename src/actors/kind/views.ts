@@ -32,7 +32,11 @@ export interface ActorAnswer<Machine extends AnyStateMachine = AnyStateMachine> 
   readonly isHandled?: boolean;
 }
 
-/** What caused a revision. `action` is an event that the machine's own code sent with `self.send`. */
+/**
+ * What caused a revision. `action` is an event that the machine's own code sent with `self.send`.
+ *
+ * `caller` is an event from `send`, and `message` is one from another actor or from `post`.
+ */
 export type StepSource = "create" | "caller" | "timer" | "invocation" | "message" | "action" | "runtime";
 
 /** An entry in an actor's short history. Payloads are not kept. */

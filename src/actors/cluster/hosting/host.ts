@@ -29,6 +29,10 @@ export interface ActorHostOptions extends ShardLimits, WaitOptions {
   readonly state?: ActorState;
   /**
    * How long the host may be silent before its shards move to the other hosts, in milliseconds; at least 1,000.
+   *
+   * On JetStream, the new owner needs up to twice the log's `silenceMs` more, 6 s by default. Keep both above the
+   * longest pause of a healthy host.
+   *
    * @default the node's `failureDetector.deadMs`
    */
   readonly leaseMs?: number;

@@ -46,6 +46,12 @@ const ANNOUNCEMENTS_MAX = 100;
  * Stores durable actors in PostgreSQL 12 or newer, through the `pg` package. A sleeping actor takes no memory in its host.
  * It connects at the first use, and then creates its tables.
  *
+ * An event costs one round trip, loading an actor one more, and creating one two more. If the database's default
+ * isolation level is above read committed, each statement needs two more.
+ *
+ * In a pool of your own, it leaves no setting or prepared statement, and ignores type parsers and `search_path`. It
+ * listens for the pool's `error` event, and closes a connection that does not answer in time or reaches a standby.
+ *
  * @throws InvalidOptionError
  * @example
  * ```ts
