@@ -24,7 +24,13 @@ export type ScheduleTimingOptions =
   | {
       /** Five fields (minute, hour, day of month, month, day of week), or six with seconds first. */
       readonly cron: string;
-      /** An IANA name such as "Europe/Berlin", not an abbreviation such as "BST". @default "UTC" */
+      /**
+       * An IANA name such as "Europe/Berlin", not an abbreviation such as "BST".
+       *
+       * An ambiguous abbreviation is rejected, unless the stored schedule already has it.
+       *
+       * @default "UTC"
+       */
       readonly timeZone?: string;
       readonly everyMs?: undefined;
     }
@@ -53,13 +59,19 @@ export type ScheduleTargetOptions<Input = unknown> =
       /**
        * The task that each tick creates: the options of `create`, or a declared task with `input` beside it. The
        * schedule sets the task's id.
+       *
+       * It cannot have `id`, `idempotencyKey`, `runAt` or `debounce`. Its `meta` gets `schedule` and `scheduledAt`.
        */
       readonly task: Omit<TaskOptions, (typeof PER_TICK)[number]>;
       readonly workflow?: undefined;
     }
   | ({ readonly task: DeclaredTask<Input, unknown>; readonly workflow?: undefined } & Field<"input", Given<Input>>)
   | ({
-      /** The workflow that each tick starts: a declared workflow, the name of a defined one, or a definition. */
+      /**
+       * The workflow that each tick starts: a declared workflow, the name of a defined one, or a definition.
+       *
+       * The run's `context` gets `schedule` and `scheduledAt`.
+       */
       readonly workflow: Workflow;
       readonly task?: undefined;
     } & ScheduledRunOptions)

@@ -41,7 +41,13 @@ export interface ScheduleListOptions extends ScheduleGetOptions {
 export interface SchedulesClientOptions extends ServiceOptions {
   /** The result of `workflows(node)`. From now on this process starts the runs of workflow schedules. */
   readonly workflows?: WorkflowStarter;
-  /** Names the place where those workflows keep their runs. Needed only if one tree has several. @default "default" */
+  /**
+   * Names the place where those workflows keep their runs. Needed only if one tree has several.
+   *
+   * Give each database its own group, or a run could start in the wrong one.
+   *
+   * @default "default"
+   */
   readonly group?: string;
 }
 
@@ -56,7 +62,11 @@ export interface Schedules {
   declare<Input>(name: string, options: ScheduleOptions<Input>, wait?: WaitOptions): Promise<Schedule>;
   /** Returns one schedule, or null if there is none with this name. */
   get(name: string, options?: ScheduleGetOptions): Promise<Schedule | null>;
-  /** Returns schedules with their next times, sorted by name. */
+  /**
+   * Returns schedules with their next times, sorted by name.
+   *
+   * `recent` has the outcomes of the last five ticks. Ticks that were missed together share one entry.
+   */
   list(options?: ScheduleListOptions): Promise<readonly Schedule[]>;
   /** Stops ticks until `resume`. Tasks and runs that have started continue. @throws RequestRefusedError (`UNKNOWN_SCHEDULE`) */
   pause(name: string, wait?: WaitOptions): Promise<Schedule>;
@@ -64,6 +74,8 @@ export interface Schedules {
   resume(name: string, wait?: WaitOptions): Promise<Schedule>;
   /**
    * Starts one extra task or run, regardless of a pause and of the overlap policy, and returns its id once it exists.
+   *
+   * The id is `NAME@manual-…`. Later ticks also apply `overlap` to the work of the latest `runNow`.
    *
    * @throws RequestRefusedError (`UNKNOWN_SCHEDULE`, `NO_DISPATCHER`, `TOO_MANY_MANUAL_RUNS`, `NOT_STARTED`, or a rejection of the task)
    */

@@ -31,7 +31,12 @@ import type { TaskHandler, TaskWorker } from "./task-worker.js";
 /** A task as its creator sees it. */
 export interface Task<Result = unknown> {
   readonly id: string;
-  /** False if an existing task was returned: one with this id or idempotency key, or one that debounced this call. */
+  /**
+   * False if an existing task was returned: one with this id or idempotency key, or one that debounced this call.
+   *
+   * The existing task may be of another type, and `result` then rejects. Versions such as `mail` and `mail@2` count as
+   * one type.
+   */
   readonly isNew: boolean;
   /** Why no registered worker can run it; null if one can. The task waits all the same. */
   readonly obstacle: string | null;
@@ -138,6 +143,8 @@ export interface Tasks {
    * Pushes an existing task to a named worker: only that worker runs it, once it is due and a slot is free. Null opens
    * the task to all workers again.
    *
+   * The task keeps waiting if its worker leaves.
+   *
    * @throws RequestRefusedError (`UNKNOWN_TASK`, `NOT_WAITING`, `UNKNOWN_WORKER`, `NO_HANDLER`, `NOT_ABLE`)
    */
   assign(id: string, worker: string | null, wait?: HostWaitOptions): Promise<void>;
@@ -197,7 +204,11 @@ export interface Tasks {
     selection?: TaskSelection & BulkOptions & HostWaitOptions,
     wait?: HostWaitOptions,
   ): Promise<RedriveResult>;
-  /** Stops assigning tasks of a type. Running handlers go on, and `create` still works. Returns false if it was paused. */
+  /**
+   * Stops assigning tasks of a type. Running handlers go on, and `create` still works. Returns false if it was paused.
+   *
+   * Its waiting tasks do not count against limits. Their `waitMs` keeps counting, so they can expire.
+   */
   pause(type: TaskType, options?: TaskActionOptions, wait?: HostWaitOptions): Promise<boolean>;
   /** Assigns tasks of a type again. Returns false if it was not paused. */
   resume(type: TaskType, options?: Omit<TaskActionOptions, "reason">, wait?: HostWaitOptions): Promise<boolean>;
@@ -217,7 +228,11 @@ export interface Tasks {
   owner(id: string, wait?: HostWaitOptions): Promise<string | null>;
   /** Returns a task's input, and its result if it has completed. @throws RequestRefusedError (`UNKNOWN_TASK`) */
   values(id: string, wait?: HostWaitOptions): Promise<{ readonly input: unknown; readonly result: unknown }>;
-  /** Lists tasks in order of creation. With a `state` that has ended, the order is that of their ends. */
+  /**
+   * Lists tasks in order of creation. With a `state` that has ended, the order is that of their ends.
+   *
+   * With a filter or a large `offset`, it may scan all tasks.
+   */
   list(options?: TaskListOptions, wait?: HostWaitOptions): Promise<readonly TaskSummary[]>;
   /** Counts the waiting tasks by type and needs: first those that no worker can run, then the longest queues. */
   queues(options?: QueueListOptions, wait?: HostWaitOptions): Promise<readonly TaskQueue[]>;
@@ -230,6 +245,8 @@ export interface Tasks {
   /**
    * Returns the number of tasks in each state, the workers' load, and counts and latencies of claims and pushes. With
    * `type`, it counts only that type's tasks and the workers that handle it; `claims` and `pushes` still cover all types.
+   *
+   * `tasks` includes `backlog`. For tasks in the backlog, `longestWaitMs` is an upper estimate.
    */
   stats(
     options?: { readonly type?: string | DeclaredTask<never, unknown> } & HostWaitOptions,
@@ -250,6 +267,9 @@ export interface Tasks {
   /**
    * Hands every entry of the audit log to a sink, at least once and in order, until it is closed or the node ends. The
    * next witness of the same name continues where this one stopped, in any process.
+   *
+   * Use an entry's `number` to drop repeats. A slow sink never holds up the queue: it gets one entry `trail.lost` in
+   * place of entries that were deleted before it read them.
    *
    * @throws InvalidOptionError, NotHostedError
    * @example

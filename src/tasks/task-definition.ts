@@ -23,7 +23,14 @@ export type DeclaredTaskOptions = Omit<TaskOptions, "type" | "input">;
 
 const PER_TASK = ["id", "idempotencyKey", "runAt"] as const;
 
-/** Options that all tasks of a declared type have, unless `create` has the same option or a conflicting one. */
+/**
+ * Options that all tasks of a declared type have, unless `create` has the same option or a conflicting one.
+ *
+ * - `retry` is replaced field by field. If `initialDelayMs` would exceed `maxDelayMs`, both get the task's value.
+ * - `runAt` replaces `delayMs`. An option and its deprecated spelling replace each other.
+ * - `debounce` replaces `delayMs` and `replace`. These two, `runAt`, `id` and `idempotencyKey` replace `debounce`.
+ * - A limit replaces the declared limit of its kind and key, whether that is in `limit`, `rateLimit` or `limits`.
+ */
 export type TaskDefaults = Omit<DeclaredTaskOptions, (typeof PER_TASK)[number]>;
 
 /** A declared task as its creators see it. */
@@ -53,12 +60,21 @@ export interface TaskDefinition<Input, Result, Taken = Input, Returned = Result,
   /**
    * Types and validates a handler. Pass the result to `work`, or spread several into one object.
    *
+   * To add a wrapper such as logging, wrap your function first: a wrapper around the result loses its `slots`.
+   *
    * @throws InvalidOptionError
    */
   handler(
     run: (task: RunningTask<Taken>) => Returned | PromiseLike<Returned>,
     options?: {
-      /** Gives the type this many slots of its own in each replica or worker. It then uses no others. @default the shared slots */
+      /**
+       * Gives the type this many slots of its own in each replica or worker. It then uses no others.
+       *
+       * The handler is registered as a separate worker, `ID:TYPE`. If every handler has its own slots, the first gets
+       * the id `ID`.
+       *
+       * @default the shared slots
+       */
       readonly slots?: number;
     },
   ): Readonly<Record<string, TaskHandler>>;
@@ -67,6 +83,9 @@ export interface TaskDefinition<Input, Result, Taken = Input, Returned = Result,
 /**
  * Declares a task type with its input, result and errors. If the operation has schemas, `create` rejects invalid input,
  * and a worker fails the task without a retry, with the code `INVALID_INPUT` or `INVALID_RESULT`.
+ *
+ * The worker validates the input again, and applies the schema's transformations. In a result, `undefined` in an array
+ * becomes `null`.
  *
  * @throws InvalidOptionError
  * @example

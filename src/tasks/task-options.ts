@@ -52,7 +52,12 @@ export interface WorkOptions {
   readonly slots?: number;
   /**
    * How many extra tasks, counted by `cost`, wait at the worker, so that short tasks start without a round trip. They
-   * show as running, and neither an idle worker nor a more urgent task takes their place. @default 0
+   * show as running, and neither an idle worker nor a more urgent task takes their place.
+   *
+   * Such a task counts against its limits, and is interrupted if the worker dies. Pausing its type returns it to the
+   * queue.
+   *
+   * @default 0
    */
   readonly prefetch?: number;
   /**
@@ -85,9 +90,23 @@ export interface TaskOptions {
    * `{ gpu: true, memory: { min: 8 }, region: ["eu", "us"] }`. @default nothing
    */
   readonly needs?: Needs | readonly string[];
-  /** Capabilities, written as for `needs`, that make a free worker the preferred one. @default nothing */
+  /**
+   * Capabilities, written as for `needs`, that make a free worker the preferred one.
+   *
+   * They count before a worker's load, but a retry first avoids the worker at which it failed. The choice is
+   * approximate if workers have over 64 combinations of types, capabilities and slots, or over 16 workers share one.
+   *
+   * @default nothing
+   */
   readonly prefers?: Needs | readonly string[];
-  /** How many of its worker's slots the task takes. @default 1 */
+  /**
+   * How many of its worker's slots the task takes.
+   *
+   * No free slots are reserved for a costly task, so a stream of cheap ones can keep it waiting. Give such a task
+   * workers of its own, or a `waitMs`.
+   *
+   * @default 1
+   */
   readonly cost?: number;
   /** From 0 to 9; higher priorities go first, and each minute of waiting adds 1. @default 0 */
   readonly priority?: number;
@@ -97,18 +116,39 @@ export interface TaskOptions {
   readonly rateLimit?: TaskRateLimit;
   /**
    * Up to 8 limits that all apply, beside `limit` and `rateLimit`. One with `perMs` is a rate limit. If there are both
-   * kinds, list a tenant's limits before the shared ones. @default none
+   * kinds, list a tenant's limits before the shared ones.
+   *
+   * A task cannot have two limits of the same kind with the same key.
+   *
+   * @default none
    */
   readonly limits?: readonly (TaskLimit | RateLimit)[];
-  /** Among the waiting tasks of a type, keys take turns, and `priority` orders the tasks of one key. @default one shared key */
+  /**
+   * Among the waiting tasks of a type, keys take turns, and `priority` orders the tasks of one key.
+   *
+   * A turn is one attempt, whatever the task's `cost` or duration.
+   *
+   * @default one shared key
+   */
   readonly fairKey?: string;
-  /** Collapses creations with the same type and key into one task with the latest input, until that task starts. */
+  /**
+   * Collapses creations with the same type and key into one task with the latest input, until that task starts.
+   *
+   * The task has the first call's options, and every caller gets the same `id` and `result`. Once a newer task has the
+   * key, the older one is not retried. Not with `id`, `idempotencyKey`, `delayMs`, `runAt` or `replace`.
+   */
   readonly debounce?: Debounce;
   /** Cancels the unfinished task with the same type and key, unless it is running. */
   readonly replace?: Replace;
   /** How long until the task is due, in milliseconds, up to 100 years. @default 0 */
   readonly delayMs?: number;
-  /** When the task is due, by the root's clock. A time in the past means now. @default now */
+  /**
+   * When the task is due, by the root's clock. A time in the past means now.
+   *
+   * If that clock is corrected, the task starts by the corrected time, whereas `delayMs` keeps its duration.
+   *
+   * @default now
+   */
   readonly runAt?: Date | number;
   /** How long the task may wait once it is due, in milliseconds. Then it is `expired`. @default no limit */
   readonly waitMs?: number;
