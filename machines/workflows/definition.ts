@@ -38,7 +38,14 @@ export interface StepDefinition {
   readonly id: string;
   /** Selects the executor. @default the id */
   readonly type?: string;
-  /** The steps that must end before this one, besides those whose results `input` and `map` refer to. @default [] */
+  /**
+   * The steps that must end before this one, besides those whose results `input` and `map` refer to.
+   *
+   * If each step of a large group depends on all steps of another, the definition becomes large. Put one step between
+   * the groups, or use `map`.
+   *
+   * @default []
+   */
   readonly dependencies?: readonly string[];
   /** The step's input: JSON that may contain `variable()`, `resultOf()` and `item()`. @default nothing; the element in a mapped step */
   readonly input?: unknown;
@@ -56,11 +63,24 @@ export interface StepDefinition {
   /**
    * Waits for this many milliseconds, or until this time: a `Date`, or a string such as `2030-01-31T12:00:00Z`. A
    * reference may give the number or the string. A sleeping step needs no process and survives restarts.
+   *
+   * A sleep until a time in the past ends at once.
    */
   readonly sleep?: number | string | Date | Reference;
-  /** Runs a child workflow with `input` as its variables. The step's result is the child's output. */
+  /**
+   * Runs a child workflow with `input` as its variables. The step's result is the child's output.
+   *
+   * An array or a primitive input becomes `{ input }`. A name's version is chosen when the parent run is created.
+   * Aborting the step cancels the child, but pausing the parent does not pause it. The step is not retried if the child
+   * was cancelled, or has failed after one of its branches or tasks was cancelled.
+   */
   readonly workflow?: Workflow;
-  /** Runs the step once for each element of a list. The step's result is the list of their results. */
+  /**
+   * Runs the step once for each element of a list. The step's result is the list of their results.
+   *
+   * Each element is a step of its own, which you can pause, re-run or update. One without a result is `null` in the
+   * list.
+   */
   readonly map?: StepMap;
   /** How the step's dependencies must have ended for it to run. @default "all_success" */
   readonly trigger?: TriggerRule;
@@ -89,9 +109,22 @@ export interface StepDefinition {
   readonly estimateMs?: number;
   /** How often a failing step is attempted, and the delays between the attempts. @default one attempt */
   readonly retry?: RetryPolicy;
-  /** How long one attempt, or the wait for a signal, may take, in milliseconds. @default without limit */
+  /**
+   * How long one attempt, or the wait for a signal, may take, in milliseconds.
+   *
+   * It counts from the executor's start, without time in a queue. A task or child workflow that ends in time does not
+   * time out, even if its result is seen later. A signal after the timeout is rejected.
+   *
+   * @default without limit
+   */
   readonly timeoutMs?: number;
-  /** How long all attempts and the delays between them may take, in milliseconds. @default without limit */
+  /**
+   * How long all attempts and the delays between them may take, in milliseconds.
+   *
+   * It counts from when the orchestrator first sends the step.
+   *
+   * @default without limit
+   */
   readonly totalTimeoutMs?: number;
   /** With `true`, a failure is only a warning, and the run goes on as if the step had succeeded. @default false */
   readonly allowFailure?: boolean | FailurePolicy;

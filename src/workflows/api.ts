@@ -53,7 +53,7 @@ export interface Workflows extends AsyncDisposable {
   execute(id: string, options?: WaitOptions): Promise<WorkflowState>;
   /**
    * Starts a run in the background, and returns its id. If the id belongs to a run of another workflow, this call and
-   * `create` leave that run alone and log `workflows.idConflict`.
+   * `create` leave that run alone and log `workflows.idConflict`. Workflows differ by name, not by version.
    *
    * @throws DependencyError
    */
@@ -84,6 +84,12 @@ export interface Workflows extends AsyncDisposable {
   /**
    * Cancels a run or a branch; no retry, re-run or rollback brings it back. Clean-up steps still run, and a cancelled run
    * undoes its completed steps.
+   *
+   * Clean-up steps run only if the run had started. A second `cancel` aborts neither them nor undo steps: skip one that
+   * hangs with `updateStep`.
+   *
+   * Cancelling a `branch` neither fails the run nor undoes its steps, but a child workflow in the branch undoes its
+   * own.
    */
   cancel(id: string, options?: CancelOptions & ChangeOptions): Promise<void>;
   /**
@@ -111,6 +117,8 @@ export interface Workflows extends AsyncDisposable {
    * with new idempotency keys. It is rejected while an undo is running or has failed, and without `force` for a run
    * that its durable actor no longer waits for.
    *
+   * A signal that has arrived early is dropped if its step is reset.
+   *
    * @example
    * ```ts
    * const change = { from: "render", variables: { theme: "dark" } };
@@ -119,7 +127,11 @@ export interface Workflows extends AsyncDisposable {
    * ```
    */
   rerun(id: string, options?: RerunOptions): Promise<RerunDifference>;
-  /** Makes a new, paused version with the steps, definition and variables of an earlier one. It reverses no effects. */
+  /**
+   * Makes a new, paused version with the steps, definition and variables of an earlier one. It reverses no effects.
+   *
+   * It is rejected if the run was cancelled, or if a step has been undone since that version.
+   */
   rollback(id: string, version: number, options?: RestartOptions): Promise<void>;
   /** Deletes a run that has ended or never started, with its history and its children. Returns false if there is no such run. */
   delete(id: string, options?: WaitOptions): Promise<boolean>;
@@ -128,6 +140,9 @@ export interface Workflows extends AsyncDisposable {
   /**
    * Lets running attempts finish for `drainMs`, by default the node's `shutdownTimeoutMs`, and leaves the runs to other
    * orchestrators. Stopping the node does the same. Idempotent.
+   *
+   * A stopping node starts new steps only while a call handler or an actor's promise is still finishing, because that
+   * code may need the run's result.
    */
   close(options?: WaitOptions): Promise<void>;
 }

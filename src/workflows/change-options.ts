@@ -11,6 +11,12 @@ export interface ChangeOptions extends Attribution, WaitOptions {
   readonly expectedVersion?: number;
   /**
    * Your own writes, which commit with the change. If one fails, the call rejects with its error and changes nothing.
+   *
+   * With `transaction`, they run in that transaction. Otherwise they run at the database's default isolation level, and
+   * are repeated after a serialization failure. `set local role` in a write applies only to your writes.
+   *
+   * A write that needs a locked row waits for up to `writeTimeoutMs`, and can delay further calls with `writes`.
+   *
    * @default []
    */
   readonly writes?: readonly UserWrite[];
@@ -19,7 +25,11 @@ export interface ChangeOptions extends Attribution, WaitOptions {
 export interface SendSignalOptions extends SignalOptions, ChangeOptions {
   /**
    * A client of `pg` with an open transaction in the state's database, or an adapter with the same method `query`. The
-   * signal is applied after you commit, and never otherwise. Needs `postgresState`. @default a transaction of its own
+   * signal is applied after you commit, and never otherwise. Needs `postgresState`.
+   *
+   * It cannot be combined with `expectedVersion`.
+   *
+   * @default a transaction of its own
    */
   readonly transaction?: SqlSession;
 }
@@ -38,7 +48,11 @@ export interface RerunOptions extends RestartOptions {
   readonly from?: string | readonly string[];
   /** All that depends on them runs again, too. @default true */
   readonly downstream?: boolean;
-  /** Replace those of the same names. Steps that name one by `variable()` count as changed. */
+  /**
+   * Replace those of the same names. Steps that name one by `variable()` count as changed.
+   *
+   * If an executor reads `variables` in its own code, name its step in `from`.
+   */
   readonly variables?: Values;
   /** Another `input` for some steps, by their ids. */
   readonly inputs?: Values;

@@ -27,7 +27,11 @@ import { RunningExecutors } from "./running-executors.js";
 /** Executors by the type of step that they run. */
 export type Executors = Readonly<Record<string, Executor>>;
 
-/** What `serveSteps` serves: any node may hand work to it by `node.call(path, stepsContract.run, message)`. */
+/**
+ * What `serveSteps` serves: any node may hand work to it by `node.call(path, stepsContract.run, message)`.
+ *
+ * If a node implements it without `serveSteps`, a step's `timeoutMs` counts from when the orchestrator sends the step.
+ */
 export const stepsContract = contract("steps", 1, { run: operation<HandoffMessage, AttemptOutcome>() });
 
 /** A node that serves this measures each step's `timeoutMs` itself. */
@@ -37,6 +41,8 @@ export const taskTypeOf = (type: string): string => `step:${type}`;
 
 /**
  * Runs the steps whose `node` is this one, until the returned function is called.
+ *
+ * This node measures a step's `timeoutMs`. If it freezes, the step runs again once the tree declares the node dead.
  *
  * @throws InvalidOptionError, also if the node serves steps already
  * @example

@@ -39,7 +39,13 @@ export interface StepContext<Input = unknown> extends Assignment<Input> {
    * `cancelled`, `stop` or `takeover`.
    */
   readonly signal: AbortSignal;
-  /** Says how far it is, as JSON. Of many in a short time the latest is kept. @throws UnsupportedPayloadError, InvalidOptionError */
+  /**
+   * Says how far it is, as JSON. Of many in a short time the latest is kept.
+   *
+   * The value is stored at most once a second, and `get` shows it.
+   *
+   * @throws UnsupportedPayloadError, InvalidOptionError
+   */
   readonly progress: (value: unknown) => void;
   /**
    * Adds a write to the transaction that completes the step: it happens exactly once, and if it fails, the attempt does.
@@ -54,6 +60,8 @@ export interface StepContext<Input = unknown> extends Assignment<Input> {
 /**
  * Runs one attempt: what it returns, JSON, is the result; what it throws fails the attempt. An error may say `isFinal: true` or
  * `retryAfterMs`.
+ *
+ * In a result, `undefined` in an array becomes `null`.
  */
 export type Executor = { run(context: StepContext): unknown }["run"];
 

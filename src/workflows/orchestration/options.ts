@@ -58,7 +58,13 @@ export interface RunOptions {
   readonly tags?: readonly string[];
   /** How many steps of this run may run at once. @default the definition's */
   readonly maxParallel?: number;
-  /** Your own writes, which commit in the transaction that creates the run. @default [] */
+  /**
+   * Your own writes, which commit in the transaction that creates the run.
+   *
+   * They are skipped if the run has already started. Otherwise they behave like the `writes` of `ChangeOptions`.
+   *
+   * @default []
+   */
   readonly writes?: readonly UserWrite[];
   /**
    * A client of `pg` with an open transaction in the state's database, or an adapter with the same method `query`. The

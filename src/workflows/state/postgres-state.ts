@@ -69,7 +69,12 @@ export interface PostgresState extends StateManager, AsyncDisposable {
 }
 
 /**
- * Keeps workflows in PostgreSQL 12 or newer, by the package `pg`, which you install. All orchestrators with one database and schema share its runs.
+ * Keeps workflows in PostgreSQL 12 or newer, by the package `pg`, which you install. All orchestrators with one
+ * database and schema share its runs.
+ *
+ * The database must be in UTF8. A pooler in transaction mode works. A `pool` of your own needs at least two
+ * connections, and your queries must not take them all, or the orchestrator loses its lease. A connection is closed if
+ * it does not answer for 30 seconds, or for `writeTimeoutMs` plus one second if that is longer.
  *
  * @throws InvalidOptionError
  * @example
