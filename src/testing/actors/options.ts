@@ -38,6 +38,9 @@ export interface ActorTestOptions<Machine extends AnyStateMachine = AnyStateMach
    * For `fromTask` and `fromWorkflow`, `error` is what the handler or step throws in its last attempt. The machine gets it
    * wrapped as in production, so that `taskFailureOf` and `failureOf` read it. `output` is what the handler or workflow
    * returns. It must pass the output schema, and the machine gets the parsed value.
+   *
+   * Each invocation needs a list, and an empty list does nothing. If `maxAttempts` is large, choose the outcomes with a
+   * function of the input and the attempt. A pause fails a test only if `check` throws.
    */
   readonly invocations?: Readonly<
     Record<string, readonly InvocationOutcome[] | ((input: never, attempt: number) => readonly InvocationOutcome[])>

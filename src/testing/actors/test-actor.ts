@@ -42,6 +42,8 @@ export function actorPaths<Machine extends AnyStateMachine>(
  * Runs every path of `actorPaths` against a hosted actor, with a crash and a move between any two steps. The shortest
  * path runs first.
  *
+ * Simulated processes share your modules' variables. To give each its own, pass a function that builds the kind.
+ *
  * @throws ActorTestError with the first path that fails and its seed; InvalidOptionError
  */
 export async function testActor<Machine extends AnyStateMachine>(

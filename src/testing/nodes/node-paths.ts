@@ -28,6 +28,12 @@ interface Plan {
  * its parent. Make each path a test of your test runner. `create` is called once to read the node's options, and then
  * for each run.
  *
+ * The node may declare up to 20 children. A pool is one stand-in that answers for its members. Supervised children are
+ * replaced too, so no process starts. One of them crashes on a path, unless it is temporary or has `onFailure`.
+ *
+ * A `recoveryTimeoutMs` below the restart delay fails those paths, and at 100 ms or less a lost parent does not return.
+ * A path waits 250 ms of real time for unfinished listeners to reject.
+ *
  * @throws InvalidOptionError, also for a check of a state in which this node never rests
  */
 export function nodePaths<Tested extends Node>(

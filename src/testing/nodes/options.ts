@@ -23,7 +23,13 @@ export interface NodeTestOptions<Tested extends Node = Node> {
   readonly children?: readonly { readonly id: string; readonly critical?: boolean }[] | NodeOptions["children"];
   /** Your checks by state. Each runs after every step that leaves the node in that state. @default none */
   readonly states?: { readonly [State in CoordinationState]?: NodeCheck<Tested> };
-  /** What the stand-in of each child serves, by the child's id. @default nothing */
+  /**
+   * What the stand-in of each child serves, by the child's id.
+   *
+   * Give `commands`, or `extend: (node) => node.serve(…)` for a contract.
+   *
+   * @default nothing
+   */
   readonly standIns?: Readonly<Record<string, Pick<NodeOptions, "commands"> & Pick<NodeExtension, "extend">>>;
 }
 

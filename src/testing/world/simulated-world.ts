@@ -132,7 +132,11 @@ export class SimulatedWorld {
     return (this.#victims.get(name) ?? this.#place(name)).host;
   }
 
-  /** A starter for children in simulated processes of their own, in place of `childProcess` or `workerThread`. */
+  /**
+   * A starter for children in simulated processes of their own, in place of `childProcess` or `workerThread`.
+   *
+   * Such a child takes time to start and exit, and ends with its parent.
+   */
   starter(build: (here: Here, context: StartContext) => Node): Starter {
     return { start: (context) => this.#startChild(build, context) };
   }
@@ -166,7 +170,7 @@ export class SimulatedWorld {
     this.heal();
   }
 
-  /** Ends all faults now. */
+  /** Ends the faults of `shake` and repairs the network. It restores no process that you paused, disconnected or killed. */
   heal(): void {
     for (const undo of this.#undo) undo();
     this.#undo.clear();

@@ -104,7 +104,11 @@ export interface RemoteActor<Kind extends KindTypes = UntypedKind> {
   ): Subscription;
   /** Sends an event, which is applied once and after the earlier ones. It never throws: a failure goes to `onError`. */
   send(this: void, event: Kind["event"]): void;
-  /** Like `send`, but resolves with the snapshot after the commit, or rejects with `ActorClientError`. */
+  /**
+   * Like `send`, but resolves with the snapshot after the commit, or rejects with `ActorClientError`.
+   *
+   * If the user may send but not watch, the snapshot is empty.
+   */
   request(this: void, event: Kind["event"]): Promise<LoadedSnapshot<Kind>>;
   /** Lets the client stop watching an actor that has no subscribers, until it is used again. In a page, the last `unsubscribe` does the same. */
   release(this: void): void;
@@ -123,6 +127,9 @@ export interface ActorClient<Kinds = UntypedKinds> {
   /**
    * Returns the reference to an actor. Calls for the same actor return the same reference. The client watches the actor
    * while the program keeps the reference. One without subscribers gives way to those with, and keeps no process alive.
+   *
+   * A `failed` reference recovers when the actor appears, or within 30 seconds after the user regains permission. If
+   * the actor is deleted and created again, the reference follows the new actor.
    */
   ref<Name extends keyof Kinds & string>(
     this: void,

@@ -11,6 +11,9 @@ type KindsOf<Gateway extends GatewayTypes> = unknown extends Gateway["~kinds"]
  * Returns a client for the gateway at a URL. It connects when the first actor is used, and reconnects until it is
  * closed. Pass `typeof gateway` as the type argument to get the types of the exposed kinds.
  *
+ * Outside a browser, a client without subscribers polls once a second. With a relative URL and no `fetch` option it
+ * makes no request there, so pages can render on a server; `ready` and `request` reject with `INVALID_OPTION`.
+ *
  * @throws ActorClientError if an option is invalid
  */
 export function connectActors<Gateway extends GatewayTypes = GatewayTypes>(

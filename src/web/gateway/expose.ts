@@ -54,7 +54,11 @@ type EmittedOf<Declared, Type extends string> = Type extends unknown
 
 /** Whatever these options leave out is neither accepted from a browser nor sent to one. */
 export interface ExposeOptions<Machine extends AnyStateMachine, User, Rules, Context, Output, Emits extends string> {
-  /** Returns true if the user may do this. It runs for every event, at every connect, and again during long streams. */
+  /**
+   * Returns true if the user may do this. It runs for every event, at every connect, and again during long streams.
+   *
+   * It runs before the actor is looked up. If it denies `create`, a missing actor is `ACTOR_NOT_FOUND`.
+   */
   readonly allow: (access: ActorAccess<User>) => boolean | Promise<boolean>;
   /** Returns the input of an actor that a browser creates. @default a browser cannot create actors */
   readonly input?: (access: {
@@ -74,7 +78,13 @@ export interface ExposeOptions<Machine extends AnyStateMachine, User, Rules, Con
   }) => ActorEvent<Machine> | Promise<ActorEvent<Machine>>;
   /** Returns the context that this user sees. It must be synchronous, and must not change the view. @default an empty object */
   readonly context?: (view: ActorView<Machine>, user: User) => Context;
-  /** Returns the output that this user sees when the actor is done. It must be synchronous. @default none */
+  /**
+   * Returns the output that this user sees when the actor is done. It must be synchronous.
+   *
+   * The output is typed only if the machine declares `types.output`.
+   *
+   * @default none
+   */
   readonly output?: (view: ActorView<Machine> & { readonly output: OutputFrom<Machine> }, user: User) => Output;
   /** The types of the events, emitted by the machine or its invocations, that every watcher gets. @default none */
   readonly emits?: readonly Emits[];

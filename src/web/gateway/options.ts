@@ -10,15 +10,31 @@ export interface ActorGatewayOptions<User, Kinds extends readonly ExposedKind[] 
   /**
    * Returns the request's user, or null for a 401. It runs for every request, and again during long streams. It must not
    * read the body.
+   *
+   * During a stream it gets the request that opened the stream, and runs in that request's asynchronous context, so it
+   * can read an `AsyncLocalStorage`.
    */
   readonly authenticate: (request: Request) => User | Missing | Promise<User | Missing>;
   /** What `expose` has returned for each kind that browsers may use. */
   readonly kinds: Kinds & readonly ExposedKind<NoInfer<User>>[];
-  /** The path that browsers pass to `connectActors`. @default "/actors" */
+  /**
+   * The path that browsers pass to `connectActors`.
+   *
+   * It includes any prefix under which you mount the gateway.
+   *
+   * @default "/actors"
+   */
   readonly basePath?: string;
   /** Returns what identifies a user, for idempotency keys and limits. @default the user's `id`, or the user if it is a string */
   readonly userId?: (user: NoInfer<User>) => string;
-  /** The other origins whose pages may use the gateway, with cookies, such as `https://app.example.com`. @default none */
+  /**
+   * The other origins whose pages may use the gateway, with cookies, such as `https://app.example.com`.
+   *
+   * The gateway recognizes its own origin by `Sec-Fetch-Site`, or else by comparing `Origin` with `Host`. A request
+   * without `Origin` is accepted.
+   *
+   * @default none
+   */
   readonly origins?: readonly string[];
   /** How often `authenticate` and `allow` run again for an open stream. @default 30_000 */
   readonly recheckMs?: number;
