@@ -139,10 +139,11 @@ function optionsOf(topic: Topic): readonly Declaration[] {
 /** In the order of the page. */
 const OPTIONS = TOPICS.flatMap(optionsOf);
 
-/** The prose of a docstring, without its examples and tags. */
+/** The first paragraph of a docstring, without examples and tags. Further paragraphs are for tooltips. */
 function meaningOf({ doc }: Documented): string {
+  const [first = ""] = doc.split("\n\n");
   return oneLine(
-    doc.replaceAll(/```.*?```/gs, "").replace(/(?:^|\s)@(?:default|example|param|returns|throws|typeParam)\b.*/s, ""),
+    first.replaceAll(/```.*?```/gs, "").replace(/(?:^|\s)@(?:default|example|param|returns|throws|typeParam)\b.*/s, ""),
   ).replaceAll(/`[^`]*`|</g, (match) => (match === "<" ? "&lt;" : match));
 }
 

@@ -36,7 +36,6 @@ export interface CommonAppOptions<Inputs> {
   /**
    * The children that this replica starts and supervises: machines, nodes, `executable` and `childProcess`. They stop in
    * reverse order. One that keeps crashing cools down, and fails the replica only if it is `critical`.
-   *
    * For children that use the application, give a function. It is called once, before `startApp` returns. @default none
    */
   readonly children?: MachineNodeOptions["children"] | ((app: App) => NonNullable<MachineNodeOptions["children"]>);
