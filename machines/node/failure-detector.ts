@@ -28,7 +28,11 @@ const PROBE_INTERVAL_MS = 200;
 export interface DetectorOptions {
   /** Lateness beyond the promise that is always forgiven before suspicion, milliseconds. */
   readonly pauseMs: number;
-  /** Silence after which a suspect is declared dead, milliseconds: the longest stall that is forgiven. */
+  /**
+   * Silence after which a suspect is declared dead, milliseconds.
+   *
+   * The silence counts from the peer's last message, so the longest tolerated pause is shorter: see `forgivenStallMs`.
+   */
   readonly deadMs: number;
 }
 

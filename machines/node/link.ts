@@ -17,7 +17,7 @@ export type LinkEvent =
   | { readonly type: "child.silent" }
   /** Heard again. */
   | { readonly type: "child.heard" }
-  /** Silent for longer than the longest stall that is forgiven. */
+  /** Silent for at least `deadMs`. */
   | { readonly type: "child.died" }
   /** The child reported that it failed. */
   | { readonly type: "child.failed" }

@@ -38,8 +38,8 @@ const OPTIONS = ["signals", "before", "beforeTimeoutMs", "timeoutMs", "reason"] 
  * one ends the process at once. If the stop rejects a wait such as `node.until`, and nothing catches that error,
  * the process exits normally within a second after the stop.
  *
- * A signal that arrives before this call, for example during `startApp`, ends the process at once. A later second
- * signal does not end it if your program has its own listener for that signal.
+ * A signal that arrives before this call, for example during `startApp`, ends the process at once. If your program
+ * has its own listener for a signal, a repeat of that signal does not end the process.
  *
  * @returns a function that stops listening
  * @throws InvalidOptionError

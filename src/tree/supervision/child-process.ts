@@ -26,8 +26,8 @@ export interface ChildProcessOptions {
   /** Added to this process's environment. @default {} */
   readonly env?: Readonly<Record<string, string>>;
   /**
-   * The process goes on when this one ends or is killed, so that a redeployed parent adopts it. Its output is then
-   * discarded unless `stdio` says otherwise.
+   * The process goes on when this one ends or is killed, so that a redeployed parent adopts it. It then has no input,
+   * and its output is discarded, unless `stdio` says otherwise.
    *
    * The child still ends on `shutdownTree()`, when a supervisor stops its parent, or when its parent exceeds a restart
    * limit, calls `fail()` or ends as failed.
