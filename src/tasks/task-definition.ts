@@ -70,8 +70,8 @@ export interface TaskDefinition<Input, Result, Taken = Input, Returned = Result,
       /**
        * Gives the type this many slots of its own in each replica or worker. It then uses no others.
        *
-       * The handler is registered as a separate worker, `ID:TYPE`. If every handler has its own slots, the first gets
-       * the id `ID`.
+       * The handler is registered as a separate worker, `ID:TYPE`, where `ID` is the id of the main worker. If every
+       * handler has its own slots, the first handler's worker gets the id `ID`.
        *
        * @default the shared slots
        */

@@ -93,8 +93,9 @@ export interface TaskOptions {
   /**
    * Capabilities, written as for `needs`, that make a free worker the preferred one.
    *
-   * They count before a worker's load, but a retry first avoids the worker at which it failed. The choice is
-   * approximate if workers have over 64 combinations of types, capabilities and slots, or over 16 workers share one.
+   * They matter more than a worker's load, but a retry avoids the worker at which it failed, if possible. Workers with
+   * the same types, capabilities and slots form a group. The choice is approximate if there are more than 64 groups, or
+   * more than 16 workers in one.
    *
    * @default nothing
    */
@@ -135,7 +136,8 @@ export interface TaskOptions {
    * Collapses creations with the same type and key into one task with the latest input, until that task starts.
    *
    * The task has the first call's options, and every caller gets the same `id` and `result`. Once a newer task has the
-   * key, the older one is not retried. Not with `id`, `idempotencyKey`, `delayMs`, `runAt` or `replace`.
+   * key, the older one is not retried. This option cannot be combined with `id`, `idempotencyKey`, `delayMs`, `runAt`
+   * or `replace`.
    */
   readonly debounce?: Debounce;
   /** Cancels the unfinished task with the same type and key, unless it is running. */

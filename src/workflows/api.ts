@@ -53,7 +53,7 @@ export interface Workflows extends AsyncDisposable {
   execute(id: string, options?: WaitOptions): Promise<WorkflowState>;
   /**
    * Starts a run in the background, and returns its id. If the id belongs to a run of another workflow, this call and
-   * `create` leave that run alone and log `workflows.idConflict`. Workflows differ by name, not by version.
+   * `create` leave that run alone and log `workflows.idConflict`. Versions of a workflow count as the same workflow.
    *
    * @throws DependencyError
    */

@@ -155,8 +155,8 @@ export type InputArguments<Input, Options> = undefined extends Input
  * Calls reject with `ActorError`, whose `outcome` says whether the call may have been committed. They also reject with
  * `InvalidOptionError`, with `CommandError` if `authorize` forbids them, and with `NodeEndedError`.
  *
- * After `NodeEndedError`, a call may still be applied, even after later calls. A call waits up to `timeoutMs` (3 s by
- * default) for a kind's first host, and then rejects with `ACTOR_KIND_UNKNOWN`.
+ * After `NodeEndedError`, a call may still be applied, even after later calls. A call waits for a kind's first host
+ * until its `timeoutMs`, or for 3 s if you pass none, and then rejects with `ACTOR_KIND_UNKNOWN`.
  */
 export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   readonly kind: string;

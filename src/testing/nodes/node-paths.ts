@@ -31,8 +31,8 @@ interface Plan {
  * The node may declare up to 20 children. A pool is one stand-in that answers for its members. Supervised children are
  * replaced too, so no process starts. One of them crashes on a path, unless it is temporary or has `onFailure`.
  *
- * A `recoveryTimeoutMs` below the restart delay fails those paths, and at 100 ms or less a lost parent does not return.
- * A path waits 250 ms of real time for unfinished listeners to reject.
+ * A `recoveryTimeoutMs` below the restart delay fails the paths on which a supervised child crashes. At 100 ms or less,
+ * a lost parent does not return. A path waits 250 ms of real time for unfinished listeners to reject.
  *
  * @throws InvalidOptionError, also for a check of a state in which this node never rests
  */

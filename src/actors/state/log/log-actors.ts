@@ -27,7 +27,7 @@ const RECORD_RESERVE_BYTES = 4_096;
  * sleeping ones as bytes. The same log object may also be given to `hosting`.
  *
  * It uses the log `actors.kinds`, and one log for each shard, such as `actors.order.0`. If you change `prefix`, pass it
- * to a backup as `--log`. A snapshot may fill a third of a record, which is about 1 MB with the defaults of NATS.
+ * to a backup as `--log`. A record holds about 1 MB with the defaults of NATS, and a snapshot may fill a third of it.
  *
  * Every Raft member stores every shard, so more members add no capacity. On JetStream each shard is a stream with its
  * own `replicas` and `streamBytesMax`, so the account must allow their sum.
