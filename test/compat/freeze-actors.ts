@@ -10,6 +10,9 @@
  * With `--records`, it writes ended tasks, a row of `create_task` and their backup to test/compat/frozen-records/NAME.
  * With `--additions`, it writes fields that have no format version of their own to test/compat/frozen-additions/NAME.
  * With `--recoveries`, it writes redriven tasks and a crashed folder to test/compat/frozen-recoveries/NAME.
+ * With `--ignored-events`, it writes an actor that has ignored events to test/compat/frozen-ignored-events/NAME.
+ * With `--due-times`, it writes snoozed, rescheduled and rate-limited tasks to test/compat/frozen-due-times/NAME.
+ * With `--takeovers`, it writes the evidence of a root's death to test/compat/frozen-takeovers/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -20,13 +23,16 @@ import { stopPostgres } from "./postgres-dumps.js";
 import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
+import { DUE_TIME_FORMATS } from "./stored-due-times.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
 import { ACTOR_FORMATS, dataFolder, type Origin } from "./stored-formats.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
+import { IGNORED_EVENT_FORMATS } from "./stored-ignored-events.js";
 import { RECORD_FORMATS } from "./stored-records.js";
 import { RECOVERY_FORMATS } from "./stored-recoveries.js";
 import { RETRY_FORMATS } from "./stored-retries.js";
+import { TAKEOVER_FORMATS } from "./stored-takeovers.js";
 import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
 import { importWithoutStacks } from "./without-stacks.js";
 
@@ -39,12 +45,15 @@ const FORMATS = {
   backlog: BACKLOG_FORMATS,
   "create-option": CREATE_OPTION_FORMATS,
   creations: CREATION_FORMATS,
+  "due-times": DUE_TIME_FORMATS,
   enqueues: ENQUEUE_FORMATS,
   history: HISTORY_FORMATS,
   handoffs: HANDOFF_FORMATS,
+  "ignored-events": IGNORED_EVENT_FORMATS,
   records: RECORD_FORMATS,
   recoveries: RECOVERY_FORMATS,
   retries: RETRY_FORMATS,
+  takeovers: TAKEOVER_FORMATS,
   transactions: TRANSACTION_FORMATS,
 };
 const kinds = Object.keys(FORMATS) as readonly (keyof typeof FORMATS)[];

@@ -37,9 +37,13 @@ function declare(api: Release) {
   return { invoice, review, account: api.actorKind("account", machine, { history: {} }) };
 }
 
+export function startShop(api: Release, storage: string, options: Partial<AppOptions>): Promise<App> {
+  return api.startApp({ name: "shop", storage, logger: SILENT, ...options });
+}
+
 function start(api: Release, storage: string, hosted: Partial<AppOptions>): Promise<App> {
   const parts = { backlog: { windowSize: 10 }, node: { commandTimeoutMs: PATIENCE_MS } };
-  return api.startApp({ name: "shop", storage, logger: SILENT, parts, ...hosted });
+  return startShop(api, storage, { parts, ...hosted });
 }
 
 async function write(api: Release, storage: string): Promise<void> {
@@ -100,14 +104,27 @@ async function check(api: Release, storage: string): Promise<void> {
   assert.equal((await app.schedules.get("yearly"))?.name, "yearly");
 }
 
-export const appInFolder: StoredFormat = {
-  checkAfterMs: TIMER_MS,
-  write: (api, folder) => write(api, `file:${join(folder, "data")}`),
-  check: (api, folder) => check(api, `file:${join(folder, "data")}`),
-};
+/** A sample that is written and checked through the option `storage` of `startApp`. */
+interface AppSample {
+  readonly checkAfterMs?: number;
+  write(api: Release, storage: string): Promise<void>;
+  check(api: Release, storage: string): Promise<void>;
+}
 
-export const appInPostgres: StoredFormat = {
-  checkAfterMs: TIMER_MS,
-  write: (api, folder) => writeDump(folder, (database) => write(api, database)),
-  check: async (api, folder) => check(api, await loadDump(folder)),
-};
+export function onAppStorages(sample: AppSample): Readonly<Record<"folder" | "postgres", StoredFormat>> {
+  const { checkAfterMs = 0 } = sample;
+  return {
+    folder: {
+      checkAfterMs,
+      write: (api, folder) => sample.write(api, `file:${join(folder, "data")}`),
+      check: (api, folder) => sample.check(api, `file:${join(folder, "data")}`),
+    },
+    postgres: {
+      checkAfterMs,
+      write: (api, folder) => writeDump(folder, (database) => sample.write(api, database)),
+      check: async (api, folder) => sample.check(api, await loadDump(folder)),
+    },
+  };
+}
+
+export const { folder: appInFolder, postgres: appInPostgres } = onAppStorages({ checkAfterMs: TIMER_MS, write, check });

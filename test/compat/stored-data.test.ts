@@ -12,12 +12,15 @@ import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat 
 import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
+import { DUE_TIME_FORMATS } from "./stored-due-times.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
+import { IGNORED_EVENT_FORMATS } from "./stored-ignored-events.js";
 import { RECORD_FORMATS } from "./stored-records.js";
 import { RECOVERY_FORMATS } from "./stored-recoveries.js";
 import { RETRY_FORMATS } from "./stored-retries.js";
+import { TAKEOVER_FORMATS } from "./stored-takeovers.js";
 import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
 
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
@@ -26,12 +29,15 @@ const FROZEN_ADDITIONS = fileURLToPath(new URL("frozen-additions", import.meta.u
 const FROZEN_BACKLOG = fileURLToPath(new URL("frozen-backlog", import.meta.url));
 const FROZEN_CREATE_OPTION = fileURLToPath(new URL("frozen-create-option", import.meta.url));
 const FROZEN_CREATIONS = fileURLToPath(new URL("frozen-creations", import.meta.url));
+const FROZEN_DUE_TIMES = fileURLToPath(new URL("frozen-due-times", import.meta.url));
 const FROZEN_ENQUEUES = fileURLToPath(new URL("frozen-enqueues", import.meta.url));
 const FROZEN_HISTORY = fileURLToPath(new URL("frozen-history", import.meta.url));
 const FROZEN_HANDOFFS = fileURLToPath(new URL("frozen-handoffs", import.meta.url));
+const FROZEN_IGNORED_EVENTS = fileURLToPath(new URL("frozen-ignored-events", import.meta.url));
 const FROZEN_RECORDS = fileURLToPath(new URL("frozen-records", import.meta.url));
 const FROZEN_RECOVERIES = fileURLToPath(new URL("frozen-recoveries", import.meta.url));
 const FROZEN_RETRIES = fileURLToPath(new URL("frozen-retries", import.meta.url));
+const FROZEN_TAKEOVERS = fileURLToPath(new URL("frozen-takeovers", import.meta.url));
 const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
 
 let current: Release;
@@ -141,5 +147,26 @@ describe.for(Object.entries(ADDITION_FORMATS))("fields without a version in %s",
 describe.for(Object.entries(RECOVERY_FORMATS))("%s work", ([sample, format]) => {
   test.for(readdirSync(FROZEN_RECOVERIES))("is recovered from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_RECOVERIES, name, `${sample}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(IGNORED_EVENT_FORMATS))("ignored events in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_IGNORED_EVENTS))("are marked in the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_IGNORED_EVENTS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(DUE_TIME_FORMATS))(
+  "snoozed, rescheduled and rate-limited tasks in %s",
+  ([engine, format]) => {
+    test.for(readdirSync(FROZEN_DUE_TIMES))("run in their turn from the frozen %s", async (name) => {
+      await expect(checkArchive(format, join(FROZEN_DUE_TIMES, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+    });
+  },
+);
+
+describe.for(Object.entries(TAKEOVER_FORMATS))("the work of the %s root", ([sample, format]) => {
+  test.for(readdirSync(FROZEN_TAKEOVERS))("continues at once from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_TAKEOVERS, name, `${sample}.tar.gz`))).resolves.toBeUndefined();
   });
 });
