@@ -54,6 +54,8 @@ export class RunPicture {
   readonly #declared = new Map<string, { readonly vertex: Vertex; readonly elements: StepState[] }>();
   readonly #steps: ReadonlyMap<string, StepState>;
   readonly #undoSteps: StepState[] = [];
+  /** The steps whose undo has failed, and the mapped steps with such an element. */
+  readonly #notUndone = new Set<string>();
 
   constructor(run: WorkflowState, explained: RunExplanation, history: RunHistory) {
     this.#run = run;
@@ -66,6 +68,8 @@ export class RunPicture {
     for (const step of this.#steps.values())
       if (step.undoes !== undefined) this.#undoSteps.push(step);
       else if (!this.#declared.has(step.id)) this.#declared.get(declaredId(step.id))?.elements.push(step);
+    for (const { status, undoes = "" } of this.#undoSteps)
+      if (status === "failed") this.#notUndone.add(undoes).add(declaredId(undoes));
   }
 
   get size(): number {
@@ -116,6 +120,7 @@ export class RunPicture {
       id,
       status,
       isPaused,
+      shownAs: this.#shownAs(step),
       failures,
       dueMs,
       signals,
@@ -157,9 +162,16 @@ export class RunPicture {
       .map(([id, { vertex, elements }]) => {
         const { status = "pending", isPaused = false } = this.#steps.get(id) ?? {};
         const dependencies = vertex.dependencies.filter((each) => shown.has(each));
-        return { id, status, isPaused, dependencies, elements: elements.length, counts: countsOf(elements) };
+        const shownAs = this.#shownAs({ id, status, isPaused });
+        return { id, status, isPaused, shownAs, dependencies, elements: elements.length, counts: countsOf(elements) };
       });
     return { vertices, total: this.#declared.size };
+  }
+
+  /** The state that gives a step its colour. A step whose undo has failed keeps the status `completed`. */
+  #shownAs({ id, status, isPaused }: Pick<StepState, "id" | "status" | "isPaused">) {
+    if (this.#notUndone.has(id)) return "undo_failed";
+    return isPaused ? "paused" : status;
   }
 
   #around(centre: string): ReadonlySet<string> {

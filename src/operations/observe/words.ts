@@ -101,7 +101,7 @@ const TONES = {
     "missed",
     "overlapped",
   ],
-  bad: ["failed", "failing", "unreachable", "dead", "expired", "unrunnable", "critical"],
+  bad: ["failed", "undo_failed", "failing", "unreachable", "dead", "expired", "unrunnable", "critical"],
 };
 
 /** The colour for a state of a task, a worker, a group, a stream, a run or a step, or for the severity of a blocker. */

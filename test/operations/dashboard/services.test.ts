@@ -220,6 +220,27 @@ test("workflows: graph, timeline and events of a run that is held, loses its orc
   await stage.sees(/run completed.*run rerun by ada.*run paused by ada/s, "Events");
 });
 
+test("a step whose undo has failed is red until the undo succeeds, and so is a mapped step", async () => {
+  let isBankDown = true;
+  const refund = () => (isBankDown ? Promise.reject(new Error("the bank does not answer")) : null);
+  const executors = { pay: ignore, refund, deliver: () => Promise.reject(new Error("no such street")) };
+  await using flows = workflows(at("orders.us-2"), { executors });
+  const retry = { maxAttempts: 1 };
+  const pay = { id: "pay", undo: { type: "refund", retry } };
+  const deliver = { id: "deliver", retry, dependencies: ["pay"] };
+  for (const [id, step] of Object.entries({ single: pay, mapped: { ...pay, map: { over: [1] } } })) {
+    isBankDown = true;
+    await expect(flows.run([step, deliver], { id })).rejects.toThrow("no such street");
+    await stage.open(`run/${id}?step=pay`);
+    await stage.sees(/Completed\s+Undo failed/, "Selected step");
+    const drawn = (tone: string) => stage.page.locator(`:is(.dag, .gantt) a.${tone}[aria-current="true"]`).count();
+    await expect.poll(() => drawn("bad")).toBe(2);
+    isBankDown = false;
+    await flows.retryUndo(id);
+    await expect.poll(() => drawn("good")).toBe(2);
+  }
+});
+
 test("a run is cancelled, with who did it", async () => {
   const flows = workflows(at("orders"));
   await flows.start([{ id: "approve", signal: "approval" }], { id: "order-4712" });

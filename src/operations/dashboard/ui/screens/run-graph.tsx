@@ -64,19 +64,18 @@ function Drawing({ graph: { vertices }, selected, laidOut }: GraphProps & Pick<t
 }
 
 function Box({ vertex, at, isSelected }: { vertex: Vertex; at: Layout.Place; isSelected: boolean }) {
-  const { id, dependencies, elements, counts } = vertex;
-  const status = vertex.isPaused ? "paused" : vertex.status;
+  const { id, dependencies, elements, counts, shownAs } = vertex;
   const style = { left: `${at.x}px`, top: `${at.y}px`, width: `${at.width}px`, height: `${at.height}px` };
   return (
     <a
-      class={toneOfState(status)}
+      class={toneOfState(shownAs)}
       style={style}
       aria-current={isSelected}
       title={dependencies.length === 0 ? id : `${id}, after ${dependencies.join(", ")}`}
       href={hrefWith({ step: isSelected ? "" : id, status: "", steps: "", events: "" })}
     >
       <b>{id}</b>
-      <small>{elements > 0 ? `${count(counts.completed)} of ${count(elements)}` : wordsOf(status)}</small>
+      <small>{elements > 0 ? `${count(counts.completed)} of ${count(elements)}` : wordsOf(shownAs)}</small>
       {elements > 0 && <Shares counts={counts} />}
     </a>
   );

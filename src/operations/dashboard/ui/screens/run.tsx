@@ -147,7 +147,7 @@ function Lane({
     <tr class={id.includes("[") && step.undoes === undefined ? "element" : ""}>
       <td>
         <a
-          class={`dotted ${toneOfState(status)}`}
+          class={`dotted ${toneOfState(step.shownAs)}`}
           href={link}
           title={`${id} ${explanation || status}`}
           aria-current={id === route.value.query["step"]}
@@ -210,7 +210,7 @@ function Step({ run, step }: { run: Run; step: NonNullable<Run["selected"]> }) {
               <span class="row">
                 <Name of={step.id} />
                 <State of={step.status} />
-                {step.isPaused && <State of="paused" />}
+                {step.shownAs !== step.status && <State of={step.shownAs} />}
               </span>
             ),
             Why: forOperator(step.explanation),
