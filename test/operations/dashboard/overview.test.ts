@@ -61,7 +61,7 @@ async function findCauses(): Promise<void> {
   await stage.page.getByRole("link", { name: "Task printLabel" }).click();
   await stage.sees("the carrier does not know the postcode", "Failures");
 
-  await click(/^Child pdf of .* has restarted 2 times/);
+  await click(/^Child pdf of .* went down 2 times/);
   await seesWithoutScrolling(cause("the font Inter is missing"));
   await stage.look("crashing-child");
 
@@ -77,7 +77,7 @@ test("on a folder, the causes are within three clicks, and counts equal their li
   await using app = await startWebShop(`file:${folder}`);
   await causeTrouble(app);
   await using _ = await show(app);
-  await stage.sees(/Root\s+Synchronized\s+pdf\s+2 restarts.*prices.*visitor\s+1 live actor/s, "Tree");
+  await stage.sees(/Root\s+Synchronized\s+pdf\s+2 restarts in all.*prices.*visitor\s+1 live actor/s, "Tree");
   await checkCharts(app);
   await stage.look("overview-folder");
   await findCauses();

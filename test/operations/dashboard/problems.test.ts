@@ -142,7 +142,7 @@ test("both list one fault of each kind", async () => {
 
   const expected = [
     ["tree", /^Singleton feed runs on no replica/],
-    ["tree", /^Child pdf of .* has restarted 2 times in 5 min: .*Inter is missing/],
+    ["tree", /^Child pdf of .* went down 2 times in 5 min: .*Inter is missing/],
     ["services", /^1 unrunnable task .*telex/],
     ["tasks", /^2 dead tasks .*hang-1/],
     ["tasks", /^1 paused task type .*email/],

@@ -40,6 +40,6 @@ test.each<Partial<TreeRow>>([{}, { state: "SYNCHRONIZED", link: "alive", singlet
   (second) => {
     const rows = [rowOf("a", {}), rowOf("b", second)];
     const { problems } = checkNodes(rows, [...rows, ...rows].map(restartOf), 0);
-    expect(problems.map(({ text }) => text)).toEqual(["Child prices of a has restarted 2 times in 5 min: no feed"]);
+    expect(problems.map(({ text }) => text)).toEqual(["Child prices of a went down 2 times in 5 min: no feed"]);
   },
 );

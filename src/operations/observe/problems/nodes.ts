@@ -118,7 +118,8 @@ function nodeProblem(row: TreeRow): Problem {
 
 function crashProblem(row: TreeRow, restarts: readonly Incident[]): Problem {
   const cause = (restarts.at(-1)?.text ?? "").replace(/^restarts[^:]*: /, "").slice(0, CAUSE_LENGTH_MAX);
-  const text = `${nameOf(row)} has restarted ${restarts.length} times in ${spokenDuration(CRASHES.withinMs)}: ${cause}`;
+  // Not "restarted": an incident precedes its restart, so this count can be above the row's `restarts`.
+  const text = `${nameOf(row)} went down ${restarts.length} times in ${spokenDuration(CRASHES.withinMs)}: ${cause}`;
   return { state: "failed", text, remedy: "fix the cause", link: ["node", row.path] };
 }
 

@@ -78,7 +78,7 @@ function Node({ entry: { id, row }, children }: Parent & { entry: Entry }) {
       <Name of={id} link={href("node", row.path)} />
       {children}
       {row.singleton && <span class="chip">singleton</span>}
-      {row.restarts > 0 && <span class="muted">{counted(row.restarts, "restart")}</span>}
+      {row.restarts > 0 && <span class="muted">{counted(row.restarts, "restart")} in all</span>}
       {row.draining && <span class="muted">draining</span>}
       {row.held && <span class="muted">held</span>}
       <StateBadge row={row} />
