@@ -33,9 +33,9 @@ import { checkRoot, Root } from "./root.js";
 
 const HELP = `${USAGE}
 
-Runs the root of a tree with locks, barriers, elections, the store, tasks, workstreams and workflows. Of several such
-processes one leads and the others stand by. Each logs JSON to stdout and answers /livez, /readyz and /metrics;
-the leader shows /dashboard.
+Runs the root of a tree with locks, barriers, elections, the store, tasks, schedules, workstreams and workflows. Of
+several such processes one leads and the others stand by. Each logs JSON to stdout and answers /livez, /readyz and
+/metrics; the leader shows /dashboard.
 
   --config FILE        FRACTAL_TREE_CONFIG     YAML or JSON: see docs/reference/serve.md. Variables override it
   --root NAME          FRACTAL_TREE_ROOT       the root's path. Default: the tree's name

@@ -13,7 +13,7 @@ const HELP = `Lists and controls workflow runs.
   list                 the runs that match the filter, newest first, with their definition's version and next deadline
   explain ID           the run's status, and what each of its steps waits for
   signal ID NAME       sends a signal. Its value, INPUT, is JSON, or - to read JSON from stdin. Default: null
-  retry ID|--all       repeats the failed steps of a run, and any steps that were undone
+  retry ID|--all       repeats the failed steps of a run, and any steps that were undone. --all means failed runs
   cancel ID|--all      cancels a run for good; its undo steps run. --all needs a filter
   pause ID             lets running steps finish, and starts no new ones
   resume ID            continues a paused run

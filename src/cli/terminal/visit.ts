@@ -42,7 +42,7 @@ export const VISIT_HELP = `  --json               JSON, one value on each line; 
   --tree-id ID         the nodes' option treeId, if they have one
 
 Without --storage, runs are read from the tree's store, or FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA.
-With it, the schema names the tree, and --servers or NATS_URL is used if the replicas have the option nats.`;
+With it, the tree's name is read from the schema, and --servers or NATS_URL is used if the replicas have the option nats.`;
 
 type Flags = ReturnType<typeof parseOptions<typeof VISIT_OPTIONS>>;
 
