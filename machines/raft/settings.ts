@@ -1,13 +1,13 @@
 /** Times and limits of Raft. All members use the same. */
 
 export interface RaftSettings {
-  /** From one heartbeat of a leader to the next, milliseconds. @default 50 */
+  /** From one heartbeat of a leader to the next, milliseconds. @default 50, with `wan` 100 */
   readonly heartbeatMs: number;
-  /** A follower starts an election after a random time between this and `electionMaxMs` without a message from a leader, in milliseconds. @default 150 */
+  /** A follower starts an election after a random time between this and `electionMaxMs` without a message from a leader, in milliseconds. @default 150, with `wan` 1_000 */
   readonly electionMinMs: number;
-  /** Also how long a leader goes on without hearing a majority, milliseconds. @default 300 */
+  /** Also how long a leader goes on without hearing a majority, milliseconds. @default 300, with `wan` 2_000 */
   readonly electionMaxMs: number;
-  /** How long the answers to a pre-vote are waited for, milliseconds. @default 100 */
+  /** How long the answers to a pre-vote are waited for, milliseconds. @default 100, with `wan` 700 */
   readonly preVoteMs: number;
   /** Proposals that a leader has taken and not committed; more wait where they come from. @default 128 */
   readonly pendingMax: number;

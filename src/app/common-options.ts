@@ -39,7 +39,10 @@ export interface CommonAppOptions<Inputs> {
    * For children that use the application, give a function. It is called once, before `startApp` returns. @default none
    */
   readonly children?: MachineNodeOptions["children"] | ((app: App) => NonNullable<MachineNodeOptions["children"]>);
-  /** Whether this process may become the root. Use false for a process that only calls, such as a script. @default true */
+  /**
+   * Whether this process may become the root. Use false for a process that only calls, such as a script. A folder and
+   * `"memory"` reject false. @default true
+   */
   readonly canBeRoot?: boolean;
   /**
    * How long a replica may be silent before its actors, tasks and locks go to the others, in milliseconds; at least
@@ -52,7 +55,10 @@ export interface CommonAppOptions<Inputs> {
    * @default 15_000
    */
   readonly shutdownTimeoutMs?: number;
-  /** How long the start waits for the storage and for a root, in milliseconds. @default 60_000, or twice `failoverMs` if that is longer */
+  /**
+   * How long the whole start may take, in milliseconds. That includes the wait for the storage, a root and the children.
+   * @default 60_000, or twice `failoverMs` if that is longer
+   */
   readonly startTimeoutMs?: number;
   /** Cancels the start. */
   readonly signal?: AbortSignal;
@@ -85,7 +91,10 @@ type NodePart = Omit<NodeOptions, "path" | "transport" | "epochStore" | "logger"
 
 /** The option `parts` of `startApp` configures the parts from which a replica is built. */
 interface AppParts {
-  /** Options of this replica's node, `app.node`, as for `createNode`. */
+  /**
+   * Options of this replica's node, `app.node`, as for `createNode`. The defaults of its timeouts follow `failoverMs` and
+   * `shutdownTimeoutMs`, and only critical children count for its state.
+   */
   readonly node?: NodePart;
   /** Options of `createNode` for the root. */
   readonly root?: NodePart;

@@ -26,7 +26,10 @@ import { type StorageAddress, storageAddressOf } from "./storage-address.js";
 
 /** The options of one replica. @typeParam Inputs Is inferred from the schedules' declared tasks and workflows. */
 export interface AppOptions<Inputs = Record<string, unknown>> extends CommonAppOptions<Inputs> {
-  /** The NATS servers that carry the replicas' messages. @default none: messages go through PostgreSQL */
+  /**
+   * The NATS servers that carry the replicas' messages. `"jetstream"` needs them; a folder and `"memory"` reject them.
+   * @default none: messages go through PostgreSQL
+   */
   readonly nats?: string | Omit<NatsOptions, "tree"> | undefined;
 }
 

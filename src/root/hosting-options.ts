@@ -16,7 +16,7 @@ export interface HostingOptions {
   /**
    * How long a silent process keeps its locks and tasks, in milliseconds. A longer lease tolerates longer stalls and
    * outages, but others wait longer for what a dead process held. @default the log's: 10_000, or 30_000 on
-   * JetStream and with Raft's preset "wan"
+   * JetStream and with Raft's preset "wan"; in an application, `failoverMs`
    */
   readonly leaseMs?: number;
   /** Limits of the locks, and what they do in a deadlock. */

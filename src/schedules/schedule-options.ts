@@ -25,7 +25,7 @@ export type ScheduleTimingOptions =
       /** Five fields (minute, hour, day of month, month, day of week), or six with seconds first. */
       readonly cron: string;
       /**
-       * An IANA name such as "Europe/Berlin", not an abbreviation such as "BST".
+       * The zone of `cron`: an IANA name such as "Europe/Berlin", not an abbreviation such as "BST".
        *
        * An ambiguous abbreviation is rejected, unless the stored schedule already has it.
        *
@@ -57,10 +57,10 @@ type Field<Name extends string, Input> = undefined extends Input
 export type ScheduleTargetOptions<Input = unknown> =
   | {
       /**
-       * The task that each tick creates: the options of `create`, or a declared task with `input` beside it. The
-       * schedule sets the task's id.
+       * The task that each tick creates: the options of `create`, or a declared task with `input` beside it. It
+       * cannot have `id`, `idempotencyKey`, `runAt` or `debounce`.
        *
-       * It cannot have `id`, `idempotencyKey`, `runAt` or `debounce`. Its `meta` gets `schedule` and `scheduledAt`.
+       * The schedule sets the task's id. Its `meta` gets `schedule` and `scheduledAt`.
        */
       readonly task: Omit<TaskOptions, (typeof PER_TICK)[number]>;
       readonly workflow?: undefined;
@@ -84,7 +84,10 @@ export interface SchedulePolicies {
    * wait for it (`queue`), or cancel it (`replace`). @default "allow"
    */
   readonly overlap?: OverlapPolicy;
-  /** Which ticks fire once they are more than `graceMs` late: only the `latest`, `all`, or none (`skip`). @default "latest" */
+  /**
+   * Which ticks fire once they are more than `graceMs` late: only the `latest`, `all`, or none (`skip`). `all` needs an
+   * `overlap` of `allow` or `queue`. @default "latest"
+   */
   readonly missed?: MissedPolicy;
   /** How late a tick may be before it counts as missed, in milliseconds. @default 60_000 */
   readonly graceMs?: number;

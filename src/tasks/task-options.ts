@@ -81,9 +81,9 @@ export interface TaskOptions {
   readonly input?: unknown;
   /** Headers for the handler, for example a traceparent: at most 32 strings, of 1,024 characters in all. @default none */
   readonly meta?: Meta;
-  /** The task's id. A second `create` with the same id returns the existing task. @default a new one */
+  /** The task's id. While the task is kept, a second `create` with this id and type returns it. @default a new one */
   readonly id?: string;
-  /** A key from another system that prevents duplicates: a second `create` with the key returns the existing task. */
+  /** A key from another system. While the task is kept, a second `create` with this key and type returns it. */
   readonly idempotencyKey?: string;
   /**
    * The capabilities that the worker must have: labels, or values by label, such as

@@ -101,7 +101,10 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   readonly history?: ActorHistoryOptions;
   /** How long an unused actor stays in memory. @default 30_000 */
   readonly idleMs?: number;
-  /** The size limit for a snapshot, for the messages of one step, and for a received message. @default 262_144 */
+  /**
+   * The size limit for a snapshot, for the messages of one step, and for a received message. It is capped at a third of
+   * the largest value that the storage accepts. @default 262_144
+   */
   readonly maxSnapshotBytes?: number;
   /** How many transitions one event may cause, those of children included. @default 10_000 */
   readonly maxMicrosteps?: number;

@@ -53,7 +53,7 @@ export interface LiveHandle<
 
 /** The last argument of a call to a live actor. */
 export interface LiveCallOptions {
-  /** How long to wait before rejecting with `ACTOR_UNAVAILABLE`, in milliseconds. @default 30_000 */
+  /** How long to wait before rejecting with `ACTOR_UNAVAILABLE`, in milliseconds. @default the node's `commandTimeoutMs` */
   readonly timeoutMs?: number;
   /** Ends the wait, which then rejects with the signal's reason. An event may still be applied. */
   readonly signal?: AbortSignal;

@@ -17,7 +17,7 @@ export interface CallLiveInput<Machine extends AnyStateMachine = AnyStateMachine
   readonly id: string;
   /** The event to send. */
   readonly event: EventFromLogic<Machine>;
-  /** How long to wait before failing with `ACTOR_UNAVAILABLE`, in milliseconds. @default 30_000 */
+  /** How long to wait before failing with `ACTOR_UNAVAILABLE`, in milliseconds. @default the node's `commandTimeoutMs` */
   readonly timeoutMs?: number;
 }
 

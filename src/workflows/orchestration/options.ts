@@ -40,7 +40,7 @@ export interface WorkflowsOptions {
   readonly random?: Random;
   /**
    * Receives errors of background work, such as an outage of the storage, at most every 30 s. @default a warning of the
-   * process
+   * process; in an application, a warning in its log
    */
   readonly onError?: (error: unknown) => void;
 }

@@ -19,7 +19,10 @@ export interface ChildTemplate {
    * then runs in this process.
    */
   readonly start: Starter | NodeFactory;
-  /** Which ends call for a new incarnation. @default "permanent" */
+  /**
+   * Which ends call for a new incarnation. A child with a `machine` is `"transient"` by default, unless it is a singleton.
+   * @default "permanent"
+   */
   readonly restart?: RestartType;
   /**
    * Milliseconds in which it may end in order before it is killed, "brutal_kill" or "infinity".
@@ -126,7 +129,10 @@ export interface SupervisionOptions {
   readonly backoff?: Partial<BackoffOptions>;
   /** How long a child must run before its restart backoff is reset, in milliseconds. @default 10_000 */
   readonly stableMs?: number;
-  /** A child that was restarted too often rests so long instead of failing the node, milliseconds; null to fail. @default null */
+  /**
+   * A child that was restarted too often rests so long instead of failing the node, milliseconds; null to fail.
+   * @default none: the node fails; 30_000 for a replica's children that are not critical
+   */
   readonly cooldownMs?: number | null;
   /**
    * Whether ends of significant children shut the node down.
