@@ -29,7 +29,7 @@ export interface CommonAppOptions<Inputs> {
   readonly actors?: readonly ActorKind[];
   /** The task handlers of this replica, such as `{ ...email.handler(send) }`. @default none */
   readonly tasks?: Readonly<Record<string, TaskHandler>>;
-  /** The workflows that this replica defines and runs. @default none: it only starts and reads runs */
+  /** The workflows that this replica defines and runs. @default none: it manages runs but executes none */
   readonly workflows?: AppWorkflows;
   /** The schedules to declare, by name. Stored schedules that are not listed go on, and are reported. @default none */
   readonly schedules?: { readonly [Name in keyof Inputs]: ScheduleOptions<Inputs[Name]> };
