@@ -2,15 +2,18 @@
 import { exponentialDelayMs } from "../state/exponential-delay.js";
 import type { StoredError } from "../state/stored-error.js";
 
-/** The delay after the nth failure is `min(maxDelayMs, initialDelayMs * exponentialBase ** (n - 1))`, less its jitter. */
+/**
+ * The delay after the nth failure is `min(maxDelayMs, initialDelayMs * exponentialBase ** (n - 1))`, less its jitter.
+ * An error's `retryAfterMs` overrides it.
+ */
 export interface RetryPolicy {
   /** How many attempts are made, including the first. An attempt whose process ended does not count. @default 3 */
   readonly maxAttempts?: number;
   /** The delay after the first failure. @default 1_000 */
   readonly initialDelayMs?: number;
-  /** The longest delay between two attempts. @default 60_000, or initialDelayMs if that is longer */
+  /** The longest computed delay. @default 60_000, or initialDelayMs if that is longer */
   readonly maxDelayMs?: number;
-  /** The factor by which the delay grows with each further failure. @default 2 */
+  /** The delay's growth factor for each further failure. @default 2 */
   readonly exponentialBase?: number;
   /** The part of a delay that may be taken off at random, 0 to 1. @default 0.2 */
   readonly jitter?: number;

@@ -18,11 +18,11 @@ import type { WorkflowsOptions } from "../workflows/orchestration/options.js";
 import type { App } from "./api.js";
 
 export interface CommonAppOptions<Inputs> {
-  /** The application's name: letters, digits, `_` and `-`. The storage records it, and rejects other applications. */
+  /** The application's name: letters, digits, `_` and `-`. A PostgreSQL schema or a folder rejects other applications. */
   readonly name: string;
   /**
    * Where everything is stored: a `postgres://` URL or a pool of `pg`, `"file:DIR"` for one process, `"jetstream"`, or
-   * `"memory"` for tests. The type allows an unset variable, but the call rejects it.
+   * `"memory"` for tests. An unset variable is rejected.
    */
   readonly storage: string | SqlPool | undefined;
   /** The actor kinds that this replica hosts. @default none */
@@ -34,7 +34,7 @@ export interface CommonAppOptions<Inputs> {
   /** The schedules to declare, by name. Stored schedules that are not listed go on, and are reported. @default none */
   readonly schedules?: { readonly [Name in keyof Inputs]: ScheduleOptions<Inputs[Name]> };
   /**
-   * The children that this replica starts and supervises: machines, nodes, `executable` and `childProcess`. They stop in
+   * The children that this replica supervises: machines, nodes, `executable` and `childProcess`. They stop in
    * reverse order. One that keeps crashing cools down, and fails the replica only if it is `critical`.
    * For children that use the application, give a function. It is called once, before `startApp` returns. @default none
    */
@@ -56,7 +56,7 @@ export interface CommonAppOptions<Inputs> {
    */
   readonly shutdownTimeoutMs?: number;
   /**
-   * How long the whole start may take, in milliseconds. That includes the wait for the storage, a root and the children.
+   * How long the start may take, in milliseconds, including the wait for the storage, a root and the children.
    * @default 60_000, or twice `failoverMs` if that is longer
    */
   readonly startTimeoutMs?: number;
@@ -77,7 +77,7 @@ export interface CommonAppOptions<Inputs> {
   readonly telemetry?: NodeExtension["telemetry"];
   /** For tests with `storage: "memory"`: a clock from `fractal-tree/testing`. @default real time */
   readonly clock?: Clock;
-  /** Further options of the parts that `startApp` assembles. */
+  /** Further options of the replica's parts. */
   readonly parts?: AppParts;
 }
 

@@ -75,7 +75,7 @@ export interface TaskOptions {
   /** Selects the worker's handler. */
   readonly type: string;
   /**
-   * The plain data that the handler receives. Store data above `valueBytesMax` (64 KiB by default) elsewhere, and pass
+   * Plain data for the handler. Store data above `valueBytesMax` (64 KiB by default) elsewhere, and pass
    * a reference.
    */
   readonly input?: unknown;
@@ -109,7 +109,10 @@ export interface TaskOptions {
    * @default 1
    */
   readonly cost?: number;
-  /** From 0 to 9; higher priorities go first, and each minute of waiting adds 1. @default 0 */
+  /**
+   * From 0 to 9; higher priorities go first, and each minute of waiting adds 1. Tasks wait for a `limit` in order of
+   * arrival, unless they have `fairKey` or `limits`. @default 0
+   */
   readonly priority?: number;
   /** At most `max` tasks with this key run at a time. @default no limit */
   readonly limit?: TaskLimit;
@@ -140,7 +143,7 @@ export interface TaskOptions {
    * or `replace`.
    */
   readonly debounce?: Debounce;
-  /** Cancels the unfinished task with the same type and key, unless it is running. */
+  /** Cancels the unfinished task with the same type and key. By default, a running task goes on. */
   readonly replace?: Replace;
   /** How long until the task is due, in milliseconds, up to 100 years. @default 0 */
   readonly delayMs?: number;
@@ -168,7 +171,7 @@ export interface TaskOptions {
   /** @deprecated Use `retry.initialDelayMs`. */
   readonly backoffMs?: number;
   /**
-   * What happens if no registered worker can run the task: `wait` for one, with the reason in the task's `obstacle`, or
+   * What happens if no registered worker can run the new task: `wait` for one, with the reason in its `obstacle`, or
    * `refuse` the task with an error. @default "wait"
    */
   readonly ifUnrunnable?: "wait" | "refuse";

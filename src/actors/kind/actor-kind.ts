@@ -68,14 +68,14 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
    * should pass on unchanged.
    */
   migrate?(this: void, snapshot: StoredSnapshot, from: string): StoredSnapshot<unknown>;
-  /** Returns the fields by which `list` can filter. It runs after every step. */
+  /** Returns further fields by which `list` can filter. It runs after every step. */
   index?(
     this: void,
     view: Pick<MachineView<Machine>, "value" | "context">,
   ): Readonly<Record<string, IndexValue | undefined>>;
   /** Receives what the machine emits: on the actor's host, after the commit, at most once. */
   onEmit?(this: void, event: EmittedFrom<Machine>, actor: ActorAddress): unknown;
-  /** How long an asynchronous `events` schema may take. The actor's later inputs wait for it. @default 10_000 */
+  /** How long an asynchronous `events` schema may take. The actor's later inputs wait. @default 10_000 */
   readonly validationTimeoutMs?: number;
   /** How a failing timer, message or invocation is retried before its actor is paused. */
   readonly retry?: ActorRetryOptions;
@@ -84,7 +84,7 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
    * count, and a run that lasts for a minute resets the count. `Infinity` turns the counting off. @default 5
    */
   readonly interruptionsMax?: number;
-  /** How many invoked promises of this kind run at once on one host. The others wait for their turn. @default no limit */
+  /** How many invoked promises of this kind run at once on one host. The others wait. @default no limit */
   readonly promisesMax?: number;
   /**
    * How long running promises may go on when their host stops gracefully or their shard moves, in milliseconds. The host
@@ -99,7 +99,7 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   readonly retention?: ActorRetention;
   /** Stores the time, event, source and resulting state of each step, for `history(id)`. @default no history */
   readonly history?: ActorHistoryOptions;
-  /** How long an unused actor stays in memory. @default 30_000 */
+  /** How long an unused actor may stay in memory. @default 30_000 */
   readonly idleMs?: number;
   /**
    * The size limit for a snapshot, for the messages of one step, and for a received message. It is capped at a third of
