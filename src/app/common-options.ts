@@ -18,7 +18,7 @@ import type { WorkflowsOptions } from "../workflows/orchestration/options.js";
 import type { App } from "./api.js";
 
 export interface CommonAppOptions<Inputs> {
-  /** The application's name: letters, digits, `_` and `-`. A PostgreSQL schema or a folder rejects other applications. */
+  /** The application's name: letters, digits, `_` and `-`. A PostgreSQL schema rejects other applications. */
   readonly name: string;
   /**
    * Where everything is stored: a `postgres://` URL or a pool of `pg`, `"file:DIR"` for one process, `"jetstream"`, or
