@@ -109,7 +109,7 @@ export interface Store {
    */
   update<Value>(key: string, change: (value: Value) => Value | Promise<Value>, options?: PutOptions): Promise<Value>;
   /**
-   * Compares and writes in one decision, of which nobody sees a part.
+   * Compares and writes in one decision. Only a long `list`, which reads in pages, can see a part of it.
    *
    * @example
    * ```ts
