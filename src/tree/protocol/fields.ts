@@ -15,7 +15,7 @@ const EPOCH_LENGTH_MAX = 32;
 export const META_ENTRIES_MAX = 32;
 
 /** What an optional field of type `bin` is when it is missing. */
-export const NOTHING = new Uint8Array(0);
+export const NOTHING: Uint8Array = new Uint8Array(0);
 
 /** Sessions of one message; what more are to be acknowledged come in another one. */
 export const ACKS_MAX = 65_536;

@@ -75,6 +75,9 @@ interface FieldDefinition<Value = unknown> {
   readonly value?: Value;
 }
 
+/** An inferred `Uint8Array` would be declared with a type argument, which TypeScript rejects before 5.7. */
+interface Bytes extends Uint8Array {}
+
 interface Omittable {
   readonly isOmittable: true;
 }
@@ -100,7 +103,7 @@ const text = field<string>("text");
 const target = field<string>("target");
 const epoch = field<Epoch>("epoch");
 const acks = field<readonly (string | number)[]>("acks");
-const bin = field<Uint8Array>("bin");
+const bin = field<Bytes>("bin");
 const payload = field<Payload>("bin");
 const meta = field<Meta | null>("meta");
 const origin = field<Origin | null>("origin");
