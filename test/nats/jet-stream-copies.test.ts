@@ -34,6 +34,19 @@ async function warningsOfStart(setUp: Pick<SetUp, "nats" | "parts">): Promise<re
   return warnings.filter(({ event }) => event?.startsWith("app.stream"));
 }
 
+/** A start does not wait for the shards' owners. Until a shard has had one, its stream looks like that of a new kind. */
+async function warningsOfFullStart(nats: string, operator: Transport): Promise<readonly Warning[]> {
+  const { logger, warnings } = recorder();
+  await using app = await startShop({ ...ON_JETSTREAM, nats, logger });
+  for (const shard of SHARDS) {
+    await eventually(async () =>
+      expect((await ask(operator, `STREAM.INFO.${shard}`)).state.last_seq).toBeGreaterThan(0),
+    );
+  }
+  await app.stop();
+  return warnings.filter(({ event }) => event?.startsWith("app.stream"));
+}
+
 async function copiesOf(operator: Transport): Promise<number[]> {
   const infos = await Promise.all(STREAMS.map((stream) => ask(operator, `STREAM.INFO.${stream}`)));
   return [...new Set(infos.map(({ config }) => config.num_replicas))];
@@ -112,10 +125,10 @@ it("warns of a lost stream at the next start, and while it runs", async () => {
   await using server = await startNatsServer({ jetstream: true });
   const nats = server.url;
   const operator = await connect(nats);
-  expect(await warningsOfStart({ nats })).toEqual([]);
+  expect(await warningsOfFullStart(nats, operator)).toEqual([]);
   for (const lost of [[...SHARDS.slice(0, 2), ROOT], [CATALOG]]) {
     for (const stream of lost) await ask(operator, `STREAM.DELETE.${stream}`);
-    expect(streamsIn(await warningsOfStart({ nats }), "app.streamLost")).toEqual(lost);
+    expect(streamsIn(await warningsOfFullStart(nats, operator), "app.streamLost")).toEqual(lost);
   }
   const { logger, warnings } = recorder();
   await using app = await startShop({ ...ON_JETSTREAM, nats, logger });

@@ -30,7 +30,7 @@ export function get(term: Term, key: string): Promise<unknown> {
 
 export interface StreamInfo {
   readonly config: { readonly description?: string; readonly num_replicas: number };
-  readonly state: { readonly first_seq: number; readonly consumer_count: number };
+  readonly state: { readonly first_seq: number; readonly last_seq: number; readonly consumer_count: number };
   readonly cluster?: { readonly leader?: string };
 }
 
