@@ -8,7 +8,14 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import type { Release } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
 import { isRollbackTested, loadRelease } from "./releases.js";
-import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat } from "./stored-formats.js";
+import {
+  ACTOR_FORMATS,
+  dataFolder,
+  FORMATS_BEFORE_LAYOUT_5,
+  originOf,
+  STORED_FORMATS,
+  type StoredFormat,
+} from "./stored-formats.js";
 import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
@@ -40,6 +47,9 @@ const FROZEN_RETRIES = fileURLToPath(new URL("frozen-retries", import.meta.url))
 const FROZEN_TAKEOVERS = fileURLToPath(new URL("frozen-takeovers", import.meta.url));
 const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
 
+/** It has rate limits, but not layout 5 of the tasks, in whose lines a task now waits for one. */
+const BEFORE_LAYOUT_5 = "13405a03";
+
 let current: Release;
 beforeAll(async () => void (current = await loadRelease("current")));
 afterAll(stopPostgres);
@@ -60,6 +70,13 @@ async function checkArchive(format: StoredFormat, archive: string): Promise<void
   await format.check(current, data.path, origin.folder);
 }
 
+async function checkRollback(format: StoredFormat, release: string): Promise<void> {
+  await using data = await dataFolder();
+  await format.write(current, data.path);
+  setWallClock(Date.now() + (format.checkAfterMs ?? 0));
+  await format.check(await loadRelease(release), data.path, data.path);
+}
+
 describe.for(Object.entries(STORED_FORMATS))("%s", ([name, format]) => {
   const releases = readdirSync(FROZEN).filter((each) => readdirSync(join(FROZEN, each)).includes(`${name}.tar.gz`));
 
@@ -70,13 +87,21 @@ describe.for(Object.entries(STORED_FORMATS))("%s", ([name, format]) => {
   test.for(releases.filter(isRollbackTested))(
     "opens whole in release %s, if no newer feature was used",
     async (release) => {
-      await using data = await dataFolder();
-      await format.write(current, data.path);
-      setWallClock(Date.now() + (format.checkAfterMs ?? 0));
-      await expect(format.check(await loadRelease(release), data.path, data.path)).resolves.toBeUndefined();
+      const sample = release === BEFORE_LAYOUT_5 ? (FORMATS_BEFORE_LAYOUT_5[name] ?? format) : format;
+      await expect(checkRollback(sample, release)).resolves.toBeUndefined();
     },
   );
 });
+
+test.for([BEFORE_LAYOUT_5].filter(isRollbackTested))(
+  "release %s rejects a log in which a task waits for its rateLimit",
+  async (release) => {
+    const format = STORED_FORMATS["schedules-raft"];
+    expect.assert(format !== undefined);
+    const cause = { code: "LOG_TOO_NEW", what: "tasks", version: 5 };
+    await expect(checkRollback(format, release)).rejects.toMatchObject({ cause });
+  },
+);
 
 describe.for(Object.entries(ACTOR_FORMATS))("actors in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_ACTORS))("continue from the frozen %s", async (name) => {

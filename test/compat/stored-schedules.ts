@@ -11,24 +11,28 @@ export const SCHEDULES_LOG = "office";
 
 const LONG_MS = 10 * 86_400_000;
 const RATE_LIMIT = { key: "partner", max: 1, perMs: LONG_MS };
+const LIMITED = { id: "limited", type: "call", rateLimit: RATE_LIMIT };
 const DEBOUNCE = { key: "page-9", delayMs: LONG_MS };
 const echo = ({ input }: { readonly input: unknown }): unknown => input;
 
-export function writeSchedules(api: Release, log: Log): Promise<void> {
+/** Who creates the task that waits for the rate limit, which the writer has used up. */
+export type LimitedBy = "writer" | "reader";
+
+export function writeSchedules(api: Release, log: Log, limitedBy: LimitedBy): Promise<void> {
   return asRoot(api, { log, root: SCHEDULES_LOG }, async (root) => {
     await using flows = api.workflows(root);
     await writeSagas(api, flows);
-    await writeHeldTasks(api, root);
+    await writeHeldTasks(api, root, limitedBy);
     await declareSchedules(api, root, flows);
   });
 }
 
 /** Call it `TIMER_MS` after the writing. */
-export function finishSchedules(api: Release, log: Log): Promise<void> {
+export function finishSchedules(api: Release, log: Log, limitedBy: LimitedBy): Promise<void> {
   return asRoot(api, { log, root: SCHEDULES_LOG }, async (root) => {
     await using flows = api.workflows(root);
     await finishSagas(flows);
-    await finishHeldTasks(api, root);
+    await finishHeldTasks(api, root, limitedBy);
     await checkSchedules(api, root, flows);
   });
 }
@@ -72,12 +76,12 @@ async function checkSchedules(api: Release, root: Node, flows: Workflows): Promi
   await until(async () => (await tasks.list()).some(({ id }) => id.startsWith("paused@")));
 }
 
-async function writeHeldTasks(api: Release, root: Node): Promise<void> {
+async function writeHeldTasks(api: Release, root: Node, limitedBy: LimitedBy): Promise<void> {
   const tasks = api.tasks(root);
   await using worker = await tasks.work({ call: echo, flaky: () => Promise.reject(new Error("busy")) });
   await tasks.create({ id: "allowed", type: "call", rateLimit: RATE_LIMIT });
   await tasks.result("allowed", WAIT);
-  await tasks.create({ id: "limited", type: "call", rateLimit: RATE_LIMIT });
+  if (limitedBy === "writer") await tasks.create(LIMITED);
   await tasks.create({
     id: "retrying",
     type: "flaky",
@@ -92,10 +96,11 @@ async function writeHeldTasks(api: Release, root: Node): Promise<void> {
   await tasks.create({ id: "paused", type: "sync", input: "synced" });
 }
 
-async function finishHeldTasks(api: Release, root: Node): Promise<void> {
+async function finishHeldTasks(api: Release, root: Node, limitedBy: LimitedBy): Promise<void> {
   const tasks = api.tasks(root);
   await using worker = await tasks.work({ call: echo, flaky: echo, sync: echo });
   assert.equal(await tasks.result("retrying", WAIT), 2);
+  if (limitedBy === "reader") await tasks.create(LIMITED);
   assertMatches(await tasks.explain("limited"), { state: "limited" });
   const debounced = await tasks.create({ type: "index", debounce: DEBOUNCE });
   assertMatches(await api.stores(root).get("debounced"), { value: debounced.id });
