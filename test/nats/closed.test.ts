@@ -49,6 +49,7 @@ describe.each<[string, Client]>([
     const node = await idle(connection);
     await connection.close();
     expect(await node.ended).toBe("transportClosed");
+    expect(warned.mock.calls).toMatchObject([[expect.any(String), { code: "transport.closed" }]]);
     expect(() => natsTransport({ connection, tree: "t" })).toThrow(expect.objectContaining({ option: "connection" }));
   });
 

@@ -19,8 +19,8 @@ function connectionChanged(node: NodeParts, connected: boolean): void {
   const { core } = node;
   core.disconnectedAtMs = connected ? null : (core.disconnectedAtMs ?? core.now());
   if (connected) noteReconnection(core);
+  else core.probeTransport();
   tell(node, connected);
-  if (!connected) core.probeTransport();
   core.troubled();
   node.pulse.forgive(core.now());
   node.clients?.connectionChanged(connected);
@@ -29,9 +29,11 @@ function connectionChanged(node: NodeParts, connected: boolean): void {
 }
 
 function tell(node: NodeParts, connected: boolean): void {
-  const { log, path, emitter } = node.core;
+  const { log, path, emitter, owner } = node.core;
+  // A closed transport does not come back, and the node reports it as `transport.closed`.
+  const isClosed = owner === null;
   if (connected) log.info({ event: "transport.reconnected", path }, "the transport is connected again");
-  else
+  else if (!isClosed)
     log.warn(
       { event: "transport.disconnected", path },
       "the transport is disconnected; no peer is declared dead meanwhile",
