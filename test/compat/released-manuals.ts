@@ -1,6 +1,7 @@
 /** Follows the pages of released manuals that hold complete programs, and compares the output with what they show. */
 import { expect, vi } from "vitest";
 import type { CodeBlock } from "../../docs/site/code-blocks.js";
+import { unexpectedStderr } from "../support/failure-warnings.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { PATIENTLY } from "../support/patience.js";
 import { freePort } from "../support/ports.js";
@@ -54,7 +55,8 @@ async function followNodesTutorial(page: Page): Promise<void> {
   };
   const finish = async (file: string, normalize = (output: string): unknown => output): Promise<void> => {
     const { program, shown } = launch(file);
-    expect(normalize(await program.ended())).toEqual(normalize(shown));
+    const withoutWarnings = unexpectedStderr(file.replace(/\.ts$/, ""), shown);
+    expect(normalize(await program.ended())).toEqual(normalize(withoutWarnings));
   };
   const serve = async (file: string, ...args: readonly string[]): Promise<RunningProgram> => {
     const { program, shown } = launch(file, ...args);

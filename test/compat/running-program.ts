@@ -1,7 +1,6 @@
 /** A Node.js program that a test has started. It needs no hook of the test, so that tests can run side by side. */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
-import { basename } from "node:path";
 import { assert, vi } from "vitest";
 import { unexpectedStderr } from "../support/failure-warnings.js";
 import { PATIENTLY } from "../support/patience.js";
@@ -19,7 +18,7 @@ export class RunningProgram {
 
   constructor(cwd: string, args: readonly string[], variables: NodeJS.ProcessEnv) {
     const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name)));
-    this.#name = basename(args[0] ?? "", ".js");
+    this.#name = (args[0] ?? "").replaceAll(/^examples\/|\.js$/g, "");
     this.#child = spawn(process.execPath, args, { cwd, env: { ...inherited, ...variables } });
     this.#child.stdout.setEncoding("utf8").on("data", (text: string) => (this.#stdout += text));
     this.#child.stderr.setEncoding("utf8").on("data", (text: string) => (this.#stderr += text));

@@ -89,7 +89,8 @@ describe("the quick start", () => {
 describe.each([[[]], [["--processes"]]])("workstreams %j", (flags: readonly string[]) => {
   async function runWith(name: string, ...args: readonly string[]): Promise<string> {
     const program = join(inject("programs"), `examples/${name}.js`);
-    return outputOf(startProgram([program, ...args, ...flags], { NATS_SERVER: await findNatsServer() }));
+    const child = startProgram([program, ...args, ...flags], { NATS_SERVER: await findNatsServer() });
+    return outputOf(child, [name, ...flags].join(" "));
   }
 
   it("change, test and document a project", async () => {
@@ -291,7 +292,10 @@ describe("the service", () => {
     expect(await get("/hello/nobody")).toMatchObject({ status: 502 });
     expect(await get("/hello/no+name")).toMatchObject({ status: 400 });
     expect(await get("/else")).toMatchObject({ status: 404 });
-    expect(await terminate()).toEqual({ code: 0, stdout: "shop stopped\n" });
+    const { code, stdout } = await terminate();
+    const [logged = "", ...printed] = stdout.split("\n");
+    expect(JSON.parse(logged)).toMatchObject({ event: "command.undelivered", path: "shop.nobody" });
+    expect({ code, printed }).toEqual({ code: 0, printed: ["shop stopped", ""] });
   });
 
   it("is unhealthy while it has no place in the tree", async () => {

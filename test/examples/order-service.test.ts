@@ -15,7 +15,8 @@ import { findPostgres, startPostgres } from "../support/postgres.js";
 
 const EXAMPLE = new URL("../../examples/order-service/", import.meta.url);
 const SOURCES = new Map<string, string>();
-for (const file of await readdir(EXAMPLE)) SOURCES.set(file, await readFile(new URL(file, EXAMPLE), "utf8"));
+for (const file of (await readdir(EXAMPLE)).filter((name) => name.endsWith(".ts")))
+  SOURCES.set(file, await readFile(new URL(file, EXAMPLE), "utf8"));
 
 type Edit = readonly [from: string, to: string];
 const SHORT_TIMER: Edit = ['.sleep("coolOff", DAY,', '.sleep("coolOff", 2_000,'];

@@ -72,13 +72,22 @@ async function pressCtrlC(program: Program): Promise<void> {
 /** Either replica may get the first call. */
 const inAnyOrder = (output: string): readonly string[] => output.split(/ at |\n/).toSorted();
 
+/** Warnings contain the process id, and arrive through another pipe than the other lines. */
+function withWarningsApart(output: string): unknown {
+  const lines = output.replaceAll(/^\(node:\d+\)/gm, "(node)").split("\n");
+  return {
+    warnings: lines.filter((line) => line.startsWith("(")),
+    printed: lines.filter((line) => !line.startsWith("(")),
+  };
+}
+
 test("the programs of the tutorial on nodes print what it shows", async () => {
   await using server = await startNatsServer({ jetstream: true });
   const blocks = blocksOf("nodes-tutorial.md");
   const remaining = blocks.filter(({ language }) => language === "console");
   const launch = launcher(saveFiles(blocks), server.url, remaining);
   await finished(launch("one-process.ts"));
-  await finished(launch("supervisor.ts"));
+  await finished(launch("supervisor.ts"), withWarningsApart);
 
   const firstRoot = await ready(launch("root.ts"));
   const blue = await ready(launch("replica.ts blue"));
@@ -213,5 +222,7 @@ test("the checklist's server answers its Deployment's probes, has metrics and a 
   for (const path of [...probes, "/metrics", "/ops"])
     await expect.poll(async () => (await fetch(`http://${HOST}:${PORT}${path}`)).status).toBe(200);
   server.child.kill("SIGTERM");
-  await finished(server);
+  // The page sets the logger to "info", which is pino's level 30. A healthy run logs nothing else.
+  await finished(server, (output) => output.replaceAll(/^\{"level":30,.*\}\n/gm, ""));
+  expect(server.output()).toContain('"event":"app.leading"');
 });

@@ -14,6 +14,12 @@ it("excuses no other warning, and no failure of a healthy example", () => {
   expect(unexpectedStderr("rolling-deploy", FAILURE)).toBe(FAILURE);
 });
 
+it("excuses only the one warning that a program provokes", () => {
+  const drill = "(node:7) [node.failed] FractalTreeWarning: node failed: drill (path shop)\n";
+  const other = drill.replace("drill", "no database");
+  expect(unexpectedStderr("model-based-test", drill + other + FAILURE)).toBe(other + FAILURE);
+});
+
 const warning = (fields: object) => Object.assign(new Error("text"), { name: "FractalTreeWarning" }, fields);
 
 it("excuses the log events of a node without a logger", () => {

@@ -3,9 +3,29 @@ const CAUSING_FAILURES = /^(?:supervised-.*|stock|singleton|workflow-patterns)$/
 
 const FAILURE =
   /^\(node:\d+\) \[(?:(?:node|step)\.failed|child\.(?:crashed|lost)|supervision\.restarting)] FractalTreeWarning: .*\n(?:\w*Error: .*\n(?: .*\n)*)?/gm;
+
+/** The programs that provoke one warning on purpose, with its event and text. */
+const PROVOKED: Readonly<Record<string, readonly [event: string, text: RegExp]>> = {
+  "demo/main": ["supervision.restarting", /^child orders restarting: SIGKILL$/],
+  "model-based-test": ["node.failed", /^node failed: drill$/],
+  // In release 13405a03, it closes the transport without stopping its root.
+  "order-service/service": ["transport.closed", /^the transport was closed under a running node; stop nodes first$/],
+  "repository-review --processes": ["supervision.restarting", /^child \w+ restarting: SIGKILL$/],
+  supervisor: ["supervision.restarting", /^child orders restarting: exit code 1$/],
+};
+
+const WARNING =
+  /^\(node:\d+\) \[(\S+)] FractalTreeWarning: (?:\d+ more not printed .*?; the last: )?(.*?)(?: \(path \S+\))?\n/gm;
 const NODES_HINT = /^\(Use `node --trace-warnings.*\n/gm;
 
 /** Returns an example's stderr without the warnings about the failures that the example causes. */
 export function unexpectedStderr(example: string, stderr: string): string {
-  return CAUSING_FAILURES.test(example) ? stderr.replaceAll(FAILURE, "").replaceAll(NODES_HINT, "") : stderr;
+  if (CAUSING_FAILURES.test(example)) return stderr.replaceAll(FAILURE, "").replaceAll(NODES_HINT, "");
+  const provoked = PROVOKED[example];
+  if (provoked === undefined) return stderr;
+  return stderr
+    .replaceAll(WARNING, (line, event: string, text: string) =>
+      event === provoked[0] && provoked[1].test(text) ? "" : line,
+    )
+    .replaceAll(NODES_HINT, "");
 }
