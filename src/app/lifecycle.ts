@@ -136,12 +136,11 @@ export class Lifecycle implements ReplicaLife {
     if (this.#member.state !== "SYNCHRONIZED") await this.#member.until("SYNCHRONIZED", { signal });
   }
 
-  /** AZ6 */
   #releaseForOverdueStart(): number | null {
     const nowMs = this.#member.clock.now();
     if (this.invocations.isAwaited) {
       this.#releasedAtMs = nowMs;
-      this.invocations.open();
+      this.invocations.open(); // AZ6
     }
     return this.#releasedAtMs === null ? null : nowMs - this.#releasedAtMs;
   }
