@@ -35,8 +35,9 @@ function fail(): Promise<never> {
   return Promise.reject(new HandlerError("DECLINED", { retryable: false }));
 }
 
+/** A child run's failure is logged once its top run has been read, so it can follow the failure of its parent. */
 async function failOrders(ids: readonly string[], options: Partial<AppOptions>): Promise<void> {
-  await using app = await startApp({
+  const app = await startApp({
     name: "shop",
     storage: "memory",
     actors: [order],
@@ -44,6 +45,7 @@ async function failOrders(ids: readonly string[], options: Partial<AppOptions>):
     workflows: { definitions: [payout, payment], executors: transfer.implement(fail) },
     ...options,
   });
+  onTestFinished(async () => void (await app.stop()));
   for (const id of ids) {
     await app.actors.of(order).create(id);
     await app.actors.of(order).until(id, "failed", { timeoutMs: PATIENCE_MS });
@@ -54,11 +56,15 @@ test("a logger gets the actor with the failure of its task, and of the steps of 
   const warn = vi.fn<(fields: object) => void>();
   await failOrders(["o-1"], { logger: { debug() {}, info() {}, warn, error: warn } });
   const actor = { kind: "order", id: "o-1" };
-  expect(warn.mock.calls.map(([fields]) => fields)).toMatchObject([
-    { event: "task.failed", actor },
-    { event: "step.failed", stepId: "transfer", actor },
-    { event: "step.failed", stepId: "payment", actor },
-  ]);
+  const logged = () => warn.mock.calls.map(([fields]) => fields);
+  await expect.poll(logged).toHaveLength(3);
+  expect(logged()).toEqual(
+    expect.arrayContaining([
+      expect.objectContaining({ event: "task.failed", actor }),
+      expect.objectContaining({ event: "step.failed", stepId: "transfer", actor }),
+      expect.objectContaining({ event: "step.failed", stepId: "payment", actor }),
+    ]),
+  );
 });
 
 test("the default warnings name each actor, although their failures are alike", async () => {
@@ -66,9 +72,10 @@ test("the default warnings name each actor, although their failures are alike", 
   onTestFinished(() => emit.mockRestore());
   await failOrders(["o-1", "o-2"], {});
   for (const id of ["o-1", "o-2"]) {
-    const found = emit.mock.calls.map(([line]) => String(line)).filter((line) => line.includes(id));
-    expect(found).toMatchObject(
-      [/^attempt 1 of task/, /^step transfer/, /^step payment/].map((text) => expect.stringMatching(text)),
+    const found = () => emit.mock.calls.map(([line]) => String(line)).filter((line) => line.includes(id));
+    await expect.poll(found).toHaveLength(3);
+    expect(found().toSorted()).toMatchObject(
+      [/^attempt 1 of task/, /^step payment/, /^step transfer/].map((text) => expect.stringMatching(text)),
     );
   }
 });
