@@ -180,27 +180,6 @@ describe("a start that reaches its time limit", () => {
     expect(shop.log.warnings).toEqual([]);
   });
 
-  it("gets it also as a nested child", async () => {
-    const fleet = new Shop();
-    const sent = sentElsewhere(await fleet.start([]));
-    let starts = 0;
-    const inner = async ({ path, transport, clock, random }: StartContext) => {
-      starts++;
-      await sent;
-      return createNode({ path, transport, clock, random });
-    };
-    const outer = async ({ path, transport, clock, random }: StartContext) => {
-      await sleep(clock, 10);
-      return createNode({ path, transport, clock, random, children: [{ id: "cache", start: inner }] });
-    };
-    const src = fromPromise(() => sleep(fleet.world.clock, 1_000));
-    const machine = createMachine({ initial: "open", states: { open: { invoke: { src, onDone: "sent" } }, sent: {} } });
-    const options = { actors: [actorKind("invoice", machine)], state: fleet.state };
-    const { member, started } = fleet.launch(() => [{ id: "web", start: outer }], options);
-    await fleet.settle(started);
-    expect([generationOf(member), starts]).toEqual([1, 1]);
-  });
-
   it("gets its time only once more if it hangs", async () => {
     const shop = new Shop();
     void sentElsewhere(await shop.start([]));

@@ -45,7 +45,7 @@ async function failOrders(ids: readonly string[], options: Partial<AppOptions>):
     workflows: { definitions: [payout, payment], executors: transfer.implement(fail) },
     ...options,
   });
-  onTestFinished(async () => void (await app.stop()));
+  onTestFinished(() => app[Symbol.asyncDispose]());
   for (const id of ids) {
     await app.actors.of(order).create(id);
     await app.actors.of(order).until(id, "failed", { timeoutMs: PATIENCE_MS });
