@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { createMachine } from "xstate";
-import type { App, AppOptions } from "../../src/app.js";
+import type { App } from "../../src/app.js";
 import { queryOnce } from "../support/postgres-replica.js";
 import type { Release } from "./entry-points.js";
 import { assertMatches, TIMER_MS, until, WAIT } from "./expectations.js";
 import { loadDump, writeDump } from "./postgres-dumps.js";
+import { startShop } from "./stored-app.js";
 import type { StoredFormat } from "./stored-formats.js";
 
-const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
 const SYNCS = ["sync-1", "sync-2", "sync-3"];
 const BARRIER = { participants: ["a", "b", "c"], timeoutMs: null };
 
@@ -23,14 +23,10 @@ function declare(api: Release, syncsMax: number) {
   return { sync, charge, order: api.actorKind("order", machine) };
 }
 
-function start(api: Release, storage: string, hosted: Partial<AppOptions>): Promise<App> {
-  return api.startApp({ name: "shop", storage, logger: SILENT, ...hosted });
-}
-
 async function write(api: Release, storage: string): Promise<void> {
   const { sync, charge, order } = declare(api, 1);
   const tasks = { ...sync.handler(() => {}), ...charge.handler(() => Promise.reject(new Error("declined"))) };
-  await using app = await start(api, storage, { actors: [order], tasks });
+  await using app = await startShop(api, storage, { actors: [order], tasks });
   for (const id of SYNCS) await app.tasks.create(sync, null, { id, delayMs: TIMER_MS });
   await app.actors.of(order.name).create("o-1");
   await app.actors.of(order.name).until("o-1", "declined", WAIT);
@@ -59,7 +55,7 @@ async function check(api: Release, storage: string): Promise<void> {
     running++;
     await until(async () => running === SYNCS.length);
   });
-  await using app = await start(api, storage, { actors: [order], tasks });
+  await using app = await startShop(api, storage, { actors: [order], tasks });
   for (const id of SYNCS) await app.tasks.result(id, WAIT);
   assertMatches(await app.tasks.list({ state: "dead" }), [{ type: "charge", isAwaited: false }]);
   using barrier = await api.barriers(app.node).open("loaded", BARRIER);

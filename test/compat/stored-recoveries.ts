@@ -8,14 +8,14 @@ import { queryOnce } from "../support/postgres-replica.js";
 import type { Release } from "./entry-points.js";
 import { assertMatches, until, WAIT } from "./expectations.js";
 import { loadDump, writeDump } from "./postgres-dumps.js";
+import { startShop } from "./stored-app.js";
 import { withQueue } from "./stored-backlog.js";
 import { dataFolder, type StoredFormat } from "./stored-formats.js";
 
-const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
 const REDRIVEN = ["r1", "r2", "r3", "r4"];
 
 function start(api: Release, storage: string, hosted: Partial<AppOptions> = {}): Promise<App> {
-  return api.startApp({ name: "shop", storage, logger: SILENT, failoverMs: 600_000, ...hosted });
+  return startShop(api, storage, { failoverMs: 600_000, ...hosted });
 }
 
 /** Also leaves a task that is still retried after three failures. */
