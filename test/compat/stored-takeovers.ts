@@ -41,7 +41,7 @@ async function finishExited(api: Release, connectionString: string): Promise<voi
   assertMatches(await app.tasks.explain("long"), { interruptions: 1 });
 }
 
-/** The root stands still and loses its connections. Its successor resigns while the former root may still be sure. */
+/** The root stalls and loses its connections. Its successor resigns while the former root's lease may still be valid. */
 async function leaveSuspected(api: Release, connectionString: string): Promise<void> {
   using root = await forkReplica(connectionString, true);
   const [row] = await queryOnce<{ id: string }>({ connectionString }, "select id from fractal_tree.replicas");

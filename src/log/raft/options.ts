@@ -47,7 +47,7 @@ export interface RaftLogOptions extends Partial<RaftSettings> {
   readonly transport?: Transport;
   /** Defaults of all times: `wan` has heartbeats of 100 ms, elections after 1 to 2 s, and a silence of 4 s. @default "lan" */
   readonly preset?: "lan" | "wan";
-  /** How long a holder in this process may stand still or be cut off before others take over, milliseconds. @default 500, with `wan` 4_000 */
+  /** How long a leader in this process may stall or be cut off before others take over, milliseconds. @default 500, with `wan` 4_000 */
   readonly silenceMs?: number;
   /** How long a silent process keeps its locks and tasks, in milliseconds. @default 10_000, with `wan` 30_000 */
   readonly leaseMs?: number;
