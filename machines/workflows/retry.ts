@@ -4,7 +4,7 @@ import type { StoredError } from "../state/stored-error.js";
 
 /**
  * The delay after the nth failure is `min(maxDelayMs, initialDelayMs * exponentialBase ** (n - 1))`, less its jitter.
- * An error's `retryAfterMs` overrides it.
+ * An error's `retryAfterMs` overrides it. Tasks have other defaults for `maxDelayMs` and `jitter`: see `TaskRetry`.
  */
 export interface RetryPolicy {
   /** How many attempts are made, including the first. An attempt whose process ended does not count. @default 3 */

@@ -31,11 +31,15 @@ export interface CommonAppOptions<Inputs> {
   readonly tasks?: Readonly<Record<string, TaskHandler>>;
   /** The workflows that this replica defines and runs. @default none: it manages runs but executes none */
   readonly workflows?: AppWorkflows;
-  /** The schedules to declare, by name. Stored schedules that are not listed go on, and are reported. @default none */
+  /**
+   * The schedules to declare, by name. Stored schedules that are not listed go on, and are reported if this option is
+   * given.
+   * @default none
+   */
   readonly schedules?: { readonly [Name in keyof Inputs]: ScheduleOptions<Inputs[Name]> };
   /**
    * The children that this replica supervises: machines, nodes, `executable` and `childProcess`. They stop in
-   * reverse order. One that keeps crashing cools down, and fails the replica only if it is `critical`.
+   * reverse order. By default, one that keeps crashing cools down, or fails the replica if it is `critical`.
    * For children that use the application, give a function. It is called once, before `startApp` returns. @default none
    */
   readonly children?: MachineNodeOptions["children"] | ((app: App) => NonNullable<MachineNodeOptions["children"]>);
@@ -52,6 +56,7 @@ export interface CommonAppOptions<Inputs> {
   /**
    * How long the replica may take to stop its work, in milliseconds. Running tasks and workflow steps get almost three
    * quarters of it (about 11 s by default) before their signals abort, or half if the replica runs children.
+   * `finishOnStop: false` and `drainMs` shorten that.
    * @default 15_000
    */
   readonly shutdownTimeoutMs?: number;
@@ -64,9 +69,15 @@ export interface CommonAppOptions<Inputs> {
   readonly signal?: AbortSignal;
   /** The PostgreSQL schema of the tables. @default "fractal_tree" */
   readonly schema?: string;
-  /** Creates and updates the PostgreSQL tables at the start. Without it, run `fractal-tree migrate`. @default true */
+  /**
+   * Creates and updates the PostgreSQL tables at the start. If it is false, run `fractal-tree migrate`.
+   * @default true
+   */
   readonly autoMigrate?: boolean;
-  /** A URL that bypasses a pooler, for the one connection that listens for messages. @default `storage` */
+  /**
+   * A URL that bypasses a pooler, for the one connection that listens for messages. It is not used with `nats`.
+   * @default `storage`
+   */
   readonly listenUrl?: string | undefined;
   /**
    * A level such as `"info"`, for pino's JSON lines on stdout, or your own logger. `"silent"` logs nothing.

@@ -28,7 +28,7 @@ import { type StorageAddress, storageAddressOf } from "./storage-address.js";
 export interface AppOptions<Inputs = Record<string, unknown>> extends CommonAppOptions<Inputs> {
   /**
    * The NATS servers that carry the replicas' messages. `"jetstream"` needs them; a folder and `"memory"` reject them.
-   * @default none: messages go through PostgreSQL
+   * @default none: on PostgreSQL, messages go through the database
    */
   readonly nats?: string | Omit<NatsOptions, "tree"> | undefined;
 }

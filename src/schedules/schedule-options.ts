@@ -85,8 +85,9 @@ export interface SchedulePolicies {
    */
   readonly overlap?: OverlapPolicy;
   /**
-   * Which ticks fire once they are more than `graceMs` late: only the `latest`, `all`, or none (`skip`). `all` needs an
-   * `overlap` of `allow` or `queue`. @default "latest"
+   * Which ticks fire once they are more than `graceMs` late: `all`, none (`skip`), or the `latest` unless a newer tick
+   * is due. `all` needs an `overlap` of `allow` or `queue`.
+   * @default "latest"
    */
   readonly missed?: MissedPolicy;
   /** How late a tick may be before it counts as missed, in milliseconds. @default 60_000 */

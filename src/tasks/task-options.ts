@@ -110,11 +110,16 @@ export interface TaskOptions {
    */
   readonly cost?: number;
   /**
-   * From 0 to 9; higher priorities go first, and each minute of waiting adds 1. Tasks wait for a `limit` in order of
-   * arrival, unless they have `fairKey` or `limits`. @default 0
+   * From 0 to 9; higher priorities go first, and each `ageingMs` of waiting (a minute by default) adds 1. Tasks wait
+   * for a `limit` in order of arrival, unless they have `fairKey` or `limits`.
+   * @default 0
    */
   readonly priority?: number;
-  /** At most `max` tasks with this key run at a time. @default no limit */
+  /**
+   * At most `max` tasks with this key run at a time. A handler that ignores the abort of its signal can overlap with
+   * the next one.
+   * @default no limit
+   */
   readonly limit?: TaskLimit;
   /** At most `max` handlers with this key start within any `perMs`. A task that waits for it holds no slot. @default none */
   readonly rateLimit?: TaskRateLimit;
@@ -136,14 +141,18 @@ export interface TaskOptions {
    */
   readonly fairKey?: string;
   /**
-   * Collapses creations with the same type and key into one task with the latest input, until that task starts.
+   * Collapses creations with the same type and key into one task with the latest input, until that task starts. It
+   * cannot be used with `transaction` or `connectApp`.
    *
    * The task has the first call's options, and every caller gets the same `id` and `result`. Once a newer task has the
    * key, the older one is not retried. This option cannot be combined with `id`, `idempotencyKey`, `delayMs`, `runAt`
    * or `replace`.
    */
   readonly debounce?: Debounce;
-  /** Cancels the unfinished task with the same type and key. By default, a running task goes on. */
+  /**
+   * Cancels the unfinished task with the same type and key. By default, a running task goes on. It cannot be used with
+   * `transaction` or `connectApp`.
+   */
   readonly replace?: Replace;
   /** How long until the task is due, in milliseconds, up to 100 years. @default 0 */
   readonly delayMs?: number;
@@ -155,7 +164,10 @@ export interface TaskOptions {
    * @default now
    */
   readonly runAt?: Date | number;
-  /** How long the task may wait once it is due, in milliseconds. Then it is `expired`. @default no limit */
+  /**
+   * How long the task may wait once it is due, in milliseconds. Then it is `expired`.
+   * @default no limit; `pushTimeoutMs` for `push`
+   */
   readonly waitMs?: number;
   /** How long one attempt may take from its handler's start, in milliseconds. Then its signal aborts and it has failed. @default no limit */
   readonly timeoutMs?: number;
@@ -172,7 +184,7 @@ export interface TaskOptions {
   readonly backoffMs?: number;
   /**
    * What happens if no registered worker can run the new task: `wait` for one, with the reason in its `obstacle`, or
-   * `refuse` the task with an error. @default "wait"
+   * `refuse` the task with an error. `connectApp` accepts only `wait`. @default "wait"
    */
   readonly ifUnrunnable?: "wait" | "refuse";
 }

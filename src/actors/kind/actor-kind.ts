@@ -61,8 +61,8 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   /** Validates events from callers and from other actors. The machine receives the schema's output. */
   readonly events?: StandardSchemaV1<unknown, ActorEvent<Machine>>;
   /**
-   * Converts a snapshot that an older `version` of the machine wrote. It runs when the actor is next loaded, must be
-   * synchronous and pure, and may run more than once. `from` is empty if the older machine had no version.
+   * Converts a snapshot that an older `version` of the machine wrote. It runs when an unfinished actor is next loaded,
+   * must be synchronous and pure, and may run more than once. `from` is empty if the older machine had no version.
    *
    * It never runs for finished actors. Errors and actor references in the context appear as marker objects, which it
    * should pass on unchanged.
@@ -80,8 +80,10 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   /** How a failing timer, message or invocation is retried before its actor is paused. */
   readonly retry?: ActorRetryOptions;
   /**
-   * How often an invocation is restarted after its host has died, before its actor is paused. An orderly stop does not
-   * count, and a run that lasts for a minute resets the count. `Infinity` turns the counting off. @default 5
+   * How often an invocation is restarted after its host has died, before its actor is paused. The actor is paused only
+   * if the invocation ran alone at the last crash. An orderly stop does not count, and a run that lasts for a minute
+   * resets the count. `Infinity` turns the counting off.
+   * @default 5
    */
   readonly interruptionsMax?: number;
   /** How many invoked promises of this kind run at once on one host. The others wait. @default no limit */
@@ -99,7 +101,10 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   readonly retention?: ActorRetention;
   /** Stores the time, event, source and resulting state of each step, for `history(id)`. @default no history */
   readonly history?: ActorHistoryOptions;
-  /** How long an unused actor may stay in memory. @default 30_000 */
+  /**
+   * How long an unused actor may stay in memory. A running promise, callback or observable counts as use.
+   * @default 30_000
+   */
   readonly idleMs?: number;
   /**
    * The size limit for a snapshot, for the messages of one step, and for a received message. It is capped at a third of

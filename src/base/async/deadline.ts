@@ -13,7 +13,10 @@ import { whenAborted } from "./abort.js";
 
 /** The last argument of a call that can wait. */
 export interface WaitOptions {
-  /** How long to wait before rejecting with `WaitTimeoutError`, in milliseconds. @default no limit */
+  /**
+   * How long to wait before rejecting with `WaitTimeoutError`, in milliseconds.
+   * @default no limit; `commandTimeoutMs` for some reads, such as a machine's `get` and an actor's `history`
+   */
   readonly timeoutMs?: number;
   /** Ends the wait, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;

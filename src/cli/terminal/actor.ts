@@ -40,15 +40,16 @@ const HELP = `Lists and controls durable actors.
   --updated-since TIME   filter: last changed at or after this time, such as 2026-03-01 or 2026-03-01T08:00Z
   --updated-before TIME  filter: last changed before this time
   --all                acts on every actor that matches the filter, which must not be empty
-  --per-second-max N   with --all and migrate: how many actors are changed in a second. Default: 1000
+  --per-second-max N   with --all and migrate: the most actors that are changed in a second. Default: 1000
   --limit N            how many to list. Default: 50
   --after REVISION     with history: only later steps
   --previous N         with history: 1 for the deleted actor that had the id before, 2 for the one before that
   --discard            with resume: drops the timer or message that paused the actor
   --reason TEXT        recorded with resume, delete and migrate
 
-Each send is a new event, so check with explain before you repeat one that timed out. --discard fails unless a timer or
-message has paused the actor. A date without a time means midnight UTC. --all and migrate exit with 1 if an actor fails.`;
+Each send is a new event, so check with explain before you repeat one that timed out. With an ID, --discard fails unless
+a timer or message has paused the actor. A date without a time means midnight UTC. --all and migrate exit with 1 if an
+actor fails.`;
 const FILTER_OPTIONS = { state: TEXT, status: TEXT, index: TEXTS, "updated-since": TEXT, "updated-before": TEXT };
 const BULK_OPTIONS = { all: FLAG, "per-second-max": TEXT };
 const OPTIONS = { ...VERB_OPTIONS, ...FILTER_OPTIONS, ...BULK_OPTIONS, after: TEXT, previous: TEXT, discard: FLAG };

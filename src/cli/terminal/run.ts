@@ -13,7 +13,7 @@ const HELP = `Lists and controls workflow runs.
   list                 the runs that match the filter, newest first, with their definition's version and next deadline
   explain ID           the run's status, and what each of its steps waits for
   signal ID NAME       sends a signal. Its value, INPUT, is JSON, or - to read JSON from stdin. Default: null
-  retry ID|--all       repeats the failed steps of a run, and any steps that were undone. --all means failed runs
+  retry ID|--all       repeats a run's failed and undone steps, and those that depend on them. --all means failed runs
   cancel ID|--all      cancels a run for good; its undo steps run. --all needs a filter
   pause ID             lets running steps finish, and starts no new ones
   resume ID            continues a paused run
@@ -23,8 +23,8 @@ const HELP = `Lists and controls workflow runs.
   --name WORKFLOW      filter: runs of this workflow
   --tag TAG            filter: runs with this tag
   --waits-for WHAT     filter: such as signal:approved, sleep or retryUndo
-  --all                acts on every run that matches the filter
-  --step ID            acts only on this step of one run
+  --all                acts on the runs that match the filter, within the limits below
+  --step ID            acts on this step of one run; retry and cancel also affect the steps that depend on it
   --force              retries one run although its actor no longer waits for it
   --limit N            how many to list. Default: 50
   --reason TEXT        recorded with the action

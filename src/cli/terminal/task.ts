@@ -14,14 +14,14 @@ const HELP = `Lists and controls tasks.
   run ID               makes a delayed task due now, also one that is snoozed or waits for a retry
   retry ID|--all       queues a dead, cancelled or expired task again. --all means dead tasks unless --state is given
   cancel ID|--all      cancels a task. --all needs a filter
-  pause TYPE           no task of this type starts until it is resumed
+  pause TYPE           no task of this type starts until it is resumed; new ones are still accepted
   resume TYPE          lets tasks of this type start again
   paused               lists the paused types
 
   --state STATE        filter: delayed, limited, waiting, running, completed, dead, cancelled or expired
   --type TYPE          filter: tasks of this type
   --capability LABEL   filter: tasks that need this capability
-  --all                acts on every task that matches the filter
+  --all                acts on the tasks that match the filter. retry skips some, such as replaced ones
   --force              retries one task although its actor or workflow step no longer waits for it
   --limit N            how many to list. Default: 50
   --reason TEXT        recorded with the action`;

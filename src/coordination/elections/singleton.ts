@@ -23,7 +23,7 @@ export interface SingletonOptions extends Pick<ElectOptions, "log" | "id" | "sig
   readonly create: (term: Term) => Node;
   /**
    * How long a process that cannot be heard is left to end its node, milliseconds; the same in all processes.
-   * @default the log's: 10_000 in memory, 30_000 on JetStream
+   * @default the log's: 10_000, or 30_000 on JetStream and with Raft's preset "wan"
    */
   readonly leaseMs?: number;
 }

@@ -13,9 +13,9 @@ export interface RetryOptions extends BackoffOptions {
 /** How an idempotent call is retried. Each delay is random, up to three times the previous one. */
 export interface CallRetryOptions {
   /**
-   * How often the call is sent at most, including the first time. Unless this is set, the call also ends once two targets
-   * have crashed while they had it.
-   * @default 10
+   * How often the call is sent at most, including the first time. Unless this is set, the call also ends once two
+   * targets have crashed while they had it.
+   * @default 10, or until two targets have crashed
    */
   readonly maxAttempts?: number;
   /** The delay before the first retry, in milliseconds. @default 100 */
