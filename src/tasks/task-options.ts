@@ -184,7 +184,8 @@ export interface TaskOptions {
   readonly backoffMs?: number;
   /**
    * What happens if no registered worker can run the new task: `wait` for one, with the reason in its `obstacle`, or
-   * `refuse` the task with an error. `connectApp` accepts only `wait`. @default "wait"
+   * `refuse` the task with an error. With `transaction`, `create` reports neither. `connectApp` accepts only `wait`.
+   * @default "wait"
    */
   readonly ifUnrunnable?: "wait" | "refuse";
 }
