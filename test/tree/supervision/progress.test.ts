@@ -59,6 +59,28 @@ describe("required while calls run or wait", () => {
     expect(await world.settle(hanging, 1_000)).toMatchObject({ status: "unknown" });
   });
 
+  describe.each(["time out", "are cancelled"])("if callers' calls %s", (how) => {
+    async function killsUnderLoad(handlerMs: number) {
+      const work = (): Promise<void> => new Promise((resolve) => void world.clock.setTimeout(resolve, handlerMs));
+      const { world, shop, decisions } = await running({ withinMs: WITHIN_MS }, { commands: { work } });
+      for (let second = 0; second < 18; second++) {
+        const caller = new AbortController();
+        world.clock.setTimeout(() => caller.abort(), 3_000);
+        void shop.tryCommand("a", "work", {}, how === "time out" ? { timeoutMs: 3_000 } : { signal: caller.signal });
+        await world.run(1_000);
+      }
+      return only(decisions, "killed");
+    }
+
+    test("a child whose handlers hang is killed", async () => {
+      expect(await killsUnderLoad(3_600_000)).toMatchObject([{ reason: expect.stringMatching(/^no progress/) }]);
+    });
+
+    test("a child whose handlers end late is not", async () => {
+      expect(await killsUnderLoad(4_000)).toEqual([]);
+    });
+  });
+
   test("node.progress() counts", async () => {
     const { world, shop, of, decisions } = await running({ withinMs: WITHIN_MS }, { commands: { hang: forever } });
     void shop.tryCommand("a", "hang", {}, { timeoutMs: 3_600_000 });
@@ -87,6 +109,18 @@ describe("required while idle, too", () => {
 });
 
 describe("nobody is condemned for", () => {
+  test.each([{}, { host: {} }])("answers so frequent that they replace all heartbeats: %o", async (place) => {
+    const work = (): Promise<void> => new Promise((resolve) => void world.clock.setTimeout(resolve, 3_000));
+    const { world, shop, decisions } = await running({ withinMs: WITHIN_MS }, { ...place, commands: { work } });
+    void shop.tryCommand("a", "work");
+    await world.run(2_500);
+    for (let call = 0; call < 150; call++) {
+      void shop.tryCommand("a", "work");
+      await world.run(200);
+    }
+    expect(decisions).toEqual([]);
+  });
+
   test.each([false, true])("their parent's stall, while they went on (messages first: %s)", async (messagesFirst) => {
     const { world, shop, of, decisions } = await running({ withinMs: WITHIN_MS, whileIdle: true }, { host: {} });
     const work = async (ms: number): Promise<void> => {

@@ -6,6 +6,7 @@
  * X3. Running and queued calls are bounded; beyond that the answer is "overloaded", at once.
  * X4. A handler that throws harms nobody: the caller gets its message and code, the log its stack.
  * X5. `concurrency` counts handlers, not callers: a user's handler that outlives its call keeps its slot.
+ * X6. Only a handler's own end is progress, because the calls of a hung node still time out.
  */
 import {
   type Call,
@@ -537,7 +538,7 @@ export class Executor implements AlarmPort {
     try {
       const result = entry.invoke(this.#port);
       if (isThenable(result)) this.#goOn(entry, result);
-      else this.#finish(entry, this.#encodeResult(entry, result));
+      else this.#complete(entry, result);
     } catch (error) {
       this.#fail(entry, error); // X4
     }
@@ -557,7 +558,7 @@ export class Executor implements AlarmPort {
     return waitingFor(this.#core, async (entry: Entry, promise: PromiseLike<unknown>) => {
       try {
         const result = await promise;
-        this.#finish(entry, this.#encodeResult(entry, result));
+        this.#complete(entry, result);
       } catch (error) {
         this.#fail(entry, error);
       } finally {
@@ -566,7 +567,13 @@ export class Executor implements AlarmPort {
     });
   }
 
+  #complete(entry: Entry, result: unknown): void {
+    this.#port.progressed(); // X6
+    this.#finish(entry, this.#encodeResult(entry, result));
+  }
+
   #fail(entry: Entry, thrown: unknown): void {
+    this.#port.progressed(); // X6
     const error = toError(thrown);
     if (error instanceof InvalidInput) return this.#finish(entry, refused("INVALID_INPUT", error.message));
     this.#logFailure(entry, error);
@@ -628,7 +635,6 @@ export class Executor implements AlarmPort {
     if (this.#starting === entry) this.#starting = null;
     else this.#calls.delete(entry.id);
     if (outcome.status !== "notStarted" && entry.call.arrivesOnce !== true) this.#known.ended(entry.id, outcome);
-    this.#port.progressed();
     entry.measured?.settle(outcome);
     const isOffered = this.#core.directOffers?.has(entry.name) === true && entry.call.isDirect !== true;
     entry.sink.settle(isOffered ? withRouteOffer(outcome) : outcome, entry.id);
