@@ -45,6 +45,15 @@ describe("an executor at a worker that snoozes", () => {
   });
 });
 
+it.each([100_000, 300_000])("a worker's executor whose result has %i bytes is not run again", async (bytes) => {
+  const { flows, world, b, ended } = await orchestrated();
+  const render = vi.fn<() => string>(() => "x".repeat(bytes));
+  await world.settle(workSteps(b, { render }, { capabilities: ["gpu"] }));
+  const { steps } = await ended(await flows.start([{ id: "render", needs: ["gpu"], retry: {} }]));
+  expect(render).toHaveBeenCalledOnce();
+  expect(steps["render"]?.error).toMatchObject({ code: "RESULT_TOO_LARGE", message: expect.stringContaining("65536") });
+});
+
 it.each([
   ["ends", 3_000, 3_000],
   ["is abandoned", 3_600_000, 5_100],

@@ -16,7 +16,7 @@ import { tasks } from "../../tasks/tasks.js";
 import { readStepError, toStepError } from "../definition/step-error.js";
 import { taskTypeOf } from "./agents.js";
 import type { Attempt } from "./attempt.js";
-import { timedOut } from "./executor.js";
+import { failedForGood, timedOut } from "./executor.js";
 import { sendHandoff } from "./large-context.js";
 import { notDelivered, readAnswer, reportProgress } from "./remote.js";
 
@@ -84,6 +84,9 @@ async function withdraw(node: Endpoint, id: string, reason: string, ifState: Tas
 function taskFailed({ assignment: { stepId, step } }: Attempt, error: TaskFailedError): AttemptOutcome {
   const isTimeout = error.failure?.code === "TIMED_OUT";
   if (error.state === "dead" && step.timeoutMs !== undefined && isTimeout) return timedOut(stepId, step.timeoutMs);
+  // An executor's own errors travel as the task's result, so this is the queue's rejection of that result.
+  if (error.failure?.code === "REQUEST_REFUSED" && error.failure.message.endsWith("(TOO_LARGE)"))
+    return failedForGood("RESULT_TOO_LARGE", `step ${stepId}: ${error.failure.message}`);
   // A root of 0.4.0 cannot snooze, so the step's own attempt fails with the delay.
   if (isSnooze(error.failure)) return { status: "failed", error: readStepError(error.failure) };
   const why = error.state === "cancelled" ? error.message : "";
