@@ -1,6 +1,6 @@
 /** What the built command says about an application's trouble, with a real PostgreSQL. */
 import { hostname } from "node:os";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { createMachine, setup } from "xstate";
 import {
   actorKind,
@@ -16,9 +16,10 @@ import {
   workflow,
 } from "../../src/app.js";
 import { createNode } from "../../src/index.js";
+import { eventually } from "../support/eventually.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
-import { runCli } from "./run-cli.js";
+import { runCli, startCli } from "./run-cli.js";
 
 const WAIT = { timeoutMs: PATIENCE_MS };
 const DATABASE = "postgres://ann:s3cret@db/shop";
@@ -143,6 +144,16 @@ test("a singleton is found by its alias", async () => {
   expect(await cli("machine explain shop.feed")).toContain(`${real} is active in the state on`);
   expect(await cli("call shop.vault")).toBe("address\n");
   expect(await cli("call shop.other address", 1)).toContain("there is no child other");
+});
+
+test("watch accepts a singleton's alias", async () => {
+  const env = { FRACTAL_TREE_STORAGE: server.connectionString, NATS_URL: "" };
+  const { child } = startCli(["watch", "shop.feed", "--timeout-ms", String(PATIENCE_MS)], { env });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) stream?.on("data", (text: Buffer) => (output += text.toString()));
+  await eventually(() => expect(output).toContain("\n"));
+  expect(output).toContain(`${first.node.path}.feed  SYNCHRONIZED`);
 });
 
 test("call prints its result unchanged, and an error hides a password", async () => {

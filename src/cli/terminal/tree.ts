@@ -18,6 +18,7 @@ ${DEPTH_HELP}
   --verbose            adds the epochs and the built-in operations, which --json always has`;
 const WATCH_HELP = `Prints a line for each node, and then for each change, until it is interrupted.
 With --json each line is a row with at and type, which is added, changed or removed.
+A singleton's alias as PATH selects the node that runs it now. To follow its moves, watch the whole tree.
 
 ${DEPTH_HELP}
   --load               also when only load or lag have changed
@@ -56,8 +57,9 @@ export async function watch(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, { ...OPTIONS, load: FLAG }, { usage: WATCH_USAGE, wordsMax: 1 });
   if (flags.help === true) return printHelp(WATCH_USAGE, WATCH_HELP);
   const depth = wholeNumber("depth", flags.depth, WATCH_USAGE) ?? Infinity;
-  return visit({ flags, usage: WATCH_USAGE, path: words[0] }, async ({ client, path, within }) => {
-    await printChanges(await client.followTree(path, { depth, ...within }), flags);
+  return visit({ flags, usage: WATCH_USAGE, path: words[0] }, async (here) => {
+    const view = await atNodeOrAlias(here, (path) => here.client.followTree(path, { depth, ...here.within }));
+    await printChanges(view, flags);
   });
 }
 
