@@ -126,6 +126,7 @@ test("a list that exceeds statement_timeout rejects with that cause", async () =
   const blocker = await openTransaction("lock table slow.task_records");
   const error = { reason: "READ_TIMEOUT", message: expect.stringContaining("raise statement_timeout") as string };
   await expect(app.tasks.list()).rejects.toMatchObject(error);
+  await expect(new Observer(app.node, { timeoutMs: PATIENCE_MS }).read("taskTrend", {})).rejects.toMatchObject(error);
   await expect(new Observer(app.node, { timeoutMs: 100 }).read("tasks", {})).rejects.toThrow("slow or blocked query");
   await blocker.query("commit");
 });

@@ -1,6 +1,6 @@
 /** The completed and dead tasks over time, as far back as they are kept. */
 import { type TaskTrend, TREND_REQUEST } from "../../../machines/tasks/trend.js";
-import { rootTooOld } from "../../base/release.js";
+import { answerOf } from "../../coordination/client/answers.js";
 import { clientOf } from "../../coordination/client/client.js";
 import { TASKS } from "../../tasks/board-line.js";
 import { reading, type Source } from "./source.js";
@@ -12,6 +12,5 @@ export const TREND_READINGS = {
 async function askTrend({ endpoint, within }: Source): Promise<TaskTrend> {
   const client = clientOf(endpoint);
   const outcome = await client.within(within, (until) => client.ask({ service: TASKS, request: TREND_REQUEST }, until));
-  if (outcome.status !== "answered") throw rootTooOld();
-  return (outcome.answer as { readonly value: TaskTrend }).value;
+  return (answerOf(outcome) as { readonly value: TaskTrend }).value;
 }
