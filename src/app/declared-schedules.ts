@@ -25,6 +25,6 @@ export async function declareSchedules(
   const names = unlisted.slice(0, NAMED_MAX);
   logger.warn(
     { event: "app.unlistedSchedules", app, names, count: unlisted.length },
-    `${app} does not list these schedules, but they still fire: ${names.join(", ")}; "fractal-tree schedule remove NAME" removes one`,
+    `${app} does not list these schedules, but they still fire unless paused: ${names.join(", ")}; "fractal-tree schedule remove NAME" removes one`,
   );
 }
