@@ -78,7 +78,7 @@ export function fileAbove(versions: Versions, path: string): string | null {
 }
 
 export function describeConflict({ path, streams: [first, second] }: FileConflict): string {
-  return `${path} was changed by ${first ?? "a sender outside the group"} and by ${second}`;
+  return `${path} was changed by ${first ?? "a program outside the group"} and by ${second}`;
 }
 
 export interface FolderMerge extends Omit<Merge, "target"> {

@@ -157,7 +157,7 @@ function Conflicts({ group: { conflicts } }: { group: Group }) {
       rows={conflicts}
       columns={{
         File: ({ path }) => <Prose>{path}</Prose>,
-        "Changed by": ({ streams }) => <Chips of={streams.map((id) => id ?? "a sender outside the group")} />,
+        "Changed by": ({ streams }) => <Chips of={streams.map((id) => id ?? "a program outside the group")} />,
       }}
     />
   );
