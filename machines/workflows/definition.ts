@@ -25,7 +25,7 @@ export interface WorkflowDefinition {
 export interface WorkflowName {
   /** The name under which `define` stored the workflow. */
   readonly name: string;
-  /** The version of the definition to run. @default the highest when the run is created */
+  /** The version of the definition to run. @default the highest that a running process has defined */
   readonly version?: number;
 }
 
