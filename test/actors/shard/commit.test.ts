@@ -287,6 +287,16 @@ describe("an idempotency key", () => {
     });
   });
 
+  it("is forgotten by an idle shard that another owner has written", async () => {
+    const rig = new Rig();
+    const { kind } = account({ retention: { keysMs: 600_000 } });
+    const first = await rig.host(kind);
+    await rig.run(Promise.all([first.create("a", 0), first.send("a", add(1), "k")]));
+    const second = await rig.host(kind);
+    await rig.clock.advance(2 * 3_600_000);
+    expect((await rig.run(second.send("a", add(1), "k"))).isDuplicate).toBe(false);
+  });
+
   it("is forgotten after retention.keysMs", async () => {
     const rig = new Rig();
     const shard = await rig.host(account({ retention: { keysMs: 600_000 } }).kind);

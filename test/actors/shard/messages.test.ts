@@ -152,6 +152,16 @@ describe("a message to another actor", () => {
     expect(letters[0]).toMatchObject({ from: { kind: "sender", id: "s" }, to: { kind: "inbox" } });
   });
 
+  it("is removed as a dead letter after its retention, although a later one is still kept", async () => {
+    const hourMs = 3_600_000;
+    const { rig, inbox, post } = await setUp({ retention: { deadLettersMs: 4 * hourMs } });
+    for (const n of [1, 2]) {
+      await post("nobody", n);
+      await rig.clock.advance(3 * hourMs);
+    }
+    expect(await rig.deadLetters(inbox)).toMatchObject([{ event: { n: 2 } }]);
+  });
+
   it("raises an incident while it cannot be delivered, and is given up after deliveryTimeoutMs", async () => {
     const { rig, sender, shards, post } = await setUp({}, { deliveryTimeoutMs: 120_000 });
     rig.deliver = () => Promise.reject(new Error("no host"));

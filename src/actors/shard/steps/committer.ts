@@ -17,8 +17,8 @@ import { WallAlarm } from "../residents/wall-alarm.js";
 
 const STEPS_MAX = 2_048;
 const EXPIRE_INTERVAL_MS = 60_000;
-/** How often an idle shard removes expired history entries, unless they are kept for a shorter time. */
-const IDLE_HISTORY_INTERVAL_MS = 3_600_000;
+/** An idle shard purges at least this often, because it does not know when each stored row expires. */
+const IDLE_EXPIRE_INTERVAL_MS = 3_600_000;
 /** How long the removal of confirmed messages waits for a commit that can carry it. */
 const TRIM_DELAY_MS = 1_000;
 
@@ -187,7 +187,7 @@ export class Committer {
     else this.#context.end("failed", `a commit failed: ${outcome.error.message}`);
   }
 
-  /** A busy shard purges once a minute. An idle one purges once more, when all that it wrote has expired. */
+  /** A busy shard purges once a minute. An idle one purges once an hour, and when all that it wrote has expired. */
   #expireAfter({ keys, deadLetters }: StepCommit): void {
     this.#lastExpiryMs = Math.max(this.#lastExpiryMs, keys[0]?.expiresAtMs ?? 0, deadLetters[0]?.expiresAtMs ?? 0);
     this.#expiry.setBy(wholeNowMs(this.#context) + EXPIRE_INTERVAL_MS);
@@ -197,6 +197,7 @@ export class Committer {
     const nowMs = wholeNowMs(this.#context);
     const outcome = await this.#context.store.expire(nowMs);
     if (this.#context.hasEnded) return;
+    this.#expiry.setBy(nowMs + IDLE_EXPIRE_INTERVAL_MS);
     this.#isExpiryDue = outcome.status === "committed" && outcome.hasMore;
     if (outcome.status === "failed") this.#expiry.setBy(nowMs + EXPIRE_INTERVAL_MS);
     else if (outcome.status !== "committed") this.#fail(outcome);
@@ -210,6 +211,6 @@ export class Committer {
     this.#isHistoryExpiryDue = outcome?.status === "committed" && outcome.hasMore;
     if (outcome === undefined || this.#context.hasEnded) return;
     if (outcome.status === "fenced" || outcome.status === "unknown") return this.#fail(outcome);
-    this.#expiry.setBy(nowMs + Math.max(EXPIRE_INTERVAL_MS, Math.min(keepMs, IDLE_HISTORY_INTERVAL_MS)));
+    this.#expiry.setBy(nowMs + Math.max(EXPIRE_INTERVAL_MS, keepMs));
   }
 }
