@@ -362,16 +362,3 @@ describe("an invocation without onError", () => {
     expect((await failureOf(kind, { invocations: { charge: [{ error }] }, check })).path.at(-1)).toBe(FAILS);
   });
 });
-
-it("takes an actor's message to itself as a step of its own", async () => {
-  const machine = createMachine({
-    initial: "idle",
-    states: {
-      idle: { on: { start: "paging" } },
-      paging: { entry: sendToActor("export", ({ self }) => self.id, { type: "next" }), on: { next: "written" } },
-      written: {},
-    },
-  });
-  const report = await testActor(actorKind("export", machine));
-  expect(report).toMatchObject({ transitions: 2, unreached: [] });
-});

@@ -22,8 +22,6 @@ import type { ActorFault, TestSettings } from "./options.js";
 import { type InvocationStep, standInFor, type Step } from "./steps.js";
 
 const ROOT = "test";
-/** The kind is hosted under another name, so that its messages to its own kind wait like all others. */
-const HOSTED_KIND = "kind-under-test";
 /** The limit for one call, start or stop, in virtual time. */
 const WAIT_MS = 60_000;
 /** How often the actor is read while it still takes steps of its own. */
@@ -52,7 +50,7 @@ export class HostedActor {
     const root = this.world.process(ROOT, (here) =>
       createNode({ path: ROOT, ...this.#optionsOf(here), ...hosting(memoryLog({ clock: here.clock })) }),
     );
-    this.#actors = actors(root).of(HOSTED_KIND);
+    this.#actors = actors(root).of(settings.kind().name);
   }
 
   /** A `wait` only moves the date. Its timers fire in the next `read`. */
@@ -127,7 +125,7 @@ export class HostedActor {
       retry: exactRetryPolicy(kind),
       actors: standIns.replaceAll(kind.settings.actors),
     };
-    const hosted = { ...kind, name: HOSTED_KIND, machine: standIns.replaceIn(kind.machine), settings };
+    const hosted = { ...kind, machine: standIns.replaceIn(kind.machine), settings };
     await this.#settle(actors(node).host([hosted], { state: this.#state }));
   }
 
