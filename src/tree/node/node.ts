@@ -189,7 +189,7 @@ export interface Node extends Calls, AsyncDisposable {
    * @throws InvalidOptionError, UnsupportedPayloadError
    */
   fail(reason: string, options?: FailOptions): void;
-  /** Notes that work was done, for a parent that requires progress. Handlers that end are noted by themselves. */
+  /** Notes that work was done, for a parent that requires progress. Handlers that finish are noted by themselves. */
   progress(): void;
 
   /**

@@ -18,7 +18,10 @@ export interface ChildView {
   readonly epoch: string;
   /** What the child last said of itself; null before it said anything. */
   readonly status: ChildStatus | null;
-  /** Age of `status`, milliseconds; null before the first. A quiet child in our own thread reports every 2 min only. */
+  /**
+   * The age of `status` in milliseconds, or null before the first. A quiet child in the same thread reports only every 2
+   * minutes, and a busy child's answers replace its reports. `tree()` asks for fresh ones.
+   */
   readonly ageMs: number | null;
   /** Commands sent to it or waiting for it. */
   readonly pending: number;

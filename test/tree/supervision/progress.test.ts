@@ -60,8 +60,12 @@ describe("required while calls run or wait", () => {
   });
 
   describe.each(["time out", "are cancelled"])("if callers' calls %s", (how) => {
-    async function killsUnderLoad(handlerMs: number) {
-      const work = (): Promise<void> => new Promise((resolve) => void world.clock.setTimeout(resolve, handlerMs));
+    async function killsUnderLoad(handlerMs: number, honoursSignal = false) {
+      const work = (_: unknown, { signal }: { signal: AbortSignal }): Promise<void> =>
+        new Promise((resolve, reject) => {
+          world.clock.setTimeout(resolve, handlerMs);
+          if (honoursSignal) signal.addEventListener("abort", () => reject(new Error("aborted")));
+        });
       const { world, shop, decisions } = await running({ withinMs: WITHIN_MS }, { commands: { work } });
       for (let second = 0; second < 18; second++) {
         const caller = new AbortController();
@@ -72,8 +76,9 @@ describe("required while calls run or wait", () => {
       return only(decisions, "killed");
     }
 
-    test("a child whose handlers hang is killed", async () => {
-      expect(await killsUnderLoad(3_600_000)).toMatchObject([{ reason: expect.stringMatching(/^no progress/) }]);
+    test.each([false, true])("a child whose handlers hang is killed (until their abort: %s)", async (honoursSignal) => {
+      const kills = await killsUnderLoad(3_600_000, honoursSignal);
+      expect(kills).toMatchObject([{ reason: expect.stringMatching(/^no progress/) }]);
     });
 
     test("a child whose handlers end late is not", async () => {
@@ -94,6 +99,13 @@ describe("required while calls run or wait", () => {
 });
 
 describe("required while idle, too", () => {
+  test("a child that is too blocked to report is killed before it is declared dead", async () => {
+    const { world, of, decisions } = await running({ withinMs: 5_000, whileIdle: true }, { host: {} });
+    of("a").process.stop();
+    await world.until(() => only(decisions, "killed").length === 1);
+    expect(only(decisions, "killed")[0]?.reason).toMatch(/^no progress/);
+  });
+
   test("a child that does not say so is started again, one that does is not", async () => {
     const { world, shop, of, decisions } = await running({ withinMs: WITHIN_MS, whileIdle: true });
     for (let round = 0; round < 10; round++) {
@@ -109,6 +121,16 @@ describe("required while idle, too", () => {
 });
 
 describe("nobody is condemned for", () => {
+  test("progress that comes in time, but after their last report", async () => {
+    const { world, of, decisions } = await running({ withinMs: 4_000, whileIdle: true });
+    for (let atMs = 0; atMs < 120_000; atMs += 250) {
+      if (atMs % 3_500 === 0) of("a").latest.progress();
+      of("a").latest.report({ atMs });
+      await world.run(250);
+      expect(decisions).toEqual([]);
+    }
+  });
+
   test.each([{}, { host: {} }])("answers so frequent that they replace all heartbeats: %o", async (place) => {
     const work = (): Promise<void> => new Promise((resolve) => void world.clock.setTimeout(resolve, 3_000));
     const { world, shop, decisions } = await running({ withinMs: WITHIN_MS }, { ...place, commands: { work } });

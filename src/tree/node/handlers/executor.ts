@@ -6,7 +6,7 @@
  * X3. Running and queued calls are bounded; beyond that the answer is "overloaded", at once.
  * X4. A handler that throws harms nobody: the caller gets its message and code, the log its stack.
  * X5. `concurrency` counts handlers, not callers: a user's handler that outlives its call keeps its slot.
- * X6. Only a handler's own end is progress, because the calls of a hung node still time out.
+ * X6. Progress is a handler's result, or its error before an abort. Timeouts are none, because a hung node has them too.
  */
 import {
   type Call,
@@ -573,7 +573,7 @@ export class Executor implements AlarmPort {
   }
 
   #fail(entry: Entry, thrown: unknown): void {
-    this.#port.progressed(); // X6
+    if (entry.state !== "ended") this.#port.progressed(); // X6
     const error = toError(thrown);
     if (error instanceof InvalidInput) return this.#finish(entry, refused("INVALID_INPUT", error.message));
     this.#logFailure(entry, error);

@@ -75,7 +75,7 @@ export interface ChildFailure {
 }
 
 export interface ProgressRequirement {
-  /** The longest time in which no handler ends and `progress()` is not called; at least twice `heartbeat.maxMs`. */
+  /** The longest time in which no handler finishes its work and `progress()` is not called; at least twice `heartbeat.maxMs`. */
   readonly withinMs: number;
   /** Also while no call runs or waits: the child then calls `progress()` itself. @default false */
   readonly whileIdle?: boolean;

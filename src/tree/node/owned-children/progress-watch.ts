@@ -12,7 +12,9 @@ export class ProgressWatch {
 
   /** How long the child has been stuck, milliseconds, if that is longer than its requirement allows; else null. */
   stuckMs(link: ChildLink, { withinMs, whileIdle }: Required<ProgressRequirement>, nowMs: number): number | null {
-    const stuckMs = nowMs - this.#lastProgress(link, whileIdle, nowMs).atMs;
+    // A child that answers is judged only up to its last report, because it may have made progress since.
+    const knownUntilMs = link.state === "alive" ? link.reportAtMs : nowMs;
+    const stuckMs = knownUntilMs - this.#lastProgress(link, whileIdle, nowMs).atMs;
     if (stuckMs < withinMs) return null;
     this.#seen.delete(link);
     return stuckMs;

@@ -30,7 +30,7 @@ export interface TreeRow {
   readonly queued: number;
   /** Calls that its parent has for it, or for nodes below it, without an answer. */
   readonly pending: number;
-  /** Handlers that have ended in this incarnation, and steps told by `progress()`: its growth is a rate. */
+  /** Handlers that have finished in this incarnation, and steps told by `progress()`: its growth is a rate. */
   readonly handled: number;
   /** How long its promised sign of life is overdue, milliseconds in steps of 100. */
   readonly lagMs: number;
