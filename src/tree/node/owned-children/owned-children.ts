@@ -210,10 +210,8 @@ export class OwnedChildren {
     for (const [id, { progress }] of this.#ownerships) {
       const link = progress === null ? undefined : this.#port.children.get(id);
       if (progress === null || link === undefined) continue;
-      // Other traffic replaces heartbeats, so a busy child reports its progress only when it is asked.
-      const isReportStale = nowMs - link.reportAtMs >= this.#port.core.options.heartbeat.maxMs;
-      if (isReportStale && link.state === "alive") link.channel?.probe();
-      const stuckMs = (this.#progress ??= new ProgressWatch()).stuckMs(link, progress, nowMs);
+      this.#progress ??= new ProgressWatch(this.#port.core.options.heartbeat.maxMs);
+      const stuckMs = this.#progress.stuckMs(link, progress, nowMs);
       if (stuckMs !== null) this.supervision.condemn(id, `no progress for ${Math.round(stuckMs)} ms`);
     }
   }

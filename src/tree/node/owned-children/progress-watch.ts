@@ -9,15 +9,26 @@ interface ProgressSeen {
 
 export class ProgressWatch {
   readonly #seen = new Map<ChildLink, ProgressSeen>();
+  readonly #reportAgeMaxMs: number;
+
+  constructor(reportAgeMaxMs: number) {
+    this.#reportAgeMaxMs = reportAgeMaxMs;
+  }
 
   /** How long the child has been stuck, milliseconds, if that is longer than its requirement allows; else null. */
   stuckMs(link: ChildLink, { withinMs, whileIdle }: Required<ProgressRequirement>, nowMs: number): number | null {
-    // A child that answers is judged only up to its last report, because it may have made progress since.
-    const knownUntilMs = link.state === "alive" ? link.reportAtMs : nowMs;
-    const stuckMs = knownUntilMs - this.#lastProgress(link, whileIdle, nowMs).atMs;
-    if (stuckMs < withinMs) return null;
+    const sinceMs = this.#lastProgress(link, whileIdle, nowMs).atMs;
+    const limitAtMs = sinceMs + withinMs;
+    // A child that still answers may have made progress since its last report.
+    if (link.state === "alive" && link.reportAtMs < limitAtMs) {
+      // Other traffic replaces heartbeats, so a busy child reports only when it is asked.
+      const askAtMs = Math.min(limitAtMs, link.reportAtMs + this.#reportAgeMaxMs);
+      if (nowMs >= askAtMs) link.channel?.probe();
+      return null;
+    }
+    if (nowMs < limitAtMs) return null;
     this.#seen.delete(link);
-    return stuckMs;
+    return nowMs - sinceMs;
   }
 
   /** The child has ended: the next one of its name begins anew. */
