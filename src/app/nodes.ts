@@ -68,7 +68,7 @@ export function createCandidate(
       else
         logger.warn(
           { event: "app.paused", app },
-          "the storage confirms no writes, so tasks, locks and the store wait; check that it runs and can be reached",
+          "the storage confirms no writes, so tasks, locks and the store wait; check that it runs, can be reached and has disk space",
         );
     },
   });
