@@ -151,7 +151,9 @@ function toFailure(code: string, message: string, stack = "", details?: unknown)
   const failure = code === "DEPENDENCY_DOWN" ? new FractalTreeError(code, message) : new Error(message);
   if (code !== "") Object.assign(failure, { code });
   if (details !== undefined) Object.assign(failure, { details });
-  return stack === "" ? failure : Object.assign(failure, { stack });
+  // The supervisor's own frames say nothing about the child.
+  failure.stack = stack === "" ? String(failure) : stack;
+  return failure;
 }
 
 /** What was reported counts if the exit does not contradict it: a child that says that it has finished and then crashes has crashed. */
