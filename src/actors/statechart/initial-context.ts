@@ -3,9 +3,8 @@
  * machine, so an `assign` that changes it in place would store one actor's data in the next.
  */
 import type { AnyActorLogic, AnyActorScope } from "xstate";
-import { isBytes, isDate, isPlainPrototype } from "../../base/realms.js";
 import { isMachine } from "../../tree/statechart/describe.js";
-import { copyWith } from "../../tree/statechart/plain-context.js";
+import { copyData } from "./copy-data.js";
 
 /** Returns the logic's initial snapshot. A machine starts from a copy of its literal `context`. */
 export function initialSnapshotOf(logic: AnyActorLogic, scope: AnyActorScope, input: unknown): unknown {
@@ -18,7 +17,7 @@ export function initialSnapshotOf(logic: AnyActorLogic, scope: AnyActorScope, in
   machine.config = {
     ...config,
     get context(): unknown {
-      return copyWith(literal, copyData);
+      return copyData(literal);
     },
   };
   try {
@@ -26,16 +25,4 @@ export function initialSnapshotOf(logic: AnyActorLogic, scope: AnyActorScope, in
   } finally {
     machine.config = config;
   }
-}
-
-/** Copies what can be stored and changed in place. Other objects are shared, as in XState. */
-function copyData(value: object, copyPart: (part: unknown) => unknown): unknown {
-  if (Array.isArray(value)) return value.map(copyPart);
-  if (isDate(value)) return new Date(value);
-  if (isBytes(value)) return Uint8Array.prototype.slice.call(value);
-  const prototype = Object.getPrototypeOf(value) as object | null;
-  if (!isPlainPrototype(prototype)) return value;
-  const copy: Record<string, unknown> = { ...value };
-  for (const key of Object.keys(copy)) copy[key] = copyPart(copy[key]);
-  return prototype === null ? Object.setPrototypeOf(copy, null) : copy;
 }
