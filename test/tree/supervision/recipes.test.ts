@@ -8,15 +8,11 @@ import { createNode, executable, type ExecutableHealthCheck, memoryTransport } f
 import { type DebianPackage, unpack, unpackedPrograms } from "../../support/debian-package.js";
 import { freePort } from "../../support/ports.js";
 import { findPostgres, initialize, serverFolder, serverUser } from "../../support/postgres.js";
+import { REDIS } from "../../support/redis-package.js";
 import { isRunning } from "./processes.js";
 import { contentOf, type ProgramSpec, runSupervisor, scratchFolder } from "./program-supervisor.js";
 
 const NGINX: DebianPackage = { name: "nginx", programs: ["usr/sbin/nginx"], probe: "-v" };
-const REDIS: DebianPackage = {
-  name: "redis-server",
-  companions: "redis-tools",
-  programs: ["usr/bin/redis-server", "usr/bin/redis-cli"],
-};
 const CELERY: DebianPackage = {
   name: "python3-celery",
   // Debian's package needs `six` without depending on it.
