@@ -20,8 +20,8 @@ export interface ChildTemplate {
    */
   readonly start: Starter | NodeFactory;
   /**
-   * Which ends call for a new incarnation.
-   * @default "permanent"; `"transient"` for a child with a `machine` that is not a singleton
+   * Which ends call for a new incarnation. A child with a `machine` is `"transient"` by default, unless it is a singleton.
+   * @default "permanent"
    */
   readonly restart?: RestartType;
   /**

@@ -106,9 +106,8 @@ export interface NodeOptions {
    */
   readonly thresholds?: { readonly degraded?: Threshold; readonly failed?: Threshold };
   /**
-   * Longest stay in CONNECTING, milliseconds. Unless it is set, the node does not fail while a supervised child is
-   * within its `startTimeoutMs`.
-   * @default 10_000, or longer while a supervised child starts
+   * Longest stay in CONNECTING, milliseconds. Unless it is set, the node does not fail while a supervised child is within its
+   * `startTimeoutMs`. @default 10_000
    */
   readonly initTimeoutMs?: number;
   /** Longest stay in DEGRADED before FAILED, unless only joined children are missing, milliseconds; null for no limit. @default null */
@@ -140,13 +139,10 @@ export interface NodeOptions {
   /**
    * The bounds of the adaptive heartbeat interval. Idle nodes that share a memory transport in one thread use 60 ×
    * `maxMs`.
-   * @default { minMs: 500, maxMs: 2_000 }; 100 and 400 with `detection: "fast"`
+   * @default { minMs: 500, maxMs: 2_000 }
    */
   readonly heartbeat?: Partial<HeartbeatOptions>;
-  /**
-   * When a silent node is suspected, and when it is declared dead.
-   * @default { pauseMs: 1_000, deadMs: 10_000 }; 400 and 2_800 with `detection: "fast"`
-   */
+  /** When a silent node is suspected, and when it is declared dead. @default { pauseMs: 1_000, deadMs: 10_000 } */
   readonly failureDetector?: Partial<DetectorOptions>;
   /**
    * How long a child's old process may finish its calls after a new process has taken its path, in milliseconds. Use 0
