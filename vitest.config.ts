@@ -1,7 +1,7 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { globSync } from "tinyglobby";
-import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
+import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { builtSources } from "./test/support/built-sources.js";
 import { PATIENCE_MS, PATIENTLY } from "./test/support/patience.js";
 import {
@@ -46,7 +46,7 @@ function virtualTime(include: string[], exclude: string[] = [], options = {}): T
       name: "virtual time",
       maxWorkers: SHARED_WORKERS,
       include,
-      exclude: [...REAL, ...RELEASE, ...exclude],
+      exclude: [...defaultExclude, ...REAL, ...RELEASE, ...exclude],
       setupFiles: "test/support/seed-math-random.ts",
       isolate: false, // nothing of ours is global, and loading the modules again for each file doubles the time
       ...options,
@@ -80,7 +80,7 @@ function realTime(include: string[], exclude: string[] = [], options = {}): Test
       name: "real time",
       maxWorkers: SHARED_WORKERS,
       include,
-      exclude,
+      exclude: [...defaultExclude, ...exclude],
       globalSetup: ["test/support/programs.ts", "test/support/postgres-template.ts"],
       ...options,
     },

@@ -28,11 +28,12 @@ it.for(Object.entries(SUITES))("the workflow runs the suite %s", ([, commands]) 
     expect(readFileSync(join(ROOT, file), "utf8")).toContain(command);
 });
 
-it("every test file belongs to a suite", async () => {
+it("every test file belongs to a suite, and none of an installed package does", async () => {
   const inSuites = new Set((await Promise.all(Object.keys(SUITES).map(filesOf))).flat());
   const all = readdirSync(join(ROOT, "test"), { recursive: true, encoding: "utf8" })
     .filter((file) => /\.test\.\w+$/.test(file) && !file.includes("node_modules"))
     .map((file) => join(ROOT, "test", file));
   expect(all).toContain(join(ROOT, "test/package/suites.test.ts"));
   expect(all.filter((file) => !inSuites.has(file))).toEqual([]);
+  expect([...inSuites].filter((file) => !all.includes(file))).toEqual([]);
 });
