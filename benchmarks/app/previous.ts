@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { compiledFolder } from "../harness/child-process.js";
 
-export const PREVIOUS_VERSION = "0.4.0";
+export const PREVIOUS_VERSION = "0.5.0";
 /** Its commit, which also names its variant in the results. */
-export const PREVIOUS = "ca6f2a5a";
+export const PREVIOUS = "d39edd44";
 
 export type Release = "startApp" | typeof PREVIOUS;
 

@@ -40,6 +40,7 @@ function kindOf({ actorKind, sendToActor }: Release, isLast: boolean, started: (
 it.for([
   ["current", PREVIOUS],
   [PREVIOUS, "current"],
+  ["ca6f2a5a", "current"],
   ["14d962d3", "current"],
   ["ffb50437", "current"],
   ["9c5d8c58", "current"],

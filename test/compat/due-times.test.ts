@@ -5,7 +5,7 @@ import { hosting, snooze, type Tasks, tasks } from "../../src/services.js";
 import { loadPackedRelease } from "../simulation/packed-release.js";
 import { World } from "../tree/node/kit.js";
 import { stopPostgres, writeDump } from "./postgres-dumps.js";
-import { loadRelease, PREVIOUS } from "./releases.js";
+import { loadRelease } from "./releases.js";
 import { withQueue } from "./stored-backlog.js";
 import { dataFolder } from "./stored-formats.js";
 
@@ -35,7 +35,7 @@ async function leaveDelayed(queue: Tasks): Promise<void> {
 }
 
 test("after a rollback, each snoozed and rescheduled task runs once, when it is due", async () => {
-  const [latest, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+  const [latest, previous] = await Promise.all([loadRelease("current"), loadRelease("ca6f2a5a")]);
   await using data = await dataFolder();
   await writeDump(data.path, async (connectionString) => {
     await withQueue(latest, connectionString, leaveDelayed);
@@ -54,7 +54,7 @@ test("after a rollback, each snoozed and rescheduled task runs once, when it is 
 });
 
 test("under an older root, a snooze is a failed attempt with its delay, and reschedule is rejected", async () => {
-  const old = await loadPackedRelease<typeof current>(PREVIOUS);
+  const old = await loadPackedRelease<typeof current>("ca6f2a5a");
   const world = new World();
   const { clock } = world;
   const logged: object[] = [];

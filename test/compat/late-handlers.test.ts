@@ -3,10 +3,9 @@ import { expect, test } from "vitest";
 import { createNode, pool, poolAt } from "../../src/index.js";
 import { loadPackedRelease } from "../simulation/packed-release.js";
 import { World } from "../tree/node/kit.js";
-import { PREVIOUS } from "./releases.js";
 
 const current = { createNode, pool, poolAt };
-const old = await loadPackedRelease<typeof current>(PREVIOUS);
+const old = await loadPackedRelease<typeof current>("ca6f2a5a");
 
 test.each([
   ["an older parent", old, current, false],

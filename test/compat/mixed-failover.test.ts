@@ -5,7 +5,7 @@ import { findPostgres, startPostgres } from "../support/postgres.js";
 import { runProgram } from "../tree/supervision/processes.js";
 import { modulesOf, PREVIOUS } from "./releases.js";
 
-test(`replaces a killed root of ${PREVIOUS} without an election, and leaves it its lock`, async () => {
+test(`replaces a killed root of ${PREVIOUS} without an election, and frees its lock`, async () => {
   await using postgres = await startPostgres(await findPostgres());
   const options = { name: "shop", storage: postgres.connectionString };
   const settings = JSON.stringify({ ...options, failoverMs: 120_000 });
@@ -16,5 +16,6 @@ test(`replaces a killed root of ${PREVIOUS} without an election, and leaves it i
   // An election would take 45 seconds.
   await app.store.get("any", { timeoutMs: 30_000 });
   expect(app.isRoot).toBe(true);
-  expect(await app.locks.tryAcquire("till")).toBeNull();
+  await using held = await app.locks.acquire("till", { timeoutMs: 30_000 });
+  expect(held.names).toEqual(["till"]);
 });

@@ -40,7 +40,7 @@ test.for(OLDER)("under a root of %s, the services reject with an error that name
   await expect(current.workstreams(node).open("docs")).rejects.toMatchObject(TOO_OLD);
 });
 
-test.for([PREVIOUS, ...OLDER])("a client of %s creates and runs a task under this root", async (name) => {
+test.for([PREVIOUS, "ca6f2a5a", ...OLDER])("a client of %s creates and runs a task under this root", async (name) => {
   const older = await loadRelease(name);
   const queue = older.tasks(await childUnder(current, older));
   await queue.work({ echo: ({ input }) => input });

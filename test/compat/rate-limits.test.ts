@@ -4,13 +4,12 @@ import { createNode, memoryLog } from "../../src/index.js";
 import { hosting, type Tasks, tasks } from "../../src/services.js";
 import { loadPackedRelease } from "../simulation/packed-release.js";
 import { World } from "../tree/node/kit.js";
-import { PREVIOUS } from "./releases.js";
 
 const current = { createNode, memoryLog, hosting, tasks };
 const MAIL = { type: "mail", rateLimit: { max: 1, perMs: 100 }, limit: { key: "all", max: 20 } };
 
 test.each(["current", "previous"] as const)("the %s release starts the tasks that both have queued", async (last) => {
-  const previous = await loadPackedRelease<typeof current>(PREVIOUS);
+  const previous = await loadPackedRelease<typeof current>("ca6f2a5a");
   const world = new World();
   const { clock } = world;
   const log = memoryLog({ clock });

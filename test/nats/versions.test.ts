@@ -33,7 +33,17 @@ async function start(version: Version, options: Omit<NodeOptions, "transport">):
   return node;
 }
 
-const RELEASES = [PREVIOUS, "14d962d3", "ffb50437", "9c5d8c58", "13405a03", "fb408a5", "protocol-2", "protocol-1"];
+const RELEASES = [
+  PREVIOUS,
+  "ca6f2a5a",
+  "14d962d3",
+  "ffb50437",
+  "9c5d8c58",
+  "13405a03",
+  "fb408a5",
+  "protocol-2",
+  "protocol-1",
+];
 
 describe.each(RELEASES)("beside %s.tgz", (name) => {
   let earlier: Version;
