@@ -210,14 +210,14 @@ export function followTask(board: Board, { id, taskType }: RequestOf<"task.follo
 export function cancelTask(
   board: Board,
   id: string,
-  cancellation: Signed & { readonly ifState?: string; readonly replacedBy?: string },
+  cancellation: Signed & Pick<RequestOf<"task.cancel">, "ifState" | "replacedBy" | "failure">,
 ): TaskOutcome {
   const { state } = board.stand(id);
-  const { reason, by, replacedBy, ifState = state } = cancellation;
+  const { reason, by, replacedBy, failure, ifState = state } = cancellation;
   if (board.end(id) !== undefined || state !== ifState) return { type: "task.cancelled", state };
   const message = `${board.actor(by)} cancelled it${reason === "" ? "" : `: ${reason}`}`;
   if (replacedBy !== undefined) markReplaced(board, id, replacedBy);
-  endEarly(board, id, { state: "cancelled", message });
+  endEarly(board, id, { state: "cancelled", message, ...(failure && { failure }) });
   return { type: "task.cancelled", state: "cancelled" };
 }
 

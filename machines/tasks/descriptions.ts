@@ -35,6 +35,8 @@ export interface TaskDescription extends TaskSummary {
   readonly dueMs: number | null;
   /** Present while it waits because its type is paused. */
   readonly isPaused?: true;
+  /** Present while its handler still runs after a timeout or a cancellation. */
+  readonly isHandlerRunning?: true;
   /** The node that created it, if known. */
   readonly by: string | null;
   readonly priority: number;

@@ -18,7 +18,7 @@ import { forgetRetrying, rememberRetrying } from "./retrying.js";
 import { forgetRevoked, handlerWaitMs, rememberRevoked } from "./revoked-claims.js";
 import { type Claim, type Stand, type Task, toTaskRow } from "./rows.js";
 
-type Ending = Pick<TaskEnd, "state" | "message" | "result"> & Partial<Pick<TaskEnd, "by">>;
+type Ending = Pick<TaskEnd, "state" | "message" | "result" | "failure"> & Partial<Pick<TaskEnd, "by">>;
 
 const EVENTS = {
   completed: "task.completed",
@@ -32,7 +32,7 @@ const FAILURES_MAX = 10;
 const FAILURES_BYTES_MAX = 32_768;
 
 /** Whoever wants to know is told. */
-export function endTask(board: Board, id: string, { state, message, by = null, result }: Ending): void {
+export function endTask(board: Board, id: string, { state, message, by = null, result, failure }: Ending): void {
   const task = board.task(id);
   const stand = board.stand(id);
   board.move(id, EVENTS[state]);
@@ -41,7 +41,8 @@ export function endTask(board: Board, id: string, { state, message, by = null, r
   else stopWaiting(board, task, stand);
   forgetRetrying(board, id, stand);
   endLatest(board, task, state !== "completed");
-  const whole: TaskEnd = { type: "task.ended", id, state, round: stand.round, message, by, result };
+  const plain: TaskEnd = { type: "task.ended", id, state, round: stand.round, message, by, result };
+  const whole = failure === undefined ? plain : { ...plain, failure };
   const end = shortEnd(board, whole);
   endBlocking(board, end);
   if (!offerResult(board, id)) board.notify(task.creator, end);
@@ -57,7 +58,7 @@ export function shortEnd(board: Board, end: TaskEnd): TaskEnd {
   if (end.state === "dead") return withFailure(board, end);
   const bytes = weigh(end.result);
   const isInline = bytes <= INLINE_BYTES_MAX && !board.isFull;
-  board.count(end.message.length + (isInline ? bytes : 0));
+  board.count(end.message.length + weigh(end.failure) + (isInline ? bytes : 0));
   return isInline || bytes === 0 ? end : { ...end, result: undefined, isLarge: true };
 }
 

@@ -51,6 +51,7 @@ export function describeTask(board: Board, id: string): TaskDescription {
     dueMs: stand.state === "delayed" ? dueMsOf(board, task, stand) : null,
     ...(progress !== undefined && { progress }),
     ...(isPaused && { isPaused }),
+    ...(revokedClaimOf(board, id) !== undefined && { isHandlerRunning: true }),
     ...(task.fairKey !== null && { fairKey: task.fairKey }),
     ...(task.limits !== null && { limits: limitsOf(task) }),
     failures: board.failures(id),

@@ -6,11 +6,9 @@
  * every reader looks up the claim as well.
  */
 import { graceMsOf } from "../state/grace-period.js";
+import { HANDLER_RUNS } from "../state/legacy-wording.js";
 import type { Board } from "./board.js";
 import type { Claim, Task } from "./rows.js";
-
-/** In the explanation of an ended task. Orchestrators look for it, also those of other releases. */
-export const HANDLER_RUNS = "; its handler still runs at ";
 
 const NAMED_MAX = 3;
 /** An explanation is also made for each task that expires, so it must stay cheap after a bulk cancellation. */

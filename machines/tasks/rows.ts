@@ -1,5 +1,6 @@
 /** What the log keeps of each task: lists instead of objects, and no defaults. The names of the fields would be most of a record. */
 import type { SortKey } from "../state/sorted-set.js";
+import type { StoredError } from "../state/stored-error.js";
 import type { TaskFailure } from "./descriptions.js";
 import type { Needs } from "./fitting.js";
 import type { RateLimit, TaskActor, TaskLimit, TaskTerms, TaskWish } from "./requests.js";
@@ -254,7 +255,14 @@ export function toClaim(lease: string, token: number, row: ClaimRow): Claim {
   return row.length === 6 ? claim : { ...claim, moreKeys: row[6] };
 }
 
-export type EndRow = readonly [stand: StandRow, message: string, by: string | null, result?: unknown];
+export type EndRow = readonly [
+  stand: StandRow,
+  message: string,
+  by: string | null,
+  result?: unknown,
+  /** Of a cancellation, after a `result` of null. Release 0.5.0 ignores it. */
+  failure?: StoredError,
+];
 
 export function startedMsOf([stand]: EndRow): number | null {
   return stand[11] ?? null;

@@ -22,7 +22,12 @@ type AttemptEnd =
   | { readonly status: "completed"; readonly result?: unknown; readonly isUndoable?: boolean }
   | { readonly status: "failed"; readonly error: StepError }
   /** `unrunnable`: it has certainly not begun. `lost`: whoever ran it is gone. */
-  | { readonly status: "skipped" | "unrunnable" | "lost"; readonly reason: string };
+  | {
+      readonly status: "skipped" | "unrunnable" | "lost";
+      readonly reason: string;
+      /** With `unrunnable`: a pause or a stop took the attempt back, so its step is ready again. */
+      readonly isWithdrawn?: boolean;
+    };
 
 export interface AttemptRules {
   readonly interruptionsMax: number;

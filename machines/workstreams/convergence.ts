@@ -1,4 +1,5 @@
 /** What follows in a group from whatever has happened: which streams start, when they converge, when it ends. */
+import { MERGE_FAILED, saysMergeFailed } from "../state/legacy-wording.js";
 import { addChore, withdrawTask } from "./chores.js";
 import { clip, type Desk, type Group, type Stream } from "./desk.js";
 import { describeConflict } from "./file-changes.js";
@@ -8,9 +9,6 @@ import { refuse } from "./refusals.js";
 import { type Chore, type FieldsOf, hasWorkspaces, type Refused } from "./requests.js";
 import { waitingAttempts } from "./resources.js";
 import { hasResult, isLost } from "./workstream.js";
-
-/** Begins the stored message of a group whose merge failed, in every release. */
-const MERGE_FAILED = "the files could not be merged";
 
 export function advance(desk: Desk, group: string): void {
   if (desk.group(group).state !== "running" || desk.group(group).isTidying) return;
@@ -96,11 +94,11 @@ export function endMerge(
   }
   desk.changeGroup(group, { merging: null, conflicts });
   const why = error ?? conflicts.map(describeConflict).join("; ");
-  stopGroup(desk, group, { state: "failed", message: clip(`${MERGE_FAILED}: ${why}`) });
+  stopGroup(desk, group, { state: "failed", message: clip(`${MERGE_FAILED}: ${why}`), isMergeFailure: true });
 }
 
 export function hasFailedMerge({ ending }: Group): boolean {
-  return ending?.state === "failed" && ending.message.startsWith(MERGE_FAILED);
+  return ending?.state === "failed" && (ending.isMergeFailure ?? saysMergeFailed(ending.message));
 }
 
 /** Reopens a group whose merge failed. Does nothing if the merge has been retried already. */
@@ -173,7 +171,10 @@ export function endGroup(desk: Desk, group: string): void {
   const failures = streams.flatMap(({ id, state, message }) =>
     state === "failed" ? [`${id} failed: ${message}`] : [],
   );
-  const failed = failures.length === 0 ? null : ({ state: "failed", message: clip(failures.join("; ")) } as const);
+  const failed =
+    failures.length === 0
+      ? null
+      : ({ state: "failed", message: clip(failures.join("; ")), isMergeFailure: false } as const);
   // A cancellation during the last merge came too late.
   const ending = isWhole(streams) ? null : (desk.group(group).ending ?? failed);
   const state = ending?.state ?? "converged";

@@ -26,7 +26,12 @@ export interface Group extends GroupSummary {
   /** Its workspaces are being removed: that is the last thing that it does. */
   readonly isTidying: boolean;
   /** How it is to end, once its handlers have. */
-  readonly ending: { readonly state: "failed" | "cancelled"; readonly message: string } | null;
+  readonly ending: {
+    readonly state: "failed" | "cancelled";
+    readonly message: string;
+    /** Absent for a cancellation, and in the records of 0.5.0. */
+    readonly isMergeFailure?: boolean;
+  } | null;
   readonly conflicts: readonly FileConflict[];
 }
 

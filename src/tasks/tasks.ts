@@ -9,7 +9,14 @@ import type {
   WorkerDescription,
 } from "../../machines/tasks/descriptions.js";
 import { ROOT_TOO_OLD } from "../../machines/tasks/refusals.js";
-import type { Signed, TaskAnswer, TaskNotice, TaskRequest, TaskWish } from "../../machines/tasks/requests.js";
+import type {
+  Signed,
+  TaskAnswer,
+  RequestOf,
+  TaskNotice,
+  TaskRequest,
+  TaskWish,
+} from "../../machines/tasks/requests.js";
 import { fullNotice } from "../../machines/tasks/short-forms.js";
 import { TASK_STATES, type TaskState } from "../../machines/tasks/task.js";
 import { InvalidOptionError, RequestRefusedError } from "../base/errors.js";
@@ -114,6 +121,13 @@ export function slowQueues(node: Endpoint): Promise<readonly TaskQueue[]> {
   return serviceOf(node).listSlowQueues(node.clock.wallNow());
 }
 
+type Withdrawal = Omit<RequestOf<"task.cancel">, "type">;
+
+/** Cancels the task of a workflow step, with a `failure` that the task's followers receive. */
+export function withdrawTask(node: Endpoint, withdrawal: Withdrawal): Promise<void> {
+  return serviceOf(node).withdraw(withdrawal);
+}
+
 export function heldTasksOf(node: Endpoint): HeldTasks {
   return serviceOf(node).held;
 }
@@ -202,6 +216,11 @@ class TasksOfNode implements Tasks {
     const request = { type: "task.cancel", id: taskName("id", id), ...signed(options), ...guard } as const;
     // A cancellation is still sent after its caller has stopped waiting.
     return (await this.#board.within(within, () => this.#board.insist<"task.cancelled">(request))).state;
+  }
+
+  async withdraw(withdrawal: Withdrawal): Promise<void> {
+    const request = { type: "task.cancel", ...withdrawal, ...signed(withdrawal) } as const;
+    await this.#board.within(undefined, () => this.#board.insist(request));
   }
 
   async reschedule(id: string, options: RescheduleOptions, wait?: HostWaitOptions): Promise<boolean> {

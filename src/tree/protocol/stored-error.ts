@@ -1,5 +1,6 @@
 /** Converts what a task handler or a workflow step threw into the form that is stored. */
 import { types } from "node:util";
+import { refusalReasonIn } from "../../../machines/state/legacy-wording.js";
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import { isDueToCancellation, type StepError } from "../../../machines/workflows/retry.js";
 import { codeOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
@@ -32,6 +33,13 @@ interface Budget {
  */
 export function toStoredError(thrown: unknown): StoredError {
   return convert(thrown, { left: BUDGET }, []);
+}
+
+/** Returns the `reason` of a stored `RequestRefusedError`, or undefined for any other error. */
+export function refusalReasonOf({ code, details, message }: StoredError): string | undefined {
+  if (code !== "REQUEST_REFUSED") return undefined;
+  const reason = propertyOf(details, "reason");
+  return typeof reason === "string" ? reason : refusalReasonIn(message);
 }
 
 export interface RetryHints {
@@ -76,7 +84,7 @@ function convert(thrown: unknown, nested: Budget, outer: readonly unknown[]): St
 function describe(thrown: unknown, budget: Budget, stackMax: number): StoredError {
   const [name, stack, code] = [propertyOf(thrown, "name"), propertyOf(thrown, "stack"), codeOf(thrown)];
   const isRecord = typeof thrown === "object" && thrown !== null && !isError(thrown);
-  const source = isRecord ? thrown : isMeantForCallers(thrown) ? propertyOf(thrown, "details") : undefined;
+  const source = isRecord ? thrown : detailsOf(thrown);
   const details = copyOf(source, budget, 0);
   const message = textOf(thrown);
   const hasNoMessage = isRecord && details !== undefined && message.includes("[object Object]");
@@ -87,6 +95,12 @@ function describe(thrown: unknown, budget: Budget, stackMax: number): StoredErro
     ...(typeof stack === "string" && { stack: cutStack(stack, message, stackMax) }),
     ...(details !== undefined && { details }),
   };
+}
+
+/** A rejection's `reason` goes into `details`, because 0.5.0 accepts no further field in a step's error. */
+function detailsOf(thrown: unknown): unknown {
+  if (isMeantForCallers(thrown)) return propertyOf(thrown, "details");
+  return codeOf(thrown) === "REQUEST_REFUSED" ? { reason: propertyOf(thrown, "reason") } : undefined;
 }
 
 function jsonOf(details: unknown): string {

@@ -1,4 +1,5 @@
 /** Executors at other nodes than the orchestrator's. They need no state: a step arrives as a handoff, and its outcome is the answer. */
+import { NODE_STOPPED } from "../../../machines/state/legacy-wording.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import { whenAborted } from "../../base/async/abort.js";
 import { sleepForLimit } from "../../base/async/sleep.js";
@@ -21,7 +22,6 @@ import type { HandoffMessage } from "../handoff/schema.js";
 import { fromHandoff } from "./assignment.js";
 import { attemptIsOver, execute, type Executor, timedOut } from "./executor.js";
 import { fetchHandoff, isEnvelope } from "./large-context.js";
-import { NODE_STOPPED } from "./remote.js";
 import { RunningExecutors } from "./running-executors.js";
 
 /** Executors by the type of step that they run. */
@@ -131,7 +131,7 @@ async function answerInTime(
     String(propertyOf(metadata, "stepId")),
     propertyOf(propertyOf(metadata, "step"), "timeoutMs"),
   ];
-  const stopped = { status: "unrunnable", reason: NODE_STOPPED } as const;
+  const stopped = { status: "unrunnable", reason: NODE_STOPPED, isWithdrawn: true } as const;
   if (stopping.aborted) return stopped;
   const over = guardedController(`step ${stepId}`);
   const finished = new AbortController();

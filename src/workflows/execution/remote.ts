@@ -1,4 +1,5 @@
 /** Turns what a node, a worker or a child workflow answered, or the failure to reach it, into an attempt's outcome. */
+import { saysNodeStopped } from "../../../machines/state/legacy-wording.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
 import { shortText } from "../definition/json.js";
@@ -20,9 +21,6 @@ const ABSENT: ReadonlySet<string> = new Set([
   "NODE_ENDED",
 ]);
 
-/** The reason of the `unrunnable` outcome of an attempt whose node has stopped in order. */
-export const NODE_STOPPED = "its node has stopped";
-
 export function notDelivered({ assignment }: Attempt, error: unknown): AttemptOutcome {
   const [code, refusal, reason] = [codeOf(error), propertyOf(error, "reason"), shortText(textOf(error))];
   if (refusal === "UNKNOWN_TASK" || code === "LEASE_LOST") return { status: "lost", reason };
@@ -37,8 +35,11 @@ export function readAnswer({ assignment: { stepId }, valueBytesMax }: Attempt, a
   const status = propertyOf(answer, "status");
   if (status === "completed") return completed(stepId, propertyOf(answer, "result"), valueBytesMax);
   if (status === "failed") return { status, error: readStepError(propertyOf(answer, "error")) };
-  if (status === "skipped" || status === "unrunnable" || status === "lost")
-    return { status, reason: shortText(textOf(propertyOf(answer, "reason"))) };
+  if (status === "skipped" || status === "unrunnable" || status === "lost") {
+    const reason = shortText(textOf(propertyOf(answer, "reason")));
+    const isWithdrawn = propertyOf(answer, "isWithdrawn") === true || saysNodeStopped(reason);
+    return { status, reason, ...(isWithdrawn && { isWithdrawn }) };
+  }
   return failedForGood(
     "INVALID_RESULT",
     `step ${stepId}: the answer must be an outcome such as { status: "completed", result }`,

@@ -1,8 +1,7 @@
 /** Runs an attempt as a task. The task queue measures `timeoutMs`, from the handler's start and without an orchestrator. */
 import { graceMsOf } from "../../../machines/state/grace-period.js";
+import { HALTED, saysHandlerRuns } from "../../../machines/state/legacy-wording.js";
 import { isSameData } from "../../../machines/state/plain-data.js";
-import { HANDLER_RUNS } from "../../../machines/tasks/revoked-claims.js";
-import type { TaskState } from "../../../machines/tasks/task.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import { retryDelayMs } from "../../../machines/workflows/retry.js";
 import { sleep, sleepForLimit } from "../../base/async/sleep.js";
@@ -13,25 +12,19 @@ import type { Meta } from "../../tree/protocol/messages.js";
 import { isSnooze } from "../../tasks/snooze.js";
 import { fitsTask } from "../../tasks/task-options.js";
 import { tasks } from "../../tasks/tasks.js";
+import { refusalReasonOf } from "../../tree/protocol/stored-error.js";
 import { readStepError, toStepError } from "../definition/step-error.js";
 import { taskTypeOf } from "./agents.js";
 import type { Attempt } from "./attempt.js";
 import { failedForGood, timedOut } from "./executor.js";
 import { sendHandoff } from "./large-context.js";
 import { notDelivered, readAnswer, reportProgress } from "./remote.js";
+import { withdraw, withdrawnOutcome } from "./task-withdrawal.js";
 
 /** How often the task's progress is read. */
 const PROGRESS_MS = 1_000;
 /** How long a task may be without any able worker until its step is unrunnable: a restart takes less. */
 const DESERTED_MS = 10_000;
-
-/** These go into the reason of a cancellation, where the next orchestrator finds them, too. */
-const NO_WORKER = "its step is unrunnable: ";
-/** Counts as an interruption, or a step that kills its only worker would do so for ever. */
-const WORKER_LOST = "its step has lost its worker: ";
-
-/** The reason of the `unrunnable` outcome of a task that was withdrawn before it started. */
-export const WITHDRAWN = "it was paused or cancelled while it waited for a worker";
 
 export async function runAsTask(node: Endpoint, attempt: Attempt, meta: Meta | null): Promise<AttemptOutcome> {
   const { id, assignment } = attempt;
@@ -48,7 +41,7 @@ export async function runAsTask(node: Endpoint, attempt: Attempt, meta: Meta | n
   const watching = new AbortController();
   const send = async (input: object): Promise<AttemptOutcome> => {
     const { obstacle, result } = await (attempt.creation = tasks(node).create({ ...spec, input }));
-    if (obstacle !== null) await withdraw(node, id, NO_WORKER + obstacle);
+    if (obstacle !== null) await withdraw(node, id, { code: "NO_WORKER", message: obstacle });
     void followTask(node, attempt, watching.signal);
     return readAnswer(attempt, await result);
   };
@@ -75,24 +68,15 @@ export async function taskEndedMs(node: Endpoint, { id }: Attempt): Promise<numb
   }
 }
 
-async function withdraw(node: Endpoint, id: string, reason: string, ifState: TaskState = "waiting"): Promise<void> {
-  await tasks(node)
-    .cancel(id, { reason, ifState })
-    .catch(() => {});
-}
-
 function taskFailed({ assignment: { stepId, step } }: Attempt, error: TaskFailedError): AttemptOutcome {
   const isTimeout = error.failure?.code === "TIMED_OUT";
   if (error.state === "dead" && step.timeoutMs !== undefined && isTimeout) return timedOut(stepId, step.timeoutMs);
   // An executor's own errors travel as the task's result, so this is the queue's rejection of that result.
-  if (error.failure?.code === "REQUEST_REFUSED" && error.failure.message.endsWith("(TOO_LARGE)"))
+  if (error.failure !== undefined && refusalReasonOf(error.failure) === "TOO_LARGE")
     return failedForGood("RESULT_TOO_LARGE", `step ${stepId}: ${error.failure.message}`);
   // A root of 0.4.0 cannot snooze, so the step's own attempt fails with the delay.
   if (isSnooze(error.failure)) return { status: "failed", error: readStepError(error.failure) };
-  const why = error.state === "cancelled" ? error.message : "";
-  const [reason, loss] = [why.split(NO_WORKER)[1], why.split(WORKER_LOST)[1]];
-  if (loss !== undefined) return { status: "lost", reason: loss };
-  return reason === undefined ? { status: "failed", error: toStepError(error) } : { status: "unrunnable", reason };
+  return withdrawnOutcome(error) ?? { status: "failed", error: toStepError(error) };
 }
 
 function isRetriedTimeout({ assignment: { step, attempt } }: Attempt, outcome: AttemptOutcome): boolean {
@@ -105,7 +89,7 @@ async function awaitHandler(node: Endpoint, attempt: Attempt): Promise<void> {
   const graceMs = graceMsOf(attempt.assignment.step.timeoutMs);
   for (let waitedMs = 0; waitedMs < graceMs && !attempt.isOver; waitedMs += PROGRESS_MS) {
     const task = await check(node, attempt);
-    if (task?.explanation.includes(HANDLER_RUNS) !== true) return;
+    if (task === null || !(task.isHandlerRunning ?? saysHandlerRuns(task.explanation))) return;
     await sleepForLimit(node.clock, PROGRESS_MS, attempt.signal);
   }
 }
@@ -120,8 +104,9 @@ async function followTask(node: Endpoint, attempt: Attempt, signal: AbortSignal)
     if (task === null) continue;
     if (!isSameData(last, task.progress)) reportProgress(attempt, (last = task.progress));
     desertedMs = task.obstacle === null ? 0 : desertedMs + PROGRESS_MS;
-    if (desertedMs >= DESERTED_MS)
-      await withdraw(node, task.id, (task.interruptions > 0 ? WORKER_LOST : NO_WORKER) + task.explanation);
+    if (desertedMs < DESERTED_MS) continue;
+    const code = task.interruptions > 0 ? "WORKER_LOST" : "NO_WORKER";
+    await withdraw(node, task.id, { code, message: task.explanation });
   }
 }
 
@@ -131,6 +116,6 @@ async function check(node: Endpoint, attempt: Attempt) {
     .explain(attempt.id)
     .catch(() => null);
   if ((task?.state === "waiting" || task?.state === "delayed") && attempt.isHalted && !attempt.isOver)
-    await withdraw(node, task.id, NO_WORKER + WITHDRAWN, task.state);
+    await withdraw(node, task.id, { code: "STEP_HALTED", message: HALTED }, task.state);
   return task;
 }

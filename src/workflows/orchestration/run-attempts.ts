@@ -18,9 +18,7 @@ import type { Endpoint } from "../../tree/node/node.js";
 import { toStepError } from "../definition/step-error.js";
 import { Attempt, type AttemptPort } from "../execution/attempt.js";
 import type { AbortReason } from "../execution/executor.js";
-import { NODE_STOPPED } from "../execution/remote.js";
 import type { RunningExecutors } from "../execution/running-executors.js";
-import { WITHDRAWN } from "../execution/task-steps.js";
 import { pauseAfterMs, wallMs } from "../execution/waiting.js";
 import { type RecallsPort, RunRecalls } from "./run-recalls.js";
 import type { Operation, RunWriter } from "./run-writer.js";
@@ -181,7 +179,7 @@ export class RunAttempts {
   }
 
   #ending(attempt: Attempt, outcome: AttemptOutcome): Operation {
-    const isWithdrawn = outcome.status === "unrunnable" && [WITHDRAWN, NODE_STOPPED].includes(outcome.reason);
+    const isWithdrawn = outcome.status === "unrunnable" && outcome.isWithdrawn === true;
     const end = (run: Run, step: Step): void => {
       if (isWithdrawn && step.record.isCancelling !== true) run.move(step, "step.returned");
       else endAttempt(run, step, outcome, this.#port.rules);
