@@ -2,7 +2,7 @@
  * The signal that a handler gets. Node ends the process when a listener at an AbortSignal throws, and it is we who abort this
  * one: what its listeners throw is complained of instead.
  */
-import { callUser, type Complain, surface } from "./mishaps.js";
+import { callListener, type Complain, surface } from "./mishaps.js";
 
 type Hear = (event: Event) => void;
 type Listener = Hear | { handleEvent: Hear };
@@ -19,7 +19,7 @@ export function guardSignal(signal: AbortSignal, complain: Complain): void {
   const guard = (listener: Listener): Hear => {
     const hear: Hear = (event) =>
       typeof listener === "function" ? listener.call(signal, event) : listener.handleEvent(event);
-    const known = guarded.get(listener) ?? ((event) => callUser(hear, event, complain));
+    const known = guarded.get(listener) ?? ((event) => callListener(hear, event, complain));
     guarded.set(listener, known);
     return known;
   };

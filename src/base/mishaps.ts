@@ -6,6 +6,7 @@
  */
 
 import { types } from "node:util";
+import { runDetached } from "./async-context.js";
 import { deliverIfExiting } from "./logging/last-warnings.js";
 import { safeLine, safeStack } from "./logging/safe-text.js";
 import { userCodeObserver } from "./user-code-observer.js";
@@ -27,6 +28,15 @@ export function callUser<Argument>(
   } catch (thrown) {
     complain(thrown); // MH1
   }
+}
+
+/** As `callUser`, for a listener, which must not see the context of the caller that has caused the event. */
+export function callListener<Argument>(
+  listener: (argument: Argument) => unknown,
+  argument: Argument,
+  complain: Complain,
+): void {
+  runDetached(() => callUser(listener, argument, complain));
 }
 
 /** Tells of an error as a warning of the process, whose `cause` it is, and whose `code` it has. */

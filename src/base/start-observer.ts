@@ -24,7 +24,7 @@ interface Scope {
 }
 
 const observers = new Set<StartObserver>();
-const scopes = new AsyncLocalStorage<Scope>();
+export const startScopes: AsyncLocalStorage<Scope> = new AsyncLocalStorage();
 
 /** Observes the starts of all nodes of this thread below the replica, until the result is disposed. */
 export function observeStarts(observer: StartObserver): Disposable {
@@ -32,7 +32,7 @@ export function observeStarts(observer: StartObserver): Disposable {
   return {
     [Symbol.dispose]: () => {
       observers.delete(observer);
-      if (observers.size === 0) scopes.disable();
+      if (observers.size === 0) startScopes.disable();
     },
   };
 }
@@ -50,7 +50,7 @@ export function observerOf(path: string): StartObserver | undefined {
 
 async function runObserved<Result>(scope: Scope, start: () => Promise<Result>): Promise<Result> {
   try {
-    return await scopes.run(scope, start);
+    return await startScopes.run(scope, start);
   } finally {
     scope.observer = null;
   }
@@ -58,10 +58,10 @@ async function runObserved<Result>(scope: Scope, start: () => Promise<Result>): 
 
 /** Runs code that a start may depend on, such as the handler of a task that it awaits. */
 export function runForStart<Result>(observer: StartObserver, code: () => Result): Result {
-  return observers.has(observer) ? scopes.run({ observer }, code) : code();
+  return observers.has(observer) ? startScopes.run({ observer }, code) : code();
 }
 
 /** Returns the observer of the start that the caller is part of, if any. */
 export function currentStart(): StartObserver | null {
-  return scopes.getStore()?.observer ?? null;
+  return startScopes.getStore()?.observer ?? null;
 }

@@ -1,7 +1,7 @@
 /** Hosts a pure machine of the user's own on any log. */
 import type { AlarmChange, LogMachine, Notice } from "../../machines/state/log-machine.js";
 import { RequestRefusedError } from "../base/errors.js";
-import { callUser, surface } from "../base/mishaps.js";
+import { callListener, surface } from "../base/mishaps.js";
 import { known, withMethods } from "../base/option-checks.js";
 import type { Clock } from "../base/time/clock.js";
 import { realClock } from "../base/time/real-clock.js";
@@ -122,7 +122,7 @@ class Host<Request, Answer, Told> implements HostedMachine<Request, Answer> {
   async #decide(step: Decide<Step<Answer, Told>>): Promise<Step<Answer, Told>> {
     const decided = await this.#alarms.decide(step, ({ alarms }) => alarms);
     for (const notice of decided.notices) {
-      callUser(this.#onNotice, notice, (thrown) => surface(thrown, "onNotice of a hosted machine failed"));
+      callListener(this.#onNotice, notice, (thrown) => surface(thrown, "onNotice of a hosted machine failed"));
     }
     return decided;
   }

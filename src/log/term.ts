@@ -1,7 +1,7 @@
 /** One holding of a log, as its user has it. */
 import { TermOverError } from "../base/errors.js";
 import { guardedController } from "../base/guarded-signal.js";
-import { callUser, surface } from "../base/mishaps.js";
+import { callListener, surface } from "../base/mishaps.js";
 import { assertToken } from "../tree/protocol/path.js";
 import type { Subscription } from "../tree/transport/transport.js";
 import type { Decide } from "./decisions.js";
@@ -171,7 +171,7 @@ export class HeldTerm implements Term {
 
   #tell(isSure: boolean): void {
     for (const listener of this.#listeners) {
-      callUser(listener, isSure, (thrown) => surface(thrown, "a listener of a term failed"));
+      callListener(listener, isSure, (thrown) => surface(thrown, "a listener of a term failed"));
     }
   }
 }

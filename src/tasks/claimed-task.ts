@@ -2,6 +2,7 @@
 import { spokenDuration } from "../../machines/state/spoken-duration.js";
 import { graceMsOf } from "../../machines/state/grace-period.js";
 import type { Assignment, RequestOf } from "../../machines/tasks/requests.js";
+import { runDetached } from "../base/async-context.js";
 import { waitOptionsOf } from "../base/async/deadline.js";
 import type { Registry } from "../tree/calls/registry.js";
 import { TaskRevokedError } from "../base/errors.js";
@@ -368,7 +369,7 @@ export class Claim implements ClaimedTask {
   }
 
   #call(handler: (task: RunningTask) => unknown, task: RunningTask): unknown {
-    return this.#measured === undefined ? handler(task) : this.#measured.run(() => handler(task));
+    return runDetached(() => (this.#measured === undefined ? handler(task) : this.#measured.run(() => handler(task))));
   }
 
   /** Handlers may take it from their argument alone, as they do with `input`. */

@@ -2,7 +2,7 @@
 import { bytesOfData } from "../../machines/state/plain-data.js";
 import { type GuardianQuery, STATUS_BYTES_MAX } from "../../machines/workstreams/requests.js";
 import { InvalidOptionError } from "../base/errors.js";
-import { callUser, surface } from "../base/mishaps.js";
+import { callListener, surface } from "../base/mishaps.js";
 import { callable } from "../base/option-checks.js";
 import type { AttemptPort } from "./attempt-port.js";
 import { copyOf } from "./copy.js";
@@ -48,7 +48,7 @@ export class Heart {
   answer(query: GuardianQuery): void {
     if (this.isMuted) return;
     this.#isAsked = false;
-    callUser(this.#listener, query, (thrown) => surface(thrown, `onQuery of workstream ${this.#port.id} failed`));
+    callListener(this.#listener, query, (thrown) => surface(thrown, `onQuery of workstream ${this.#port.id} failed`));
     // Only what it achieves from now on speaks against a deadlock.
     if (query.cause === "deadlock") this.#hasProgressed = false;
     this.#isAsked = true;

@@ -8,6 +8,7 @@
  */
 import type { AnyEventObject, AnyStateMachine, StateValue } from "xstate";
 import { nextBackoffMs } from "../../../machines/supervision/backoff.js";
+import { runDetached } from "../../base/async-context.js";
 import { ActorError } from "../../base/errors.js";
 import { codeOf, shortened, textOf, toError } from "../../base/mishaps.js";
 import type { Timer } from "../../base/time/clock.js";
@@ -167,7 +168,7 @@ export class LiveActor implements PlainActorOptions {
     running?.stop();
     for (const waiting of this.#waiting ?? []) waiting.reject(this.#endedError());
     this.#waiting = null;
-    for (const listener of this.#listeners ?? []) listener(null);
+    for (const listener of this.#listeners ?? []) runDetached(() => listener(null));
     this.#listeners = null;
     this.#resolveEnded?.(end);
   }
@@ -218,7 +219,7 @@ export class LiveActor implements PlainActorOptions {
 
   #acceptUnanswered(incoming: Incoming, onError: (error: unknown) => void): void {
     try {
-      const view = this.#accept(incoming, null);
+      const view = runDetached(() => this.#accept(incoming, null));
       if (view instanceof Promise) view.catch(onError);
     } catch (error) {
       onError(error);
@@ -300,7 +301,7 @@ export class LiveActor implements PlainActorOptions {
   }
 
   #publish(): void {
-    if (this.#listeners !== null) for (const listener of this.#listeners) listener(this.view);
+    if (this.#listeners !== null) for (const listener of this.#listeners) runDetached(() => listener(this.view));
   }
 
   #validate(event: AnyEventObject): Validated | Promise<Validated> {
@@ -395,7 +396,7 @@ export class LiveActor implements PlainActorOptions {
       if (count-- === 0) return this.clock.defer(() => this.#drain());
       waiting.delete(next);
       try {
-        const view = this.#process(next.incoming, next.identity);
+        const view = runDetached(() => this.#process(next.incoming, next.identity));
         if (view instanceof Promise) view.then(next.resolve, next.reject);
         else next.resolve(view);
       } catch (error) {

@@ -1,4 +1,5 @@
 /** `app.live.of(kind)`: checks the arguments of each call, and passes it on. */
+import { AsyncResource } from "node:async_hooks";
 import type { AnyStateMachine } from "xstate";
 import { whenAborted } from "../../base/async/abort.js";
 import { deadlineOf, type WaitOptions } from "../../base/async/deadline.js";
@@ -92,7 +93,7 @@ export class LiveKindHandle implements LiveActorsOf {
           reject(error);
         }
       };
-      watches.follow(address, listener, deadline.signal).catch(reject);
+      watches.follow(address, AsyncResource.bind(listener), deadline.signal).catch(reject);
     });
     try {
       return await asLongWait(deadline.race(found), this.#subjectOf(id));

@@ -5,6 +5,7 @@
  * LC2. An event that may have arrived is repeated only to the same start of the id, which knows its number.
  * LC3. An error says `notStarted` only if no attempt can have been applied.
  */
+import { runDetached } from "../../base/async-context.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
 import type { LiveRoute } from "../directory/live-protocol.js";
 import { answerItem, answerItems } from "./answer-send.js";
@@ -99,7 +100,7 @@ export class LiveCalls {
   /** The id's actor is here now, so its calls no longer wait for the root or another replica. */
   started(address: Address): void {
     const queue = this.#queues.get(keyOf(address));
-    if (queue?.isLocal === false) void this.#work(queue);
+    if (queue?.isLocal === false) void runDetached(() => this.#work(queue));
   }
 
   /** Takes the queue over from an earlier call of this method. */
@@ -108,8 +109,11 @@ export class LiveCalls {
     const turn = ++queue.turn;
     const isMine = (): boolean => queue.turn === turn;
     this.#queues.set(queue.key, queue);
+    let isFirst = true;
     for (let failures = 0; isMine() && queue.calls.size > 0 && !client.ended.aborted;) {
-      const attempt = this.#attempt(queue, isMine);
+      // Later attempts carry the events of other callers than the one that has started this loop.
+      const attempt = isFirst ? this.#attempt(queue, isMine) : runDetached(() => this.#attempt(queue, isMine));
+      isFirst = false;
       const isAnswered = await attempt.catch((error: unknown) => isMine() && this.#failed(queue, error));
       if (isAnswered) failures = 0;
       else await client.pause(failures++);

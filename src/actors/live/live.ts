@@ -1,5 +1,6 @@
 /** The live actors of one node. It is made at the first use, and ties them to the node's life. */
 import type { AnyStateMachine } from "xstate";
+import { runDetached } from "../../base/async-context.js";
 import { atMost } from "../../base/async/sleep.js";
 import { NodeEndedError } from "../../base/errors.js";
 import { addService } from "../../tree/node/core/services.js";
@@ -132,7 +133,7 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
     this.#serve();
     this.#actors.set(actor);
     const registered = this.#registrar.started(actor);
-    earlier?.stop("replaced");
+    if (earlier !== undefined) runDetached(() => earlier.stop("replaced"));
     actor.start();
     this.calls.started(actor);
     this.watches.started(actor);

@@ -1,4 +1,5 @@
 /** The caller's side of a watch session: one long poll to a replica, for all actors that are watched there. */
+import { runDetached } from "../../base/async-context.js";
 import { codeOf } from "../../base/mishaps.js";
 import { type LiveClient, mayPass } from "./client.js";
 import { POLL, type PollRequest, WATCH, type WatchedChange, type WatchRequest, type WatchTarget } from "./messages.js";
@@ -45,7 +46,10 @@ export class WatchFeed {
       return this.#client.inTurn(this.#path, async () => !isPointless() && this.#client.call(this.#path, WATCH, input));
     };
     this.#listeners.set(watcher, listener);
-    const begun = request(true).then((isThere) => (isThere ? void this.#poll() : listener(null)), onError);
+    const begun = request(true).then(
+      (isThere) => (isThere ? void runDetached(() => this.#poll()) : listener(null)),
+      onError,
+    );
     return (hasEnded) => {
       this.#listeners.delete(watcher);
       if (!hasEnded) begun.then(() => request(false)).catch(() => {});

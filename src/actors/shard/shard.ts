@@ -319,7 +319,7 @@ export class Shard {
     void validated.then((event) => {
       call.argument = event;
       call.isValidating = false;
-      return resident.drain();
+      return resident.validated(call);
     });
   }
 

@@ -4,7 +4,7 @@
  * Fast because: with a `setImmediate` for each, Node would look after promises in between, and a NATS client would write to
  * its socket after each of a thousand frames; a microtask of its own costs each five times as much (decision 29).
  */
-import { AsyncResource } from "node:async_hooks";
+import { runInRootContext } from "../async-context.js";
 import { inMicrotask } from "../microtask.js";
 import { surface } from "../mishaps.js";
 
@@ -16,7 +16,7 @@ export class Batch<Item> {
   readonly #schedule: (run: () => void) => void;
   readonly #end: (item: Item) => void;
   /** What waits for many requests runs together, and in the asynchronous context of none of them. */
-  readonly #onEnd = new AsyncResource("fractal-tree.Batch").bind((): void => this.#run());
+  readonly #onEnd = (): void => runInRootContext(() => this.#run());
 
   /** `schedule` has its argument called once, later; `end` does what waits for that with one item. */
   constructor(schedule: (run: () => void) => void, end: (item: Item) => void) {

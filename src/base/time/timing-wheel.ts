@@ -8,7 +8,7 @@
  * Timeouts of more than two minutes wait outside the wheel, in one bucket for each minute, and move into it when their
  * minute is near. So they may be years long, and cost an idle process nothing.
  */
-import { AsyncResource } from "node:async_hooks";
+import { runInRootContext } from "../async-context.js";
 import { surface } from "../mishaps.js";
 
 const TICK_MS = 10;
@@ -44,7 +44,7 @@ function cleared(): void {}
 
 export class TimingWheel {
   /** All timers share one native timer, so they run in the asynchronous context of none of them. */
-  readonly #onTimer = new AsyncResource("fractal-tree.TimingWheel").bind((): void => this.#turn());
+  readonly #onTimer = (): void => runInRootContext(() => this.#turn());
   readonly #slots: Set<Entry>[] = Array.from({ length: SLOTS }, () => new Set<Entry>());
   /** Distant timeouts, by the tick at which they move into the wheel. */
   readonly #buckets = new Map<number, Set<Entry>>();

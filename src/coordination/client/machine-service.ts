@@ -1,6 +1,6 @@
 /** A machine of the user's own at the host of a tree, for any node of it. */
 import type { LogMachine } from "../../../machines/state/log-machine.js";
-import { callUser, surface } from "../../base/mishaps.js";
+import { callListener, surface } from "../../base/mishaps.js";
 import { callable } from "../../base/option-checks.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { answerOf } from "./answers.js";
@@ -82,7 +82,7 @@ class UsedMachine<Request, Answer, Told> implements MachineService<Request, Answ
   onNotice(listener: (content: Told) => void): void {
     callable("listener", listener);
     const complain = (thrown: unknown): void => surface(thrown, `a listener of the machine ${this.#service} failed`);
-    this.#client.listen(this.#service, (content) => callUser(listener, content as Told, complain));
+    this.#client.listen(this.#service, (content) => callListener(listener, content as Told, complain));
   }
 
   close(): void {

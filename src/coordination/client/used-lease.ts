@@ -10,7 +10,7 @@ import type { Seen, Told } from "../../../machines/leases/lease-tables.js";
 import { whenAborted } from "../../base/async/abort.js";
 import { LeaseLostError } from "../../base/errors.js";
 import { guardedController } from "../../base/guarded-signal.js";
-import { callUser, surface } from "../../base/mishaps.js";
+import { callListener, surface } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { lastCallOf } from "../../tree/node/core/hooks.js";
 import type { Endpoint } from "../../tree/node/node.js";
@@ -273,7 +273,7 @@ export class UsedLease {
       this.#over.abort(error);
     }
     for (const listener of this.#listeners) {
-      callUser(listener, state, (thrown) => surface(thrown, "a listener of a lease failed"));
+      callListener(listener, state, (thrown) => surface(thrown, "a listener of a lease failed"));
     }
   }
 }

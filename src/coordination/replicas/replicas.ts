@@ -5,7 +5,7 @@
 import { Replica, type ReplicaOptions } from "../../../machines/conflicts/replica.js";
 import type { ConflictStrategy, Reading } from "../../../machines/conflicts/strategies.js";
 import { InvalidOptionError, RequestRefusedError } from "../../base/errors.js";
-import { callUser, surface } from "../../base/mishaps.js";
+import { callListener, surface } from "../../base/mishaps.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { callable, known, list, record } from "../../base/option-checks.js";
 import { assertPath } from "../../tree/protocol/path.js";
@@ -207,7 +207,7 @@ class OpenReplica implements ReplicaOfTree {
     this.teller.changed();
     if (keys.length === 0) return;
     const complain = (thrown: unknown): void => surface(thrown, `a listener of the replica ${this.name} failed`);
-    for (const listener of this.#listeners) callUser(listener, keys, complain);
+    for (const listener of this.#listeners) callListener(listener, keys, complain);
   }
 
   #surface(code: string, error: unknown): void {

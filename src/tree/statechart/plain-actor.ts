@@ -9,8 +9,9 @@
  * PLA5. An event that `send` rejects has changed nothing.
  * PLA6. While the node stops, the error of an invocation is ignored, because the stop may have caused it. After
  *       `ignoreResults`, so is its result.
+ * PLA7. A child runs in the asynchronous context of the event that started it. Once `deliver` has taken another event,
+ *       what the child sends is processed outside that context, because it may start another caller's work.
  */
-import { AsyncResource } from "node:async_hooks";
 import {
   type AnyActor,
   type AnyActorLogic,
@@ -25,11 +26,13 @@ import {
   type Observer,
   type Snapshot,
 } from "xstate";
+import { runDetached } from "../../base/async-context.js";
 import { propertyOf, textOf } from "../../base/mishaps.js";
 import { userCodeObserver } from "../../base/user-code-observer.js";
 import type { Clock, Timer } from "../../base/time/clock.js";
 import { isManual, setDelay } from "../../base/time/manual-clock.js";
 import { abortPromise, isPromiseLogic, withAbortReason } from "./abort.js";
+import { ChildContexts } from "./child-contexts.js";
 import { isMachine } from "./describe.js";
 import { hasEffect } from "./has-effect.js";
 import { HeldStep, STOP, STOP_CHILD } from "./held-step.js";
@@ -97,9 +100,6 @@ interface Attempt {
 
 type AnySnapshot = Snapshot<unknown>;
 
-/** Timers run in this scope. Otherwise a machine that polls would stay in the trace of one event for ever. */
-const timerScope = new AsyncResource("fractal-tree.machine");
-
 /** The key under which an actor system has its `PlainActor`. */
 const OWNER = Symbol("owner");
 
@@ -145,6 +145,8 @@ export class PlainActor {
   readonly #bounds: LoopBounds;
   #newestTimer: TimerEntry | null = null;
   #ids: SystemIds | undefined;
+  /** Made for the first child. */
+  #childContexts: ChildContexts | undefined;
   #attempt: Attempt | null = null;
   /** The event that the root actor processes, or processed last. */
   #event: AnyEventObject = { type: "xstate.init" };
@@ -202,6 +204,7 @@ export class PlainActor {
 
   /** Processes the event as XState does, without a check. An endless loop is a crash. Returns whether a transition took it. */
   deliver(event: AnyEventObject): boolean {
+    this.#childContexts?.expire(); // PLA7
     this.#isHandled = null;
     if (!this.#isOver) this.#actor.send(event);
     this.#isHandled ??= false;
@@ -264,6 +267,7 @@ export class PlainActor {
   #adopt(actor: AnyActor): void {
     const isRoot = !(OWNER in actor.system);
     if (isRoot) this.#adoptSystem(actor.system as OwnedSystem);
+    else (this.#childContexts ??= new ChildContexts(actor.system)).add(actor);
     const own = actor.logic as AnyActorLogic;
     const guarded = PlainActor.#guardedLogics.get(own) ?? PlainActor.#guard(withAbortReason(own));
     PlainActor.#guardedLogics.set(own, guarded);
@@ -396,9 +400,8 @@ export class PlainActor {
 
   #fire(entry: TimerEntry, callback: () => void): void {
     this.#unlink(entry);
-    // A test's clock gives its timers a scope in which `stepTimeMs` is the test's date.
-    if (isManual(this.#options.clock)) callback();
-    else timerScope.runInAsyncScope(callback);
+    // Otherwise a machine that polls would stay in the trace of one event for ever.
+    runDetached(callback);
   }
 
   #clearTimer(entry: TimerEntry): void {

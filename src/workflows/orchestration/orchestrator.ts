@@ -7,6 +7,7 @@ import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import { mayUndo } from "../../../machines/workflows/undo-steps.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
+import { runDetached } from "../../base/async-context.js";
 import { WaitTimeoutError, WrongStateError } from "../../base/errors.js";
 import { callUser, codeOf, propertyOf, surface } from "../../base/mishaps.js";
 import { addService } from "../../tree/node/core/services.js";
@@ -223,9 +224,9 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
 
   perform(attempt: Attempt, step: Step): Promise<AttemptOutcome> {
     const instruments = instrumentsOf(this.node);
-    if (instruments === undefined) return this.#perform(attempt, step, null);
+    if (instruments === undefined) return runDetached(() => this.#perform(attempt, step, null));
     const activity = stepActivity(this.node.path, attempt.assignment);
-    return instruments.around(activity, (meta) => this.#perform(attempt, step, meta), endOfStep);
+    return runDetached(() => instruments.around(activity, (meta) => this.#perform(attempt, step, meta), endOfStep));
   }
 
   #perform(attempt: Attempt, { vertex: { kind, type } }: Step, meta: Meta | null): Promise<AttemptOutcome> {

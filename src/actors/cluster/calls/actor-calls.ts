@@ -8,6 +8,7 @@
  * AQ5. A call is not repeated because of the size of an answer. Large answers make the next requests shorter.
  */
 import { shardOf } from "../../../../machines/actors/placement.js";
+import { runDetached } from "../../../base/async-context.js";
 import type { WaitOptions } from "../../../base/async/deadline.js";
 import { ActorError, type ActorErrorDetails } from "../../../base/errors.js";
 import { propertyOf, textOf } from "../../../base/mishaps.js";
@@ -100,7 +101,7 @@ export class ActorCalls implements PendingCallPort {
     queue.add(pending);
     this.#queues.set(pending.id, queue);
     const canBeLocal = pending.operation === "send" && this.#router.local !== null && this.#router.shards > 0;
-    if (!canBeLocal || !this.#sendLocally(pending, queue)) void this.#work(pending.id, queue);
+    if (!canBeLocal || !this.#sendLocally(pending, queue)) void this.#work(pending.id, queue, pending);
   }
 
   /** Spares an event to the caller's own node the request and its promises. Returns false if it needs a request. */
@@ -150,8 +151,8 @@ export class ActorCalls implements PendingCallPort {
     await this.#work(pending.id, queue);
   }
 
-  /** Sends the calls to one actor until none is left. */
-  async #work(id: string, queue: CallQueue): Promise<void> {
+  /** Sends the calls to one actor until none is left. It runs in the asynchronous context of `starter`, if given. */
+  async #work(id: string, queue: CallQueue, starter?: PendingCall): Promise<void> {
     const router = this.#router;
     let answerBytes: number | undefined;
     while (!queue.isEmpty && router.shards === 0) await this.#discover(queue);
@@ -167,7 +168,7 @@ export class ActorCalls implements PendingCallPort {
         return batch;
       };
       try {
-        const attempt = await this.#attemptInTurn(shard, nextBatch);
+        const attempt = await this.#attemptInTurn(shard, nextBatch, starter);
         const pause = attempt && this.#settle(shard, batch, attempt);
         if (attempt !== null && "value" in attempt && !queue.isEmpty) answerBytes = this.#measure(attempt.value.at(-1));
         if (pause !== null) await pause;
@@ -226,9 +227,13 @@ export class ActorCalls implements PendingCallPort {
   }
 
   /** Takes the batch only when the link to the host has space, so a call that ends meanwhile is not sent. Null if none was. */
-  #attemptInTurn(shard: number, nextBatch: () => readonly PendingCall[]): Promise<BatchAttempt | null> {
+  #attemptInTurn(
+    shard: number,
+    nextBatch: () => readonly PendingCall[],
+    starter: PendingCall | undefined,
+  ): Promise<BatchAttempt | null> {
     const host = this.#router.ownerOf(shard);
-    if (host === null || host === this.core.path) return this.#attempt(shard, nextBatch(), null);
+    if (host === null || host === this.core.path) return this.#attemptHere(shard, nextBatch(), starter);
     const window =
       this.#hostWindows.get(host) ?? new CallWindow(this.#router.clock, Infinity, () => this.#hostWindows.delete(host));
     this.#hostWindows.set(host, window);
@@ -237,6 +242,16 @@ export class ActorCalls implements PendingCallPort {
     return window
       .run(async () => (isReady() ? this.#attempt(shard, nextBatch(), window) : null))
       .then((attempt) => attempt ?? this.#afterPause(shard)); // AQ4
+  }
+
+  /** A host in this process takes the steps at once, so only a batch of the starter alone keeps its context. */
+  #attemptHere(
+    shard: number,
+    batch: readonly PendingCall[],
+    starter: PendingCall | undefined,
+  ): Promise<BatchAttempt | null> {
+    if (batch.length === 1 && batch[0] === starter) return this.#attempt(shard, batch, null);
+    return runDetached(() => this.#attempt(shard, batch, null));
   }
 
   async #afterPause(shard: number): Promise<null> {

@@ -5,6 +5,7 @@
  *      moves or the watcher falls behind.
  */
 import { shardOf } from "../../../../machines/actors/placement.js";
+import { runDetached } from "../../../base/async-context.js";
 import { ActorError } from "../../../base/errors.js";
 import { decodePayload } from "../../../tree/protocol/payload.js";
 import { randomId } from "../../../base/time/clock.js";
@@ -115,7 +116,7 @@ class ShardPolls {
     this.#shard = shard;
     this.#shards = router.shards;
     this.#newSession();
-    inMicrotask(() => void this.#run(ended));
+    inMicrotask(() => void runDetached(() => this.#run(ended)));
   }
 
   get isFull(): boolean {

@@ -11,6 +11,7 @@ import {
   suspicionOf,
 } from "../../../../machines/actors/interruptions.js";
 import { HEALTHY_MS, type Interruptions, isInvoked, retryOf } from "../../../../machines/actors/progress.js";
+import { runDetached } from "../../../base/async-context.js";
 import type { Timer } from "../../../base/time/clock.js";
 import type { WorkGate } from "../../../tree/node/core/replica-life.js";
 import type { ShardContext } from "../context.js";
@@ -107,8 +108,9 @@ export class Admission implements Isolated, SlotHolder {
     this.#state = "started";
     if (this.#port.isPromise) windDown.promiseStarted();
     if (this.#isRestart) this.#healthy = clock.setTimeout(() => this.#amend(() => null), HEALTHY_MS);
-    if (host.gate === undefined) this.#port.start();
-    else host.gate.run(() => this.#port.start());
+    const start = (): void => runDetached(() => this.#port.start());
+    if (host.gate === undefined) start();
+    else host.gate.run(start);
   }
 
   /** A crash must not count against an invocation that only waits. */

@@ -1,6 +1,7 @@
 /** One actor in memory: its inbox, its uncommitted steps, and what follows their commit. */
 import type { AnyEventObject } from "xstate";
 import { handoffOf } from "../../../../machines/actors/progress.js";
+import { runDetached } from "../../../base/async-context.js";
 import { ActorError } from "../../../base/errors.js";
 import { callUser, toError } from "../../../base/mishaps.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
@@ -162,7 +163,7 @@ export class Resident implements StepOwner, Callee {
 
   post(input: Input): void {
     const canPass = this.#inbox.size === 0 && this.#canDrain && !this.#mustWait(input);
-    if (canPass || this.#overtakes(input)) return this.#drain(input);
+    if (canPass || this.#overtakes(input)) return this.#drain(input, isCall(input) ? input : undefined);
     if (input.type === "local" && this.#inbox.ownEvents >= INBOX_SIZE_MAX) {
       return this.#complain(
         "send",
@@ -184,6 +185,11 @@ export class Resident implements StepOwner, Callee {
   /** Takes the inputs in the inbox, up to the first one that must wait for its schema, a commit or a catch-up. */
   drain(): void {
     if (this.#canDrain) this.#drain(undefined);
+  }
+
+  /** As `drain`, in the context of the caller whose event has just passed an asynchronous schema. */
+  validated(call: Call): void {
+    if (this.#canDrain) this.#drain(undefined, call);
   }
 
   replay(input: Input | undefined): void {
@@ -342,18 +348,24 @@ export class Resident implements StepOwner, Callee {
     if (isCall(input)) this.#port.countInputs(1);
   }
 
-  #drain(first: Input | undefined): void {
+  /** The current asynchronous context belongs to the call `own`, so no other input may see it. */
+  #drain(first: Input | undefined, own?: Call): void {
     this.#isDraining = true;
-    if (first !== undefined && this.#advanceTo(first)) this.replay(first);
+    if (first !== undefined && this.#advanceTo(first)) this.#take(first, own);
     else if (first !== undefined) this.#enqueue(first);
     for (let input = this.#inbox.first; input !== undefined && !this.#mustWait(input); input = this.#inbox.first) {
       if (!this.#advanceTo(input)) break;
       this.#inbox.shift();
       if (isCall(input)) this.#port.countInputs(-1);
-      this.replay(input);
+      this.#take(input, own);
     }
     this.#isDraining = false;
     this.#settle();
+  }
+
+  #take(input: Input, own: Call | undefined): void {
+    if (input === own) this.replay(input);
+    else runDetached(() => this.replay(input));
   }
 
   /** Adds a step at once, and only if the record changes. */

@@ -5,6 +5,7 @@
  * CM1. Steps are committed in the order in which they were taken, each with all of its parts.
  * CM2. The effects and the answer of a step follow its commit.
  */
+import { runDetached } from "../../../base/async-context.js";
 import { sleep } from "../../../base/async/sleep.js";
 import { shortened, textOf } from "../../../base/mishaps.js";
 import type { ActorKey, WriteFailure } from "../../state/state.js";
@@ -143,7 +144,7 @@ export class Committer {
     const { kind, logger, observer } = this.#context;
     this.#inFlight = [];
     for (const step of steps) {
-      step.owner?.committed(step); // CM2
+      runDetached(() => step.owner?.committed(step)); // CM2
       step.done?.();
       for (const { id, reason } of step.deadLetters ?? []) {
         const text = shortened(`a message for the actor ${shortened(id, 100)} became a dead letter: ${reason}`);

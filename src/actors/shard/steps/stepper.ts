@@ -7,6 +7,7 @@
  */
 import type { AnyEventObject, StateValue } from "xstate";
 import { HEALTHY_MS, isInvoked, MESSAGE_SERIAL, restartAtMs, retryOf } from "../../../../machines/actors/progress.js";
+import { runDetached } from "../../../base/async-context.js";
 import { shortened } from "../../../base/mishaps.js";
 import { isMeta } from "../../../tree/protocol/fields.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
@@ -118,7 +119,7 @@ export class Stepper {
     if (!isDue && offered === undefined && !this.timeline.hasResults) return;
     if (this.#head.isDone) return isDue ? this.add(this.deletion()) : undefined;
     this.#restartInvocations(this.#head.handoffs, nowMs);
-    this.#applyDue(nowMs, offered);
+    runDetached(() => this.#applyDue(nowMs, offered));
     this.#restartInvocations(this.#head.invocations, nowMs);
   }
 

@@ -6,7 +6,7 @@ import { CANCELLED, CANCELLED_UNSENT, type OutgoingCall } from "../../calls/call
 import { type CallSink, type Outcome, refused, uncompleted, withoutCertainty } from "../../calls/call.js";
 import { crashesIn } from "../../calls/crashes.js";
 import { CommandError, type CommandErrorCode } from "../../../base/errors.js";
-import { callUser } from "../../../base/mishaps.js";
+import { callListener } from "../../../base/mishaps.js";
 import { decodePayload } from "../../protocol/payload.js";
 import { onAbort } from "../../../base/shared-listeners.js";
 import { tellCallFailure } from "../core/services.js";
@@ -167,7 +167,9 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
     } catch {
       return this.#port.core.drop(this.path, "garbled progress");
     }
-    callUser(onProgress, progress, (thrown) => this.#port.core.complain(`onProgress of ${this.content.name}`, thrown));
+    callListener(onProgress, progress, (thrown) =>
+      this.#port.core.complain(`onProgress of ${this.content.name}`, thrown),
+    );
   }
 
   settle(outcome: Outcome): void {

@@ -4,7 +4,7 @@ import type { LinkState } from "../../../../machines/node/link.js";
 import type { SupervisionDecision } from "../../../../machines/supervision/supervision.js";
 import type { CommandError, DuplicatePathError, NodeFencedError } from "../../../base/errors.js";
 import { EventStream } from "../../../base/event-stream.js";
-import { callUser } from "../../../base/mishaps.js";
+import { callListener } from "../../../base/mishaps.js";
 import { callable } from "../../../base/option-checks.js";
 import { onAbort } from "../../../base/shared-listeners.js";
 import type { ChildExit } from "../../supervision/starter.js";
@@ -150,7 +150,7 @@ export class NodeEmitter {
     const listeners = this.#listeners?.get(name);
     if (listeners === undefined) return;
     const complain = (thrown: unknown): void => this.#port.complain(`a listener of ${name}`, thrown);
-    for (const listener of listeners) callUser(listener as Listener<NodeEvents[K]>, event, complain);
+    for (const listener of listeners) callListener(listener as Listener<NodeEvents[K]>, event, complain);
   }
 
   /** Events from now on, until the node ends, the signal aborts or the consumer breaks off. */

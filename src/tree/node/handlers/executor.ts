@@ -8,6 +8,7 @@
  * X5. `concurrency` counts handlers, not callers: a user's handler that outlives its call keeps its slot.
  * X6. Progress is a handler's result, or its error before an abort. Timeouts are none, because a hung node has them too.
  */
+import { runDetached } from "../../../base/async-context.js";
 import {
   type Call,
   type CallSink,
@@ -536,7 +537,7 @@ export class Executor implements AlarmPort {
     if (entry.state === "new") this.#starting = entry;
     entry.state = "running";
     try {
-      const result = entry.invoke(this.#port);
+      const result = runDetached(() => entry.invoke(this.#port));
       if (isThenable(result)) this.#goOn(entry, result);
       else this.#complete(entry, result);
     } catch (error) {

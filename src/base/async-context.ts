@@ -1,0 +1,35 @@
+/**
+ * Keeps one caller's `AsyncLocalStorage` values from the user code that runs for another.
+ *
+ * A queue, a loop, a timer or a socket inherits the context of the caller that happens to start it. So wherever shared
+ * code calls user code, it does so through `runDetached`. Only code that runs for exactly one caller may keep that
+ * caller's context. Enter a span inside `runDetached`, because a span is such a value too.
+ */
+import { type AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+import { startScopes } from "./start-observer.js";
+import { userCodeObserver } from "./user-code-observer.js";
+import { userContext } from "./user-context.js";
+
+const newScope = (): AsyncResource => new AsyncResource("fractal-tree");
+
+/** No user code runs in it: before Node.js 24, `enterWith` and `run` write their value into the current resource. */
+const loadScope = newScope();
+
+/** Runs code in a new copy of the context in which the library was loaded. */
+export function runInRootContext<Result>(code: () => Result): Result {
+  return loadScope.runInAsyncScope(newScope).runInAsyncScope(code);
+}
+
+/** Runs code without the current values of users' storages. The library's own storages keep theirs. */
+export function runDetached<Result>(code: () => Result): Result {
+  return runInRootContext(keeping(userContext.tests, keeping(startScopes, keeping(userCodeObserver, code))));
+}
+
+function keeping<Store, Result>(storage: AsyncLocalStorage<Store> | undefined, code: () => Result): () => Result {
+  const store = storage?.getStore();
+  return storage === undefined || store === undefined ? code : withStore(storage, store, code);
+}
+
+function withStore<Store, Result>(storage: AsyncLocalStorage<Store>, store: Store, code: () => Result): () => Result {
+  return () => storage.run(store, code);
+}
