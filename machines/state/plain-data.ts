@@ -5,6 +5,8 @@ export function isSameData(one: unknown, other: unknown): boolean {
   if (one === other) return true;
   if (!isObject(one) || !isObject(other) || tagOf(one) !== tagOf(other)) return false;
   if (tagOf(one) === DATE) return Number(one) === Number(other);
+  if (one instanceof Uint8Array && other instanceof Uint8Array)
+    return one.length === other.length && one.every((byte, place) => byte === other[place]);
   const keys = keysOf(one);
   return keys.length === keysOf(other).length && keys.every((key) => key in other && isSameData(one[key], other[key]));
 }

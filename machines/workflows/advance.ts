@@ -11,6 +11,7 @@ import type { Verdict } from "./trigger-rules.js";
 import { childUndoError, UNDO_SUFFIX } from "./undo-steps.js";
 import { beginUndo } from "./undo.js";
 import { beginWait, reviewWait, unmetCondition } from "./waits.js";
+import { asJson } from "./typed-values.js";
 
 export { stepError };
 
@@ -98,7 +99,7 @@ function elementsOf(elements: unknown, nameBy: StepMap["nameBy"]): StepFields | 
   const names = new Set<string>();
   for (const element of elements as readonly unknown[]) {
     const given = nameBy === true ? element : partOf(element, nameBy);
-    const name = typeof given === "number" ? String(given) : given;
+    const name = typeof given === "number" ? String(given) : asJson(given);
     if (!isName(name)) return `the name of element ${names.size} (map.nameBy) must be a number or ${NAME_RULE}`;
     if (names.has(name)) return `two elements have the name ${name} (map.nameBy)`;
     names.add(name);

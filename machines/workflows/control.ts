@@ -35,7 +35,7 @@ export interface SignalOptions extends Attribution {
 export interface StepUpdate extends Attribution {
   /** The status with which the step ends: `completed`, `failed` or `skipped`. */
   readonly status: "completed" | "failed" | "skipped";
-  /** The step's result, as JSON. */
+  /** The step's result. */
   readonly result?: unknown;
   /** With `status: "failed"`: the step's error. @default an error with the code `FAILED_BY_HAND` and `reason` as its message */
   readonly error?: Pick<StepError, "message"> & Partial<StepError>;

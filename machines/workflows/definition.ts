@@ -47,7 +47,7 @@ export interface StepDefinition {
    * @default []
    */
   readonly dependencies?: readonly string[];
-  /** The step's input: JSON that may contain `variable()`, `resultOf()` and `item()`. @default nothing; the element in a mapped step */
+  /** The step's input: data that may contain `variable()`, `resultOf()` and `item()`. @default nothing; the element in a mapped step */
   readonly input?: unknown;
   /** Runs the step as a call to the node at this path; see `serveSteps`. */
   readonly node?: string;
@@ -138,7 +138,7 @@ export interface StepDefinition {
 export interface UndoDefinition extends Pick<StepDefinition, "node" | "needs" | "timeoutMs" | "totalTimeoutMs"> {
   /** Selects the executor. */
   readonly type: string;
-  /** JSON with references. In a mapped step, `resultOf()` of that step is one element's result. @default the undone step's result */
+  /** Data with references. In a mapped step, `resultOf()` of that step is one element's result. @default the undone step's result */
   readonly input?: unknown;
   /** How often a failing undo step is attempted, and the delays between the attempts. @default { maxAttempts: 5 } */
   readonly retry?: RetryPolicy;

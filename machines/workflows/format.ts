@@ -10,26 +10,33 @@
  * of the parent's step, or would direct at another child.
  *
  * Format 4 also differs only in runs: an actor holds the run, and an earlier reader would drop the hold.
+ *
+ * Format 5 has dates, bytes or bigints, which a reader up to 0.5.0 would take for strings (see `typed-values.ts`). A run
+ * gets it with its first such value, and keeps it, because its history does.
  */
 import type { StepDefinition, Workflow, WorkflowDefinition } from "./definition.js";
 import { graphOf, type Vertex } from "./graph.js";
-import type { Plan } from "./records.js";
+import type { Plan, RunChange } from "./records.js";
 import { countsElements } from "./trigger-rules.js";
+import { decodeRecord, encodeRecord, hasTypedValues } from "./typed-values.js";
 
 export const FORMAT = 2;
 export const CHILD_UNDO_FORMAT = 3;
 export const HELD_FORMAT = 4;
+export const TYPED_FORMAT = 5;
+export const NEWEST_FORMAT = 5;
 
 const MARKER_PREFIX = "[format ";
-const markerId = (format: number): string => `${MARKER_PREFIX}${format}]`;
+export const markerId = (format: number): string => `${MARKER_PREFIX}${format}]`;
 
-/** The oldest format that can express a definition and its inline children. */
+/** The format under which a definition is filed. Format 5 is filed under 2, so that 0.5.0 sees that its version is taken. */
 export function formatOf(definition: WorkflowDefinition): 1 | 2 {
-  return hasNewFields(definition) ? FORMAT : 1;
+  return hasNewFields(definition) || hasTypedValues(definition) ? FORMAT : 1;
 }
 
 /** Returns the form in which a definition is stored. A definition that format 1 can express is unchanged. */
 export function seal<Definition extends WorkflowDefinition>(definition: Definition): Definition {
+  if (hasTypedValues(definition)) return encodeRecord(marked(definition, TYPED_FORMAT));
   return hasNewFields(definition) ? marked(definition, FORMAT) : definition;
 }
 
@@ -37,19 +44,30 @@ export function seal<Definition extends WorkflowDefinition>(definition: Definiti
 export function unseal<Definition extends WorkflowDefinition>(stored: Definition): Definition {
   const id = stored.steps[0]?.id ?? "";
   if (!id.startsWith(MARKER_PREFIX)) return stored;
-  if ([FORMAT, CHILD_UNDO_FORMAT, HELD_FORMAT].some((format) => id === markerId(format)))
-    return { ...stored, steps: stored.steps.slice(1) };
-  const message = `the workflow is stored in ${id.slice(1, -1)}, but this process reads up to ${HELD_FORMAT}; upgrade it`;
+  if ([FORMAT, CHILD_UNDO_FORMAT, HELD_FORMAT, TYPED_FORMAT].some((format) => id === markerId(format))) {
+    const decoded = decodeRecord(stored);
+    return { ...decoded, steps: decoded.steps.slice(1) };
+  }
+  const message = `the workflow is stored in ${id.slice(1, -1)}, but this process reads up to ${NEWEST_FORMAT}; upgrade it`;
   throw Object.assign(new Error(message), { code: "WORKFLOW_TOO_NEW" });
 }
 
 export function sealPlan(plan: Plan): Plan {
-  return plan.format === undefined ? plan : { ...plan, definition: marked(plan.definition, plan.format) };
+  if (plan.format === undefined) return plan;
+  const definition = marked(plan.definition, plan.format);
+  if (plan.format < TYPED_FORMAT) return { ...plan, definition };
+  return encodeRecord({ ...plan, definition: encodeRecord(definition) });
 }
 
 export function unsealPlan(stored: Plan): Plan {
   const definition = unseal(stored.definition);
-  return definition === stored.definition ? stored : { ...stored, definition };
+  return definition === stored.definition ? stored : { ...decodeRecord(stored), definition };
+}
+
+/** Returns a stored change as users see it. */
+export function unsealChange(stored: RunChange): RunChange {
+  const plan = stored.plan && unsealPlan(stored.plan);
+  return { ...stored, steps: stored.steps.map(decodeRecord), ...(plan && { plan }) };
 }
 
 /**

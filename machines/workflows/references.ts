@@ -1,4 +1,5 @@
 /** Places in a step's input that are filled when it runs. */
+import { isTypedValue } from "./typed-values.js";
 
 type Key = string | number;
 
@@ -27,7 +28,7 @@ export function isReference(value: unknown): value is Reference {
 }
 
 export function referencesIn(value: unknown): readonly Reference[] {
-  if (typeof value !== "object" || value === null) return [];
+  if (typeof value !== "object" || value === null || isTypedValue(value)) return [];
   return isReference(value) ? [value] : Object.values(value).flatMap(referencesIn);
 }
 
@@ -47,7 +48,7 @@ export interface Sources {
 }
 
 export function fillIn(value: unknown, sources: Sources): unknown {
-  if (typeof value !== "object" || value === null) return value;
+  if (typeof value !== "object" || value === null || isTypedValue(value)) return value;
   if (isReference(value)) return lookUp(value, sources) ?? null;
   if (Array.isArray(value)) return value.map((each) => fillIn(each, sources));
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, fillIn(each, sources)]));

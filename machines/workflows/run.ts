@@ -6,7 +6,7 @@
  * WR3. While a child that was given up may still be undoing its steps, its step does not start again, and the run neither
  *      begins its own undo nor ends.
  */
-import { FORMAT, HELD_FORMAT, sealPlan, unsealPlan, withFormat } from "./format.js";
+import { FORMAT, HELD_FORMAT, sealPlan, TYPED_FORMAT, unsealPlan, withFormat } from "./format.js";
 import { hasCompensation, undoMarkOf } from "./given-up.js";
 import { hasEnded, type RunEvent, type RunStatus, runTable, type StepEvent, stepTable } from "./lifecycles.js";
 import {
@@ -24,6 +24,7 @@ import { fillIn } from "./references.js";
 import type { Step } from "./step.js";
 import { Steps } from "./steps.js";
 import { mayUndo } from "./undo-steps.js";
+import { decodeRecord, encodeRecord, hasTypedValues } from "./typed-values.js";
 
 export type StepFields = Omit<StepRecord, "id" | "status">;
 export type RunIdentity = Pick<RunSummary, "id" | "tags" | "parent" | "depth" | "createdMs">;
@@ -53,7 +54,7 @@ export class Run {
     const plan = unsealPlan(stored);
     this.summary = summary;
     this.plan = plan;
-    this.steps = new Steps(plan, steps, this.awaited);
+    this.steps = new Steps(plan, steps.map(decodeRecord), this.awaited);
     this.status = summary.status;
     this.owner = summary.owner;
     this.hold = summary.hold;
@@ -187,14 +188,18 @@ export class Run {
     return fillIn(value, { variables: this.plan.variables, item: step?.element, result });
   }
 
-  /** Makes the next version of what has changed; null if nothing has. */
+  /** Makes the next version of what has changed, in its stored form; null if nothing has. */
   takeChange(writer: string): RunChange | null {
     const { status, version, nowMs: atMs } = this;
     if (version === this.summary.version) return null;
     if (this.hold !== undefined) this.requireFormat(HELD_FORMAT);
+    const records = [...this.#changed.values()];
+    const isTyped = this.#isTyped(records);
+    if (isTyped) this.requireFormat(TYPED_FORMAT);
     const plan = this.plan === this.#writtenPlan ? undefined : sealPlan(this.plan);
     const recalls = this.recalls.length === 0 ? undefined : [...this.recalls];
-    const [events, steps] = [this.#events, [...this.#changed.values()]];
+    const events = this.#events;
+    const steps = isTyped ? records.map(encodeRecord) : records;
     this.#changed = new Map();
     this.#events = [];
     this.#writtenPlan = this.plan;
@@ -240,6 +245,12 @@ export class Run {
       ...(actor !== undefined && { actor }),
       ...(hold !== undefined && { hold }),
     };
+  }
+
+  /** Whether the run has had dates, bytes or bigints, or gets them with these records or a new plan. */
+  #isTyped(records: readonly StepRecord[]): boolean {
+    if ((this.summary.format ?? 1) >= TYPED_FORMAT || hasTypedValues(records)) return true;
+    return this.plan !== this.#writtenPlan && hasTypedValues(this.plan);
   }
 
   get #isPredecessor(): boolean {

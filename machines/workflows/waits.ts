@@ -5,6 +5,7 @@ import { partOf } from "./references.js";
 import { stepError } from "./retry.js";
 import type { Run } from "./run.js";
 import type { Step } from "./step.js";
+import { asJson, isDate } from "./typed-values.js";
 
 /** The result of a `firstOf` step. `signal` is the name of the signal that came first, or `"timeout"`. */
 export interface FirstSignal<Name extends string = string, Value = unknown> {
@@ -19,6 +20,7 @@ export const SLEEP_RULE = `a duration of 0 to ${DURATION_MAX_MS} milliseconds, o
 
 /** Returns when a sleep that starts at `nowMs` ends, or null if `sleep` breaks `SLEEP_RULE`. */
 export function wakeTimeOf(sleep: unknown, nowMs: number): number | null {
+  if (isDate(sleep)) return sleep.getTime();
   if (typeof sleep === "string") return parseTime(sleep);
   return typeof sleep === "number" && sleep >= 0 && sleep <= DURATION_MAX_MS ? nowMs + sleep : null;
 }
@@ -35,7 +37,7 @@ export function beginWait(run: Run, step: Step): void {
   const given = run.fill(step, sleep);
   const dueMs = wakeTimeOf(given, startedMs);
   if (dueMs === null) {
-    const message = `step ${step.id}: sleep must be ${SLEEP_RULE}, got ${JSON.stringify(given).slice(0, 80)}`;
+    const message = `step ${step.id}: sleep must be ${SLEEP_RULE}, got ${JSON.stringify(asJson(given)).slice(0, 80)}`;
     run.move(step, "step.failed", { startedMs, error: stepError("INVALID_SLEEP", message) });
   } else if (dueMs <= startedMs) run.move(step, "step.completed", { startedMs });
   else run.move(step, "step.awaited", { startedMs, dueMs });

@@ -4,7 +4,7 @@ import { sleep } from "../base/async/sleep.js";
 import { codeOf, shortened, surface, textOf } from "../base/mishaps.js";
 import { onAbort } from "../base/shared-listeners.js";
 import type { ServiceClient } from "../coordination/client/client.js";
-import { createRun, discardRun, type ScheduledRun, startRun, type WorkflowStarter } from "./runs.js";
+import { createRun, decodeRun, discardRun, startRun, type WorkflowStarter } from "./runs.js";
 import { ask, propose, proposeUnder } from "./schedules-host.js";
 
 type Assigned = Extract<ScheduleNotice, { readonly type: "delivery.assigned" }>;
@@ -105,7 +105,7 @@ export class Dispatcher {
     if (run === null) return null;
     const replaced = this.#replaced.get(name) ?? new Set<string>();
     this.#replaced.delete(name);
-    const outcome = await createRun(this.workflows, name, work, JSON.parse(run) as ScheduledRun, replaced);
+    const outcome = await createRun(this.workflows, name, work, decodeRun(run), replaced);
     if (outcome.type === "busy" && replaced.size > 0) this.#replaced.set(name, replaced);
     return outcome;
   }

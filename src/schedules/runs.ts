@@ -4,6 +4,7 @@ import type { CancelOptions } from "../../machines/workflows/control.js";
 import type { Workflow } from "../../machines/workflows/definition.js";
 import { hasEnded } from "../../machines/workflows/lifecycles.js";
 import type { RunSummary, Values } from "../../machines/workflows/records.js";
+import { decodeRecord, encodeRecord } from "../../machines/workflows/typed-values.js";
 import { IdConflictError } from "../base/errors.js";
 
 /** Further options of a schedule that starts a `workflow`. */
@@ -35,6 +36,24 @@ export interface WorkflowStarter {
 export interface ScheduledRun extends InputRule {
   readonly workflow: Workflow;
   readonly options: ScheduledRunOptions;
+}
+
+/** Returns the JSON that a schedule stores. A dispatcher of 0.5.0 rejects the field `$types`, and starts no run. */
+export function encodeRun({ workflow, options, ...rule }: ScheduledRun): string {
+  return JSON.stringify({
+    workflow: typeof workflow === "string" ? workflow : encodeRecord(workflow),
+    options: encodeRecord(options),
+    ...rule,
+  });
+}
+
+export function decodeRun(json: string): ScheduledRun {
+  const { workflow, options, ...rule } = JSON.parse(json) as ScheduledRun;
+  return {
+    workflow: typeof workflow === "string" ? workflow : decodeRecord(workflow),
+    options: decodeRecord(options),
+    ...rule,
+  };
 }
 
 type Work<Phase> = Extract<DeliveryWork, { readonly phase: Phase }>;

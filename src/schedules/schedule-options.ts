@@ -17,7 +17,7 @@ import { fromAws, withStepRanges } from "./timetable/cron-dialects.js";
 import { timetable } from "./timetable/timetable.js";
 import { checkInput, type DeclaredTask, isDeclared, specOf } from "../tasks/task-definition.js";
 import { type TaskOptions, toWish } from "../tasks/task-options.js";
-import { type ScheduledRun, type ScheduledRunOptions, runOptionsOf, type WorkflowStarter } from "./runs.js";
+import { type ScheduledRunOptions, encodeRun, runOptionsOf, type WorkflowStarter } from "./runs.js";
 
 /** When a schedule fires: give `cron` or `everyMs`. */
 export type ScheduleTimingOptions =
@@ -235,7 +235,7 @@ async function toRunTarget(
   const rule = isTyped ? { allowMissingVariables: true } : {};
   await workflows.check(definition, { ...options, ...rule });
   const workflow = await workflows.check(definition, { ...runOptionsOf(name, options, 0), ...rule });
-  const run = JSON.stringify({ workflow, options, ...rule } satisfies ScheduledRun);
+  const run = encodeRun({ workflow, options, ...rule });
   const bytes = Buffer.byteLength(run);
   if (bytes > RUN_BYTES_MAX)
     throw new InvalidOptionError(

@@ -45,7 +45,7 @@ export interface Workflows extends AsyncDisposable {
    * with the version that `define` gave it here, if it was called.
    */
   of<Types extends WorkflowTypes>(workflow: DeclaredWorkflow<Types>): TypedRuns<Types>;
-  /** Validates a workflow and the options of a run as `create` does, but stores nothing. Returns the workflow as plain JSON. */
+  /** Validates a workflow and the options of a run as `create` does, but stores nothing. Returns the workflow as plain data. */
   check(workflow: Workflow | DeclaredWorkflow, options?: RunOptions & WaitOptions): Promise<Workflow>;
   /** Creates a run that waits for `execute` or `resume`, and returns its id. @throws DependencyError */
   create(workflow: Workflow, options?: RunOptions & WaitOptions): Promise<string>;

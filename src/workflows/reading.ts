@@ -1,5 +1,5 @@
 /** Runs as they are written, for whoever looks. */
-import { unsealPlan } from "../../machines/workflows/format.js";
+import { unsealChange } from "../../machines/workflows/format.js";
 import { isGivenUp } from "../../machines/workflows/given-up.js";
 import { type RunChange, snapshotOf } from "../../machines/workflows/records.js";
 import { Run } from "../../machines/workflows/run.js";
@@ -61,9 +61,7 @@ export async function loadHistory(
 ): Promise<readonly RunChange[]> {
   const changes = await state.changes(checkName("id", id), range);
   if (changes.length === 0 && (await state.list({ ids: [id] })).length === 0) throw runNotFound(id);
-  return changes.map((change) =>
-    change.plan?.format === undefined ? change : { ...change, plan: unsealPlan(change.plan) },
-  );
+  return changes.map(unsealChange);
 }
 
 export async function explainRun(

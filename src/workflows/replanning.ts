@@ -10,7 +10,7 @@ import { known } from "../base/option-checks.js";
 import type { RerunOptions } from "./change-options.js";
 import { resolve } from "./definition/catalog.js";
 import { checkVariables, checkWorkflow } from "./definition/definition-checks.js";
-import { boundedJson } from "./definition/json.js";
+import { boundedFields } from "./definition/json.js";
 import type { ResolvedOptions } from "./orchestration/options.js";
 import { loadRun } from "./reading.js";
 import type { StateManager } from "./state/state-manager.js";
@@ -23,8 +23,8 @@ export async function replan(
 ): Promise<(run: Run) => RerunDifference | string> {
   const { workflow, downstream = true } = options;
   const from = options.from === undefined ? null : [options.from].flat();
-  const changed = boundedJson("variables", options.variables, valueBytesMax);
-  const inputs = boundedJson("inputs", options.inputs, valueBytesMax);
+  const changed = boundedFields("variables", options.variables, valueBytesMax);
+  const inputs = boundedFields("inputs", options.inputs, valueBytesMax);
   const given = workflow === undefined ? null : await resolve(state, checkWorkflow(workflow));
   const settledChildren = await settledChildrenOf(state, id);
   return (run) => {

@@ -41,7 +41,7 @@ it("refuses bad definitions with step, field and rule", async () => {
     [[{ id: "a", node: "shop", needs: [] }], "steps[a].needs must be left out when node is set"],
     [[{ id: "a", node: "a..b" }], "steps[a].node must be"],
     [[{ id: "a", needs: [1] }], "steps[a].needs[0] must be"],
-    [[{ id: "a", input: () => 1 }], "steps[0].input must be JSON, got function"],
+    [[{ id: "a", input: () => 1 }], "steps[0].input must be JSON, a Date, bytes or a bigint, got function"],
     [[{ id: "a", input: item() }], "steps[a].input.$from[0] must be one of variable, result"],
     [[{ id: "a", input: variable("x") }], "variables.x must be given, even if only as null, because step a needs it"],
     [[{ id: "a", map: { over: [], order: "depth" } }], "the whole result of a mapped step"],

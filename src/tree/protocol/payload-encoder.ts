@@ -82,6 +82,10 @@ export class PayloadEncoder {
   }
 }
 
+export function fits64Bits(value: bigint): boolean {
+  return value >= INT64_MIN && value <= UINT64_MAX;
+}
+
 function fault(rule: string): Fault {
   return { place: "", rule };
 }
@@ -100,7 +104,7 @@ function write(writer: Writer, value: unknown, depth: number): Fault | null {
 function writeRare(writer: Writer, value: unknown): Fault | null {
   if (typeof value === "number") return fault(`is ${value}, which is not a JSON number`);
   if (typeof value !== "bigint") return fault(`is of type ${typeof value}, which cannot travel`);
-  if (value < INT64_MIN || value > UINT64_MAX) return fault("exceeds 64 bits");
+  if (!fits64Bits(value)) return fault("exceeds 64 bits");
   writer.raw(packr.pack(value));
   return null;
 }

@@ -28,7 +28,7 @@ export interface WorkflowTypes {
 
 /** A finished declaration. `workflows(node).of(declaration)` starts and controls its runs. */
 export interface DeclaredWorkflow<Types extends WorkflowTypes = WorkflowTypes> {
-  /** The plain JSON definition, which every untyped call accepts. */
+  /** The plain definition, which every untyped call accepts. */
   readonly definition: WorkflowDefinition & { readonly name: string };
   readonly input: StandardSchemaV1 | null;
   readonly output: StandardSchemaV1 | null;
@@ -170,7 +170,7 @@ export interface WorkflowBuilder<Types extends WorkflowTypes> {
   /** Adds a step that waits for a number of milliseconds, or until a time. */
   sleep<const Id extends string>(
     id: NewId<Types, Id>,
-    time: number | Date | string | ((references: Refs<Types>) => TypedReference<number | string>),
+    time: number | Date | string | ((references: Refs<Types>) => TypedReference<number | Date | string>),
     fields?: Ordering<Types["results"]>,
   ): WorkflowBuilder<Added<Types, Id, void>>;
 

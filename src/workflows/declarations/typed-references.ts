@@ -8,19 +8,30 @@ export interface TypedReference<Value> extends Reference {
   readonly [VALUE]: Value;
 }
 
+/** Objects that are kept whole, and have no parts to refer to. */
+type Whole = Date | Uint8Array;
+
 /** A value of this type in which any part may be a reference to a value of that part's type. */
 export type Template<Value> = unknown extends Value
   ? unknown
-  : TypedReference<Value> | (Value extends object ? { readonly [Key in keyof Value]: Template<Value[Key]> } : Value);
+  :
+      | TypedReference<Value>
+      | (Value extends Whole
+          ? Value
+          : Value extends object
+            ? { readonly [Key in keyof Value]: Template<Value[Key]> }
+            : Value);
 
 /** A reference to something that is missing is filled in with null. */
 type Filled<Value> = Value extends void ? null : Value;
 
 type KeyOf<Value> = Value extends readonly unknown[]
   ? number
-  : Value extends object
-    ? keyof Value & (string | number)
-    : never;
+  : Value extends Whole
+    ? never
+    : Value extends object
+      ? keyof Value & (string | number)
+      : never;
 
 type Part<Value, Key> = Value extends readonly (infer Element)[]
   ? Filled<Element>

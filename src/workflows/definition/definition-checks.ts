@@ -20,7 +20,7 @@ import { isDate } from "../../base/realms.js";
 import { text } from "../../coordination/client/request-checks.js";
 import { toWish } from "../../tasks/task-options.js";
 import { anything, between, type Check, duration, fields, listOf, rule, words } from "./fields.js";
-import { checkName, copyJson, type Path } from "./json.js";
+import { checkName, copyJson, copyTyped, type Path } from "./json.js";
 import { checkSize } from "./size.js";
 
 const SIGNALS_MAX = 32;
@@ -118,15 +118,20 @@ interface Siblings {
 
 /** A copy of it. @throws InvalidOptionError, InvalidPathError, UnsupportedPayloadError, DependencyError */
 export function checkWorkflow(workflow: Workflow): WorkflowDefinition | WorkflowName {
-  const copied = copyJson("workflow", toObject(workflow), sleepAsText, checkSize);
+  const copied = copyJson("workflow", toObject(workflow), copyLiteral, checkSize);
   check("workflow", copied);
   return copied;
 }
 
-/** A `Date` is accepted as the `sleep` of a step, also in an inline child, and is stored as a string. */
-function sleepAsText(value: unknown, path: Path): string | undefined {
-  const isSleep = /^workflow(\.steps\.\d+|\.workflow\.\d+|\.workflow)+\.sleep$/.test(path.join("."));
-  return isSleep && isDate(value) ? (value.toJSON() ?? String(value)) : undefined;
+/** Paths in a definition, also in an inline child. */
+const SLEEP_PATH = /^workflow(\.steps\.\d+|\.workflow\.\d+|\.workflow)+\.sleep$/;
+const DATA_PATH = /^workflow(\.steps\.\d+|\.workflow\.\d+|\.workflow)*\.((undo\.)?input(\.|$)|map\.over\.|output\.)/;
+
+/** Keeps dates, bytes and bigints in the user's data. A `Date` as a `sleep` becomes a string, which needs no new format. */
+function copyLiteral(value: unknown, path: Path): unknown {
+  const place = path.join(".");
+  if (DATA_PATH.test(place)) return copyTyped(value, path);
+  return SLEEP_PATH.test(place) && isDate(value) ? (value.toJSON() ?? String(value)) : undefined;
 }
 
 export function toObject(workflow: Workflow): WorkflowDefinition | WorkflowName {

@@ -1,7 +1,10 @@
-/** What a run keeps is JSON. What would come back as something else is refused where it is given. */
+/** A run keeps JSON, dates, bytes and bigints, as a task does. Anything else is rejected where it is given. */
 import { exceedsBytes } from "../../../machines/state/value-size.js";
 import { isName, NAME_RULE } from "../../../machines/workflows/records.js";
+import { asJson } from "../../../machines/workflows/typed-values.js";
 import { InvalidOptionError, UnsupportedPayloadError } from "../../base/errors.js";
+import { isBytes, isDate } from "../../base/realms.js";
+import { fits64Bits } from "../../tree/protocol/payload-encoder.js";
 import { expandsTooFar } from "../../tree/protocol/expanded-size.js";
 
 const JSON_DEPTH_MAX = 100;
@@ -12,7 +15,7 @@ const MEASURED_BYTES = 262_144;
 /** The keys that lead to a part of a value, after the name of the value. */
 export type Path = readonly (string | number)[];
 
-/** Gives the JSON that stands for a value which is no JSON, or undefined to have that value rejected. */
+/** Gives what is kept for a value which is no JSON, or undefined to have that value rejected. */
 export type Substitute = (value: unknown, path: Path) => unknown;
 
 /**
@@ -33,20 +36,47 @@ export function copyJson<Value>(
   return copy(value, [field], substitute) as Value;
 }
 
-/** As `copyJson`, for a value of at most `bytesMax` as JSON. @throws InvalidOptionError if it is larger */
-export function boundedJson<Value>(field: string, value: Value, bytesMax: number, substitute?: Substitute): Value {
+/** As `copyJson`, but keeps dates, bytes and bigints. */
+export function copyValue<Value>(field: string, value: Value): Value {
+  return copyJson(field, value, copyTyped);
+}
+
+/** The `Substitute` that keeps dates, bytes and bigints. A `Buffer` becomes a plain `Uint8Array`, as in any payload. */
+export function copyTyped(value: unknown, path: Path): unknown {
+  if (isBytes(value)) return new Uint8Array(value);
+  if (isDate(value)) {
+    if (Number.isNaN(value.getTime())) throw refuse(path, "is an invalid Date");
+    return new Date(value.getTime());
+  }
+  if (typeof value !== "bigint") throw refuse(path, `must be JSON, a Date, bytes or a bigint, got ${kindOf(value)}`);
+  if (!fits64Bits(value)) throw refuse(path, "exceeds 64 bits");
+  return value;
+}
+
+/** As `copyValue`, for a value of at most `bytesMax` as JSON. @throws InvalidOptionError if it is larger */
+export function boundedJson<Value>(
+  field: string,
+  value: Value,
+  bytesMax: number,
+  substitute: Substitute = copyTyped,
+): Value {
   const rule = `at most ${bytesMax} bytes (valueBytesMax; keep large data elsewhere, and pass its name)`;
   if (bytesMax !== Infinity && exceedsBytes(value, bytesMax))
     throw new InvalidOptionError(field, `more than ${bytesMax} bytes`, rule);
   const copied = copyJson(field, value, substitute);
-  const bytes = Buffer.byteLength(JSON.stringify(copied) ?? "");
+  const bytes = Buffer.byteLength(JSON.stringify(asJson(copied)) ?? "");
   if (bytes > bytesMax) throw new InvalidOptionError(field, bytes, rule);
   return copied;
 }
 
+/** As `boundedJson`, for named values such as variables, which cannot be a date or bytes as a whole. */
+export function boundedFields<Value>(field: string, value: Value, bytesMax: number): Value {
+  return boundedJson(field, value, bytesMax, (part, path) => (path.length > 1 ? copyTyped(part, path) : undefined));
+}
+
 /** Counts a JSON value and all of its parts. */
 export function countParts(value: unknown): number {
-  if (typeof value !== "object" || value === null) return 1;
+  if (typeof value !== "object" || value === null || isBytes(value)) return 1;
   return Object.values(value).reduce<number>((count, part) => count + countParts(part), 1);
 }
 
@@ -55,7 +85,7 @@ export function boundedResult(value: unknown, bytesMax: number): unknown {
   return boundedJson("result", value, bytesMax, nullForUndefined);
 }
 
-const nullForUndefined: Substitute = (value) => (value === undefined ? null : undefined);
+const nullForUndefined: Substitute = (value, path) => (value === undefined ? null : copyTyped(value, path));
 
 /** @throws InvalidOptionError */
 export function checkName(option: string, value: string): string {
@@ -113,7 +143,7 @@ function copyAt(value: unknown, key: string | number, way: Way, substitute: Subs
   return copied;
 }
 
-function refuse([field, ...keys]: Way, rule: string): UnsupportedPayloadError {
+function refuse([field, ...keys]: Path, rule: string): UnsupportedPayloadError {
   return new UnsupportedPayloadError(
     `${field}${keys.map((key) => (typeof key === "number" ? `[${key}]` : `.${key}`)).join("")}`,
     rule,

@@ -4,7 +4,7 @@ import type { StepDefinition } from "../../../machines/workflows/definition.js";
 import type { Values } from "../../../machines/workflows/records.js";
 import { WrongStateError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
-import { boundedJson, boundedResult, copyJson, shortText } from "../definition/json.js";
+import { boundedJson, boundedResult, copyValue, shortText } from "../definition/json.js";
 import { toStepError } from "../definition/step-error.js";
 import type { HandoffMessage, PreviousResult } from "../handoff/schema.js";
 import type { UserWrite } from "../state/state-manager.js";
@@ -58,10 +58,10 @@ export interface StepContext<Input = unknown> extends Assignment<Input> {
 }
 
 /**
- * Runs one attempt: what it returns, JSON, is the result; what it throws fails the attempt. An error may say `isFinal: true` or
+ * Runs one attempt: what it returns is the result; what it throws fails the attempt. An error may say `isFinal: true` or
  * `retryAfterMs`.
  *
- * In a result, `undefined` in an array becomes `null`.
+ * A result is JSON, and may contain dates, bytes and bigints. `undefined` in an array becomes `null`.
  */
 export type Executor = { run(context: StepContext): unknown }["run"];
 
@@ -133,11 +133,11 @@ function contextOf(assignment: Assignment, surroundings: Surroundings): StepCont
   const { runId, stepId, attempt, token, idempotencyKey } = assignment;
   const copies: { [Field in Copied]?: Assignment[Field] } = {};
   const copy = <Field extends Copied>(field: Field): Assignment[Field] =>
-    (copies[field] ??= copyJson(field, assignment[field]));
+    (copies[field] ??= copyValue(field, assignment[field]));
   return {
     runId,
     stepId,
-    input: copyJson("input", assignment.input),
+    input: copyValue("input", assignment.input),
     attempt,
     token,
     idempotencyKey,

@@ -7,6 +7,8 @@
  */
 import { createHash } from "node:crypto";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
+import { TYPED_FORMAT } from "../../../machines/workflows/format.js";
+import { decodeRecord, encodeRecord, hasTypedValues } from "../../../machines/workflows/typed-values.js";
 import { unlessAborted } from "../../base/async/abort.js";
 import { CommandError } from "../../base/errors.js";
 import { codeOf, propertyOf } from "../../base/mishaps.js";
@@ -27,6 +29,8 @@ interface Envelope {
 interface Stored {
   readonly name: string;
   readonly parts: number;
+  /** Present if it has dates, bytes or bigints. Its keys are then where an executor of 0.5.0 does not find them. */
+  readonly format?: number | undefined;
 }
 
 interface Upload extends Stored {
@@ -40,16 +44,19 @@ const uploads = new WeakMap<Endpoint, { readonly byDigest: Map<string, Upload>; 
 /** The last context that each executor's node has read: the elements of a mapped step all need the same. */
 const downloads = new WeakMap<Endpoint, { readonly name: string; readonly bytes: Uint8Array }>();
 
-const keysOf = ({ name, parts }: Stored): string[] =>
-  Array.from({ length: parts }, (_, part) => `${PREFIX}context/${name}/${part}`);
+const prefixOf = ({ name, format }: Stored): string => `${PREFIX}context${format ?? ""}/${name}/`;
+const keysOf = (stored: Stored): string[] =>
+  Array.from({ length: stored.parts }, (_, part) => `${prefixOf(stored)}${part}`);
 
 /** Calls `send` with the attempt's handoff, and again with a smaller message if that was rejected for its size. */
 export async function sendHandoff(node: Endpoint, attempt: Attempt, send: Send): Promise<AttemptOutcome> {
   try {
     return await send(attempt.handoff);
   } catch (error) {
+    if (needsNewerExecutor(attempt, error)) return TOO_OLD;
     if (!isTooLarge(error)) throw error;
     return sendThroughStore(node, attempt, send).catch((next: unknown) => {
+      if (needsNewerExecutor(attempt, next)) return TOO_OLD;
       throw codeOf(next) === "NOT_HOSTED" ? error : next;
     });
   }
@@ -63,11 +70,25 @@ export async function fetchHandoff(
   const checked = HandoffProtocol.validate(handoff);
   const bytes = await download(node, storedContext);
   if (bytes === null) return null;
-  return { ...checked, context: { ...checked.context, ...(JSON.parse(expand(bytes)) as Partial<HandoffContext>) } };
+  const values = decodeRecord(JSON.parse(expand(bytes)) as Partial<HandoffContext>);
+  return { ...checked, context: { ...checked.context, ...values } };
 }
 
 export function isEnvelope(message: unknown): message is Envelope {
   return propertyOf(message, "storedContext") !== undefined;
+}
+
+const TOO_OLD: AttemptOutcome = {
+  status: "unrunnable",
+  reason: "its executor runs a release that cannot read dates, bytes or bigints; upgrade that process",
+};
+
+/** An executor of 0.5.0 rejects a handoff with such values before it runs the step. */
+function needsNewerExecutor(attempt: Attempt, error: unknown): boolean {
+  const isRejected =
+    propertyOf(error, "handlerCode") === "ft.INVALID_HANDOFF" ||
+    codeOf(propertyOf(error, "failure")) === "INVALID_HANDOFF";
+  return isRejected && hasTypedValues(attempt.handoff);
 }
 
 function isTooLarge(error: unknown): boolean {
@@ -78,10 +99,12 @@ function isTooLarge(error: unknown): boolean {
 async function sendThroughStore(node: Endpoint, attempt: Attempt, send: Send): Promise<AttemptOutcome> {
   const { assignment, summary, signal } = attempt;
   const { variables, workflowContext: shared, previousResults } = assignment;
-  const json = JSON.stringify({ variables, shared, previousResults });
+  const values = { variables, shared, previousResults };
+  const format = hasTypedValues(values) ? TYPED_FORMAT : undefined;
+  const json = JSON.stringify(encodeRecord(values));
   const digest = createHash("sha256").update(json).digest("base64url");
   const own = uploads.get(node) ?? { byDigest: new Map<string, Upload>(), count: 0 };
-  const upload = own.byDigest.get(digest) ?? write(node, `${node.boot}.${++own.count}`, json);
+  const upload = own.byDigest.get(digest) ?? write(node, `${node.boot}.${++own.count}`, json, format);
   const forget = (): unknown => own.byDigest.get(digest) === upload && own.byDigest.delete(digest);
   uploads.set(node, own);
   own.byDigest.set(digest, upload);
@@ -94,7 +117,7 @@ async function sendThroughStore(node: Endpoint, attempt: Attempt, send: Send): P
       summary,
       node.path,
     );
-    const storedContext = { name: upload.name, parts: upload.parts };
+    const storedContext = { name: upload.name, parts: upload.parts, format };
     const outcome = await unlessAborted(send({ handoff, storedContext } satisfies Envelope), signal);
     // The keys may have ended with this process's lease.
     if (outcome.status === "unrunnable") forget();
@@ -107,9 +130,9 @@ async function sendThroughStore(node: Endpoint, attempt: Attempt, send: Send): P
   }
 }
 
-function write(node: Endpoint, name: string, json: string): Upload {
+function write(node: Endpoint, name: string, json: string, format: number | undefined): Upload {
   const bytes = compress(json);
-  const stored = { name, parts: Math.ceil(bytes.length / PART_BYTES) };
+  const stored = { name, parts: Math.ceil(bytes.length / PART_BYTES), format };
   const put = (key: string, part: number): Promise<unknown> =>
     stores(node).put(key, bytes.subarray(part * PART_BYTES, (part + 1) * PART_BYTES), { isLeased: true });
   return { ...stored, written: Promise.all(keysOf(stored).map(put)), users: 0 };
@@ -121,13 +144,14 @@ async function remove(node: Endpoint, upload: Upload): Promise<void> {
   await Promise.allSettled(keysOf(upload).map((key) => stores(node).delete(key)));
 }
 
-async function download(node: Endpoint, { name, parts }: Stored): Promise<Uint8Array | null> {
+async function download(node: Endpoint, stored: Stored): Promise<Uint8Array | null> {
+  const { name, parts } = stored;
   const last = downloads.get(node);
   if (last?.name === name) return last.bytes;
-  const { entries } = await stores(node).list(`${PREFIX}context/${name}/`);
+  const { entries } = await stores(node).list(prefixOf(stored));
   if (entries.length !== parts) return null;
   const byKey = new Map(entries.map(({ key, value }) => [key, value as Uint8Array]));
-  const bytes = Buffer.concat(keysOf({ name, parts }).map((key) => byKey.get(key) as Uint8Array));
+  const bytes = Buffer.concat(keysOf(stored).map((key) => byKey.get(key) as Uint8Array));
   downloads.set(node, { name, bytes });
   return bytes;
 }

@@ -2,12 +2,13 @@
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
 import type { Ajv2020, ErrorObject, ValidateFunction } from "ajv/dist/2020.js";
+import { decodeRecord, encodeRecord, hasTypedValues } from "../../../machines/workflows/typed-values.js";
 import { HandoffValidationError, UnsupportedPayloadError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { known, record } from "../../base/option-checks.js";
 import { isBytes } from "../../base/realms.js";
 import { parseJsonText, quoteInput } from "../../base/text-input.js";
-import { copyJson } from "../definition/json.js";
+import { copyJson, copyTyped, type Path } from "../definition/json.js";
 import {
   HANDOFF_SCHEMA,
   type HandoffContext,
@@ -56,7 +57,8 @@ export const HandoffProtocol = {
   create,
   /** Returns a copy of it, with its type. */
   validate,
-  serialize: (message: HandoffMessage): string => JSON.stringify(validate(message)),
+  /** Returns JSON. Dates, bytes and bigints become strings, and the added field `$types` lets `deserialize` restore them. */
+  serialize: (message: HandoffMessage): string => JSON.stringify(encodeRecord(validate(message))),
   /** Parses JSON given as a string, or as UTF-8 or UTF-16 bytes. A byte order mark and trailing commas are accepted. */
   deserialize,
   /** Returns a copy of the message with one more entry in `context.previousResults`. Its `status` defaults to `"completed"`. */
@@ -85,12 +87,19 @@ function create(options: HandoffOptions): HandoffMessage {
 let validator: ValidateFunction<HandoffMessage> | undefined;
 
 function validate(message: unknown): HandoffMessage {
-  const copied = refusing(() => copyJson("message", message));
+  const copied = refusing(() => copyJson("message", message, copyData));
   validator ??= compile();
   const misplaced = misplacedFields(copied);
   if (!validator(copied)) throw new HandoffValidationError([...(validator.errors ?? []).map(toIssue), ...misplaced]);
   warnOf([...misplaced, ...impossibleTime(copied.timestamp)]);
   return copied;
+}
+
+const DATA_PATH = /^message\.(metadata\.|context\.((variables|shared)\.|(input|previousResults\.\d+\.result)(\.|$)))/;
+
+/** Keeps dates, bytes and bigints where the schema allows any value. */
+function copyData(value: unknown, path: Path): unknown {
+  return DATA_PATH.test(path.join(".")) ? copyTyped(value, path) : undefined;
 }
 
 function deserialize(json: string | Uint8Array): HandoffMessage {
@@ -102,7 +111,17 @@ function deserialize(json: string | Uint8Array): HandoffMessage {
   if ("problem" in parsed)
     throw new HandoffValidationError([{ field: "message", rule: `must be JSON: ${parsed.problem}` }]);
   warnOf(parsed.warnings.map((rule) => ({ field: "message:", rule })));
-  return validate(parsed.value);
+  return validate(withTypes(parsed.value));
+}
+
+/** A `$types` that does not describe the message is an unknown property, which readers keep. */
+function withTypes(message: unknown): unknown {
+  try {
+    const decoded = decodeRecord(message as object);
+    return decoded !== message && hasTypedValues(decoded) ? decoded : message;
+  } catch {
+    return message;
+  }
 }
 
 function addResult(

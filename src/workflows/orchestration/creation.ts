@@ -4,11 +4,12 @@ import { directChild } from "../../../machines/workflows/children.js";
 import type { Workflow, WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
 import type { RunChange, RunSummary, Values } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
+import { isTypedValue } from "../../../machines/workflows/typed-values.js";
 import { IdConflictError, InvalidOptionError, OrchestrationError } from "../../base/errors.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { resolve } from "../definition/catalog.js";
 import { checkVariables, toObject } from "../definition/definition-checks.js";
-import { boundedJson, countParts } from "../definition/json.js";
+import { boundedFields, countParts } from "../definition/json.js";
 import type { Attempt } from "../execution/attempt.js";
 import { wallMs } from "../execution/waiting.js";
 import type { DefinitionReader, SqlSession, StateManager } from "../state/state-manager.js";
@@ -53,8 +54,8 @@ async function creationFrom(
 ): Promise<Creation> {
   const { id, parent, writes = [], allowMissingVariables = false } = wish;
   for (const write of writes) options.state.checkWrite(write);
-  const variables = boundedJson("variables", wish.variables ?? {}, options.valueBytesMax);
-  const context = boundedJson("context", wish.context ?? {}, options.valueBytesMax);
+  const variables = boundedFields("variables", wish.variables ?? {}, options.valueBytesMax);
+  const context = boundedFields("context", wish.context ?? {}, options.valueBytesMax);
   const identity = { id, tags: [...(wish.tags ?? [])], parent: parent?.id ?? null, depth: (parent?.depth ?? -1) + 1 };
   const definition = await resolve(definitions, wish.workflow);
   checkVariables(definition, variables, allowMissingVariables);
@@ -139,8 +140,8 @@ export async function childCreation(creator: Creator, attempt: Attempt): Promise
       `child workflows are nested more than ${GENERATIONS_MAX} deep; check for a workflow that starts itself`,
     );
   const { step, input, workflowContext: context } = assignment;
-  const variables =
-    typeof input === "object" && input !== null && !Array.isArray(input) ? (input as Values) : { input };
+  const hasFields = typeof input === "object" && input !== null && !Array.isArray(input) && !isTypedValue(input);
+  const variables = hasFields ? (input as Values) : { input };
   const created = await creation(creator, {
     id,
     workflow: toObject(step.workflow as Workflow),

@@ -48,11 +48,11 @@ export interface WorkflowsOptions {
 export interface RunOptions {
   /** The run's id. If a run with this id exists, the call uses that run and creates nothing. @default a new one */
   readonly id?: string;
-  /** The run's input, as JSON. Steps read it with `variable()`, and executors as `variables`. @default {} */
+  /** The run's input. Steps read it with `variable()`, and executors as `variables`. @default {} */
   readonly variables?: Values;
   /** Reads a missing variable as null instead of rejecting the run, also in its children. @default false; true for a declared workflow */
   readonly allowMissingVariables?: boolean;
-  /** JSON that every step gets, also in child workflows, such as a tenant or a traceparent. @default {} */
+  /** Values that every step gets, also in child workflows, such as a tenant or a traceparent. @default {} */
   readonly context?: Values;
   /** Up to 32 tags by which `list` finds the run. @default [] */
   readonly tags?: readonly string[];

@@ -8,6 +8,7 @@
 import { advance } from "../../../machines/workflows/advance.js";
 import { signal } from "../../../machines/workflows/control.js";
 import { Run } from "../../../machines/workflows/run.js";
+import { decodeRecord, encodeRecord } from "../../../machines/workflows/typed-values.js";
 import { OrchestrationError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
@@ -56,7 +57,7 @@ export async function queueSignal(
   advance(run);
   const outcome = apply(run, queued);
   if (outcome !== true) throw outcome;
-  await scoped.add(queued, writes);
+  await scoped.add(encodeRecord(queued), writes);
 }
 
 /** Applies queued signals until none is left. */
@@ -78,9 +79,10 @@ export async function applyQueuedSignals(port: SignalsPort, queue: SignalQueue):
 }
 
 async function applyOne(port: SignalsPort, queue: SignalQueue, stored: StoredSignal): Promise<void> {
-  const { id, name, key } = stored;
+  const decoded = decodeRecord(stored);
+  const { id, name, key } = decoded;
   try {
-    await port.write(id, { apply: (run) => apply(run, stored), writes: [queue.removal(key)] }); // WQ1
+    await port.write(id, { apply: (run) => apply(run, decoded), writes: [queue.removal(key)] }); // WQ1
   } catch (error) {
     if (codeOf(error) === SIGNAL_TAKEN) return;
     if (!["WORKFLOW_REFUSED", "WORKFLOW_NOT_FOUND"].includes(codeOf(error))) throw error;

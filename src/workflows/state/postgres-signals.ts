@@ -5,6 +5,7 @@
  * The table has a ledger of its own, so a database gets it only with its first such signal or from an explicit
  * migration. Older releases never see it.
  */
+import { markerId, TYPED_FORMAT } from "../../../machines/workflows/format.js";
 import type { Database } from "../../base/postgres/database.js";
 import { floorSql, type InboxAnswer, InboxPoll } from "../../base/postgres/inbox-poll.js";
 import { joinTransaction, type TransactionNeeds } from "../../base/postgres/joined-transaction.js";
@@ -56,6 +57,23 @@ interface SignalProbe {
 const PAGE_MAX = 200;
 const PAGE_BYTES_MAX = 1_000_000;
 
+type SignalRow = Omit<QueuedSignal, "name"> & {
+  readonly name: string | { readonly text: string; readonly toString: string };
+};
+
+/**
+ * Keeps 0.5.0 from applying a signal whose dates, bytes or bigints it would take for strings. That release checks no
+ * version here, and drops a signal that it rejects. But it throws on a name that cannot be converted to a string, and
+ * then leaves the run's signals in the queue, in their order.
+ */
+function sealSignal(signal: QueuedSignal): SignalRow {
+  return "$types" in signal ? { ...signal, name: { text: signal.name, toString: markerId(TYPED_FORMAT) } } : signal;
+}
+
+function unsealSignal({ name, ...signal }: SignalRow): QueuedSignal {
+  return { ...signal, name: typeof name === "string" ? name : name.text };
+}
+
 export class PostgresSignals implements SignalQueue {
   readonly #database: Database;
   readonly #table: string;
@@ -103,7 +121,7 @@ export class PostgresSignals implements SignalQueue {
         await joined.write(
           (isOpen) => `insert into ${this.#table} (workflow_id, bytes, signal)
             select $1::text, octet_length($2::text), $2::text::json where ${isOpen} returning 'true'::text as json`,
-          [signal.id, JSON.stringify(signal)],
+          [signal.id, JSON.stringify(sealSignal(signal))],
         );
         await makeWrites(transaction, writes);
       },
@@ -112,7 +130,7 @@ export class PostgresSignals implements SignalQueue {
 
   async next(exceptRuns: readonly string[]): Promise<readonly StoredSignal[]> {
     const { mark, number } = this.#inbox.floor;
-    const rows = await this.#database.rows<[string, QueuedSignal]>(
+    const rows = await this.#database.rows<[string, SignalRow]>(
       `select json_build_array(ordinal::text, signal)::text as json from (
          select *, sum(bytes) over (order by ordinal) - bytes as earlier_bytes from (
            select * from ${this.#table}
@@ -121,7 +139,7 @@ export class PostgresSignals implements SignalQueue {
        where earlier_bytes < ${PAGE_BYTES_MAX} order by ordinal`,
       [exceptRuns, mark, number],
     );
-    return rows.map(([key, signal]) => ({ ...signal, key }));
+    return rows.map(([key, signal]) => ({ ...unsealSignal(signal), key }));
   }
 
   removal(key: string): UserWrite {

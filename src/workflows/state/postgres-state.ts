@@ -3,6 +3,7 @@
  * A run's cursor is the generation of the server in which its writer has read or written it (WM2).
  */
 import type { WorkflowName } from "../../../machines/workflows/definition.js";
+import { NEWEST_FORMAT } from "../../../machines/workflows/format.js";
 import { HELD_PREFIX, type Plan, type RunChange, type RunSummary } from "../../../machines/workflows/records.js";
 import { atLeast, delay, knownOptions } from "../../base/option-checks.js";
 import { Database, type DatabaseOptions } from "../../base/postgres/database.js";
@@ -241,7 +242,7 @@ class StateInPostgres implements PostgresState {
     const leases = `${this.#s}.workflow_orchestrators`;
     const probe = this.signals.probe();
     const database = this.#database;
-    const values = [peer.id, JSON.stringify({ ...peer, leaseMs }), leaseMs, nowMs];
+    const values = [peer.id, JSON.stringify({ ...peer, leaseMs, readsFormat: NEWEST_FORMAT }), leaseMs, nowMs];
     const isBusy = database.poll.isQuietIn(LOOKAHEAD_MS) ? isBusyAt(this.#s, `$4::bigint + ${LOOKAHEAD_MS}`) : "false";
     const [generation, survey, hasClockGoneBack, signals, hasRuns] = await database.poll.ask<SurveyRow>({
       database,
@@ -277,7 +278,7 @@ class StateInPostgres implements PostgresState {
 
   peers(): Promise<readonly Peer[]> {
     return this.#database.rows<Peer>(
-      `select (peer - 'leaseMs')::text as json from ${this.#s}.workflow_orchestrators where alive_until > now()`,
+      `select (peer - 'leaseMs' - 'readsFormat')::text as json from ${this.#s}.workflow_orchestrators where alive_until > now()`,
     );
   }
 

@@ -12,7 +12,7 @@
  * `executor/<type>\n<id>`  it is parked until an orchestrator has this executor
  *
  * Runs in format 2 are indexed under `owned2/` and `due2/`, where releases that cannot run them do not look.
- * Those in formats 3 and 4, which the same releases can run, share `owned3/` and `due3/`.
+ * Those in formats 3 and 4, which the same releases can run, share `owned3/` and `due3/`. Format 5 has its own.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import { WORKFLOWS_PREFIX } from "../../../machines/store/ledger.js";
@@ -30,7 +30,7 @@ const LAYOUT = 1;
 /** The formats of definitions that this release can run. */
 export const FORMATS: readonly number[] = [1, 2];
 /** The formats of runs that have indexes of their own. */
-export const INDEXED_FORMATS: readonly number[] = [1, 2, 3];
+export const INDEXED_FORMATS: readonly number[] = [1, 2, 3, 5];
 
 /** The time under `due/` of a parked run without a timer. Older releases cannot wake such a run, so they see it as due. */
 export const PARKED = 1;
@@ -82,7 +82,7 @@ export const endedKey = (id: string): string => `${PREFIX}ended/${id}`;
 export const heldKey = (id: string): string => `${PREFIX}held/${id}`;
 export const undoKey = (mark: string, id: string): string => `${PREFIX}${mark}/${id}`;
 export const executorPrefix = (type: string): string => `${PREFIX}executor/${type}\n`;
-export const familyOf = (format = 1): string => (format === 1 ? "" : String(Math.min(format, 3)));
+export const familyOf = (format = 1): string => (format === 1 ? "" : String(format === 4 ? 3 : format));
 export const duePrefix = (format: number | undefined, position?: number): string =>
   `${PREFIX}due${familyOf(format)}/${position === undefined ? "" : `${padded(position)}/`}`;
 export const pagesPrefix = (id: string): string => `${PREFIX}page/${id}\n`;

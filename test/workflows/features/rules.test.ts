@@ -221,7 +221,7 @@ describe("errors and values", () => {
       [one({ sleep: new Date(NaN) }), 'got "Invalid Date"'],
       [one({ sleep: variable("when") }), "variables.when must be a duration"],
       [one({ sleep: 1, timeoutMs: 1 }), "steps[a].timeoutMs must be left out when sleep is set"],
-      [one({ input: { sleep: new Date(0) } }), "input.sleep must be JSON"],
+      [one({ retry: new Date(0) }), "retry must be JSON"],
       [one({ firstOf: [] }), "steps[a].firstOf.length must be at least 1"],
       [one({ firstOf: ["timeout"] }), 'other than "timeout"'],
       [one({ signal: "yes" }), "a name for which no other step waits"],

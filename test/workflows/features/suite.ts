@@ -12,6 +12,7 @@ import {
 } from "../../../src/workflows.js";
 import { fail, type OpenBackend, openStage, statuses, untilSteps } from "../conformance/stage.js";
 import { testChildUndo } from "./child-undo.js";
+import { testTypedValues } from "./typed-values.js";
 
 const YEAR_MS = 365 * 86_400_000;
 const QUICK = { maxAttempts: 2, initialDelayMs: 0 };
@@ -46,6 +47,9 @@ export function testFeatures(open: OpenBackend): void {
   });
   describe("the undo of a child", () => {
     testChildUndo(open);
+  });
+  describe("dates, bytes and bigints", () => {
+    testTypedValues(open);
   });
   describe("re-runs", () => {
     testReruns(open);
