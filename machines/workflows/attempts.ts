@@ -5,11 +5,13 @@
  * WA2. The loss of a process costs no attempt; losses have a bound of their own.
  * WA3. No more attempts are under way than `maxParallel`.
  */
+import { outcomeOf } from "../state/handler-outcome.js";
 import { dueAfter, stepError } from "./advance.js";
 import type { StepEvent } from "./lifecycles.js";
 import { retryDelayMs, type StepError } from "./retry.js";
 import type { Run, StepFields } from "./run.js";
 import type { Step } from "./step.js";
+import { hasOwnRetry } from "./undo-steps.js";
 import { expireWait } from "./waits.js";
 
 export type AttemptOutcome = AttemptEnd & {
@@ -86,7 +88,7 @@ export function endAttempt(run: Run, step: Step, outcome: AttemptOutcome, rules:
     case "completed":
       return complete(run, step, outcome.result, outcome.isUndoable === true);
     case "failed":
-      return fail(run, step, outcome.error, rules);
+      return failOrSnooze(run, step, outcome.error, rules);
     case "skipped":
       return run.move(step, "step.skipped", { reason: outcome.reason });
     case "lost":
@@ -152,6 +154,12 @@ function timeOut(run: Run, step: Step, limit: "timeoutMs" | "totalTimeoutMs", ru
   run.giveUp(step);
   if (step.isAtWork) fail(run, step, error, rules);
   else run.move(step, "step.failed", { error });
+}
+
+function failOrSnooze(run: Run, step: Step, error: StepError, rules: AttemptRules): void {
+  const outcome = outcomeOf({ type: "threw", error }, { countsSnoozes: hasOwnRetry(step.definition) });
+  if (outcome.type === "failed") return fail(run, step, outcome.error, rules);
+  tryLater(run, step, "step.delayed", { reason: error.message, dueMs: run.nowMs + (error.retryAfterMs ?? 0) });
 }
 
 function fail(run: Run, step: Step, error: StepError, { random }: AttemptRules): void {

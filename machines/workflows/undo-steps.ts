@@ -10,6 +10,11 @@ export const UNDO_SUFFIX = "[undo]";
 
 const DEFAULT_RETRY = { maxAttempts: 5 };
 
+/** Whether the step's retry policy is the user's. */
+export function hasOwnRetry({ retry }: StepDefinition): boolean {
+  return retry !== undefined && retry !== DEFAULT_RETRY;
+}
+
 /** Whether a run of this workflow may have steps to undo. A name does not tell, so it counts as one that may. */
 export function mayUndo(workflow: Workflow): boolean {
   if (typeof workflow === "object" && "steps" in workflow) return mayUndo(workflow.steps);

@@ -189,6 +189,7 @@ function explainStep(run: Run, step: Step): string {
   if (run.awaited.has(step.id)) return "waits until its previous child workflow has ended";
   if (status === "unrunnable") return `cannot run: ${reason}; it continues once its executor is available`;
   if (status === "waiting" && step.signal === undefined) return explainWait(step);
+  if (status === "retrying" && reason !== undefined) return `is snoozed for ${spokenDuration(dueMs - run.nowMs)}`;
   if (status === "retrying")
     return `is tried again in ${spokenDuration(dueMs - run.nowMs)}; attempt ${failures} failed: ${error?.message}`;
   if (verdictOn(run, step) === "wait") {

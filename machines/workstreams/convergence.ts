@@ -24,7 +24,10 @@ function startReady(desk: Desk, group: string): void {
   const { isSequential } = desk.group(group);
   const streams = desk.streams(group);
   let isBusy = streams.some(({ state, token }) => state === "queued" || token !== null);
-  for (const stream of streams.filter(({ state }) => state === "pending")) {
+  const pending = streams.filter(({ state }) => state === "pending");
+  // A stream that keeps snoozing must not take every turn.
+  if (isSequential) pending.sort((left, right) => (left.dueMs ?? 0) - (right.dueMs ?? 0));
+  for (const stream of pending) {
     if (desk.putsOff(`advance ${group}`)) return;
     const dependencies = stream.dependencies.map((id) => desk.stream({ group, id }));
     const lost = dependencies.find(isLost);
@@ -36,8 +39,9 @@ function startReady(desk: Desk, group: string): void {
 }
 
 function queue(desk: Desk, stream: Stream): void {
-  const { group, id, type, needs, failures } = stream;
-  const delayMs = failures === 0 ? 0 : desk.settings(group).retryDelayMs;
+  const { group, id, type, needs, failures, dueMs = null } = stream;
+  const usualDelayMs = failures === 0 ? 0 : desk.settings(group).retryDelayMs;
+  const delayMs = dueMs === null ? usualDelayMs : Math.max(0, Math.ceil(dueMs - desk.facts.nowMs));
   desk.changeStream(stream, {
     task: addChore(desk, { kind: "run", group, stream: id, type, needs, delayMs, isVoid: false }),
   });

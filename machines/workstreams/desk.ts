@@ -19,6 +19,8 @@ import { type WorkstreamEvent, type WorkstreamState, workstreamTable } from "./w
 
 export interface Group extends GroupSummary {
   readonly isSealed: boolean;
+  /** `retriesMax` was not given, so snoozes are unlimited. Absent in groups that 0.5.0 has opened. */
+  readonly hasDefaultRetries?: boolean;
   readonly isSequential: boolean;
   readonly isCheckpointDue: boolean;
   /** The streams that converge with the merge that is under way; null without one. */
@@ -46,6 +48,8 @@ export interface Stream extends StreamName, Omit<StreamWish, "input"> {
   /** Why it came into this state, where that needs saying. */
   readonly message: string;
   readonly failures: number;
+  /** When its last error has asked to run again, in milliseconds since 1970. */
+  readonly dueMs?: number | null;
   readonly task: string | null;
   /** Of its attempt, while it has one. */
   readonly token: number | null;

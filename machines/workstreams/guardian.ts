@@ -3,6 +3,7 @@
  *
  * All its times are alarms, which a new host counts anew: the time without a host is held against nobody.
  */
+import { type HandlerFailure, outcomeOf } from "../state/handler-outcome.js";
 import { withdrawTask } from "./chores.js";
 import type { Attempt, Desk, StreamName } from "./desk.js";
 import { type Expectation, expectationsIn, isListening } from "./expectations.js";
@@ -148,12 +149,14 @@ export function abort(
   desk.inform(attempt, { type: "attempt.aborted", message });
 }
 
-/** An attempt has failed: a retry follows, or the fallback, or nothing. */
-export function retry(
-  desk: Desk,
-  name: StreamName,
-  { message, isFinal }: { readonly message: string; readonly isFinal: boolean },
-): void {
+/** An attempt has failed or snoozed: a retry follows, or the fallback, or nothing. */
+export function retry(desk: Desk, name: StreamName, error: HandlerFailure): void {
+  const countsSnoozes = desk.group(name.group).hasDefaultRetries !== true;
+  const outcome = outcomeOf({ type: "threw", error }, { countsSnoozes });
+  const dueMs = error.retryAfterMs === undefined ? null : desk.facts.nowMs + error.retryAfterMs;
+  desk.changeStream(name, { dueMs });
+  if (outcome.type !== "failed") return desk.move(name, "stream.returned", error.message);
+  const { message, isFinal = false } = outcome.error;
   const { retriesMax, fallback } = desk.settings(name.group);
   const failures = desk.stream(name).failures + 1;
   desk.changeStream(name, { failures });

@@ -25,7 +25,7 @@ export function findGroup(desk: Desk, name: string): OpenedGroup | Refused {
 
 export function openGroup(
   desk: Desk,
-  { name, settings, streams, nonce }: FieldsOf<"group.open">,
+  { name, settings, streams, nonce, hasDefaultRetries }: FieldsOf<"group.open">,
 ): OpenedGroup | Refused {
   const found = findGroup(desk, name);
   if ("id" in found)
@@ -36,6 +36,7 @@ export function openGroup(
   desk.set("names", name, id);
   desk.set("settings", id, settings);
   desk.changeGroup(id, { ...FRESH_GROUP, name, sinceMs: desk.facts.nowMs, isSealed: streams !== null } satisfies Group);
+  if (hasDefaultRetries === true) desk.changeGroup(id, { hasDefaultRetries });
   if (settings.convergence === "checkpoint") desk.wake(`checkpoint ${id}`, settings.checkpointIntervalMs);
   return register(desk, id, streams ?? []) ?? { id, isNew: true, settings };
 }

@@ -4,6 +4,7 @@
  * What the machine cannot do itself (create a task, move files, delete keys of the store) is a chore. It gives each chore to one worker, and to
  * another if that one leaves, until it hears `chore.done`. Notices carry no values of users: those are read.
  */
+import type { HandlerFailure } from "../state/handler-outcome.js";
 import type { Refusal } from "../state/log-machine.js";
 import type { Needs } from "../tasks/fitting.js";
 import type { FileConflict } from "./file-changes.js";
@@ -135,7 +136,7 @@ export interface Granted {
 
 export type AttemptEnd =
   | { readonly kind: "returned"; readonly result?: unknown; readonly changes: string | null }
-  | { readonly kind: "threw"; readonly message: string; readonly isFinal: boolean }
+  | (HandlerFailure & { readonly kind: "threw"; readonly isFinal: boolean })
   | { readonly kind: "stopped" };
 
 export interface Letter {
@@ -196,6 +197,8 @@ interface Exchanges {
       readonly streams: readonly StreamWish[] | null;
       /** A random id. The first one becomes the log's origin, which is part of the id of each group with workspaces. */
       readonly nonce?: string;
+      /** Beside the settings, which must equal those that 0.5.0 opens the same group with. */
+      readonly hasDefaultRetries?: boolean;
     },
     OpenedGroup,
   ];

@@ -25,3 +25,11 @@ export function logInterruption(node: Endpoint, assignment: Assignment, thrown: 
     `task ${id} (${type}) threw after its lease had ended, which uses no attempt: unless the storage or the network was down, keep the handler from blocking the event loop`,
   );
 }
+
+/** The result counts, because a repeat might pay twice. A client that ends quietly at an abort may have cut it short. */
+export function logLateResult(node: Endpoint, { id, type, attempt, worker, actor }: Assignment): void {
+  coreOf(node)?.log.warn(
+    { event: "task.lateResult", path: node.path, task: id, type, attempt, worker, ...(actor && { actor }) },
+    `task ${id} (${type}) returned after a lost lease had aborted its signal, so its result may be partial: call signal.throwIfAborted() before returning to repeat it instead`,
+  );
+}

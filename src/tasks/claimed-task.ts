@@ -1,6 +1,7 @@
 /** One attempt at a task, at the worker that has it. */
 import { spokenDuration } from "../../machines/state/spoken-duration.js";
 import { graceMsOf } from "../../machines/state/grace-period.js";
+import { outcomeOf } from "../../machines/state/handler-outcome.js";
 import type { Assignment, RequestOf } from "../../machines/tasks/requests.js";
 import { runDetached } from "../base/async-context.js";
 import { waitOptionsOf } from "../base/async/deadline.js";
@@ -24,7 +25,6 @@ import type { FollowedTasks } from "./followed-tasks.js";
 import type { Isolated, Isolation } from "./isolation.js";
 import type { LocalAttempts } from "./local-attempts.js";
 import { ProgressReporter } from "./progress-reporter.js";
-import { isSnooze } from "./snooze.js";
 import { askForHelp, type BlockerOptions, HELP } from "./task-blockers.js";
 import { isOver, type RemoteBoard, unlessOver } from "./task-board.js";
 import { packResult, unpackValue } from "./task-values.js";
@@ -114,6 +114,8 @@ export class Claim implements ClaimedTask {
   input: unknown;
   /** It reports a failure that was logged under an earlier lease. */
   isFailureLogged = false;
+  /** The handler has read `signal`, so an abort may cut its result short. */
+  hasTakenSignal = false;
   /** When the task was cancelled or timed out, by the node's monotonic clock; null unless this process knows of that. */
   revokedAtMs: number | null = null;
   /** Called if the claim is closed while its handler still runs. */
@@ -169,6 +171,11 @@ export class Claim implements ClaimedTask {
 
   get isAborted(): boolean {
     return this.#abort?.signal.aborted === true;
+  }
+
+  /** The code of the signal's reason, or "" before an abort. */
+  get abortCode(): string {
+    return this.isAborted ? codeOf(this.signal.reason) : "";
   }
 
   get isOpen(): boolean {
@@ -418,7 +425,8 @@ export class Claim implements ClaimedTask {
     const { isFinal = hints.isFinal ?? false, retryAfterMs = hints.retryAfterMs } = options;
     const delay = retryAfterMs !== undefined && { retryAfterMs: duration("retryAfterMs", retryAfterMs, 0) };
     const error = { ...toStoredError(thrown), ...delay };
-    const snoozed = !flag("isFinal", isFinal) && isSnooze(thrown) && ({ isSnooze: true } as const);
+    const outcome = outcomeOf({ type: "threw", error: { ...error, isFinal: flag("isFinal", isFinal) } });
+    const snoozed = outcome.type === "snoozed" && ({ isSnooze: true } as const);
     const closing = { type: "task.fail", token: this.token, error, isFinal, ...snoozed } as const;
     const { crew, assignment } = this.#port;
     if (this.#isGivenUp) return;
@@ -509,6 +517,7 @@ function runningTaskOf(claim: Claim): RunningTask {
     progress,
     blocked,
     get signal(): AbortSignal {
+      claim.hasTakenSignal = true;
       return claim.signal;
     },
   };

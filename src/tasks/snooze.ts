@@ -1,12 +1,14 @@
 /** What a handler throws to run again later without a failure. It is recognized by its code, as a bundler may copy this module. */
+import { SNOOZED } from "../../machines/state/handler-outcome.js";
 import { codeOf } from "../base/mishaps.js";
 import { duration } from "../base/option-checks.js";
 
-const SNOOZED = "TASK_SNOOZED";
-
 /**
- * Returns an error that a task's handler throws to run again after `delayMs`. The task is `delayed` meanwhile, holds no
- * slot and no concurrency limit, and uses no attempt. Anywhere else, the error is a failure with `retryAfterMs`.
+ * Returns an error that a task, a step, an actor's promise or a workstream throws to run again after `delayMs`. A negative
+ * delay counts as 0. The work holds no slot meanwhile, and uses no attempt.
+ *
+ * Outside tasks and steps with `needs`, a `retry` or `retriesMax` that you set also bounds the snoozes. An actor's
+ * `onError` gets the error like any other.
  *
  * @throws InvalidOptionError
  * @example
@@ -20,8 +22,9 @@ const SNOOZED = "TASK_SNOOZED";
  * ```
  */
 export function snooze(delayMs: number): Error {
-  const retryAfterMs = Math.ceil(duration("delayMs", delayMs, 0));
-  const message = `snooze(${retryAfterMs}) counts as a failure: it needs a task, and a root that is newer than 0.4.0`;
+  const hasPassed = Number.isFinite(delayMs) && delayMs < 0;
+  const retryAfterMs = hasPassed ? 0 : Math.ceil(duration("delayMs", delayMs, 0));
+  const message = `the handler threw snooze(${retryAfterMs}) to run again later`;
   return Object.assign(new Error(message), { code: SNOOZED, retryAfterMs });
 }
 

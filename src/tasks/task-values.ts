@@ -34,12 +34,12 @@ function tooLarge(field: string, limit: string, details: object): TaskRefusal {
 }
 
 /** As `packValue`, for what a handler produced: `undefined` in a list becomes null, as in JSON. */
-export function packResult(field: string, value: unknown): unknown {
+export function packResult(field: string, value: unknown, pack: typeof packValue = packValue): unknown {
   try {
-    return packValue(field, value);
+    return pack(field, value);
   } catch (error) {
     if (codeOf(error) !== "UNSUPPORTED_PAYLOAD") throw error;
-    return packValue(field, withNulls(value, new Set(), error));
+    return pack(field, withNulls(value, new Set(), error));
   }
 }
 

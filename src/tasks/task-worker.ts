@@ -5,11 +5,12 @@
  * TW2. What reaches it and nobody wants is given back.
  * TW3. An attempt outlives its lease. If the task stays here or returns, the attempt's outcome counts and no second copy starts.
  */
+import { outcomeOf, RETURNED } from "../../machines/state/handler-outcome.js";
 import type { Capabilities } from "../../machines/tasks/fitting.js";
 import type { Assignment, WorkerWish } from "../../machines/tasks/requests.js";
 import type { Settlers } from "../base/async/settlers.js";
 import { WrongStateError } from "../base/errors.js";
-import { codeOf, surface } from "../base/mishaps.js";
+import { codeOf, surface, textOf, toError } from "../base/mishaps.js";
 import { addService } from "../tree/node/core/services.js";
 import { known, record } from "../base/option-checks.js";
 import { onAbort } from "../base/shared-listeners.js";
@@ -18,9 +19,9 @@ import { whenAborted } from "../base/async/abort.js";
 import { type Deadline, deadlineOf, withDeadline } from "../base/async/deadline.js";
 import { asLongWait } from "../base/user-context.js";
 import type { HostWaitOptions } from "../coordination/client/client.js";
-import { logInterruption } from "./attempt-log.js";
+import { logInterruption, logLateResult } from "./attempt-log.js";
 import type { BoardLine } from "./board-line.js";
-import type { Claim, ClaimedTask, FailTaskOptions, RunningTask } from "./claimed-task.js";
+import type { Claim, ClaimedTask, RunningTask } from "./claimed-task.js";
 import type { Outcome } from "./local-attempts.js";
 import { askForHelp, type BlockerOptions } from "./task-blockers.js";
 import { unlessOver } from "./task-board.js";
@@ -283,7 +284,6 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     claim.isFailureLogged = kept?.isFailure === true;
     const freeSlots = this.#slots?.freeOnce(cost) ?? null;
     claim.onGivenUp = freeSlots;
-    let how = {};
     let result: unknown;
     try {
       try {
@@ -292,22 +292,34 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
         claim.handlerEnded();
         freeSlots?.();
       }
-      // A result that cannot travel would be the same next time.
-      how = { isFinal: true };
+    } catch (thrown) {
+      return await this.#threw(claim, assignment, thrown);
+    }
+    const seenAbort = claim.hasTakenSignal ? claim.abortCode : "";
+    if (outcomeOf(RETURNED, { isStopped: seenAbort === "NODE_ENDED" }).type === "handedOver")
+      return await claim.giveBack();
+    if (seenAbort === "LEASE_LOST") logLateResult(this.#crew.board.node, assignment);
+    try {
       await claim.complete(result);
     } catch (error) {
       if (!claim.isOpen) return this.#keepIfLost(claim, error, { replay: () => result, isFailure: false });
-      if (claim.isAborted && codeOf(claim.signal.reason) === "LEASE_LOST")
-        logInterruption(this.#crew.board.node, assignment, error);
-      // An attempt that ends with its node has not failed.
-      if (claim.isAborted) return await claim.giveBack();
-      await this.#fail(claim, error, how);
+      await this.#fail(claim, unstorableResult(toError(error)));
     }
   }
 
-  async #fail(claim: Claim, thrown: unknown, how: FailTaskOptions): Promise<void> {
+  async #threw(claim: Claim, assignment: Assignment, thrown: unknown): Promise<void> {
+    if (!claim.isOpen) return;
+    if (claim.abortCode === "LEASE_LOST") logInterruption(this.#crew.board.node, assignment, thrown);
+    const outcome = outcomeOf(
+      { type: "threw", error: { message: textOf(thrown) } },
+      { isInterrupted: claim.isAborted },
+    );
+    await (outcome.type === "handedOver" ? claim.giveBack() : this.#fail(claim, thrown));
+  }
+
+  async #fail(claim: Claim, thrown: unknown): Promise<void> {
     try {
-      await claim.fail(thrown, how);
+      await claim.fail(thrown);
     } catch (error) {
       this.#keepIfLost(claim, error, { replay: () => Promise.reject(thrown), isFailure: true });
       throw error;
@@ -335,6 +347,12 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     this.#undrain();
     this.#unkeep();
   }
+}
+
+/** Returns the final error of an attempt, with the name, code and reason of its result's rejection. */
+function unstorableResult(rejection: Error): Error {
+  const { error } = outcomeOf({ type: "unstorable", error: { name: rejection.name, message: rejection.message } });
+  return Object.assign(new Error(error.message), rejection, error);
 }
 
 /** A claim that comes too late is given back (TW2). */

@@ -1,4 +1,5 @@
 /** One attempt of a workstream, at the worker that runs it. */
+import { outcomeOf, SNOOZED } from "../../machines/state/handler-outcome.js";
 import { clip, type StreamName } from "../../machines/workstreams/desk.js";
 import {
   type AttemptEnd,
@@ -9,6 +10,10 @@ import {
 import { StreamAbortedError } from "../base/errors.js";
 import { guardedController } from "../base/guarded-signal.js";
 import { textOf } from "../base/mishaps.js";
+import { setLimit } from "../base/time/manual-clock.js";
+import { asLongWait } from "../base/user-context.js";
+import { isSnooze } from "../tasks/snooze.js";
+import { packResult } from "../tasks/task-values.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";
 import { stores } from "../coordination/store/store.js";
 import { retryHintsOf } from "../tree/protocol/stored-error.js";
@@ -101,14 +106,13 @@ export class Attempt {
     await Promise.allSettled(this.#underWay);
     await this.#tell(end).catch((error: unknown) => {
       if (isOver(error)) throw error;
-      // A result that is too large, too deep or no plain data, would be so again.
-      return this.#port.say("attempt.end", { end: { ...toFailure(error), isFinal: true } });
+      return this.#port.say("attempt.end", { end: outcomeOf({ type: "unstorable", error: toFailure(error) }).error });
     });
     return end.kind;
   }
 
   async #tell(end: AttemptEnd): Promise<void> {
-    const checked = end.kind === "returned" ? { ...end, result: copyOf("result", end.result) } : end;
+    const checked = end.kind === "returned" ? { ...end, result: packResult("result", end.result, copyOf) } : end;
     await this.#port.say("attempt.end", { end: checked, status: this.#heart.status });
   }
 
@@ -127,7 +131,7 @@ export class Attempt {
   #endsInGrace(ended: Promise<void>): Promise<boolean> {
     const { clock, settings } = this.#port;
     return new Promise((resolve) => {
-      const timer = clock.setTimeout(() => resolve(false), settings.graceMs);
+      const timer = setLimit(clock, () => resolve(false), settings.graceMs);
       void ended.then(() => resolve(true)).finally(() => clock.clearTimeout(timer));
     });
   }
@@ -231,7 +235,7 @@ export class Attempt {
   }
 
   async #resume(passed: Promise<void>): Promise<void> {
-    await unlessAborted(passed, this.#port.signal);
+    await asLongWait(unlessAborted(passed, this.#port.signal));
     await this.#workspace?.refresh();
     await this.#state.sync();
   }
@@ -242,5 +246,6 @@ export class Attempt {
 }
 
 function toFailure(thrown: unknown): Extract<AttemptEnd, { readonly kind: "threw" }> {
-  return { kind: "threw", message: clip(textOf(thrown)), isFinal: retryHintsOf(thrown).isFinal === true };
+  const snoozed = isSnooze(thrown) && { code: SNOOZED };
+  return { kind: "threw", message: clip(textOf(thrown)), isFinal: false, ...retryHintsOf(thrown), ...snoozed };
 }

@@ -4,6 +4,7 @@ import { clip } from "../../machines/workstreams/desk.js";
 import type { FileConflict } from "../../machines/workstreams/file-changes.js";
 import { type Chore, hasWorkspaces } from "../../machines/workstreams/requests.js";
 import { propertyOf, textOf } from "../base/mishaps.js";
+import { awaitAsWork } from "../base/time/manual-clock.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";
 import { stores } from "../coordination/store/store.js";
 import { tasks } from "../tasks/tasks.js";
@@ -86,7 +87,11 @@ export class Chores {
     const done = { id, error: null as string | null, conflicts: [] as readonly FileConflict[] };
     try {
       if (chore.kind === "run") await this.#run(id, chore, lease.signal);
-      else done.conflicts = (await this.#keepHouse(chore, lease.signal)).slice(0, CONFLICTS_MAX);
+      else {
+        const name = `the ${chore.kind} of a group of workstreams`;
+        const conflicts = await awaitAsWork(this.#line.node.clock, name, this.#keepHouse(chore, lease.signal));
+        done.conflicts = conflicts.slice(0, CONFLICTS_MAX);
+      }
     } catch (error) {
       lease.signal.throwIfAborted();
       if (chore.kind === "tidy" || chore.kind === "sweep") surfaceUnlessOver(error);

@@ -6,6 +6,7 @@ import { amounts as checkAmounts } from "./group-options.js";
 import { surfaceUnlessOver } from "./line.js";
 import type { FileLock, RunningWorkstream } from "./running-workstream.js";
 import { deadlineOf } from "../base/async/deadline.js";
+import { asLongWait } from "../base/user-context.js";
 import { unlessAborted } from "../base/async/abort.js";
 import { type WorkstreamWaitOptions } from "./waiting.js";
 
@@ -53,9 +54,11 @@ export class Grants {
       return this.#port.within(wait, () => releasing);
     };
     try {
-      const granted = await unlessAborted(
-        asked.then((answer) => answer ?? told),
-        deadline.signal,
+      const granted = await asLongWait(
+        unlessAborted(
+          asked.then((answer) => answer ?? told),
+          deadline.signal,
+        ),
       );
       return { ...granted, release, [Symbol.asyncDispose]: () => release() };
     } catch (error) {

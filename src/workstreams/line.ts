@@ -6,6 +6,7 @@ import { answerOf } from "../coordination/client/answers.js";
 import { clientOf, type ServiceClient, waitOf } from "../coordination/client/client.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";
 import { Bell, type WorkstreamWaitOptions } from "./waiting.js";
+import { asLongWait } from "../base/user-context.js";
 import { unlessAborted } from "../base/async/abort.js";
 
 const SERVICE = "workstreams";
@@ -97,7 +98,7 @@ export class Line {
       if (await propose(lease, "group.wait", wait)) return;
       await unlessAborted(unlessAborted(rung, signal), lease.signal).finally(lease.keep());
     });
-    return unlessAborted(changed, signal);
+    return asLongWait(unlessAborted(changed, signal));
   }
 }
 

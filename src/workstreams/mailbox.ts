@@ -8,6 +8,7 @@ import type { RunningWorkstream, SendOptions } from "./running-workstream.js";
 import { Bell } from "./waiting.js";
 import { deadlineOf, waitOptionsOf } from "../base/async/deadline.js";
 import { SerialQueue } from "../base/async/serial-queue.js";
+import { asLongWait } from "../base/user-context.js";
 import { unlessAborted } from "../base/async/abort.js";
 
 export class Mailbox {
@@ -52,7 +53,7 @@ export class Mailbox {
     for (;;) {
       const mailed = this.bell.next();
       const message = await unlessAborted(this.#look(), signal);
-      if (message === null) await unlessAborted(mailed, signal);
+      if (message === null) await asLongWait(unlessAborted(mailed, signal));
       else if (message.number > this.read) {
         this.read = message.number;
         return message;

@@ -150,7 +150,8 @@ class WorkstreamsOfNode implements Workstreams {
     const settings = resolveGroupOptions(options);
     const streams = options.streams === undefined ? null : toStreamWishes(options.streams, settings);
     const nonce = hasWorkspaces(settings) ? { nonce: randomBytes(8).toString("hex") } : {};
-    const opening = { name: shortName("name", name), settings, streams, ...nonce };
+    const hasDefaultRetries = options.retriesMax === undefined;
+    const opening = { name: shortName("name", name), settings, streams, hasDefaultRetries, ...nonce };
     const opened = await this.#line.within(wait, (until) => this.#line.insist("group.open", opening, until));
     return new GroupHandle(this.#line, name, opened);
   }

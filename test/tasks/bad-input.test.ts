@@ -75,8 +75,16 @@ test.for(ENGINES)("$name: the board says why it refuses, and keeps what it had a
 });
 
 test.for<readonly [string, () => unknown, string]>([
-  ["a result that cannot travel", () => new Map(), "attempt 1 failed: result is an instance of Map"],
-  ["a result that is too large", () => "x".repeat(70_000), "attempt 1 failed: result has about"],
+  [
+    "a result that cannot travel",
+    () => new Map(),
+    "attempt 1 failed: the handler has run, but its result cannot be stored: result is an instance of Map",
+  ],
+  [
+    "a result that is too large",
+    () => "x".repeat(70_000),
+    "attempt 1 failed: the handler has run, but its result cannot be stored: result has about",
+  ],
   ["an error that could not travel", () => Promise.reject(new Error("\ud800".repeat(1e6))), "attempt 3 failed"],
   [
     "the loss of another lease",

@@ -158,7 +158,9 @@ test("undefined in a returned list becomes null, and a huge value names the root
   await world.settle(tasks(a).work({ list: () => ({ sent: [undefined, 1] }), huge: () => huge }));
   const run = async (type: string, input?: unknown) => (await tasks(shop).create({ type, input })).result;
   expect(await world.settle(run("list"))).toEqual({ sent: [null, 1] });
-  expect(String(await world.failure(run("huge")))).toContain("attempt 1 failed: result is larger than 100000 bytes");
+  expect(String(await world.failure(run("huge")))).toContain(
+    "attempt 1 failed: the handler has run, but its result cannot be stored: result is larger than 100000 bytes",
+  );
   expect(await world.failure(run("list", huge))).toMatchObject({
     reason: "TOO_LARGE",
     details: { valueBytesMax: 100_000 },

@@ -83,6 +83,33 @@ test("a handler that throws after its lease has ended uses no attempt, and count
   expect(warnings).toContainEqual(expect.objectContaining({ event: "task.interrupted", task: "x" }));
 });
 
+test.each([true, false])(
+  "a result after a lost lease counts, with a warning if the signal was read: %s",
+  async (reads) => {
+    const { world, shop, warnings, started, stall, create } = await setUp();
+    const { result } = await create();
+    const first = await started(1);
+    await stall(shop);
+    first.end(() => reads && first.task.signal.aborted);
+    expect(await world.settle(result)).toBe(reads);
+    expect(JSON.stringify(warnings).includes("task.lateResult")).toBe(reads);
+  },
+);
+
+test.each([
+  [true, "waiting"],
+  [false, "completed"],
+])("a handler that returns during a stop is repeated only if it has read its signal: %s", async (reads, state) => {
+  const { world, a, started, explain, create } = await setUp();
+  await create();
+  const first = await started(1);
+  const stopped = a.stop();
+  await world.run(100);
+  first.end(() => reads && first.task.signal.aborted);
+  await world.settle(stopped);
+  expect(await explain()).toMatchObject({ state });
+});
+
 test("a worker that is closing keeps its task through an outage", async () => {
   const { world, shop, b, worker, starts, work, started, stall, create } = await setUp();
   const { result } = await create();

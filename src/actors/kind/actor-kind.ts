@@ -139,6 +139,8 @@ export interface KindSettings extends Pick<
   readonly events: StandardSchemaV1<unknown, EventObject> | undefined;
   readonly validationTimeoutMs: number;
   readonly retry: RetryPolicy;
+  /** The user has set `retry`, so it bounds snoozes too. */
+  readonly isRetryGiven?: boolean;
   readonly interruptionsMax: number;
   readonly promisesMax: number;
   readonly finishTimeoutMs: number;
@@ -255,6 +257,7 @@ function resolveSettings(options: ActorKindOptions): KindSettings {
     ...(onEmit !== undefined && { onEmit: callable("onEmit", onEmit) }),
     validationTimeoutMs: delay("validationTimeoutMs", options.validationTimeoutMs ?? 10_000),
     retry: resolveRetry(options.retry ?? {}),
+    isRetryGiven: options.retry !== undefined,
     interruptionsMax: limit("interruptionsMax", options.interruptionsMax ?? 5),
     promisesMax: limit("promisesMax", options.promisesMax ?? Infinity),
     finishTimeoutMs: delayOrNone("finishTimeoutMs", options.finishTimeoutMs ?? 0),

@@ -2,6 +2,7 @@
  * Reports the steps and invocations of a shard's actors to the node's `telemetry`. A step is reported after its commit,
  * so a step that is rolled back and taken again has one span.
  */
+import { isSnooze } from "../../tasks/snooze.js";
 import type { Instruments, Measured } from "../../tree/node/options/instruments.js";
 import type { Meta } from "../../tree/protocol/messages.js";
 import type { InvocationReport } from "../statechart/invocation.js";
@@ -60,7 +61,8 @@ export class Tracing {
 export function endInvocation(measured: Measured, report: InvocationReport): Meta | undefined {
   if (report.type === "event" || report.snapshot.status === "active") return undefined;
   const { status, error } = report.snapshot;
-  if (status === "error") measured.fail(error);
+  if (isSnooze(error)) measured.end({ status: "released" });
+  else if (status === "error") measured.fail(error);
   else measured.end({ status: "completed" });
   return measured.meta ?? undefined;
 }

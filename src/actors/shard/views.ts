@@ -60,7 +60,7 @@ export function explanationOf(kind: ActorKind, record: ActorRecord): ActorExplan
   const { pause } = record;
   const retry = (serial: number): ActorRetry | null => {
     const found = retryOf(record, serial);
-    if (found?.interruptions !== undefined && found.failures === 0) return null;
+    if (found?.failures === 0 && (found.isStarted || found.interruptions !== undefined)) return null;
     return found === undefined ? null : { failures: found.failures, retryAtMs: found.retryAtMs, error: found.error };
   };
   const details = {

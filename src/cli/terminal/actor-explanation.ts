@@ -55,6 +55,7 @@ function invocationLine({ src, path, handoff, retry }: Actor["invocations"][numb
   const name = path.join("/");
   const line = `invokes: ${src}${name === src ? "" : ` as ${name}`}${handoff ? handoffText(handoff) : ""}`;
   if (retry === null) return line;
+  if (retry.failures === 0) return `${line}, snoozed`;
   const { message } = retry.error;
   if (handoff !== undefined && explainsError(handoff, message)) return line;
   // A retry keeps only the beginning of its error.

@@ -54,9 +54,11 @@ export class RunHistory {
     const before = this.#steps.get(id) ?? { status: "pending", token, spans: [] };
     if (before.status === status && before.token === token) return;
     this.#steps.set(id, { status, token, spans: before.spans });
-    moveOn(before.spans, status, atMs);
-    const message = status === "failed" || status === "retrying" ? error?.message : reason;
-    this.entries.push({ version, atMs, what: `step.${status}`, step: id, by, message });
+    // Only a snooze gives a retry a reason.
+    const shown = status === "retrying" && reason !== undefined ? "waiting" : status;
+    moveOn(before.spans, shown, atMs);
+    const message = shown === "failed" || shown === "retrying" ? error?.message : reason;
+    this.entries.push({ version, atMs, what: `step.${shown}`, step: id, by, message });
   }
 }
 

@@ -3,8 +3,10 @@
  * no `onError` handles never reaches the machine. The invocation restarts after a backoff, or the actor is paused.
  */
 import { HEALTHY_MS } from "../../../machines/actors/progress.js";
-import { retryDelayMs, type RetryPolicy } from "../../../machines/workflows/retry.js";
+import type { RetryPolicy } from "../../../machines/workflows/retry.js";
 import type { ActorKind } from "../../actors/kind/actor-kind.js";
+import { type AttemptRules, nextAttempt } from "../../actors/shard/steps/next-attempt.js";
+import { codeOf } from "../../base/mishaps.js";
 import { retryHintsOf } from "../../tree/protocol/stored-error.js";
 import { PlainRun } from "../../actors/statechart/model/plain-run.js";
 import type { StandIn } from "../../actors/statechart/model/stand-ins.js";
@@ -35,7 +37,7 @@ export function exactRetryPolicy({ settings }: ActorKind): RetryPolicy {
 
 export class ModelRun {
   readonly plain: PlainRun;
-  readonly #policy: RetryPolicy;
+  readonly #rules: Pick<AttemptRules, "policy" | "countsSnoozes">;
   readonly #failed = new Map<StandIn, { readonly failures: number; readonly retryAtMs: number }>();
   /** The invocations that have paused the actor, with their failures until then. */
   readonly #resumed = new Map<StandIn, number>();
@@ -52,7 +54,7 @@ export class ModelRun {
       systemId,
       actors,
     });
-    this.#policy = exactRetryPolicy(kind);
+    this.#rules = { policy: exactRetryPolicy(kind), countsSnoozes: kind.settings.isRetryGiven === true };
   }
 
   get isPaused(): boolean {
@@ -107,9 +109,9 @@ export class ModelRun {
   }
 
   #fail(standIn: StandIn, thrown: unknown): void {
-    const failures = (this.#failed.get(standIn)?.failures ?? 0) + 1;
-    const error = { name: "", message: "", ...retryHintsOf(thrown) };
-    const delayMs = retryDelayMs(this.#policy, { error, failures, random: 0 });
+    const error = { name: "", message: "", code: codeOf(thrown), ...retryHintsOf(thrown) };
+    const rules = { ...this.#rules, failures: this.#failed.get(standIn)?.failures ?? 0, random: 0 };
+    const { failures, delayMs } = nextAttempt({ type: "threw", error }, rules);
     this.#failed.set(standIn, { failures, retryAtMs: this.#nowMs + Math.max(1, delayMs ?? 0) });
     if (delayMs === null) this.#pausedBy = standIn;
   }
@@ -122,6 +124,8 @@ export class ModelRun {
 
   #retryOf(standIn: StandIn): Retry | undefined {
     const failed = this.#failed.get(standIn);
+    // A snooze leaves no trace once the invocation runs again.
+    if (failed?.failures === 0 && failed.retryAtMs <= this.#nowMs) return undefined;
     return failed && { failures: failed.failures, inMs: Math.max(0, failed.retryAtMs - this.#nowMs) };
   }
 

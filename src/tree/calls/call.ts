@@ -137,7 +137,7 @@ export function outcomeIn(answer: CompleteCommand | ErrorCommand | CommandReply)
 }
 
 export function saysHandlerRuns(answer: CompleteCommand | ErrorCommand): boolean {
-  return answer.kind === "error.command" && answer.handlerRuns === true;
+  return answer.handlerRuns === true;
 }
 
 /** Marks a handler's answer with the offer of a direct route. Other outcomes do not show that the operation is served. */

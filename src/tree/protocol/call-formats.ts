@@ -34,8 +34,8 @@ export interface MessageFormat<M> {
 
 /** Headers of texts and payloads, and numbers. */
 const COMMAND_REST_BYTES = 4 * 5 + 3 * 9 + 1;
-/** Headers of a text and a payload, and a flag. */
-const COMPLETION_REST_BYTES = 2 * 5 + 1;
+/** Headers of a text and a payload, and two flags. */
+const COMPLETION_REST_BYTES = 2 * 5 + 2;
 
 /** An object of a kind has its properties in the same order wherever it is made, so that V8 takes all of them for alike. */
 export const CALL_FORMATS: { readonly [K in Message["kind"]]?: MessageFormat<Extract<Message, { kind: K }>> } = {
@@ -165,11 +165,12 @@ export const CALL_FORMATS: { readonly [K in Message["kind"]]?: MessageFormat<Ext
   },
 
   "complete.command": {
-    optionals: ({ direct }) => (direct === true ? 1 : 0),
+    optionals: ({ direct, handlerRuns }) => (handlerRuns === true ? 2 : Number(direct === true)),
     write(writer, message, optionals) {
       writer.text(message.commandId);
       writer.bin(payloadBytes(message.output));
-      if (optionals > 0) writer.bool(true);
+      if (optionals > 0) writer.bool(message.direct === true);
+      if (optionals > 1) writer.bool(true);
     },
     read: (reader, seq, optionals) => ({
       kind: "complete.command",
@@ -177,6 +178,7 @@ export const CALL_FORMATS: { readonly [K in Message["kind"]]?: MessageFormat<Ext
       commandId: readId(reader),
       output: reader.bin(),
       direct: optionals > 0 && reader.bool(),
+      handlerRuns: optionals > 1 && reader.bool(),
     }),
   },
 };

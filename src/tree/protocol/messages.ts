@@ -159,6 +159,11 @@ const failureDetails = {
   details: optional(bin),
 };
 
+const lateHandler = {
+  /** The handler still runs. The answer is repeated without this field when the handler has ended, or is abandoned. */
+  handlerRuns: omittable(bool),
+};
+
 const routeOffer = {
   /** The target offers a direct route for this operation. */
   direct: omittable(bool),
@@ -341,8 +346,7 @@ export const UP_MESSAGES = {
     ...failure,
     ...failureDetails,
     ...routeOffer,
-    /** The handler still runs. The answer is repeated without this field when the handler has ended, or is abandoned. */
-    handlerRuns: omittable(bool),
+    ...lateHandler,
   }),
 
   /** The process with this boot id was superseded as a parent. */
@@ -391,7 +395,7 @@ export const UP_MESSAGES = {
     ...inspection,
   }),
 
-  "complete.command": sequenced(Type.COMPLETE, 0, { commandId: id, output: payload, ...routeOffer }),
+  "complete.command": sequenced(Type.COMPLETE, 0, { commandId: id, output: payload, ...routeOffer, ...lateHandler }),
 
   "complete.shutdown": sequenced(Type.COMPLETE, 1, {}),
 };

@@ -123,7 +123,7 @@ interface Carrier {
 async function answerInTime(
   agent: Agent,
   message: unknown,
-  call: Carrier,
+  call: Carrier & { readonly commandId: string },
   stopping: AbortSignal,
 ): Promise<AttemptOutcome> {
   const metadata = propertyOf(isEnvelope(message) ? message.handoff : message, "metadata");
@@ -136,23 +136,24 @@ async function answerInTime(
   const over = guardedController(`step ${stepId}`);
   const finished = new AbortController();
   const unfollows = [whenAborted(call.signal, () => over.abort(call.signal.reason))];
-  let freeSlot: (() => void) | undefined;
-  const released = (): void => freeSlot?.();
   try {
     return await new Promise<AttemptOutcome>((resolve, reject) => {
-      const giveUp = (outcome: AttemptOutcome, reason: Error): void => {
-        resolve(outcome);
-        over.abort(reason);
+      const stop = (): void => {
+        resolve(stopped);
+        over.abort(attemptIsOver(stepId, "stop", NODE_STOPPED));
       };
       const expire = async (afterMs: number): Promise<void> => {
         await sleepForLimit(agent.node.clock, afterMs, finished.signal);
         if (finished.signal.aborted) return;
-        freeSlot = takeSlot(agent.node);
-        giveUp(timedOut(stepId, afterMs), attemptIsOver(stepId, "timeout", `it took longer than ${afterMs} ms`));
+        const runtime = coreOf(agent.node)?.owner as NodeRuntime;
+        runtime.work.executor.answerEarly(call.commandId, timedOut(stepId, afterMs));
+        over.abort(attemptIsOver(stepId, "timeout", `it took longer than ${afterMs} ms`));
       };
-      unfollows.push(whenAborted(stopping, () => giveUp(stopped, attemptIsOver(stepId, "stop", NODE_STOPPED))));
+      unfollows.push(whenAborted(stopping, stop));
+      // The call has its answer by then, so this only frees its slot.
+      const released = (): void => resolve(abortedAt(agent.node));
       const carrier = { signal: over.signal, progress: (value: unknown) => call.progress(value), released };
-      void answer(agent, message, carrier).then(resolve, reject).then(released);
+      answer(agent, message, carrier).then(resolve, reject);
       if (typeof timeoutMs === "number") void expire(timeoutMs);
     });
   } finally {
@@ -161,9 +162,8 @@ async function answerInTime(
   }
 }
 
-function takeSlot(node: Endpoint): (() => void) | undefined {
-  const runtime = coreOf(node)?.owner as NodeRuntime | null | undefined;
-  return runtime?.work.executor.takeSlot();
+function abortedAt({ path }: Endpoint): AttemptOutcome {
+  return { status: "lost", reason: `${path} aborted the attempt` };
 }
 
 async function answer(
@@ -181,20 +181,26 @@ async function answer(
   // A message that no orchestrator has made has no token, and names no step of its own.
   if (assignment.token !== 0 && running.holdsBack(assignment))
     return { status: "unrunnable", reason: `an earlier attempt still runs at ${node.path}` };
-  const { signal } = carrier;
   const progress = (value: unknown): void => callUser(carrier.progress, value, () => {}); // it may be lost
-  const surroundings = { handoff, signal, progress, write: refuseWrite, valueBytesMax: Infinity };
+  const surroundings = {
+    handoff,
+    progress,
+    write: refuseWrite,
+    valueBytesMax: Infinity,
+    // A task's result counts during a stop only if its signal was never read.
+    get signal(): AbortSignal {
+      return carrier.signal;
+    },
+  };
   const ended = running.track(assignment, surroundings, () => execute(executor, assignment, surroundings));
   const aborted = (): void => {
-    const reason = propertyOf(signal.reason, "reason") === "timeout" ? "timeout" : "cancelled";
+    const reason = propertyOf(carrier.signal.reason, "reason") === "timeout" ? "timeout" : "cancelled";
     running.aborted(assignment, reason, carrier.released);
   };
-  const unfollow = via === "call" ? whenAborted(signal, aborted) : null;
+  const unfollow = via === "call" ? whenAborted(carrier.signal, aborted) : null;
   const outcome = await ended;
   unfollow?.();
-  return signal.aborted && outcome.status === "failed"
-    ? { status: "lost", reason: `${node.path} aborted the attempt` }
-    : outcome;
+  return outcome.status === "failed" && carrier.signal.aborted ? abortedAt(node) : outcome;
 }
 
 function refuseWrite(): never {

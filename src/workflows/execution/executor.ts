@@ -1,4 +1,5 @@
 /** Users' code for a step, wherever it runs: what it is given, and what its end means. */
+import { outcomeOf } from "../../../machines/state/handler-outcome.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import type { StepDefinition } from "../../../machines/workflows/definition.js";
 import type { Values } from "../../../machines/workflows/records.js";
@@ -94,11 +95,13 @@ export function completed(stepId: string, result: unknown, bytesMax: number): At
   try {
     return { status: "completed", result: boundedResult(result, bytesMax) };
   } catch (error) {
-    return failedForGood(
-      codeOf(error) === "INVALID_OPTION" ? "RESULT_TOO_LARGE" : "INVALID_RESULT",
-      `step ${stepId}: ${textOf(error)}`,
-    );
+    return unstorable(stepId, codeOf(error) === "INVALID_OPTION" ? "RESULT_TOO_LARGE" : "INVALID_RESULT", error);
   }
+}
+
+export function unstorable(stepId: string, code: string, rejection: unknown): AttemptOutcome {
+  const { error } = outcomeOf({ type: "unstorable", error: { message: textOf(rejection) } });
+  return failedForGood(code, `step ${stepId}: ${error.message}`);
 }
 
 export function timedOut(stepId: string, timeoutMs: number): AttemptOutcome {

@@ -1,6 +1,7 @@
 /** Runs and steps as `telemetry` hears of them. The context of a trace is kept in the `context` of the run. */
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import type { Values } from "../../../machines/workflows/records.js";
+import { isSnooze } from "../../tasks/snooze.js";
 import type { Activity, ActivityEnd } from "../../tree/node/options/activity.js";
 import type { Meta } from "../../tree/protocol/messages.js";
 import type { Assignment } from "./executor.js";
@@ -33,6 +34,7 @@ export function stepActivity(path: string, { runId, stepId, step, attempt, workf
 
 export function endOfStep(outcome: AttemptOutcome): ActivityEnd {
   const { status } = outcome;
+  if ("error" in outcome && isSnooze(outcome.error)) return { status: "released" };
   if ("error" in outcome) return { status, code: outcome.error.code ?? "", message: outcome.error.message };
   return "reason" in outcome ? { status, message: outcome.reason } : { status };
 }

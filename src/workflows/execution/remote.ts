@@ -5,7 +5,7 @@ import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
 import { shortText } from "../definition/json.js";
 import { readStepError } from "../definition/step-error.js";
 import type { Attempt } from "./attempt.js";
-import { completed, failedForGood } from "./executor.js";
+import { completed, failedForGood, unstorable } from "./executor.js";
 
 /** Codes that mean that no executor is there to take the step yet. */
 const ABSENT: ReadonlySet<string> = new Set([
@@ -27,6 +27,7 @@ export function notDelivered({ assignment }: Attempt, error: unknown): AttemptOu
   const isAbsent = ABSENT.has(code) || refusal === "TOO_MANY_TASKS" || refusal === "STORE_FULL";
   const isNotBegun = code === "EXECUTOR_LOST" || code === "CANCELLED";
   if (isAbsent || isNotBegun) return { status: "unrunnable", reason };
+  if (code === "RESULT_NOT_SENDABLE") return unstorable(assignment.stepId, code, error);
   return failedForGood(code || "NOT_DELIVERED", `step ${assignment.stepId}: ${reason}`);
 }
 

@@ -19,7 +19,7 @@ interface Running {
   readonly startedMs: number;
   /** Set once its signal has aborted. */
   onEnd?: () => void;
-  /** When it first held back another attempt. */
+  /** When it first held back another attempt, or its timeout if that came earlier. */
   heldSinceMs?: number;
 }
 
@@ -63,7 +63,7 @@ export class RunningExecutors {
       name: step.type ?? step.id,
       id: `${runId}/${stepId}`,
       actor: running.actor,
-      graceMs: graceLeftMs(step.timeoutMs, ranMs, reason),
+      graceMs: graceLeftMs(step, ranMs, reason),
       release: () => {
         this.#forget(running);
         released?.();
@@ -78,7 +78,7 @@ export class RunningExecutors {
     if (running === undefined) return false;
     const { clock } = this.#node;
     const nowMs = intervalNow(clock);
-    running.heldSinceMs ??= nowMs;
+    running.heldSinceMs ??= Math.min(nowMs, running.startedMs + (running.assignment.step.timeoutMs ?? Infinity));
     const untilMs = running.heldSinceMs + waitMaxMs(running.assignment, next);
     if (nowMs < untilMs) {
       pollAt(clock, untilMs);
@@ -103,8 +103,9 @@ export class RunningExecutors {
 }
 
 /** An executor that was aborted for another reason first gets the rest of its timeout. */
-function graceLeftMs(timeoutMs: number | undefined, ranMs: number, reason: AbortReason): number {
-  if (reason === "timeout") return graceMsOf(timeoutMs ?? ranMs);
+function graceLeftMs(step: Assignment["step"], ranMs: number, reason: AbortReason): number {
+  if (reason === "timeout") return graceMsOf(step.timeoutMs ?? ranMs);
+  const timeoutMs = step.timeoutMs ?? step.totalTimeoutMs;
   return timeoutMs === undefined ? Infinity : Math.max(0, timeoutMs - ranMs) + graceMsOf(timeoutMs);
 }
 

@@ -2,6 +2,8 @@
 import type { AnyEventObject } from "xstate";
 import { isInvoked, retryOf } from "../../../../machines/actors/progress.js";
 import { graceMsOf } from "../../../../machines/state/grace-period.js";
+import { outcomeOf, RETURNED } from "../../../../machines/state/handler-outcome.js";
+import { textOf } from "../../../base/mishaps.js";
 import { type EndingNode, followAborted } from "../../../tree/node/core/aborted-handlers.js";
 import type { Measured } from "../../../tree/node/options/instruments.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
@@ -193,7 +195,9 @@ export class Invocations {
   /** A node that stops rejects calls, in ways that cannot be told from other errors. The next host runs it again. */
   #isDueToStop(report: InvocationReport): boolean {
     const { life } = this.#context.host;
-    return life.isOver || (life.isLeaving && report.type === "snapshot" && report.snapshot.status === "error");
+    const hasThrown = report.type === "snapshot" && report.snapshot.status === "error";
+    const end = hasThrown ? ({ type: "threw", error: { message: textOf(report.snapshot.error) } } as const) : RETURNED;
+    return outcomeOf(end, { isStopped: life.isOver, isInterrupted: life.isLeaving }).type === "handedOver";
   }
 }
 

@@ -374,7 +374,10 @@ export class Stepper {
   #failed(failing: Failing, failure: StepFailure, input: Input | undefined): void {
     // The machine was dropped, but the snapshot could not be restored: the actor is paused already.
     if (this.#isMisfit) return this.add({ input });
-    const record = afterFailure(this.#context, this.#head as ActorRecord, failing, failure);
+    const head = this.#head as ActorRecord;
+    const record = afterFailure(this.#context, head, failing, failure);
+    const isSnoozed = retryOf(record, failing.serial)?.failures === (retryOf(head, failing.serial)?.failures ?? 0);
+    if (isSnoozed) return this.add({ record, input });
     const change: Change =
       record.pause === null
         ? { record, done: () => reportFailure(this.#context, this.#id, failing, failure) }

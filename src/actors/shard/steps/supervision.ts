@@ -1,11 +1,13 @@
 /** What follows a failed timer, message or invocation: a retry with backoff, and after the last attempt a pause. */
 import { handoffOf, retryOf } from "../../../../machines/actors/progress.js";
 import type { StoredError } from "../../../../machines/state/stored-error.js";
-import { retryDelayMs } from "../../../../machines/workflows/retry.js";
+import { SNOOZED } from "../../../../machines/state/handler-outcome.js";
+import { isSnooze } from "../../../tasks/snooze.js";
 import { shortened, toError } from "../../../base/mishaps.js";
 import { reportsCancellation, retryHintsOf, toStoredError } from "../../../tree/protocol/stored-error.js";
 import type { StepFailure } from "../../statechart/step-failure.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
+import { nextAttempt } from "./next-attempt.js";
 import type { ActorRecord } from "./record.js";
 import type { Cause } from "./steps.js";
 
@@ -29,13 +31,25 @@ export function afterFailure(
   failure: StepFailure,
 ): ActorRecord {
   const { cause, serial } = failing;
-  const error = errorOf(failure);
-  const failures = (retryOf(record, serial)?.failures ?? 0) + 1;
-  const policy = context.kind.settings.retry;
+  const { settings } = context.kind;
+  const isHandoff = handoffOf(record, serial) !== undefined;
+  const isHandler = cause === "invocation" && !isHandoff;
   // The retry of a hand-off only reads its outcome again, so it cannot restart cancelled work.
-  const isOnlyRead = handoffOf(record, serial) !== undefined && reportsCancellation(failure.thrown);
-  const hinted = { name: "", message: "", ...(!isOnlyRead && retryHintsOf(failure.thrown)) };
-  const delayMs = retryDelayMs(policy, { error: hinted, failures, random: context.random() });
+  const isOnlyRead = isHandoff && reportsCancellation(failure.thrown);
+  const stored = errorOf(failure);
+  const snoozed = isHandler && isInvocationError(failing) && isSnooze(failure.thrown) && { code: SNOOZED };
+  const hinted = { name: "", message: stored.message, ...snoozed, ...(!isOnlyRead && retryHintsOf(failure.thrown)) };
+  const isUnstorable = isHandler && isResult(failing) && ["tooLarge", "notStorable"].includes(failure.problem);
+  const { failures, delayMs, message } = nextAttempt(
+    { type: isUnstorable ? "unstorable" : "threw", error: hinted },
+    {
+      policy: settings.retry,
+      countsSnoozes: settings.isRetryGiven === true,
+      failures: retryOf(record, serial)?.failures ?? 0,
+      random: context.random(),
+    },
+  );
+  const error = { ...stored, message };
   const atMs = wholeNowMs(context);
   const brief = {
     ...(error.name !== undefined && { name: error.name }),
@@ -61,10 +75,14 @@ function errorOf(failure: StepFailure): StoredError {
 }
 
 function describe(failing: Failing): string {
-  const { cause, name, step } = failing;
+  const { cause, name } = failing;
   const what = `the ${cause} ${shortened(name, 100)}`;
   if (cause !== "invocation" || isInvocationError(failing)) return what;
-  return `the step for ${step.event.type.startsWith("xstate.done.") ? "the result" : "an event"} of ${what}`;
+  return `the step for ${isResult(failing) ? "the result" : "an event"} of ${what}`;
+}
+
+function isResult({ step }: Failing): boolean {
+  return step.event.type.startsWith("xstate.done.");
 }
 
 function isInvocationError({ step }: Failing): boolean {

@@ -187,8 +187,6 @@ export class Executor implements AlarmPort {
   #parked = 0;
   /** Made for the first handler that outlives its call. */
   #late: LateHandlers | null = null;
-  /** Slots that `takeSlot` has given out. */
-  #taken = 0;
   /** Made for the first handler that returns a promise. */
   #await: ((entry: Entry, promise: PromiseLike<unknown>) => Promise<void>) | null = null;
 
@@ -335,16 +333,13 @@ export class Executor implements AlarmPort {
     this.#parked++;
   }
 
-  /** Takes a slot for work that goes on after its handler has answered. The returned function frees it, once. */
-  takeSlot(): () => void {
-    let isTaken = true;
-    this.#taken++;
-    return () => {
-      if (!isTaken) return;
-      isTaken = false;
-      this.#taken--;
-      this.#pump();
-    };
+  /** Completes a running call before its handler has ended. The handler keeps its slot, as after a timeout (X5). */
+  answerEarly(id: string, result: unknown): void {
+    const entry = this.#calls.get(id);
+    if (entry?.state !== "running") return;
+    const outcome = this.#encodeResult(entry, result);
+    this.#keepSlot(entry, outcome);
+    this.#finish(entry, outcome);
   }
 
   /** Asks again whether handlers may start. */
@@ -480,7 +475,7 @@ export class Executor implements AlarmPort {
   }
 
   #hasRoom({ urgent }: Call): boolean {
-    const busy = this.running + (this.#late?.size ?? 0) + this.#taken; // X5
+    const busy = this.running + (this.#late?.size ?? 0); // X5
     return busy < this.#core.options.concurrency + (urgent ? URGENT_CALLS_MAX : 0);
   }
 

@@ -354,7 +354,7 @@ function isRefusedBelow(link: ChildLink, { id, content }: OutgoingCall, rest: st
 export function toAnswer(commandId: string, outcome: Outcome, maxBytes: number, handlerRuns = false): UpMessage {
   const direct = outcome.direct === true;
   if (outcome.status === "completed" && outcome.output.length <= maxBytes) {
-    return { kind: "complete.command", seq: 0, commandId, output: outcome.output, direct };
+    return { kind: "complete.command", seq: 0, commandId, output: outcome.output, direct, handlerRuns };
   }
   const isTooLarge = outcome.status === "completed";
   const { handlerCode, retryable, details } = withFittingDetails(outcome, maxBytes);

@@ -116,7 +116,7 @@ function Retry({ of, isPaused }: { of: Actor["timers"][number]["retry"]; isPause
   if (of === null) return <span class="muted">–</span>;
   return (
     <Prose>
-      {of.failures}, the last with “{of.error.message}”.
+      {of.failures === 0 ? "Snoozed." : `${of.failures}, the last with “${of.error.message}”.`}
       {!isPaused && (
         <>
           {" "}
