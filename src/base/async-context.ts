@@ -10,14 +10,28 @@ import { startScopes } from "./start-observer.js";
 import { userCodeObserver } from "./user-code-observer.js";
 import { userContext } from "./user-context.js";
 
-const newScope = (): AsyncResource => new AsyncResource("fractal-tree");
+const loadScope = new AsyncResource("fractal-tree");
 
-/** No user code runs in it: before Node.js 24, `enterWith` and `run` write their value into the current resource. */
-const loadScope = newScope();
+/**
+ * Before Node.js 24, `enterWith` and `run` write their value into the current resource, so each call needs its own. One
+ * that inherits from `loadScope` costs a fifth of a new resource, which would slow commands in one process by 8%.
+ */
+const inheritedScope = (): AsyncResource => Object.create(loadScope) as AsyncResource;
+const constructedScope = (): AsyncResource => loadScope.runInAsyncScope(() => new AsyncResource("fractal-tree"));
+const newScope = canInherit() ? inheritedScope : constructedScope;
+
+/** False in a runtime whose `AsyncResource` has private fields. */
+function canInherit(): boolean {
+  try {
+    return inheritedScope().runInAsyncScope(() => true);
+  } catch {
+    return false;
+  }
+}
 
 /** Runs code in a new copy of the context in which the library was loaded. */
 export function runInRootContext<Result>(code: () => Result): Result {
-  return loadScope.runInAsyncScope(newScope).runInAsyncScope(code);
+  return newScope().runInAsyncScope(code);
 }
 
 /** Runs code without the current values of users' storages. The library's own storages keep theirs. */
