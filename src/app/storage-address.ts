@@ -6,7 +6,7 @@ import { sizeOf } from "../base/postgres/connection-limit.js";
 import type { Address } from "../base/postgres/connections.js";
 import { quotedSchema } from "../base/postgres/schema-name.js";
 import type { SqlPool } from "../base/postgres/session.js";
-import { type NamedStorage, parsePostgresUrl, parseStorage, withoutSecrets } from "./storage-text.js";
+import { type NamedStorage, parsePostgresUrl, parseStorage, schemeOrWord } from "./storage-text.js";
 
 export type StorageAddress =
   | Exclude<NamedStorage, { readonly kind: "postgres" }>
@@ -86,6 +86,6 @@ function parse(storage: unknown, rule: string): StorageAddress {
 }
 
 function printable(value: unknown): unknown {
-  if (typeof value === "string") return withoutSecrets(value);
+  if (typeof value === "string") return schemeOrWord(value);
   return value === undefined || value === null ? value : typeof value;
 }

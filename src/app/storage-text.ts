@@ -51,12 +51,12 @@ export function parsePostgresUrl(option: string, typed: string, rule: string): s
   const isUrl = POSTGRES_URL.test(text);
   const cause = (isUrl ? WRONG_ENDS : WRONG_FORMS).find(([pattern]) => pattern.test(text))?.[1];
   if (isUrl && cause === undefined) return text;
-  const start = withoutSecrets(text);
+  const start = schemeOrWord(text);
   throw new InvalidOptionError(option, start, rule, cause === undefined ? `got ${quoteInput(start)}` : `but ${cause}`);
 }
 
 /** A misspelt URL or a `key=value` string may contain a password, so only its scheme or a short word is shown. */
-export function withoutSecrets(text: string): string {
+export function schemeOrWord(text: string): string {
   if (/^[A-Za-z]{0,12}$/.test(text)) return text;
   return `${/^[\w+.-]{1,20}:\/\//.exec(text)?.[0] ?? ""}…`;
 }
@@ -84,6 +84,6 @@ function decodeUrl(option: string, text: string, isWindows: boolean): string {
     return fileURLToPath(text, { windows: isWindows });
   } catch {
     const problem = 'but its percent-encoding is not that of a path; write "file:" and the plain path';
-    throw new InvalidOptionError(option, withoutSecrets(text), "a file URL", problem);
+    throw new InvalidOptionError(option, schemeOrWord(text), "a file URL", problem);
   }
 }

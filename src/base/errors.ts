@@ -13,7 +13,7 @@ import type { WorkflowState } from "../../machines/workflows/views.js";
 import { brandClasses } from "./brand.js";
 import type { GroupStatus } from "../../machines/workstreams/requests.js";
 import { propertyOf, textOf } from "./mishaps.js";
-import { redactSecrets } from "./text-input.js";
+import { redactSecrets } from "./secrets.js";
 
 export type ErrorCode =
   | "INVALID_OPTION"

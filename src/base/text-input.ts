@@ -1,4 +1,5 @@
 /** Reads text as editors and shells save it, and quotes it in error messages. */
+import { redactSecrets } from "./secrets.js";
 
 const UTF8 = "utf-8";
 const BYTE_ORDER_MARKS = /^\uFEFF+/;
@@ -71,22 +72,6 @@ export function splitList(text: string): string[] {
     .split(",")
     .map((entry) => entry.trim())
     .filter((entry) => entry !== "");
-}
-
-const SECRETS: readonly (readonly [pattern: RegExp, replacement: string])[] = [
-  // Up to the last @ of the word, because passwords are often pasted into URLs without escaping.
-  // An @ in the path of a web address is no credential.
-  [/(:\/\/)(?!\/)(?!(?<=https?:\/\/)[\w-]+\.[\w.-]+\/)(?:(?!:\/\/)\S){1,2048}@/g, "$1***@"],
-  [/((?:password|passwd|pwd)=)(?:'[^']*'|[^\s&;]+)/gi, "$1***"],
-  [/\bS[ACNOUX][A-Z2-7]{56}\b/g, "***"],
-  // The search ends where the next one would start. Otherwise a long word takes quadratic time.
-  [/\beyJ(?:(?!-eyJ)[\w-]){1,16384}\.[\w-]+\.[\w-]+/g, "***"],
-  [/(-----BEGIN [A-Z ]*PRIVATE KEY-----)[^-]*/g, "$1***"],
-];
-
-/** Replaces what has the form of a secret with `***`: credentials in URLs, `password=…`, NKey seeds, JWTs and private keys. */
-export function redactSecrets(text: string): string {
-  return SECRETS.reduce((rest, [pattern, replacement]) => rest.replaceAll(pattern, replacement), text);
 }
 
 /** A string, which is skipped; a trailing comma; or a number. */

@@ -4,12 +4,9 @@
  * JSON is filtered string by string, because a pattern that ran over a closing quote would make it invalid. Data that
  * scripts pass on stays exact: ids, results, and the events of dead letters.
  */
-import { withoutSecrets } from "../base/logging/safe-text.js";
+import { isUnmistakableSecretName, redactSecrets } from "../base/secrets.js";
 import { toJson } from "./terminal/text.js";
 
-/** Narrower than the log's rule: in users' data, a field such as `nextPageToken` is no credential. */
-const SECRET_FIELD =
-  /(?:password|passwd|secret|authorization|(?:api|access|private|secret)[_-]?key|(?:access|refresh|auth)[_-]?token)"$/i;
 const ID_FIELD = /^"(?:id|runId|stepId|file)"$/;
 /** The beginning of a payload that stays exact. It cannot occur inside a string, where quotes are escaped. */
 const EXACT_PAYLOAD = /(?<=[{,])"(?:output|result|event)":(?=\{"kind":"shown")/g;
@@ -53,10 +50,10 @@ function hideInLines(lines: string): string {
   let start = 0;
   for (const { 0: tail, index } of lines.matchAll(JSON_TAIL)) {
     if (!isJson(tail)) continue;
-    hidden += withoutSecrets(lines.slice(start, index)) + hideInJson(tail);
+    hidden += redactSecrets(lines.slice(start, index)) + hideInJson(tail);
     start = index + tail.length;
   }
-  return hidden + withoutSecrets(lines.slice(start));
+  return hidden + redactSecrets(lines.slice(start));
 }
 
 function hideAroundPayloads(json: string): string {
@@ -87,14 +84,14 @@ function hideInJson(json: string): string {
   return json.replaceAll(JSON_STRING, (_, name: string | undefined, colon: string, value: string) => {
     if (name === undefined) return hideInString(value);
     if (ID_FIELD.test(name)) return name + colon + value;
-    const isSecret = SECRET_FIELD.test(name) && value !== '""';
+    const isSecret = isUnmistakableSecretName(name.slice(1, -1)) && value !== '""';
     return hideInString(name) + colon + (isSecret ? '"***"' : hideInString(value));
   });
 }
 
 function hideInString(literal: string): string {
   const text = JSON.parse(literal) as string;
-  const hidden = withoutSecrets(text);
+  const hidden = redactSecrets(text);
   return hidden === text ? literal : toJson(hidden);
 }
 

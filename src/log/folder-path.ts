@@ -3,7 +3,8 @@ import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { InvalidOptionError } from "../base/errors.js";
-import { quoteInput, redactSecrets, unwrapSetting } from "../base/text-input.js";
+import { redactSecrets } from "../base/secrets.js";
+import { quoteInput, unwrapSetting } from "../base/text-input.js";
 
 /** What the name of a new folder is unlikely to have on purpose. */
 const MISTAKES: readonly (readonly [pattern: RegExp, cause: string])[] = [

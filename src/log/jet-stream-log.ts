@@ -4,7 +4,7 @@ import { delay, known, positiveInteger } from "../base/option-checks.js";
 import type { Clock, Random } from "../base/time/clock.js";
 import { realClock } from "../base/time/real-clock.js";
 import { apiPrefixOf, type JetStreamAddress } from "../tree/transport/jet-stream-prefix.js";
-import { type Transport, withoutSecrets } from "../tree/transport/transport.js";
+import { type Transport, connectionPlaceholder } from "../tree/transport/transport.js";
 import type { JetStreamConnection, StreamPolicy } from "./jet-stream-api.js";
 import type { Log } from "./log.js";
 import { OpenJetStreamLog } from "./open-jet-stream-log.js";
@@ -96,6 +96,6 @@ export function jetStreamLogWith(
 function connectionOf(transport: Transport): JetStreamConnection {
   const { connection } = transport as { readonly connection?: Partial<JetStreamConnection> };
   if (typeof connection?.request === "function") return connection as JetStreamConnection;
-  const given = typeof transport.onConnection === "function" ? transport : withoutSecrets(transport);
+  const given = typeof transport.onConnection === "function" ? transport : connectionPlaceholder(transport);
   throw new InvalidOptionError("transport", given, "one that connectNats() or natsTransport() made");
 }

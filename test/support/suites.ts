@@ -28,6 +28,7 @@ export const SLOW = [
   "test/nats/{half-open,jet-stream-*,outage,overload,permissions,raft-log,schedules}.test.ts",
   "test/nats/{server-errors,services,silent-server,versions,watch,workstream*}.test.ts",
   "test/nats/processes/*.test.ts",
+  "test/operations/secrets.test.ts",
   "test/operations/dashboard/{application,operating,singletons}.test.ts",
   "test/operations/observe/services.test.ts",
   "test/package/{chunks,docstrings,site}.test.ts",

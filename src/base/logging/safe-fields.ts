@@ -6,11 +6,11 @@
 import { inspect, types } from "node:util";
 import { FractalTreeError } from "../errors.js";
 import { codeOf, propertyOf } from "../mishaps.js";
-import { safeStack, withoutSecrets } from "./safe-text.js";
+import { isSecretName, redactSecrets } from "../secrets.js";
+import { safeStack } from "./safe-text.js";
 
 const COPIED_DEPTH_MAX = 12;
 const OBJECTS_MAX = 1_000;
-const SECRET_NAME = /(?:authorization|cookie|password|passwd|secret|token|(?:api|access|private|secret)[_-]?key)$/i;
 const STANDARD_FIELDS: readonly string[] = ["name", "message", "stack", "code", "cause", "errors"];
 /** The class is in a higher layer, so it is recognized by the mark of `brandClasses`. */
 const HANDLER_ERROR = Symbol.for("fractal-tree.HandlerError");
@@ -35,7 +35,7 @@ class Copier {
 
   /** Returns undefined for a value that is dropped. */
   #value(value: unknown, name = ""): unknown {
-    if (typeof value === "string") return SECRET_NAME.test(name) ? "***" : withoutSecrets(value);
+    if (typeof value === "string") return isSecretName(name) ? "***" : redactSecrets(value);
     if (!isObject(value)) return value;
     if (this.#ancestors.has(value) || this.#ancestors.size >= COPIED_DEPTH_MAX || this.#objects >= OBJECTS_MAX)
       return undefined;
@@ -55,6 +55,7 @@ class Copier {
     if (isError(value)) return this.#error(value);
     if (Array.isArray(value)) return value.map((item) => this.#value(item, name));
     if (types.isDate(value)) return value;
+    if (isSecretName(name)) return "***";
     const prototype: unknown = Object.getPrototypeOf(value);
     const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
     return isPlain ? this.record(value) : undefined;

@@ -1,6 +1,6 @@
 /** `fractal-tree doctor`: checks what a tree depends on, and says what to fix. */
+import { redactSecrets } from "../../base/secrets.js";
 import { present } from "../../operations/observe/params.js";
-import { redactSecrets } from "../../base/text-input.js";
 import { apiPrefixOf, type JetStreamAddress } from "../../tree/transport/jet-stream-prefix.js";
 import { clientPermissions, natsPermissions } from "../../tree/transport/nats-permissions.js";
 import { rejectFlags } from "../backup/shared.js";

@@ -2,7 +2,8 @@
 import { readFileSync } from "node:fs";
 import { InvalidOptionError, type InvalidPathError } from "../../base/errors.js";
 import { codeOf, propertyOf } from "../../base/mishaps.js";
-import { decodeText, quoteInput, redactSecrets } from "../../base/text-input.js";
+import { redactSecrets } from "../../base/secrets.js";
+import { decodeText, quoteInput } from "../../base/text-input.js";
 import { type ParsedYaml, parseYaml, YamlError, type YamlField } from "../../base/yaml-input.js";
 import { describeSetting, describeType } from "../environment.js";
 import { UsageError } from "../usage.js";

@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { CommandError, InvalidOptionError, InvalidPathError, WaitTimeoutError } from "../../base/errors.js";
 import { type Client, createClient } from "../../index.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
+import { redactErrorData } from "../../operations/observe/redaction.js";
 import { declineDirectRoutes } from "../../tree/node/direct/offers.js";
 import { Observer } from "../../operations/observe/observer.js";
 import { assertPath, rootOf } from "../../tree/protocol/path.js";
@@ -135,7 +136,11 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
     client,
     path: path ?? root,
     who,
-    observer: new Observer(client, { ...within, runs: () => (opened ??= openRuns(client, database)) }),
+    observer: new Observer(client, {
+      ...within,
+      isForScripts: true,
+      runs: () => (opened ??= openRuns(client, database)),
+    }),
     within,
   });
   if (endedWhy !== "") throw new Error(`the client has ended: ${endedWhy}`);
@@ -176,8 +181,13 @@ function failed(error: unknown, plan: Plan): number {
   if (error instanceof UsageError) throw error;
   if (error instanceof InvalidOptionError || error instanceof InvalidPathError)
     throw new UsageError(withFlagName(error, flags), usage);
-  const { status, handlerCode, retryable, details } =
-    error instanceof CommandError ? error : ({} as Partial<CommandError>);
+  const {
+    status,
+    handlerCode,
+    retryable,
+    details: given,
+  } = error instanceof CommandError ? error : ({} as Partial<CommandError>);
+  const details = redactErrorData(given);
   const message = withCommands(textOf(error)) + adviceFor(codeOf(error), plan);
   const told = handlerCode ? ` (${handlerCode}${details === undefined ? "" : ` ${toJson(details)}`})` : "";
   if (flags.json === true)

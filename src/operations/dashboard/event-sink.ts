@@ -5,7 +5,7 @@ import type { Socket } from "node:net";
 import { pipeline, type Writable } from "node:stream";
 import { constants, createBrotliCompress, createGzip } from "node:zlib";
 import { SharedListeners } from "../../base/shared-listeners.js";
-import { withoutSecrets } from "../observe/payloads.js";
+import { readingRedactor } from "../observe/redaction.js";
 import { chooseEncoding } from "./http.js";
 import { PULSE_MS } from "./wire.js";
 
@@ -39,7 +39,7 @@ export class EventSink {
 
   /** Never rejects. */
   async send(data: unknown): Promise<void> {
-    if (this.#write(`data: ${JSON.stringify(data, withoutSecrets)}`)) return;
+    if (this.#write(`data: ${JSON.stringify(data, readingRedactor())}`)) return;
     await once(this.#out, "drain", { signal: this.closed }).catch(() => {});
   }
 

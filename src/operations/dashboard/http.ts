@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { InvalidOptionError, InvalidPathError } from "../../base/errors.js";
 import { codeOf, textOf } from "../../base/mishaps.js";
-import { redactSecrets } from "../../base/text-input.js";
+import { redactSecrets } from "../../base/secrets.js";
 import { Refusal } from "./guard.js";
 
 const BODY_MAX_BYTES = 1_048_576;

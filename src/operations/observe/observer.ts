@@ -18,11 +18,13 @@ import {
   READINGS,
 } from "./model.js";
 import { checkParams } from "./params.js";
-import { disclose, type PayloadPolicy } from "./payloads.js";
+import { disclose, discloseForScripts, type PayloadPolicy } from "./payloads.js";
 import { runRecorded } from "./record.js";
 import type { Action, Reading, Source } from "./source.js";
 
 export interface ObserverOptions {
+  /** The caller filters its own output for secrets, and needs exact payloads. @default false */
+  readonly isForScripts?: boolean;
   /** How long a reading or an action may take, milliseconds. @default 10_000 */
   readonly timeoutMs?: number;
   /** Ends all waits. */
@@ -48,6 +50,7 @@ const OPEN_MAX = 256;
 
 export class Observer {
   readonly source: Source;
+  readonly #disclose: typeof disclose;
   /** Who asks the same shares the answer, also one that is overdue: readings must not pile up in an outage. */
   readonly #open = new Map<string, Promise<unknown>>();
   /** Counts actions: a reading that began before one is not shared after it. */
@@ -59,6 +62,7 @@ export class Observer {
     const within = { timeoutMs: delay("timeoutMs", timeoutMs), signal };
     const root = rootOf(endpoint.path);
     const rows = knownRows ?? (() => endpoint.tree(root, within));
+    this.#disclose = options.isForScripts === true ? discloseForScripts : disclose;
     this.source = { endpoint, root, within, runs, rows, memo: new Memo(endpoint) };
   }
 
@@ -71,7 +75,7 @@ export class Observer {
     const reading = entryOf("reading", READINGS, name) as Reading;
     const params = checkParams(reading.params, given);
     const answer = this.#shared(JSON.stringify([this.#acted, name, params]), () => reading.read(this.source, params));
-    return disclose(await inTime(this.source, "an answer", answer), payloads) as Read<Name>;
+    return this.#disclose(await inTime(this.source, "an answer", answer), payloads) as Read<Name>;
   }
 
   /** Resolves to the effect, or rejects with the reason why there is none, or why none is known. Throws as `read` does. */
@@ -87,7 +91,7 @@ export class Observer {
     const by = who.slice(0, LABEL_LENGTH_MAX).toWellFormed();
     const source = onProgress === undefined ? this.source : { ...this.source, onProgress };
     try {
-      return disclose(await runRecorded(source, action, { name, params, who: by }), payloads) as Done<Name>;
+      return this.#disclose(await runRecorded(source, action, { name, params, who: by }), payloads) as Done<Name>;
     } finally {
       this.#acted += 1;
       this.source.memo.clear();

@@ -1,7 +1,7 @@
 /** Users' own data in what is read: inputs, results, progress, variables. Only this file decides how much of it is seen. */
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import { propertyOf } from "../../base/mishaps.js";
-import { redactSecrets } from "../../base/text-input.js";
+import { readingRedactor, redactErrorData, redactForScripts, redactPayload } from "./redaction.js";
 import { declaredId } from "./step-id.js";
 
 export type Payload =
@@ -33,17 +33,23 @@ export function payload(value: unknown, field = ""): Payload | null {
   return value === undefined ? null : new Marked(value, field);
 }
 
-/** A copy in plain JSON, with each payload as the policy allows. */
+type Replacer = (this: object, key: string, value: unknown) => unknown;
+
+/** A copy in plain JSON without secrets, with each payload as the policy allows. */
 export function disclose<Value>(value: Value, policy: PayloadPolicy): Value {
-  const json = jsonOf(value, (key, each) =>
-    each instanceof Marked ? allowed(each, policy) : withoutSecrets(key, each),
-  );
-  return JSON.parse(json) as Value;
+  return copy(value, (marked) => allowed(marked, policy, redactPayload), readingRedactor());
 }
 
-/** For `JSON.stringify`: removes credentials from strings, such as the password of a database URL in an error message. */
-export function withoutSecrets(_key: string, value: unknown): unknown {
-  return typeof value === "string" ? redactSecrets(value) : value;
+/** As `disclose`, for the command line, which filters its own output and keeps some payloads exact. */
+export function discloseForScripts<Value>(value: Value, policy: PayloadPolicy): Value {
+  return copy(value, (marked) => allowed(marked, policy, redactForScripts), redactForScripts);
+}
+
+function copy<Value>(value: Value, show: (marked: Marked) => Payload, redact: Replacer): Value {
+  const json = jsonOf(value, function (key, each) {
+    return each instanceof Marked ? show(each) : redact.call(this, key, each);
+  });
+  return JSON.parse(json) as Value;
 }
 
 export interface ShownError extends Omit<StoredError, "details" | "cause" | "errors"> {
@@ -57,13 +63,13 @@ export function shownError(error: StoredError): ShownError {
   const { details, cause, errors, ...rest } = error;
   return {
     ...rest,
-    details: payload(details),
+    details: payload(redactErrorData(details)),
     ...(cause && { cause: shownError(cause) }),
     ...(errors && { errors: errors.map((each) => shownError(each)) }),
   };
 }
 
-function allowed({ value, field }: Marked, policy: PayloadPolicy): Payload {
+function allowed({ value, field }: Marked, policy: PayloadPolicy, redact: typeof redactPayload): Payload {
   if (policy === false) return { kind: "withheld" };
   const hidden = new Set(policy === true ? [] : policy.hide.filter(Boolean).map((name) => name.toLowerCase()));
   const hides = (name: string): boolean => hidden.has(name.toLowerCase());
@@ -71,7 +77,7 @@ function allowed({ value, field }: Marked, policy: PayloadPolicy): Payload {
     if (hides(key || field)) return HIDDEN;
     return hides(stepOf(each)) && "result" in (each as object)
       ? { ...(each as object), result: HIDDEN }
-      : withoutSecrets(key, each);
+      : redact(key, each);
   });
   if (text.length <= SHOWN_MAX) return { kind: "shown", value: JSON.parse(text) };
   return { kind: "cut", text: text.slice(0, SHOWN_MAX), length: text.length };
@@ -83,9 +89,9 @@ export function stepOf(part: unknown): string {
   return typeof id === "string" ? declaredId(id) : "";
 }
 
-function jsonOf(value: unknown, replace: (key: string, value: unknown) => unknown): string {
+function jsonOf(value: unknown, replace: Replacer): string {
   return JSON.stringify(value ?? null, function (this: Readonly<Record<string, unknown>>, key, each: unknown) {
-    return replace(key, plain.call(this, key, each));
+    return replace.call(this, key, plain.call(this, key, each));
   });
 }
 

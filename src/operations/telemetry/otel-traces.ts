@@ -22,6 +22,7 @@ import {
   type TracerProvider,
 } from "@opentelemetry/api";
 import { InvalidOptionError } from "../../base/errors.js";
+import { redactSecrets } from "../../base/secrets.js";
 import type { Telemetry } from "../../tree/node/node.js";
 import type { Activity, ActivityEnd, ActivityKind, Measurement } from "../../tree/node/options/activity.js";
 import { known, record, withMethods } from "../../base/option-checks.js";
@@ -157,7 +158,7 @@ function attributesOf(activity: Activity): Attributes {
   const { kind, path, about, queuedMs, attempt, event } = activity;
   const attributes = conventionsOf(activity);
   attributes["fractal_tree.path"] = path;
-  if (about !== "") attributes[SHAPES[kind].about] = about;
+  if (about !== "") attributes[SHAPES[kind].about] = redactSecrets(about);
   if (queuedMs !== undefined) attributes["fractal_tree.queued_ms"] = queuedMs;
   if (attempt !== undefined) attributes["fractal_tree.attempt"] = attempt;
   if (event !== undefined) attributes["fractal_tree.machine.event"] = event;
@@ -188,7 +189,7 @@ function finish(span: Span, kind: ActivityKind, { status, code = "", message = "
   if (isCall(kind)) span.setAttribute("rpc.response.status_code", code === "" ? status : code);
   if (!HARMLESS.has(status)) {
     span.setAttribute("error.type", code === "" ? status : code);
-    span.setStatus({ code: SpanStatusCode.ERROR, message });
+    span.setStatus({ code: SpanStatusCode.ERROR, message: redactSecrets(message) });
   }
   span.end();
 }

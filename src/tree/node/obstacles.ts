@@ -1,4 +1,5 @@
 /** What keeps a node from the state that somebody waits for, for people: who is missing, and the last that is known of why. */
+import { redactSecrets } from "../../base/secrets.js";
 import type { Children } from "./children/children.js";
 import { whyNotLive } from "./core/abandoned-handlers.js";
 import { whyServicesNotReady } from "./core/services.js";
@@ -22,7 +23,7 @@ export function healthOf(node: NodeParts): Health {
   const ready = coordinator.isAvailable && core.outage === "" && canCall;
   const why = ready ? whyServicesNotReady(core) : obstaclesOf(node);
   const whyRestart = whyNotLive(core);
-  return { live: whyRestart === "", ready: why === "", why: whyRestart || why };
+  return { live: whyRestart === "", ready: why === "", why: redactSecrets(whyRestart || why) };
 }
 
 /** Children that are named. */

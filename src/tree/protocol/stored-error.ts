@@ -6,6 +6,7 @@ import { isDueToCancellation, type StepError } from "../../../machines/workflows
 import { codeOf, propertyOf, shortened, textOf } from "../../base/mishaps.js";
 import { DURATION_MAX_MS } from "../../base/option-checks.js";
 import { isDate } from "../../base/realms.js";
+import { isSecretName } from "../../base/secrets.js";
 
 /** Characters of one message, stack or string field. */
 const TEXT_MAX = 1_000;
@@ -18,7 +19,6 @@ const ITEM_COST = 16;
 const ERROR_DEPTH_MAX = 6;
 const PARTS_MAX = 8;
 const OMITTED = "…";
-const SECRET_FIELD = /passw(or)?d|secret|authorization|cookie|credential|(api|private).?key|token$/i;
 
 interface Budget {
   left: number;
@@ -152,7 +152,7 @@ function copyFields(record: object, budget: Budget, depth: number): object {
     if (budget.left <= 0) return { ...copy, [OMITTED]: OMITTED };
     const name = shortened(key, NAME_MAX);
     budget.left -= name.length;
-    const field = SECRET_FIELD.test(name) ? "[redacted]" : copyOf(propertyOf(record, key), budget, depth);
+    const field = isSecretName(name) ? "[redacted]" : copyOf(propertyOf(record, key), budget, depth);
     if (field !== undefined && name !== "__proto__") copy[name] = field;
   }
   return copy;

@@ -6,8 +6,8 @@ import type { Socket } from "node:net";
 import { constants } from "node:os";
 import { basename, dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { withoutSecrets } from "../../base/logging/safe-text.js";
 import { codeOf, textOf, withCode } from "../../base/mishaps.js";
+import { redactSecrets } from "../../base/secrets.js";
 import { EXIT_DEPENDENCY_DOWN } from "./child-channel.js";
 import { invocationOf } from "./invocation.js";
 import { openOutputPipes, type OutputPipe } from "./output-pipes.js";
@@ -66,7 +66,7 @@ export class Program implements Spawned {
       signal.throwIfAborted();
       const code = codeOf(error);
       const message = `cannot run ${file}: ${whyNotSpawned(command, code) || textOf(error)}`;
-      throw withCode(new Error(withoutSecrets(message.replaceAll(file, () => withoutArguments(file)))), code);
+      throw withCode(new Error(redactSecrets(message.replaceAll(file, () => withoutArguments(file)))), code);
     } finally {
       for (const { fd } of pipes) closeSync(fd);
     }

@@ -48,7 +48,7 @@ import {
   type PublishOptions,
   type Subscription,
   type Transport,
-  withoutSecrets,
+  connectionPlaceholder,
 } from "./transport.js";
 
 /** How long `close()` waits for the server to confirm what was published; it may never do so on a half-open socket. */
@@ -105,7 +105,7 @@ export interface NatsTransportOptions extends NatsTransportSettings {
 export function natsTransport(options: NatsTransportOptions): Transport {
   const settings = resolveNatsSettings(options);
   if (typeof options.connection?.publish !== "function" || options.connection.isClosed()) {
-    throw new InvalidOptionError("connection", withoutSecrets(options.connection), "an open NATS connection");
+    throw new InvalidOptionError("connection", connectionPlaceholder(options.connection), "an open NATS connection");
   }
   return new NatsTransport(options.connection, settings);
 }

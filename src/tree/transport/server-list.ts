@@ -1,6 +1,6 @@
 /** Parses the `servers` option into addresses and credentials, so that only addresses reach messages and logs. */
 import { InvalidOptionError } from "../../base/errors.js";
-import { withoutSecrets } from "./transport.js";
+import { connectionPlaceholder } from "./transport.js";
 
 export interface Server {
   /** Scheme, host and port. */
@@ -20,7 +20,7 @@ const HOST = /^(?:(?:[^\s:[\]]+|\[[^\s\]]+\])(?::\d*)?|[\da-f]*:[\da-f]*:[\da-f:
 export function parseServers(servers: unknown): readonly Server[] {
   const texts: unknown[] = Array.isArray(servers) ? servers : [servers];
   const parsed = texts.every((text) => typeof text === "string") ? texts.flatMap(split).map(parseServer) : [];
-  if (parsed.length === 0) throw new InvalidOptionError("servers", withoutSecrets(servers), RULE);
+  if (parsed.length === 0) throw new InvalidOptionError("servers", connectionPlaceholder(servers), RULE);
   return parsed;
 }
 

@@ -89,7 +89,7 @@ export interface Subscription {
 }
 
 /** Replaces a value that an error would keep: a connection, its options or its URL may hold a password. */
-export function withoutSecrets(value: unknown): unknown {
+export function connectionPlaceholder(value: unknown): unknown {
   if (typeof value === "string") return value.replace(/^([a-z]+:\/\/)?.*@/is, "$1");
   if (typeof value !== "object" || value === null) return value;
   return Array.isArray(value) ? [] : {};
@@ -100,7 +100,7 @@ export function assertTransport(transport: unknown): void {
   const candidate = transport as Partial<Transport> | null | undefined;
   if (typeof candidate?.publish !== "function" || typeof candidate.subscribe !== "function") {
     const rule = "a Transport, such as memoryTransport() or await connectNats(…)";
-    throw new InvalidOptionError("transport", withoutSecrets(transport), rule);
+    throw new InvalidOptionError("transport", connectionPlaceholder(transport), rule);
   }
   const { maxPayloadBytes = 0 } = candidate;
   if (!(maxPayloadBytes >= TRANSPORT_PAYLOAD_MIN)) {

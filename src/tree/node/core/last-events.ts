@@ -1,6 +1,6 @@
 /** The last lines of a node's log, kept for whoever looks at the node later. */
+import { redactSecrets } from "../../../base/secrets.js";
 import { defaultLogOf } from "./default-log.js";
-import { withoutSecrets } from "../../../base/logging/safe-text.js";
 import { sendableText } from "../../protocol/fields.js";
 import type { Logger, ResolvedNodeOptions } from "../options/options.js";
 
@@ -61,7 +61,7 @@ export class KeepingLogger implements Logger {
 
   #keep(level: LoggedEvent["level"], { event = "" }: Fields, message: string): void {
     const kept = this.#port.lastEvents ?? NO_EVENTS;
-    const text = sendableText(withoutSecrets(message));
+    const text = sendableText(redactSecrets(message));
     const last = kept.at(-1);
     const count = last?.event === event && last.text === text ? last.count + 1 : 1;
     const events = count > 1 ? kept.slice(0, -1) : kept.slice(1 - EVENTS_MAX);
