@@ -14,6 +14,8 @@ export const WORKER_LOST = "its step has lost its worker: ";
 /** The reasons of an attempt that was withdrawn. */
 export const HALTED = "it was paused or cancelled while it waited for a worker";
 export const NODE_STOPPED = "its node has stopped";
+/** The message with which a failed node answers its calls. */
+export const NODE_FAILED = "the node has failed";
 /** Begins the stored message of a group of workstreams. */
 export const MERGE_FAILED = "the files could not be merged";
 
@@ -44,4 +46,36 @@ export function saysNodeStopped(reason: string): boolean {
 /** The fallback for a group's `isMergeFailure`. */
 export function saysMergeFailed(message: string): boolean {
   return message.startsWith(MERGE_FAILED);
+}
+
+/** A failed node of any release reports its crash by this message alone. The next node turns it into a `handlerCode`. */
+export function saysNodeFailed(message: string): boolean {
+  return message === NODE_FAILED;
+}
+
+/** The fallback for the `handlerCode` `UNKNOWN_SERVICE`. */
+export function saysServiceUnknown(message: string, service: string): boolean {
+  return message.includes(`this host has no ${service}`);
+}
+
+/** The fallback for `remedy.id`: the run that an explanation names last before its advice. */
+export function runToRepairIn(explanation: string): string | undefined {
+  const before = explanation.slice(0, Math.max(0, explanation.lastIndexOf("call retryUndo()")));
+  return Array.from(before.matchAll(/\brun (\S+) is \w+, \d+ of \d+ steps/g)).at(-1)?.[1];
+}
+
+interface NamedWork {
+  readonly type: string;
+  readonly name: string;
+  readonly id: string;
+  readonly explanation?: string;
+}
+
+/** The fallback for an actor's `shortSummary`. */
+export function summaryWithoutWork(summary: string, work: readonly NamedWork[]): string {
+  return work.reduce(
+    (text, { type, name, id, explanation }) =>
+      text.replace(` The ${type} ${name}: ${explanation}.`, "").replace(` (${id})`, ""),
+    summary,
+  );
 }

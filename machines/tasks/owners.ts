@@ -3,6 +3,7 @@
  *
  * An actor waits for as long as it holds the task. A step waits until the task ends: its next attempt is a new task.
  */
+import { ADVICE } from "../state/remedies.js";
 import type { Board } from "./board.js";
 import type { TaskSummary } from "./descriptions.js";
 import { holdOf } from "./holds.js";
@@ -37,7 +38,7 @@ export function refuseGivenUp(board: Board, id: string): TaskRefusal | null {
   const { actor, isAwaited } = ownerOf(board, id, board.row(id)) ?? {};
   if (isAwaited !== false) return null;
   const owner = actor === undefined ? "its workflow step" : `the actor ${actor.kind} ${actor.id}`;
-  const remedy = actor === undefined ? "retry the run instead, or use force" : "use force to run it anyway";
-  const message = `task ${id} cannot be retried, because ${owner} no longer waits for it: ${remedy}`;
+  const remedy = actor === undefined ? `: retry the run instead${ADVICE.orForce}` : `${ADVICE.force} to run it anyway`;
+  const message = `task ${id} cannot be retried, because ${owner} no longer waits for it${remedy}`;
   return { code: "GIVEN_UP", message, details: { id } };
 }

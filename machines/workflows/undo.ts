@@ -9,6 +9,7 @@
  * WU4. The failed undo of a child workflow is a failed undo of its parent. It gets an undo step before all others, which
  *      starts out as failed, so that only an operator continues it.
  */
+import { ADVICE } from "../state/remedies.js";
 import { CHILD_UNDO_FORMAT } from "./format.js";
 import { hasEnded } from "./lifecycles.js";
 import type { Attribution, FailedChild, StepRecord } from "./records.js";
@@ -97,7 +98,7 @@ export function unfinishedUndo({ steps }: Run): string | null {
   const failed = steps.undos.find(({ record }) => record.status === "failed");
   return failed === undefined
     ? null
-    : `step ${failed.id} has failed; call retryUndo(), or settle that step with updateStep()`;
+    : `step ${failed.id} has failed; ${ADVICE.retryUndo}, or settle that step ${ADVICE.updateStep}`;
 }
 
 /** Returns the children whose undo has failed, and that no undo step of the run takes care of. */
@@ -112,7 +113,5 @@ export function unsettledChildren({ steps }: Run): readonly FailedChild[] {
 export function unfinishedChildUndo(run: Run, settled: readonly string[] = []): string | null {
   const recovered = new Set(settled);
   const child = unsettledChildren(run).find(({ id }) => !recovered.has(id));
-  return child === undefined
-    ? null
-    : `${childUndoError(child).message}; call retryUndo() for that run, and then rerun()`;
+  return child === undefined ? null : `${childUndoError(child).message}; ${ADVICE.retryChildUndo}`;
 }

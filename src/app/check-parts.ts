@@ -53,7 +53,6 @@ async function checkSchedule(name: string, schedule: ScheduleOptions, options: R
     await toSpec(name, schedule, context);
   } catch (error) {
     if (!(error instanceof InvalidOptionError)) throw error;
-    const problem = error.message.slice(`${error.option} must be ${error.rule}, `.length);
-    throw new InvalidOptionError(`${option}.${error.option}`, error.value, error.rule, problem);
+    throw new InvalidOptionError(`${option}.${error.option}`, error.value, error.rule, error.problem);
   }
 }

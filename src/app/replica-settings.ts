@@ -17,10 +17,11 @@ import {
   type SettingsRequest,
   type SettingValues,
 } from "../../machines/settings/requests.js";
+import { saysServiceUnknown } from "../../machines/state/legacy-wording.js";
 import type { ActorKind } from "../actors/kind/actor-kind.js";
 import { unlessAborted, whenAborted } from "../base/async/abort.js";
 import { sleep } from "../base/async/sleep.js";
-import { codeOf, textOf } from "../base/mishaps.js";
+import { codeOf, propertyOf, textOf } from "../base/mishaps.js";
 import type { Node } from "../tree/node/node.js";
 import { answerOf } from "../coordination/client/answers.js";
 import { clientOf, type ServiceClient } from "../coordination/client/client.js";
@@ -237,7 +238,8 @@ async function request(lease: UsedLease, settingsRequest: SettingsRequest): Prom
   try {
     return answerOf(await lease.propose({ service: SETTINGS, request: settingsRequest })) as SettingsAnswer;
   } catch (error) {
-    if (textOf(error).includes(`this host has no ${SETTINGS}`)) return null;
+    if (propertyOf(error, "handlerCode") === "UNKNOWN_SERVICE" || saysServiceUnknown(textOf(error), SETTINGS))
+      return null;
     throw error;
   }
 }

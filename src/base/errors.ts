@@ -5,6 +5,7 @@ import type { CommandStatus } from "../../machines/node/command.js";
 import type { BarrierNotice, BreakReason } from "../../machines/barriers/requests.js";
 import type { Cycle } from "../../machines/locks/deadlock.js";
 import type { Refusal } from "../../machines/state/log-machine.js";
+import { ADVICE } from "../../machines/state/remedies.js";
 import type { StoredError } from "../../machines/state/stored-error.js";
 import type { TaskEnd } from "../../machines/tasks/requests.js";
 import type { GraphFault } from "../../machines/workflows/graph.js";
@@ -142,6 +143,8 @@ export class InvalidOptionError extends FractalTreeError {
   readonly option: string;
   readonly value: unknown;
   readonly rule: string;
+  /** What is wrong with the value, as the message says it after the rule. */
+  readonly problem?: string;
 
   /** `problem` replaces the quoted value in the message. */
   constructor(option: string, value: unknown, rule: string, problem = `got ${describe(value)}`) {
@@ -149,6 +152,7 @@ export class InvalidOptionError extends FractalTreeError {
     this.option = option;
     this.value = value;
     this.rule = rule;
+    this.problem = problem;
   }
 }
 
@@ -824,7 +828,7 @@ export class ExecutionError extends OrchestrationError {
       status === "failed" ? `run ${id} failed at ${where}: ${steps[first]?.error?.message}` : `run ${id} was ${status}`;
     super(
       "WORKFLOW_FAILED",
-      undo === "failed" ? `${what}; step ${failed.at(-1)} failed too, so call retryUndo()` : what,
+      undo === "failed" ? `${what}; step ${failed.at(-1)} failed too, so ${ADVICE.retryUndo}` : what,
     );
     this.workflow = name;
     this.failure = steps[first]?.error;

@@ -5,7 +5,7 @@ import { codeOf, textOf } from "../base/mishaps.js";
 import { SECTIONS, suggestionFor } from "./commands.js";
 import { hideSecretsIn } from "./output.js";
 import { packagePath } from "./package-path.js";
-import { parseOptions, UsageError } from "./usage.js";
+import { parseOptions, UnknownArgumentError, UsageError } from "./usage.js";
 
 const USAGE = "usage: fractal-tree COMMAND [options] | --help | --version";
 
@@ -24,7 +24,7 @@ async function main([first, ...rest]: readonly string[]): Promise<number> {
   if (first === undefined) throw new UsageError("a command is missing", USAGE);
   const load = COMMANDS.get(first)?.load;
   if (load !== undefined) return (await load())(rest);
-  if (!first.startsWith("-")) throw new UsageError(`Unknown command '${first}'`, USAGE);
+  if (!first.startsWith("-")) throw new UnknownArgumentError(`Unknown command '${first}'`, USAGE);
   const options = { help: { type: "boolean", short: "h" }, version: { type: "boolean", short: "v" } } as const;
   const { help, version } = parseOptions([first, ...rest], options, USAGE);
   if (help === true) console.log(HELP);
@@ -38,7 +38,7 @@ function ownVersion(): string {
 }
 
 function failed(error: unknown): number {
-  const isUnknown = error instanceof UsageError && /^(?:Unknown|Unexpected) /.test(error.message);
+  const isUnknown = error instanceof UnknownArgumentError;
   const message = textOf(error) + (isUnknown ? suggestionFor(process.argv[2] ?? "") : "");
   // The arguments may be the very ones that could not be parsed.
   if (process.argv.includes("--json")) console.log(JSON.stringify({ error: { code: codeOf(error), message } }));

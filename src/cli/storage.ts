@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { describeOtherEnvironment } from "../app/app-schema.js";
 import { type NamedStorage, parseStorage, pathOfFileUrl } from "../app/storage-text.js";
 import { InvalidOptionError, StateManagerError, WaitTimeoutError } from "../base/errors.js";
+import { propertyOf } from "../base/mishaps.js";
 import { folderPathOf } from "../log/folder-path.js";
 import { Connections } from "../base/postgres/connections.js";
 import { quotedSchema, schemaInUrl } from "../base/postgres/schema-name.js";
@@ -196,7 +197,7 @@ export async function usesNats(storage: Storage, hasAddress: boolean, timeoutMs:
 
 /** Replaces the client's message for a root that has never answered, which is about trees and NATS permissions. */
 export function rewordSilence(error: unknown, timeoutMs: number): void {
-  if (error instanceof WaitTimeoutError && error.message.includes("has never answered"))
+  if (error instanceof WaitTimeoutError && propertyOf(error, "reason") === "NEVER_ANSWERED")
     error.message = `no replica has answered within ${timeoutMs} ms`;
 }
 

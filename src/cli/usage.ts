@@ -1,5 +1,6 @@
 /** Arguments that make no sense: told with a usage line, exit code 2. */
 import { parseArgs, type ParseArgsConfig } from "node:util";
+import { codeOf } from "../base/mishaps.js";
 import { DELAY_MAX_MS } from "../base/option-checks.js";
 
 export class UsageError extends Error {
@@ -12,6 +13,14 @@ export class UsageError extends Error {
     this.usage = usage;
   }
 }
+
+/** A command, verb, flag or argument that does not exist. The user may have meant another command. */
+export class UnknownArgumentError extends UsageError {}
+
+const UNKNOWN_TO_PARSER: ReadonlySet<string> = new Set([
+  "ERR_PARSE_ARGS_UNKNOWN_OPTION",
+  "ERR_PARSE_ARGS_UNEXPECTED_POSITIONAL",
+]);
 
 export const TEXT = { type: "string" } as const;
 export const TEXTS = { type: "string", multiple: true } as const;
@@ -36,7 +45,8 @@ export function parseArguments<const T extends Options>(
   const { values, positionals } = explained(usage, () =>
     parseArgs({ args: [...args], options, strict: true, allowPositionals: true }),
   );
-  if (positionals.length > wordsMax) throw new UsageError(`Unexpected argument '${positionals[wordsMax]}'`, usage);
+  if (positionals.length > wordsMax)
+    throw new UnknownArgumentError(`Unexpected argument '${positionals[wordsMax]}'`, usage);
   return { flags: values, words: positionals };
 }
 
@@ -46,6 +56,7 @@ function explained<Parsed>(usage: string, parse: () => Parsed): Parsed {
   } catch (error) {
     // Only the first sentence says what is wrong; the rest is advice for programmers.
     const [message = ""] = (error instanceof Error ? error.message : String(error)).split(". ");
+    if (UNKNOWN_TO_PARSER.has(codeOf(error))) throw new UnknownArgumentError(message, usage);
     throw new UsageError(message, usage);
   }
 }

@@ -14,6 +14,7 @@ import type {
   Proposal,
   Tables,
 } from "../../machines/state/log-machine.js";
+import { withCode } from "../base/mishaps.js";
 import type { Decided } from "./decisions.js";
 import { MachineSteps, type Step } from "./machine-steps.js";
 
@@ -57,7 +58,7 @@ class LinkedSteps extends MachineSteps<unknown, unknown, unknown> {
     const alarms: AlarmChange[] = [];
     const send: LinkedFacts["send"] = (service, proposal, isDryRun = false) => {
       const peer = this.#peers.get(service);
-      if (peer === undefined) throw new TypeError(`this host has no ${service}`);
+      if (peer === undefined) throw withCode(new TypeError(`this host has no ${service}`), "UNKNOWN_SERVICE");
       const { changes: made = [], result } = peer.decide(draft, proposal, facts);
       if (result.refusal !== undefined) return { refusal: result.refusal };
       if (isDryRun) return { answer: result.answer };

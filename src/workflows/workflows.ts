@@ -277,10 +277,10 @@ class WorkflowsOfNode implements Workflows {
       error: readStepError(boundedJson("update.error", update.error, this.#orchestrator.valueBytesMax)),
     };
     await this.#writing(update, "the change of the run", async () => {
-      const checkOwner = await this.#ownerCheck(id, update);
+      const checkOwner = await this.#ownerCheck("update", id, update);
       await this.#commit("update", id, { ...update, result, ...error }, (run, signed) => {
-        const refusal = reopensRun(run, stepId) ? checkOwner(run) : null;
-        return refusal ?? updateStep(run, stepId, signed);
+        if (reopensRun(run, stepId)) checkOwner(run);
+        return updateStep(run, stepId, signed);
       });
     });
   }
@@ -297,8 +297,11 @@ class WorkflowsOfNode implements Workflows {
 
   async #rerun(id: string, options: RerunOptions): Promise<RerunDifference> {
     const replanned = await replan(this.#orchestrator.options, id, options);
-    const checkOwner = await this.#ownerCheck(id, options);
-    const decide = (run: Run): RerunDifference | string => checkOwner(run) ?? replanned(run);
+    const checkOwner = await this.#ownerCheck("re-run", id, options);
+    const decide = (run: Run): RerunDifference | string => {
+      checkOwner(run);
+      return replanned(run);
+    };
     let difference: RerunDifference | string = "";
     if (options.dryRun === true) difference = decide(await loadRun(this.#state, id));
     else {
@@ -317,17 +320,23 @@ class WorkflowsOfNode implements Workflows {
     CHECKS.rollback("options", options);
     await this.#writing(options, "the rollback", async () => {
       const earlier = await loadVersion(this.#state, id, positiveInteger("version", version));
-      const checkOwner = await this.#ownerCheck(id, options);
-      await this.#commit("roll back", id, options, (run, signed) => checkOwner(run) ?? rollBack(run, earlier, signed));
+      const checkOwner = await this.#ownerCheck("roll back", id, options);
+      await this.#commit("roll back", id, options, (run, signed) => {
+        checkOwner(run);
+        return rollBack(run, earlier, signed);
+      });
     });
   }
 
-  /** Returns a function that says why the run's steps must not start again, or null. */
-  async #ownerCheck(id: string, { force }: RestartOptions): Promise<(run: Run) => string | null> {
-    if (force === true) return () => null;
+  /** Returns a function that throws if the run's steps must not start again. */
+  async #ownerCheck(verb: string, id: string, { force }: RestartOptions): Promise<(run: Run) => void> {
+    if (force === true) return () => {};
     const [stored] = await this.#state.list({ ids: [checkName("id", id)] });
     const top = await topRunOf(this.#state, stored);
-    return (run) => whyNotRestarted(run, top);
+    return (run) => {
+      const why = whyNotRestarted(run, top);
+      if (why !== null) throw Object.assign(refused(verb, id, why.message), { reason: why.reason });
+    };
   }
 
   async delete(id: string, wait: WaitOptions = {}): Promise<boolean> {

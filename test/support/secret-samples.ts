@@ -1,4 +1,4 @@
-/** Made-up secrets that every output must hide. `test/operations/secrets.test.ts` tries each on each output. */
+/** Made-up secrets that every output must hide. `test/cli/secrets.test.ts` tries each on each output. */
 import { HandlerError } from "../../src/index.js";
 
 /** Every sample contains this. */

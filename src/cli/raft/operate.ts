@@ -2,7 +2,7 @@
 import { raftOperator, type RaftOperator, type RaftStatus } from "../../raft.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
 import { formatBytes, formatTable } from "../format.js";
-import { FLAG, parseOptions, TEXT, UsageError } from "../usage.js";
+import { FLAG, parseOptions, TEXT, UnknownArgumentError, UsageError } from "../usage.js";
 
 export const OPERATOR_USAGE =
   "usage: fractal-tree raft status | add MEMBER | remove MEMBER | replace OLD NEW | transfer MEMBER  --tree NAME [options]";
@@ -40,7 +40,8 @@ export async function operate(given: readonly string[]): Promise<number> {
 }
 
 function parse([verb = "", ...rest]: readonly string[]) {
-  const count = NAMES.get(verb) ?? wrong(`Unknown verb '${verb}'`);
+  const count = NAMES.get(verb);
+  if (count === undefined) throw new UnknownArgumentError(`Unknown verb '${verb}'`, OPERATOR_USAGE);
   const names = rest.slice(0, count).filter((name) => !name.startsWith("--"));
   if (names.length < count)
     wrong(`${verb} needs ${count === 1 ? "a member's name" : "two members' names"} right after it`);

@@ -5,7 +5,7 @@ import type { ActionName, ActionParams, Done } from "../../operations/observe/mo
 import { LIMIT_MAX } from "../../operations/observe/params.js";
 import type { Source } from "../../operations/observe/source.js";
 import { formatTable } from "../format.js";
-import { TEXT, UsageError, wholeNumber } from "../usage.js";
+import { TEXT, UnknownArgumentError, UsageError, wholeNumber } from "../usage.js";
 import { withCommands } from "./advice.js";
 import { printable, printLines, toJson } from "./text.js";
 import { type Visit, VISIT_OPTIONS } from "./visit.js";
@@ -45,7 +45,8 @@ export function verbOf<Name extends string>(
   const verb = verbs[name];
   const missing = verb.words.slice(rest.length).find((each) => !each.startsWith("["));
   if (missing !== undefined) throw new UsageError(`${missing} is missing`, usage);
-  if (rest.length > verb.words.length) throw new UsageError(`Unexpected argument '${rest[verb.words.length]}'`, usage);
+  if (rest.length > verb.words.length)
+    throw new UnknownArgumentError(`Unexpected argument '${rest[verb.words.length]}'`, usage);
   const taken = verb.filter === undefined ? verb.flags : [...verb.flags, ...verb.filter, "all"];
   for (const [flag, value] of Object.entries(flags)) {
     if (flag in VISIT_OPTIONS) continue;

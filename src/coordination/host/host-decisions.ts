@@ -28,7 +28,7 @@ import type { ClockChange, MachineSteps, Step } from "../../log/machine-steps.js
 import { decodePayload } from "../../tree/protocol/payload.js";
 import type { Asked, Gone, Opened, Outcome, Proposal, Proposed, Push, Renewal, Renewed } from "./host-contract.js";
 import { firstNotices } from "./messenger.js";
-import { surface } from "../../base/mishaps.js";
+import { surface, withCode } from "../../base/mishaps.js";
 
 export type Machine = LogMachine<unknown, unknown, unknown>;
 
@@ -297,7 +297,7 @@ export class HostDecisions {
 
   #stepsOf(service: string): Steps {
     const steps = this.#services.get(service);
-    if (steps === undefined) throw new TypeError(`this host has no ${service}`);
+    if (steps === undefined) throw withCode(new TypeError(`this host has no ${service}`), "UNKNOWN_SERVICE");
     return steps;
   }
 }

@@ -5,13 +5,11 @@
  * The node next to the target sees the crash, but only the caller knows its retry options. So the count travels in the
  * outcome's `handlerCode`, which `EXECUTOR_LOST` does not use otherwise and which relays of every release pass on.
  */
+import { saysNodeFailed } from "../../../machines/state/legacy-wording.js";
 import { NOTHING_TOLD, type Outcome, uncompleted } from "./call.js";
 
 /** A call ends after this many crashes, unless its caller has set `retry.maxAttempts`. */
 export const CRASHES_MAX = 2;
-
-/** The message with which a node that ends by a failure, of any release, answers the calls that it still has. */
-export const NODE_FAILED = "the node has failed";
 
 const CRASHED = "CRASHED_";
 
@@ -25,5 +23,5 @@ export function executorLost(why: string, crashes: number): Outcome {
 export function crashesIn({ code, message, handlerCode }: Outcome): number {
   if (code !== "EXECUTOR_LOST") return 0;
   if (handlerCode.startsWith(CRASHED)) return Number(handlerCode.slice(CRASHED.length)) || 0;
-  return message === NODE_FAILED ? 1 : 0;
+  return saysNodeFailed(message) ? 1 : 0;
 }

@@ -32,8 +32,7 @@ export async function untilState(
       act();
     };
     const abort = (): void => settle(() => reject(signal?.reason as Error));
-    const expire = (): void =>
-      settle(() => reject(new WaitTimeoutError(`${path} ${state}`, limitMs ?? 0, obstaclesOf(runtime))));
+    const expire = (): void => settle(() => reject(timedOut(runtime, state, limitMs ?? 0)));
     const timer = limitMs === null ? null : clock.setTimeout(expire, limitMs);
     const undos = [
       emitter.on("state.changed", (change) => change.state === state && settle(resolve)),
@@ -42,4 +41,10 @@ export async function untilState(
       () => timer !== null && clock.clearTimeout(timer),
     ];
   });
+}
+
+function timedOut(runtime: NodeRuntime, state: CoordinationState, timeoutMs: number): WaitTimeoutError {
+  const error = new WaitTimeoutError(`${runtime.core.path} ${state}`, timeoutMs, obstaclesOf(runtime));
+  const isUnanswered = runtime.isStarted && runtime.uplink?.isUnanswered === true;
+  return isUnanswered ? Object.assign(error, { reason: "NEVER_ANSWERED" }) : error;
 }

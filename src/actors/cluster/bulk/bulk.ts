@@ -1,5 +1,6 @@
 /** `resumeMany`, `deleteMany` and `migrateAll`: which actors each takes up, and what it asks of their owners. */
 import { compareVersions } from "../../../../machines/actors/versions.js";
+import { ADVICE } from "../../../../machines/state/remedies.js";
 import { waitOptionsOf } from "../../../base/async/deadline.js";
 import { sleep } from "../../../base/async/sleep.js";
 import { ActorError, InvalidOptionError, WrongStateError } from "../../../base/errors.js";
@@ -89,7 +90,7 @@ async function migrate(
       code: "ACTOR_PAUSED",
       kind: router.kind,
       id,
-      reason: `it is paused: ${pause.reason}; fix the cause, then call resume`,
+      reason: `it is paused: ${pause.reason}; fix the cause, ${ADVICE.resume}`,
     });
   throw new WrongStateError(`its host ${host} does not run version ${target} yet; repeat the call after the deploy`);
 }

@@ -1,4 +1,5 @@
 /** Numbers and times for people. */
+import { rewordAdvice } from "../../../../machines/state/remedies.js";
 export { spokenDuration as duration } from "../../../../machines/state/spoken-duration.js";
 
 const NUMBER = new Intl.NumberFormat("en");
@@ -22,7 +23,9 @@ export function withLocalTimes(text: string): string {
 
 /** Services word their explanations for programmers. The page names its button in place of the method. */
 export function forOperator(explanation: string): string {
-  return withLocalTimes(explanation)
-    .replaceAll("call retryUndo()", 'press "Retry undo"')
-    .replaceAll(/(?:call |(?<=and then ))rerun\(\)/g, 'press "Retry"');
+  return rewordAdvice(withLocalTimes(explanation), {
+    retryChildUndo: 'press "Retry undo" for that run, and then press "Retry"',
+    retryUndo: 'press "Retry undo"',
+    rerun: 'press "Retry"',
+  });
 }

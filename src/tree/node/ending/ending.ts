@@ -3,8 +3,8 @@
  * it started end first.
  */
 import { type Epoch, formatEpoch } from "../../../../machines/node/epoch.js";
+import { NODE_FAILED } from "../../../../machines/state/legacy-wording.js";
 import { DuplicatePathError, NodeFencedError } from "../../../base/errors.js";
-import { NODE_FAILED } from "../../calls/crashes.js";
 import { isDependencyDown } from "../../supervision/exit.js";
 import type { EndReason, Fault } from "../core/events.js";
 import { HOOKS_MIN_MS } from "../core/hooks.js";

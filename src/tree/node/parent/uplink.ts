@@ -130,13 +130,18 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     return this.channel !== null && !this.#isSilent;
   }
 
+  /** Whether no parent has ever accepted or rejected this node. */
+  get isUnanswered(): boolean {
+    return this.channel === null && this.#refusal === "" && this.session === "";
+  }
+
   /** Why there is no parent that answers, for people; empty while there is one. */
   get absence(): string {
     const parent = `${this.core.isClient ? "the root" : "its parent"} ${this.#parentPath}`;
     if (this.isOpen) return silenceOf(parent, this.channel);
     if (this.channel !== null) return `${parent} has fallen silent`;
     if (this.#refusal !== "") return `${parent} refuses it: ${this.#refusal}`;
-    if (this.session !== "") return `${parent} is gone, and no other has answered`;
+    if (!this.isUnanswered) return `${parent} is gone, and no other has answered`;
     const { namespace, tree } = this.core.options.transport;
     const same = `uses the same server, tree (${tree}) and namespace (${namespace})`;
     if (this.core.isClient)

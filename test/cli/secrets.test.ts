@@ -11,12 +11,11 @@ import { openTelemetryTraces } from "../../src/opentelemetry.js";
 import { Observer } from "../../src/operations/observe/observer.js";
 import { workstreams } from "../../src/services.js";
 import { workSteps } from "../../src/workflows.js";
-import { runCli } from "../cli/run-cli.js";
+import { runCli } from "./run-cli.js";
 import { eventually } from "../support/eventually.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
 import { errorWithSecrets, HARMLESS_TEXTS, SECRET, SECRET_FIELDS, SECRET_TEXTS } from "../support/secret-samples.js";
-import { logbook } from "../tree/node/kit.js";
 
 const FEED = "https://shop.example/feed?key=spring";
 const ORDER = { kind: "order", id: "o" };
@@ -25,9 +24,10 @@ const fails = (kind: string) => (): Promise<never> => Promise.reject(errorWithSe
 const machine = setup({ actors: { pay: fromPromise(fails("actor")) } }).createMachine({ invoke: { src: "pay" } });
 const order = actorKind("order", machine, { history: {}, retry: { maxAttempts: 1 } });
 
-function expectHidden(output: string, ...kinds: readonly string[]): void {
-  for (const kind of kinds) expect(output).toContain(`${kind}-broke`);
-  expect(output.match(new RegExp(`.{0,60}${SECRET}`, "g"))).toBeNull();
+/** Lists each secret in the output, and each kind of handler whose error is missing from it. */
+function faultsIn(output: string, ...kinds: readonly string[]): readonly string[] {
+  const missing = kinds.filter((kind) => !output.includes(`${kind}-broke`)).map((kind) => `no error of the ${kind}`);
+  return [...missing, ...(output.match(new RegExp(`.{0,60}${SECRET}`, "g")) ?? [])];
 }
 
 test.each(SECRET_TEXTS)("hides %j, and a second pass changes nothing", (text) => {
@@ -41,7 +41,9 @@ test.each(HARMLESS_TEXTS)("keeps %j", (text) => {
 });
 
 describe("errors that quote secrets", () => {
-  const { lines, logger } = logbook();
+  const lines: unknown[] = [];
+  const note = (...line: readonly unknown[]): void => void lines.push(line);
+  const logger = { debug: note, info: note, warn: note, error: note };
   const exporter = new InMemorySpanExporter();
   let server: Postgres;
   let storage: string;
@@ -105,15 +107,16 @@ describe("errors that quote secrets", () => {
     await server[Symbol.asyncDispose]();
   });
 
+  // A workstream has no log line or span of its own.
   test("lose them in the log", () => {
-    expectHidden(inspect(lines, { depth: null, maxArrayLength: null }), "task", "step", "actor", "workstream");
+    expect(faultsIn(inspect(lines, { depth: null, maxArrayLength: null }), "task", "step", "actor")).toEqual([]);
   });
 
   test("lose them in spans", () => {
     const spans = exporter
       .getFinishedSpans()
       .map(({ name, status, events, attributes }) => [name, status, events, attributes]);
-    expectHidden(JSON.stringify(spans), "task", "step", "actor", "workstream");
+    expect(faultsIn(JSON.stringify(spans), "task", "step", "actor")).toEqual([]);
   });
 
   test("lose their secret fields when they are stored", async () => {
@@ -121,7 +124,7 @@ describe("errors that quote secrets", () => {
     const { steps } = await app.workflows.get("r");
     expect((await app.tasks.explain("t")).failures).toMatchObject([{ details }]);
     expect(steps).toMatchObject({ step: { error: { details } }, remote: { error: { details } } });
-    expect((await app.actors.of(order).explain("o")).pause?.error).toMatchObject({ details });
+    expect((await app.actors.of(order).explain("o")).pause?.error).not.toHaveProperty("details");
   });
 
   test.each<[string, object, string[]]>([
@@ -138,13 +141,13 @@ describe("errors that quote secrets", () => {
     ["attention", {}, []],
     ["incidents", {}, []],
   ])("lose them in the dashboard's reading %s", async (name, params, kinds) => {
-    expectHidden(await read(name, params), ...kinds);
+    expect(faultsIn(await read(name, params), ...kinds)).toEqual([]);
   });
 
   test("lose them in the result of a step's task", async () => {
     const [task] = await app.tasks.list({ type: "step:remote" });
-    expectHidden(await read("task", { id: task?.id }), "remote");
-    expectHidden(await printed(["explain", "task", task?.id ?? "", "--json"]));
+    expect(faultsIn(await read("task", { id: task?.id }), "remote")).toEqual([]);
+    expect(faultsIn(await printed(["explain", "task", task?.id ?? "", "--json"]))).toEqual([]);
   });
 
   test("lose them in the answer to a call from the dashboard or the command line", async () => {
@@ -154,8 +157,8 @@ describe("errors that quote secrets", () => {
       headers: { "content-type": "application/json" },
       body,
     });
-    expectHidden(await response.text(), "call");
-    expectHidden(await printed(["call", `${app.node.path}.crm`, "ask", "--json"], 1), "call");
+    expect(faultsIn(await response.text(), "call")).toEqual([]);
+    expect(faultsIn(await printed(["call", `${app.node.path}.crm`, "ask", "--json"], 1), "call")).toEqual([]);
   });
 
   test.each([
@@ -164,15 +167,15 @@ describe("errors that quote secrets", () => {
     ["actor", ["actor", "order", "o"]],
     ["workstream", ["group", "g"]],
   ])("lose them when the command line explains a failed %s", async (kind, words) => {
-    expectHidden(await printed(["explain", ...words]), kind);
-    expectHidden(await printed(["explain", ...words, "--json"]), kind);
+    expect(faultsIn(await printed(["explain", ...words]), kind)).toEqual([]);
+    expect(faultsIn(await printed(["explain", ...words, "--json"]), kind)).toEqual([]);
   });
 
   test("lose them in the dashboard's stream and in a node's health", async () => {
     await using node = createNode({ path: "lab", transport: memoryTransport(), logger });
     await node.start();
     node.fail(errorWithSecrets("node-broke").message);
-    expectHidden(node.health.why, "node");
+    expect(faultsIn(node.health.why, "node")).toEqual([]);
     await using lab = await dashboard(node, { authorize: () => ({ who: "support" }) }).listen();
     const { body } = await fetch(`${lab.url}?follow`);
     let streamed = "";
@@ -180,7 +183,7 @@ describe("errors that quote secrets", () => {
       streamed += text;
       if (/node-broke.*\n\n/.test(streamed)) break;
     }
-    expectHidden(streamed, "node");
+    expect(faultsIn(streamed, "node")).toEqual([]);
   });
 
   test("leave an id usable in the dashboard, and a result exact for scripts", async () => {

@@ -1,0 +1,161 @@
+/** Decisions are the same when our messages are reworded, and beside 0.5.0, which has only their text. */
+import { writeFile } from "node:fs/promises";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { afterAll, describe, expect, it, vi } from "vitest";
+import type { rewordSilence } from "../../src/cli/storage.js";
+import type { withCommands } from "../../src/cli/terminal/advice.js";
+import type { Node } from "../../src/index.js";
+import type { RunningWorkstream } from "../../src/services.js";
+import type { isGivenUpError } from "../../src/workflows/held/owners.js";
+import { eventually } from "../support/eventually.js";
+import { forever, logbook, World } from "../tree/node/kit.js";
+import { settling } from "../workflows/kit.js";
+import { filesIn, folderWith } from "../workstreams/kit.js";
+import type { Release } from "./entry-points.js";
+import { loadRelease } from "./releases.js";
+import { loadReworded } from "./reworded-build.js";
+import { startShop } from "./stored-app.js";
+
+interface Readers {
+  readonly rewordSilence: typeof rewordSilence;
+  readonly withCommands: typeof withCommands;
+  readonly isGivenUpError: typeof isGivenUpError;
+}
+
+const FILES = ["index", "app", "services", "workflows", "cli/storage", "cli/terminal/advice", "workflows/held/owners"];
+const reworded = await loadReworded<Release & Readers>(FILES.map((name) => `src/${name}.ts`));
+const [current, old] = await Promise.all([loadRelease("current"), loadRelease("d39edd44")]);
+const GPU = { capabilities: ["gpu"] };
+const STEP = { id: "render", needs: ["gpu"] };
+
+// The packed release loads Ajv with `require` when it checks a step's handoff.
+vi.stubGlobal("require", createRequire(import.meta.url));
+afterAll(() => vi.unstubAllGlobals());
+
+describe.each([
+  ["with reworded messages", reworded, reworded],
+  ["with a root and a worker of 0.5.0", current, old],
+  ["with an orchestrator of 0.5.0", old, current],
+])("a step at a worker, %s,", (_, ofOrchestrator, ofRest) => {
+  async function setUp(render: () => unknown) {
+    const world = new World();
+    const start = async (api: Release, path: string, more = {}): Promise<Node> => {
+      const node = api.createNode({
+        path,
+        logger: logbook().logger,
+        clock: world.clock,
+        transport: world.process().transport,
+        ...more,
+      });
+      await world.settle(node.start());
+      await world.settle(node.until("SYNCHRONIZED"));
+      return node;
+    };
+    await start(ofRest, "shop", ofRest.hosting(ofRest.memoryLog({ clock: world.clock })));
+    const flows = settling(world, ofOrchestrator.workflows(await start(ofOrchestrator, "shop.a")));
+    const host = world.process();
+    const worker = await start(ofRest, "shop.b", { transport: host.transport });
+    await world.settle(ofRest.workSteps(worker, { render }, { ...GPU, slots: 2 }));
+    const stepAfter = async (ms: number) => {
+      await world.run(ms);
+      return (await flows.get("r")).steps["render"];
+    };
+    return { flows, host, stepAfter };
+  }
+
+  it("is unrunnable while no worker can run it", async () => {
+    const { flows, stepAfter } = await setUp(forever);
+    await flows.start([{ ...STEP, needs: ["tpu"] }], { id: "r" });
+    expect(await stepAfter(300)).toMatchObject({ status: "unrunnable", reason: expect.stringContaining("tpu") });
+  });
+
+  it("counts the loss of its only worker as an interruption", async () => {
+    const { flows, host, stepAfter } = await setUp(forever);
+    await flows.start([STEP], { id: "r" });
+    await stepAfter(300);
+    host.kill();
+    expect(await stepAfter(60_000)).toMatchObject({ interruptions: 1, failures: 0 });
+  });
+
+  it("is pending again after a pause while it is snoozed", async () => {
+    const { flows, stepAfter } = await setUp(() => Promise.reject(ofRest.snooze(60_000)));
+    await flows.start([STEP], { id: "r" });
+    await stepAfter(300);
+    await flows.pause("r");
+    expect(await stepAfter(2_000)).toMatchObject({ status: "pending" });
+  });
+
+  it("does not run again after a result that is too large", async () => {
+    const render = vi.fn<() => string>(() => "x".repeat(100_000));
+    const { flows, stepAfter } = await setUp(render);
+    await flows.start([{ ...STEP, retry: {} }], { id: "r" });
+    expect(await stepAfter(5_000)).toMatchObject({ status: "failed", error: { code: "RESULT_TOO_LARGE" } });
+    expect(render).toHaveBeenCalledOnce();
+  });
+
+  it("waits for its timed-out handler before a retry", async () => {
+    const render = vi.fn<() => unknown>(forever);
+    const { flows, stepAfter } = await setUp(render);
+    await flows.start([{ ...STEP, timeoutMs: 100, retry: { maxAttempts: 2, initialDelayMs: 1 } }], { id: "r" });
+    expect(await stepAfter(3_000)).toMatchObject({ status: "running", failures: 0 });
+    expect(render).toHaveBeenCalledOnce();
+    await stepAfter(15_000);
+    expect(render).toHaveBeenCalledTimes(2);
+  });
+});
+
+it.each([
+  ["with reworded messages", reworded, reworded],
+  ["that 0.5.0 has stored", old, current],
+  ["after a rollback", current, old],
+])("retries a failed merge %s", async (_, writer, reader) => {
+  const target = await folderWith({ x: "old" });
+  const storage = `file:${await folderWith()}`;
+  const edit = async (stream: RunningWorkstream): Promise<void> => {
+    await stream.writeFile("x", "new");
+    await writeFile(join(target, "x"), "edited");
+  };
+  const open = async (api: Release, node: Node) => {
+    await api.workstreams(node).work({ edit });
+    return api.workstreams(node).open("g", { target, streams: [{ id: "edit" }] });
+  };
+  {
+    await using app = await startShop(writer, storage, {});
+    await expect((await open(writer, app.node)).converge()).rejects.toMatchObject({ status: { state: "failed" } });
+  }
+  await using app = await startShop(reader, storage, {});
+  const group = await open(reader, app.node);
+  await writeFile(join(target, "x"), "old");
+  await group.retryMerge();
+  await group.converge();
+  expect(await filesIn(target)).toEqual({ x: "new" });
+});
+
+describe("with reworded messages", () => {
+  it("the command line recognizes a root that has never answered", async () => {
+    await using node = reworded.createNode({ path: "shop.a", transport: reworded.memoryTransport() });
+    await node.start();
+    const error = await node.until("SYNCHRONIZED", { timeoutMs: 1 }).catch((thrown: unknown) => thrown);
+    reworded.rewordSilence(error, 1);
+    expect(error).toMatchObject({ message: "no replica has answered within 1 ms" });
+  });
+
+  it("the error of a schedule's option keeps its problem", async () => {
+    const schedules = { nightly: { everyMs: -1, task: { type: "report" } } };
+    await expect(startShop(reworded, "memory", { schedules })).rejects.toThrow(
+      /^schedules.nightly.everyMs has to be [^:]*: got -1$/,
+    );
+  });
+
+  it("a bulk retry recognizes a run that was given up", async () => {
+    await using app = await startShop(reworded, "memory", { workflows: {} });
+    const flows = app.workflows;
+    await flows.start([{ id: "child", workflow: { steps: [{ id: "nap", sleep: 3_600_000 }] } }], { id: "r" });
+    await eventually(async () => expect(await flows.list({ parent: "r" })).toHaveLength(1));
+    const id = (await flows.list({ parent: "r" }))[0]?.id ?? "";
+    await flows.cancel("r");
+    await Promise.allSettled([flows.result("r"), flows.result(id)]);
+    await expect(flows.rerun(id)).rejects.toSatisfy(reworded.isGivenUpError);
+  });
+});
