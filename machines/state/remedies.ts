@@ -8,21 +8,18 @@ export interface Remedy {
   readonly id: string;
 }
 
+/** The dashboard's page imports only these, to stay small. */
+export const RETRY_CHILD_UNDO = "call retryUndo() for that run, and then rerun()";
+export const RETRY_UNDO = "call retryUndo()";
+export const RERUN = "call rerun()";
+
 /** Write advice only with these phrases. A phrase that begins with another comes first. */
 export const ADVICE = {
-  retryChildUndo: "call retryUndo() for that run, and then rerun()",
-  retryUndo: "call retryUndo()",
-  rerun: "call rerun()",
+  retryChildUndo: RETRY_CHILD_UNDO,
+  retryUndo: RETRY_UNDO,
+  rerun: RERUN,
   resume: "then call resume",
   updateStep: "with updateStep()",
   force: "; use force",
   orForce: ", or use force",
 } as const;
-
-export type AdviceWording = Readonly<Record<keyof typeof ADVICE, string>>;
-
-/** Replaces each phrase of `ADVICE` for which the tool has its own words. */
-export function rewordAdvice(text: string, wording: Partial<AdviceWording>): string {
-  const names = Object.keys(ADVICE) as readonly (keyof AdviceWording)[];
-  return names.reduce((rest, name) => rest.replaceAll(ADVICE[name], (phrase) => wording[name] ?? phrase), text);
-}

@@ -15,7 +15,8 @@ const REWORDINGS: readonly (readonly [pattern: RegExp, replacement: string])[] =
   [/"REQUEST_REFUSED", `.*`/g, '"REQUEST_REFUSED", message'],
   [/\} has never answered:/g, "} is mute:"],
   [/\} to run it anyway`/g, "} if you must`"],
-  [/"call retryUndo\(\)",/g, '"repeat the undo",'],
+  [/= "call retryUndo\(\)"/g, '= "repeat the undo"'],
+  [/\} The \$\{type\} /g, "} Its ${type} "],
   [/`run \$\{id\} is \$\{run.status\}, /g, "`status ${run.status}: "],
   [/\} must be \$\{rule\}, \$\{problem\}/g, "} has to be ${rule}: ${problem}"],
 ];

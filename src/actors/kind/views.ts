@@ -1,5 +1,6 @@
 /** What callers see of a durable actor. All of it is plain data, and all of it is committed. */
 import type { AnyStateMachine, EmittedFrom, EventObject, StateValue } from "xstate";
+import type { Remedy } from "../../../machines/state/remedies.js";
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import type { TaskState } from "../../../machines/tasks/task.js";
 import type { RunStatus } from "../../../machines/workflows/lifecycles.js";
@@ -87,6 +88,8 @@ export interface HandoffStatus {
   readonly attemptsMax?: number;
   /** It needs an operator: it has failed, it is paused, or no process can run it. */
   readonly isBlocked?: boolean;
+  /** Present if a failed undo blocks the run. */
+  readonly remedy?: Remedy;
 }
 
 /**
@@ -133,6 +136,8 @@ export interface UndeliveredMessages {
 export interface ActorExplanation<Machine extends AnyStateMachine = AnyStateMachine> extends ActorView<Machine> {
   /** A sentence for people, and another about the task or run that the actor waits for. */
   readonly summary: string;
+  /** The summary without the ids and states of its tasks and runs. A host of 0.5.0 leaves it out. */
+  readonly shortSummary?: string;
   readonly pause: ActorPause | null;
   /** The earliest first. */
   readonly timers: readonly PendingTimer[];

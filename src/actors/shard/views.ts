@@ -64,7 +64,8 @@ export function explanationOf(kind: ActorKind, record: ActorRecord): ActorExplan
     return found === undefined ? null : { failures: found.failures, retryAtMs: found.retryAtMs, error: found.error };
   };
   const details = {
-    summary: summaryOf(kind, record),
+    summary: summaryOf(kind, record, ({ type, name, id }) => `the ${type} ${name} (${id})`),
+    shortSummary: summaryOf(kind, record, ({ type, name }) => `the ${type} ${name}`),
     pause: pause && { cause: pause.cause, reason: pause.reason, atMs: pause.atMs, error: pause.error },
     timers: record.timers.map(({ type, dueAtMs, path, serial }) => ({ type, dueAtMs, path, retry: retry(serial) })),
     invocations: record.invocations.map(({ path, src, serial }) => ({
@@ -99,11 +100,12 @@ export function withUndelivered(
 ): ActorExplanation {
   if (undelivered.length === 0) return explanation;
   const kinds = undelivered.map(({ kind }) => kind).join(", ");
-  const summary = `${explanation.summary.replace(/\.$/, "")}; its messages to ${kinds} are undelivered.`;
-  return { ...explanation, summary, undelivered };
+  const { summary, shortSummary = summary } = explanation;
+  const extend = (text: string): string => `${text.replace(/\.$/, "")}; its messages to ${kinds} are undelivered.`;
+  return { ...explanation, summary: extend(summary), shortSummary: extend(shortSummary), undelivered };
 }
 
-function summaryOf({ machine }: ActorKind, record: ActorRecord): string {
+function summaryOf({ machine }: ActorKind, record: ActorRecord, nameOf: (handoff: ActorHandoff) => string): string {
   const { pause, timers, invocations, retries } = record;
   const leaves = innermostStates(record.states);
   const where = leaves.length === 0 ? "" : ` in ${leaves.join(", ")}`;
@@ -118,7 +120,7 @@ function summaryOf({ machine }: ActorKind, record: ActorRecord): string {
   const awaited = [
     ...invocations.slice(0, 3).map(({ path, serial }) => {
       const handoff = handoffOf(record, serial);
-      return handoff ? `the ${handoff.type} ${handoff.name} (${handoff.id})` : `the invocation ${path.join("/")}`;
+      return handoff ? nameOf(handoff) : `the invocation ${path.join("/")}`;
     }),
     ...timers.slice(0, 1).map(({ dueAtMs }) => `a timer at ${timeOf(dueAtMs)}`),
     ...(takesEvents(describeMachine(machine), record.states) ? ["an event"] : []),

@@ -4,7 +4,7 @@ import { textOf } from "../../base/mishaps.js";
 import type { Explanation } from "../../operations/observe/explanations.js";
 import type { Read } from "../../operations/observe/model.js";
 import { counted } from "../../operations/observe/words.js";
-import { ignoredNote, summaryWithoutWork } from "../../operations/observe/actor-summary.js";
+import { ignoredNote } from "../../operations/observe/actor-summary.js";
 import { commandText, withCommands } from "./advice.js";
 import { read, timeOf } from "./list-page.js";
 import { historyLines, payloadLines } from "./machine-text.js";
@@ -44,9 +44,8 @@ export async function explainActor(here: Visit, kind: string, id: string): Promi
 }
 
 /** Leaves out what the line of a task or run says: its id, its state and its error. */
-function summaryOf({ summary, invocations, pause }: Actor): string {
+function summaryOf({ shortSummary: own, invocations, pause }: Actor): string {
   const work = invocations.flatMap(({ handoff }) => handoff ?? []);
-  const own = summaryWithoutWork(summary, work);
   const message = pause?.error?.message ?? "";
   return work.some((handoff) => explainsError(handoff, message)) ? own.replace(`: ${message}`, "") : own;
 }
@@ -68,10 +67,10 @@ function explainsError({ id, state }: ActorHandoff, message: string): boolean {
   return FAILED_STATES.has(state ?? "") && message.includes(id);
 }
 
-function handoffText({ type, id, state, attempts = 0, explanation = "" }: ActorHandoff): string {
+function handoffText({ type, id, state, attempts = 0, explanation = "", remedy }: ActorHandoff): string {
   const place = `, in the ${nounOf(type)} ${id}`;
   if (state === undefined) return place;
-  return `${place} (${state}, ${counted(attempts, "failed attempt")}: ${withCommands(explanation, id)})`;
+  return `${place} (${state}, ${counted(attempts, "failed attempt")}: ${withCommands(explanation, id, remedy)})`;
 }
 
 /** The rest of the explanation is worth printing even if the task queue or the runs cannot be read. */

@@ -1,6 +1,6 @@
 /** Services word their advice for programmers. On the command line, it names the command in place of the method. */
 import { runToRepairIn } from "../../../machines/state/legacy-wording.js";
-import { type Remedy, rewordAdvice } from "../../../machines/state/remedies.js";
+import { ADVICE, type Remedy } from "../../../machines/state/remedies.js";
 
 /** Returns a command line in double quotes, with words that a shell would split or expand in single quotes. */
 export function commandText(...words: readonly string[]): string {
@@ -20,4 +20,9 @@ export function withCommands(text: string, runId = "ID", remedy?: Remedy): strin
     force: "; use --force",
     orForce: ", or use --force",
   });
+}
+
+function rewordAdvice(text: string, wording: Readonly<Record<keyof typeof ADVICE, string>>): string {
+  const names = Object.keys(ADVICE) as readonly (keyof typeof ADVICE)[];
+  return names.reduce((rest, name) => rest.replaceAll(ADVICE[name], () => wording[name]), text);
 }

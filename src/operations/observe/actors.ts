@@ -1,4 +1,5 @@
 /** Readings and actions for durable actors. They need no kind object: charts come from the hosts. */
+import { summaryWithoutWork } from "../../../machines/state/legacy-wording.js";
 import { actors } from "../../actors/cluster/actors.js";
 import type { ActorsOf, KindInfo } from "../../actors/cluster/api.js";
 import type { ActorCount } from "../../actors/cluster/queries.js";
@@ -67,7 +68,20 @@ export const ACTOR_READINGS = {
       Promise.all([handle.explain(id, source.within), handle.describe(source.within)]),
     );
     const { status, version, revision, createdAtMs, updatedAtMs, summary, pause, parkedMessages, host, shard } = actor;
-    const facts = { status, version, revision, createdAtMs, updatedAtMs, summary, parkedMessages, host, shard };
+    const work = actor.invocations.flatMap(({ handoff }) => handoff ?? []);
+    const shortSummary = actor.shortSummary ?? summaryWithoutWork(summary, work);
+    const facts = {
+      status,
+      version,
+      revision,
+      createdAtMs,
+      updatedAtMs,
+      summary,
+      shortSummary,
+      parkedMessages,
+      host,
+      shard,
+    };
     return {
       kind,
       id,

@@ -1,5 +1,6 @@
 /** What follows a failed timer, message or invocation: a retry with backoff, and after the last attempt a pause. */
 import { handoffOf, retryOf } from "../../../../machines/actors/progress.js";
+import { ADVICE } from "../../../../machines/state/remedies.js";
 import type { StoredError } from "../../../../machines/state/stored-error.js";
 import { SNOOZED } from "../../../../machines/state/handler-outcome.js";
 import { isSnooze } from "../../../tasks/snooze.js";
@@ -105,7 +106,7 @@ export function reportFailure(context: ShardContext, id: string, failing: Failin
 export function describePause(record: ActorRecord): string {
   const handoff = handoffOf(record, record.pause?.serial ?? 0);
   const retry = handoff === undefined ? "" : `retry the ${handoff.type} ${handoff.id} if it has failed, `;
-  return `${record.pause?.reason}; fix the cause, ${retry}then call resume`;
+  return `${record.pause?.reason}; fix the cause, ${retry}${ADVICE.resume}`;
 }
 
 export function reportPause({ kind, logger, observer }: ShardContext, record: ActorRecord): void {

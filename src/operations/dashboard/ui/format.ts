@@ -1,5 +1,5 @@
 /** Numbers and times for people. */
-import { rewordAdvice } from "../../../../machines/state/remedies.js";
+import { RERUN, RETRY_CHILD_UNDO, RETRY_UNDO } from "../../../../machines/state/remedies.js";
 export { spokenDuration as duration } from "../../../../machines/state/spoken-duration.js";
 
 const NUMBER = new Intl.NumberFormat("en");
@@ -23,9 +23,8 @@ export function withLocalTimes(text: string): string {
 
 /** Services word their explanations for programmers. The page names its button in place of the method. */
 export function forOperator(explanation: string): string {
-  return rewordAdvice(withLocalTimes(explanation), {
-    retryChildUndo: 'press "Retry undo" for that run, and then press "Retry"',
-    retryUndo: 'press "Retry undo"',
-    rerun: 'press "Retry"',
-  });
+  return withLocalTimes(explanation)
+    .replaceAll(RETRY_CHILD_UNDO, 'press "Retry undo" for that run, and then press "Retry"')
+    .replaceAll(RETRY_UNDO, 'press "Retry undo"')
+    .replaceAll(RERUN, 'press "Retry"');
 }

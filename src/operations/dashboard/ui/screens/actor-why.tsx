@@ -1,5 +1,5 @@
 /** The head of an actor's screen: why it is where it is, with the cause of each task or run that has failed. */
-import { ignoredNote, summaryWithoutWork } from "../../../observe/actor-summary.js";
+import { ignoredNote } from "../../../observe/actor-summary.js";
 import type { Read } from "../../../observe/model.js";
 import { useReading } from "../api.js";
 import { forOperator } from "../format.js";
@@ -44,7 +44,7 @@ export function ActorWhy({ of }: { of: Actor }) {
     );
   return (
     <section class={`card why ${toneOf(of, work[0])}`} aria-label="Why">
-      <p>{forOperator(summaryWithoutWork(of.summary, work)) + ignoredNote(of)}</p>
+      <p>{forOperator(of.shortSummary) + ignoredNote(of)}</p>
       {lines}
     </section>
   );
