@@ -465,9 +465,6 @@ export class Claim implements ClaimedTask {
         : line.proposeEnd(closing, assignment.worker, this.#startPosition));
       if (type !== "claim.void")
         this.#measured?.end(type === "claim.snoozed" ? { status: "released" } : endOf(closing));
-      // A root of 0.4.0 has counted the snooze as a failure.
-      if (type === "claim.noted" && "isSnooze" in closing)
-        logFailure(this.#port.crew.board.node, assignment, closing.error, closing.error);
       this.#end();
       return type !== "claim.void";
     } catch (error) {

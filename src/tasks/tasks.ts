@@ -8,7 +8,6 @@ import type {
   TrailEntry,
   WorkerDescription,
 } from "../../machines/tasks/descriptions.js";
-import { ROOT_TOO_OLD } from "../../machines/tasks/refusals.js";
 import type {
   Signed,
   TaskAnswer,
@@ -19,7 +18,7 @@ import type {
 } from "../../machines/tasks/requests.js";
 import { fullNotice } from "../../machines/tasks/short-forms.js";
 import { TASK_STATES, type TaskState } from "../../machines/tasks/task.js";
-import { InvalidOptionError, RequestRefusedError } from "../base/errors.js";
+import { InvalidOptionError } from "../base/errors.js";
 import { shortened } from "../base/mishaps.js";
 import type { Endpoint } from "../tree/node/node.js";
 import type { WaitOptions } from "../tree/node/wait.js";
@@ -42,7 +41,7 @@ import type {
   Tasks,
 } from "./task-api.js";
 import type { Blocker, OpenBlocker } from "./task-blockers.js";
-import { nullIfUnknown, reasonOf, RemoteBoard } from "./task-board.js";
+import { nullIfUnknown, RemoteBoard } from "./task-board.js";
 import { TaskCreator } from "./task-creator.js";
 import { Crew } from "./task-crew.js";
 import { checkInput, type DeclaredTask, isDeclared, specOf, typeOf } from "./task-definition.js";
@@ -231,12 +230,7 @@ class TasksOfNode implements Tasks {
       ...toDueTime(options),
       ...signed(options),
     } as const;
-    try {
-      return (await this.#write<"task.rescheduled">(request, within)).isChanged;
-    } catch (error) {
-      // A root of 0.4.0 takes the request for one about a task without an id.
-      throw reasonOf(error) === "UNKNOWN_TASK" ? new RequestRefusedError(ROOT_TOO_OLD) : error;
-    }
+    return (await this.#write<"task.rescheduled">(request, within)).isChanged;
   }
 
   async delete(id: string, given?: TaskActionOptions): Promise<boolean> {

@@ -1,15 +1,11 @@
-/** Snoozed and rescheduled tasks, beside release 0.4.0 and after a rollback to it. */
+/** Snoozed and rescheduled tasks, after a rollback to release 0.4.0. */
 import { afterAll, expect, test } from "vitest";
-import { createNode, memoryLog } from "../../src/index.js";
-import { hosting, snooze, type Tasks, tasks } from "../../src/services.js";
-import { loadPackedRelease } from "../simulation/packed-release.js";
-import { World } from "../tree/node/kit.js";
+import { snooze, type Tasks } from "../../src/services.js";
 import { stopPostgres, writeDump } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
 import { withQueue } from "./stored-backlog.js";
 import { dataFolder } from "./stored-formats.js";
 
-const current = { createNode, memoryLog, hosting, tasks };
 const DAY_MS = 86_400_000;
 const SOON_MS = 1_000;
 /** `retry` stays in memory because of its `replace` key. The others overflow the window of one delayed task. */
@@ -51,29 +47,4 @@ test("after a rollback, each snoozed and rescheduled task runs once, when it is 
       expect(noted).toEqual(expect.arrayContaining(["task.snoozed", "task.rescheduled"]));
     });
   });
-});
-
-test("under an older root, a snooze is a failed attempt with its delay, and reschedule is rejected", async () => {
-  const old = await loadPackedRelease<typeof current>("ca6f2a5a");
-  const world = new World();
-  const { clock } = world;
-  const logged: object[] = [];
-  const logger = { debug() {}, info() {}, warn() {}, error: (fields: object) => void logged.push(fields) };
-  const here = () => ({ clock, transport: world.process().transport });
-  const root = old.createNode({ path: "shop", ...here(), ...old.hosting(old.memoryLog({ clock })) });
-  const worker = createNode({ path: "shop.a", ...here(), logger });
-  await world.settle(root.start());
-  await world.settle(worker.start());
-  await world.settle(worker.until("SYNCHRONIZED"));
-  const queue = tasks(worker);
-  await world.settle(queue.work({ poll: () => Promise.reject(snooze(DAY_MS)) }));
-  const { id } = await world.settle(queue.create({ type: "poll" }));
-  await world.run(5_000);
-  expect(await world.settle(queue.explain(id))).toMatchObject({
-    state: "delayed",
-    attempts: 1,
-    failures: [{ code: "TASK_SNOOZED", retryAfterMs: DAY_MS }],
-  });
-  expect(logged).toMatchObject([{ event: "task.failed" }]);
-  expect(await world.failure(queue.reschedule(id, { delayMs: 0 }))).toMatchObject({ reason: "ROOT_TOO_OLD" });
 });

@@ -8,10 +8,10 @@ import type { Release } from "./entry-points.js";
 import { WAIT } from "./expectations.js";
 import { loadRelease, PREVIOUS } from "./releases.js";
 
-const OLDER = ["14d962d3", "ffb50437", "9c5d8c58", "13405a03", "fb408a5"];
+const OLDER = ["ca6f2a5a", "14d962d3", "ffb50437", "9c5d8c58", "13405a03", "fb408a5"];
 const TOO_OLD = {
   reason: "ROOT_TOO_OLD",
-  message: expect.stringContaining(`root shop runs fractal-tree 0.3.0 or earlier, which this process (${RELEASE})`),
+  message: expect.stringContaining(`root shop runs fractal-tree 0.4.0 or earlier, which this process (${RELEASE})`),
 };
 
 const current = await loadRelease("current");
@@ -40,7 +40,7 @@ test.for(OLDER)("under a root of %s, the services reject with an error that name
   await expect(current.workstreams(node).open("docs")).rejects.toMatchObject(TOO_OLD);
 });
 
-test.for([PREVIOUS, "ca6f2a5a", ...OLDER])("a client of %s creates and runs a task under this root", async (name) => {
+test.for([PREVIOUS, ...OLDER])("a client of %s creates and runs a task under this root", async (name) => {
   const older = await loadRelease(name);
   const queue = older.tasks(await childUnder(current, older));
   await queue.work({ echo: ({ input }) => input });
@@ -48,7 +48,7 @@ test.for([PREVIOUS, "ca6f2a5a", ...OLDER])("a client of %s creates and runs a ta
   expect(await result).toBe("hello");
 });
 
-test("startApp rejects under a root of 0.3.0, and takes over its work once that root has stopped", async () => {
+test("startApp rejects under a root of 0.4.0, and takes over its work once that root has stopped", async () => {
   await using postgres = await startPostgres(await findPostgres());
   const problems: string[] = [];
   const note = (_: object, message: string): void => void problems.push(message);
@@ -56,7 +56,7 @@ test("startApp rejects under a root of 0.3.0, and takes over its work once that 
   const options = { name: "shop", storage: postgres.connectionString, failoverMs: PATIENCE_MS };
   const start = () => current.startApp({ ...options, logger, tasks: { mail: () => "sent" } });
 
-  await using old = await (await loadRelease("14d962d3")).startApp(options);
+  await using old = await (await loadRelease("ca6f2a5a")).startApp(options);
   await expect(start()).rejects.toMatchObject(TOO_OLD);
   expect(problems).toEqual([]);
   const { id } = await old.tasks.create({ type: "mail" });

@@ -12,7 +12,7 @@ import { answerOf } from "./answers.js";
 import { FlowWindow } from "./flow-window.js";
 import { HostCalls } from "./host-calls.js";
 import { waitOptionsOf, withDeadline } from "../../base/async/deadline.js";
-import { rootTooOld } from "../../base/release.js";
+import { isTooOld, rootTooOld } from "../../base/release.js";
 import { Reads } from "./reads.js";
 import { UsedLease } from "./used-lease.js";
 
@@ -162,8 +162,7 @@ export class ServiceClient {
       const { signal } = this.#over;
       const { answer, sentMs } = await this.#calls.untilAnswered(this.#calls.contract.open, () => opening, { signal });
       if (answer.status === "gone") continue;
-      if (answer.release === undefined)
-        throw rootTooOld(`the ${this.#host.includes(".") ? "host" : "root"} ${this.#host}`);
+      if (isTooOld(answer.release)) throw rootTooOld(`the ${this.#host.includes(".") ? "host" : "root"} ${this.#host}`);
       const notified = ({ service, content }: Told): void => this.#listeners.get(service)?.(content);
       const port = { node: this.node, calls: this.#calls, window: this.#window, signal, notified };
       this.#lease = new UsedLease(port, answer, sentMs);

@@ -219,7 +219,7 @@ describe("a stream", () => {
     const ignored = vi.spyOn(SessionStreams.prototype, "add").mockReturnValue();
     onTestFinished(() => ignored.mockRestore());
     const { cluster, read } = await chat();
-    await expect(cluster.settle(read().ended)).rejects.toThrow("the host shop.a runs fractal-tree 0.3.0 or earlier");
+    await expect(cluster.settle(read().ended)).rejects.toThrow("the host shop.a runs fractal-tree 0.4.0 or earlier");
   });
 });
 
