@@ -10,6 +10,7 @@ import { namesOf } from "./steps.js";
 import type { Verdict } from "./trigger-rules.js";
 import { childUndoError, UNDO_SUFFIX } from "./undo-steps.js";
 import { beginUndo } from "./undo.js";
+import { endUselessWaits } from "./useless-waits.js";
 import { beginWait, reviewWait, unmetCondition } from "./waits.js";
 import { asJson } from "./typed-values.js";
 
@@ -24,6 +25,7 @@ export function advance(run: Run): void {
   const { unreviewed } = run.steps;
   for (const step of unreviewed) review(run, step);
   unreviewed.length = 0;
+  if (run.awaited.size === 0) endUselessWaits(run);
   if (run.steps.open > 0 || run.awaited.size > 0) return;
   const hasFailed = failuresOf(run, "error").length > 0;
   if ((hasFailed || run.status === "cancelling") && beginUndo(run)) return advance(run);
@@ -58,10 +60,9 @@ function review(run: Run, step: Step): void {
 function trigger(run: Run, step: Step): void {
   const verdict = verdictOn(run, step);
   if (verdict === "wait") return;
-  const { kind, definition } = step.vertex;
   if (verdict !== "run") run.move(step, `step.${verdict}`);
-  else if (step.isGroup) expand(run, step, definition.map as StepMap);
-  else if (kind === "signal" || kind === "sleep") beginWait(run, step);
+  else if (step.isGroup) expand(run, step, step.definition.map as StepMap);
+  else if (step.isWait) beginWait(run, step);
   else run.steps.enqueue(step);
 }
 

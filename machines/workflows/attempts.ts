@@ -12,11 +12,14 @@ import { retryDelayMs, type StepError } from "./retry.js";
 import type { Run, StepFields } from "./run.js";
 import type { Step } from "./step.js";
 import { hasOwnRetry } from "./undo-steps.js";
+import { keptKeyOf, leavesOutcomeUnknown } from "./unknown-outcome.js";
 import { expireWait } from "./waits.js";
 
 export type AttemptOutcome = AttemptEnd & {
   /** The id of the attempt's child workflow, if that has ended with a failed undo. */
   readonly failedChildId?: string;
+  /** The attempt may have had its effect, even if its error does not say so. */
+  readonly hasUnknownOutcome?: boolean;
 };
 
 type AttemptEnd =
@@ -65,6 +68,7 @@ export function startSteps(run: Run, { canRun, admit }: AttemptRules): void {
       continue;
     }
     const { kind, type, definition } = step.vertex;
+    restoreKey(run, step);
     const kept = step.followsFailure ? step.record.failureToken : undefined;
     const { firstToken = kept ?? token, startedMs = run.nowMs } = step.record;
     if (kind === "local" && !canRun(type)) {
@@ -72,6 +76,14 @@ export function startSteps(run: Run, { canRun, admit }: AttemptRules): void {
     } else run.move(step, "step.started", { token, firstToken, startedMs, dueMs: dueAfter(run, definition.timeoutMs) });
   }
   for (const step of rejected) run.steps.enqueue(step);
+}
+
+/** Gives a step the key, or the child workflow, that a re-run has kept for the same input. */
+function restoreKey(run: Run, step: Step): void {
+  const kept = keptKeyOf(run, step);
+  if (kept === undefined) return;
+  if (kept.childToken !== undefined) run.requireFormat();
+  run.amend(step, { firstToken: kept.token, childToken: kept.childToken });
 }
 
 /** Steps whose executor has come are ready again. */
@@ -84,6 +96,7 @@ export function endAttempt(run: Run, step: Step, outcome: AttemptOutcome, rules:
     run.requireFormat();
     run.amend(step, { failedChild: { id: outcome.failedChildId, token: step.child.token } });
   }
+  if (outcome.hasUnknownOutcome === true) run.noteUnknownOutcome(step);
   switch (outcome.status) {
     case "completed":
       return complete(run, step, outcome.result, outcome.isUndoable === true);
@@ -125,7 +138,10 @@ export function takeOver(run: Run, owner: string, rules: AttemptRules): void {
 
 /** The owner leaves in order: what it has not finished counts as not begun. */
 export function letGo(run: Run): void {
-  for (const step of attachedSteps(run)) tryLater(run, step, "step.returned", {});
+  for (const step of attachedSteps(run)) {
+    run.noteUnknownOutcome(step);
+    tryLater(run, step, "step.returned", {});
+  }
   run.owner = null;
 }
 
@@ -163,6 +179,7 @@ function failOrSnooze(run: Run, step: Step, error: StepError, rules: AttemptRule
 }
 
 function fail(run: Run, step: Step, error: StepError, { random }: AttemptRules): void {
+  if (leavesOutcomeUnknown(error)) run.noteUnknownOutcome(step);
   const failures = (step.record.failures ?? 0) + 1;
   const dueMs = run.nowMs + (retryDelayMs(step.definition.retry, { error, failures, random: random() }) ?? Infinity);
   const isBlocked = step.record.failedChild !== undefined && step.record.isCancelling !== true;
@@ -171,6 +188,7 @@ function fail(run: Run, step: Step, error: StepError, { random }: AttemptRules):
 }
 
 function interrupt(run: Run, step: Step, reason: string, { interruptionsMax }: AttemptRules): void {
+  run.noteUnknownOutcome(step);
   const interruptions = (step.record.interruptions ?? 0) + 1; // WA2
   if (interruptions <= interruptionsMax) return tryLater(run, step, "step.returned", { interruptions });
   const message = `step ${step.id} lost its process ${interruptions} times (interruptionsMax), and may be what crashes it: ${reason}`;

@@ -21,25 +21,27 @@ export interface ChildOrder {
   readonly action: "start" | "resume" | "undo";
   /** The token of the parent's attempt. */
   readonly token: number;
+  /** With `resume`: steps with an unknown outcome get new idempotency keys. */
+  readonly renewsKeys?: true | undefined;
 }
 
 /** What a parent needs to know of a child that has ended. */
-export type ChildEnd = Pick<RunSummary, "id" | "undo" | "isUndoable">;
+export type ChildEnd = Pick<RunSummary, "id" | "undo" | "isUndoable" | "hasUnknownOutcome">;
 
-export function childOrderOf({ undone, record: { childToken, token = 0 } }: Step): ChildOrder {
+export function childOrderOf({ undone, record: { childToken, renewsKeys, token = 0 } }: Step): ChildOrder {
   if (undone !== null) return { action: "undo", token };
-  return { action: childToken === undefined ? "start" : "resume", token };
+  return { action: childToken === undefined ? "start" : "resume", token, renewsKeys };
 }
 
 /** Carries out an order once, however often it is applied. Returns whether it changed the child. */
-export function directChild(child: Run, { action, token }: ChildOrder, by: string): boolean {
+export function directChild(child: Run, { action, token, renewsKeys }: ChildOrder, by: string): boolean {
   if (action === "start" || token <= (child.plan.parentToken ?? 0)) return false;
   child.plan = { ...child.plan, parentToken: token };
   if (action === "undo") {
     const attribution = { by, reason: "its parent run is being undone" };
     if (child.steps.undoStatus === "failed") retryUndo(child, attribution);
     else cancelChild(child, attribution);
-  } else if (child.status === "failed") rerun(child, { plan: child.plan, from: null, downstream: true });
+  } else if (child.status === "failed") rerun(child, { plan: child.plan, from: null, downstream: true, renewsKeys });
   child.note({ type: action === "undo" ? "undo.ordered" : "run.rerun", by });
   return true;
 }
@@ -53,8 +55,12 @@ export function cancelChild(child: Run, options: CancelOptions): boolean {
   return !hasEnded(child) && cancel(child, options) === null;
 }
 
-/** Adds to the outcome of a `start` or `resume` order whether the child has steps to undo, or has failed to undo them. */
-export function withChildUndo(outcome: AttemptOutcome, { id, undo, isUndoable }: ChildEnd): AttemptOutcome {
+/** Adds to the outcome of a `start` or `resume` order whether the child has steps to undo, a failed undo or an unknown outcome. */
+export function withChildUndo(
+  end: AttemptOutcome,
+  { id, undo, isUndoable, hasUnknownOutcome }: ChildEnd,
+): AttemptOutcome {
+  const outcome = hasUnknownOutcome === true ? { ...end, hasUnknownOutcome } : end;
   if (undo === "failed") return { ...outcome, failedChildId: id };
   return outcome.status === "completed" && isUndoable === true ? { ...outcome, isUndoable } : outcome;
 }

@@ -95,18 +95,22 @@ function spare(run: Run, step: Step, isCleanup: boolean): void {
   reviewMembers(run, step);
 }
 
-/** One that comes before its step waits is kept for it. */
+/** One that comes before its step waits is kept for it. One for a useless wait that has ended is kept for a re-run. */
 export function signal(run: Run, name: string, value: unknown, { step: id, by = "", reason }: SignalOptions): Refusal {
   const step = run.steps.byId.get(
     id ?? run.plan.definition.steps.find((each) => signalsOf(each).includes(name))?.id ?? "",
   );
   if (step === undefined || !signalsOf(step.definition).includes(name))
     return `it has no step ${id === undefined ? "" : `${id} `}for the signal ${name}`;
-  if (hasEnded(step.record)) return `step ${step.id} is ${step.record.status}`;
+  if (hasEnded(step.record) && !step.isUselessWait) return `step ${step.id} is ${step.record.status}`;
   if (step.signal !== undefined) return `step ${step.id} has already received its signal from ${step.signal.by}`;
   if (step.alarmMs <= run.nowMs) return `step ${step.id} has timed out`;
-  run.amend(step, { signal: step.definition.firstOf === undefined ? { value, by } : { value, by, name } });
-  reviewMembers(run, step);
+  const received = step.definition.firstOf === undefined ? { value, by } : { value, by, name };
+  if (step.isUselessWait) run.rewrite(run.plan, [{ ...step.record, signal: received }]);
+  else {
+    run.amend(step, { signal: received });
+    reviewMembers(run, step);
+  }
   run.note({ type: "step.signalled", step: step.id, by, reason });
   return null;
 }
@@ -135,6 +139,7 @@ export function updateStep(run: Run, id: string, update: StepUpdate): Refusal {
     status === "failed"
       ? { ...stepError("FAILED_BY_HAND", reason ?? `${by} marked the step as failed`), ...update.error }
       : undefined;
+  if (status === "failed" && step.isAtWork) run.noteUnknownOutcome(step);
   run.giveUp(step);
   run.move(step, `step.${status}`, { result, error, by, reason });
   run.note({ type: "step.updated", step: id, by, reason });

@@ -39,7 +39,10 @@ export const stepMachine = setup({ types: { events: {} as { readonly type: StepE
         ...ENDS,
       },
     },
-    waiting: { description: "Waits for a signal, or sleeps.", on: ENDS },
+    waiting: {
+      description: "Waits for a signal, or sleeps.",
+      on: { "step.upstream_failed": "upstream_failed", ...ENDS },
+    },
     retrying: { description: "Between two attempts.", on: { "step.returned": "pending", ...ENDS } },
     unrunnable: {
       description: "No process has an executor for the step.",
@@ -48,7 +51,7 @@ export const stepMachine = setup({ types: { events: {} as { readonly type: StepE
     completed: { description: "The step has a result.", type: "final" },
     failed: { description: "Its attempts or its time are used up.", type: "final" },
     skipped: { description: "Its trigger rule or its executor says that it is not needed.", type: "final" },
-    upstream_failed: { description: "Its trigger rule cannot hold, for a failure before it.", type: "final" },
+    upstream_failed: { description: "A failure has ruled out the step or its successors.", type: "final" },
     cancelled: { description: "The step was cancelled, and never runs again.", type: "final" },
   },
 });

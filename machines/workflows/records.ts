@@ -70,6 +70,8 @@ export interface RunSummary {
   readonly undo?: UndoStatus;
   /** The run has completed, and has steps that its parent run can have undone. */
   readonly isUndoable?: boolean;
+  /** The run is a failed child, and one of its steps may have had its effect without completing. */
+  readonly hasUnknownOutcome?: boolean;
   /** Present if older releases cannot read the run. */
   readonly format?: number;
   /** It has no owner because it only waits for child workflows or for an executor that no orchestrator has. */
@@ -132,6 +134,23 @@ export interface StepRecord {
   readonly childToken?: number | undefined;
   /** A child workflow of this step that ended with a failed undo. The step does not start while it has one. */
   readonly failedChild?: FailedChild | undefined;
+  /** Present once an attempt has ended without telling whether it had its effect. */
+  readonly unknownOutcome?: UnknownOutcome | undefined;
+  /** In the child workflow that it resumes, steps with an unknown outcome get new idempotency keys. */
+  readonly renewsKeys?: true | undefined;
+  /** Present in a wait that was ended so that the undo could begin. `wakeMs` is the deadline of a sleep. */
+  readonly uselessWait?: { readonly wakeMs?: number | undefined } | undefined;
+  /** The record belongs to no step, and only release 0.5.0 reads it. */
+  readonly isPlaceholder?: true | undefined;
+}
+
+/** The idempotency key and the input with which a step may have had its effect. */
+export interface UnknownOutcome {
+  /** The `firstToken` of which the key is made. */
+  readonly token: number;
+  readonly inputDigest: string;
+  /** In a `workflow` step that was reset: the token of the attempt that created the child. */
+  readonly childToken?: number;
 }
 
 /** A child run whose undo has failed, and the token of the attempt that created it. */

@@ -11,10 +11,12 @@ import { withFormat } from "./format.js";
 import { hasEnded } from "./lifecycles.js";
 import type { Attribution, Plan, StepRecord } from "./records.js";
 import { namesIn } from "./references.js";
+import { withKeptKeys } from "./rerun-keys.js";
 import type { Run, StepFields } from "./run.js";
 import type { Step } from "./step.js";
 import { Steps } from "./steps.js";
 import { unfinishedChildUndo, unfinishedUndo, withUndoTokens } from "./undo.js";
+import { outdatedWaits, reopenedWaits } from "./useless-waits.js";
 
 export interface Rerun {
   readonly plan: Plan;
@@ -23,6 +25,10 @@ export interface Rerun {
   readonly downstream: boolean;
   /** The ids of those `unsettledChildren` whose undo has been completed in the child itself. */
   readonly settledChildren?: readonly string[];
+  /** Steps with an unknown outcome get new idempotency keys, as if `from` named them. */
+  readonly renewsKeys?: true | undefined;
+  /** The ids of the steps whose idempotency key is the id of a task that has failed. They get new keys. */
+  readonly withFailedTask?: readonly string[];
 }
 
 /** What a re-run does, by the ids of the steps. */
@@ -39,10 +45,16 @@ export interface RerunDifference {
   readonly reset: readonly string[];
   /** They have ended, and stay as they are. */
   readonly kept: readonly string[];
+  /**
+   * Steps that have had their effect, or may have had it, were not undone, and may run again with a new idempotency key.
+   * A step of a resumed child workflow is `parentStep/childStep`. Absent if there are none.
+   */
+  readonly mayTakeEffectTwice?: readonly string[];
 }
 
 /** Returns what it has done, or why it is refused. */
-export function rerun(run: Run, { plan: given, from, downstream, settledChildren }: Rerun): RerunDifference | string {
+export function rerun(run: Run, options: Rerun): RerunDifference | string {
+  const { plan: given, from, downstream, settledChildren, renewsKeys = false } = options;
   const refusal = unfinishedUndo(run) ?? (isCalledOff(run) ? `it is ${run.status}, which is final` : null);
   if (refusal !== null) return refusal;
   const blocker = unfinishedChildUndo(run, settledChildren);
@@ -69,8 +81,18 @@ export function rerun(run: Run, { plan: given, from, downstream, settledChildren
     .flatMap(({ record }) => next.byId.get(record.undoes ?? "") ?? []);
   // WW2: what followed an undone step relied on its effect, so it is repeated whatever `downstream` says.
   const affected = [...reach(firsts, () => downstream), ...reach(undone, () => true)];
+  const outdated = reach(outdatedWaits(next, affected), ({ isUselessWait }) => isUselessWait);
+  const renewed = new Set([...(from ?? []), ...(options.withFailedTask ?? [])]);
+  const { records: repeated, mayTakeEffectTwice } = withKeptKeys(run, {
+    plan,
+    steps: next,
+    records: resetRecords(next, new Set([...affected, ...outdated]), compared.changed, new Set(undone)),
+    undone: new Set(undone.map(({ id }) => id)),
+    isRenewed: ({ id, definition }) => renewsKeys || renewed.has(id) || renewed.has(definition.id),
+  });
   const records = [
-    ...resetRecords(next, new Set(affected), compared.changed, new Set(undone)),
+    ...repeated,
+    ...reopenedWaits(next, repeated),
     // A step that completed in a cancelled branch cannot run again (WW1), and must not be undone a second time.
     ...undone.filter(isCancelled).map(({ id }): StepRecord => ({ id, status: "cancelled" })),
   ];
@@ -84,17 +106,29 @@ export function rerun(run: Run, { plan: given, from, downstream, settledChildren
     ...withUndoTokens(run).map(withoutFailedChild),
     ...records,
     ...cleared,
-    ...dropped.map(anew),
+    ...dropped.map(drop),
     ...cancelledAmong(run, compared.changed),
   ]);
   run.turn("run.reopened");
-  return { version: run.summary.version, ...compared, reset: [...reset], kept };
+  return {
+    version: run.summary.version,
+    ...compared,
+    reset: [...reset],
+    kept,
+    ...(mayTakeEffectTwice.length > 0 && { mayTakeEffectTwice }),
+  };
 }
 
 /** A step that failed is open again, and so is what did not run for that. */
 export function reopenFailed(run: Run, step: Step): string | null {
   if (isCalledOff(run) || isCancelled(step)) return `step ${step.id} was cancelled, which is final`;
-  const records = resetRecords(run.steps, reach([step], isRuledOut));
+  const { records } = withKeptKeys(run, {
+    plan: run.plan,
+    steps: run.steps,
+    records: resetRecords(run.steps, reach([step], isRuledOut)),
+    undone: new Set(),
+    isRenewed: (each) => each === step,
+  });
   run.rewrite(
     run.plan,
     records.map((record) => Object.assign(record, { failedChild: run.steps.byId.get(record.id)?.record.failedChild })),
@@ -201,17 +235,34 @@ function anew(record: StepRecord): StepRecord {
   return { id, status: "pending", isPaused: hasEnded(record) ? undefined : isPaused };
 }
 
+/** An element that was reset has no step until its list is known again, and keeps its note until then. */
+function drop(record: StepRecord): StepRecord {
+  return { ...anew(record), unknownOutcome: record.token === undefined ? record.unknownOutcome : undefined };
+}
+
 function withoutFailedChild(record: StepRecord): StepRecord {
   return { ...record, failedChild: undefined };
 }
 
 function reopen(record: StepRecord): StepRecord {
-  return { ...record, status: "running", error: undefined, endedMs: undefined, signal: undefined, isPaused: undefined };
+  return {
+    ...record,
+    status: "running",
+    error: undefined,
+    endedMs: undefined,
+    signal: undefined,
+    isPaused: undefined,
+    uselessWait: undefined,
+  };
 }
 
 /** An early signal counts: it has approved what was there before. */
-function hasBegun({ status, startedMs, signal, firstToken, failureToken, childToken }: StepRecord): boolean {
-  return status !== "pending" || (startedMs ?? signal ?? firstToken ?? failureToken ?? childToken) !== undefined;
+function hasBegun(record: StepRecord): boolean {
+  const { status, startedMs, signal, firstToken, failureToken, childToken, unknownOutcome } = record;
+  return (
+    status !== "pending" ||
+    (startedMs ?? signal ?? firstToken ?? failureToken ?? childToken ?? unknownOutcome) !== undefined
+  );
 }
 
 /** Its trigger rule has ended it, and neither its executor nor a person. */

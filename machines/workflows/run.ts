@@ -25,6 +25,7 @@ import type { Step } from "./step.js";
 import { Steps } from "./steps.js";
 import { mayUndo } from "./undo-steps.js";
 import { decodeRecord, encodeRecord, hasTypedValues } from "./typed-values.js";
+import { doubtOf, hasUnknownOutcome } from "./unknown-outcome.js";
 
 export type StepFields = Omit<StepRecord, "id" | "status">;
 export type RunIdentity = Pick<RunSummary, "id" | "tags" | "parent" | "depth" | "createdMs">;
@@ -146,6 +147,11 @@ export class Run {
     this.#put(step, { ...step.record, ...fields });
   }
 
+  /** Records that the step's running attempt, which is about to end, may have had its effect. */
+  noteUnknownOutcome(step: Step): void {
+    this.amend(step, { unknownOutcome: doubtOf(this, step) });
+  }
+
   /** Nobody waits for its present attempt any more, if it has one. */
   giveUp({ isAtWork, isDetached, vertex, child, undone }: Step): void {
     if (!isAtWork || !isDetached) return;
@@ -241,6 +247,9 @@ export class Run {
       ...(definition.version !== undefined && { definitionVersion: definition.version }),
       ...(undo !== undefined && { undo }),
       ...(status === "completed" && this.steps.isUndoable && { isUndoable: true }),
+      ...(status === "failed" &&
+        parent !== null &&
+        [...byId.values()].some(hasUnknownOutcome) && { hasUnknownOutcome: true }),
       ...(format !== undefined && { format }),
       ...(actor !== undefined && { actor }),
       ...(hold !== undefined && { hold }),

@@ -72,6 +72,15 @@ export class Step {
     return this.vertex.kind === "task" || this.vertex.kind === "workflow";
   }
 
+  get isWait(): boolean {
+    return this.vertex.kind === "signal" || this.vertex.kind === "sleep";
+  }
+
+  /** Whether it is a wait that was ended so that the undo could begin. */
+  get isUselessWait(): boolean {
+    return this.record.status === "upstream_failed" && this.record.uselessWait !== undefined;
+  }
+
   get isPaused(): boolean {
     return this.record.isPaused === true || this.group?.record.isPaused === true;
   }

@@ -3,6 +3,7 @@
  *
  * WS1. All of it follows from plan and records: whoever loads a run knows what its writer knew.
  */
+import { failurePolicyOf } from "./definition.js";
 import { graphOf, type Vertex } from "./graph.js";
 import { Heap } from "../state/heap.js";
 import { hasEnded } from "./lifecycles.js";
@@ -32,6 +33,8 @@ export class Steps {
   finishing = 0;
   /** The highest `completionOrder` so far. */
   completions = 0;
+  /** Whether a step has failed that fails the run. */
+  hasFailure = false;
   #failedUndos = 0;
   readonly #held: ReadonlySet<string>;
   readonly #cleanups: Step[] = [];
@@ -154,7 +157,9 @@ export class Steps {
   }
 
   #addUndos(): void {
-    const records = [...this.strays.values()].filter(({ undoes }) => undoes !== undefined);
+    const records = [...this.strays.values()].filter(
+      ({ undoes, isPlaceholder }) => undoes !== undefined && isPlaceholder !== true,
+    );
     for (const { id, undoes = "" } of records.toSorted((one, other) => (one.undoOrder ?? 0) - (other.undoOrder ?? 0))) {
       const parent = this.withFailedChild.get(undoes);
       const step =
@@ -184,7 +189,8 @@ export class Steps {
   }
 
   /** Called once for a step: only `Run.rewrite` reopens it, with new `Steps`. */
-  #countEnd({ record, group, countsAs }: Step): void {
+  #countEnd({ record, group, countsAs, definition }: Step): void {
+    if (record.status === "failed" && failurePolicyOf(definition).severity === "error") this.hasFailure = true;
     this.completions = Math.max(this.completions, record.completionOrder ?? 0);
     if (record.undoes !== undefined && record.status === "failed") this.#failedUndos += 1;
     const mapping = group?.mapping ?? null;

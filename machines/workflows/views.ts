@@ -180,6 +180,7 @@ function explainStep(run: Run, step: Step): string {
   if (status === "running") {
     return step.mapping === null ? `runs attempt ${failures + 1}` : `waits for ${step.mapping.open} of its elements`;
   }
+  if (step.isUselessWait) return "no longer waits: the run fails, and all steps after it are ruled out";
   if (hasEnded(step.record)) {
     if ((by ?? reason) === undefined && status !== "cancelled") return explainRuledOut(run, step);
     return `was ${status}${by === undefined ? "" : ` by ${by}`}${reason === undefined ? "" : `: ${reason}`}`;

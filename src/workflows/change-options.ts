@@ -44,7 +44,7 @@ export interface RestartOptions extends ChangeOptions {
 }
 
 export interface RerunOptions extends RestartOptions {
-  /** Steps that run again, besides those that are changed. @default those that failed the run */
+  /** Steps that run again with new idempotency keys, besides those that are changed. @default those that failed the run */
   readonly from?: string | readonly string[];
   /** All that depends on them runs again, too. @default true */
   readonly downstream?: boolean;

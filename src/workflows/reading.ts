@@ -61,7 +61,13 @@ export async function loadHistory(
 ): Promise<readonly RunChange[]> {
   const changes = await state.changes(checkName("id", id), range);
   if (changes.length === 0 && (await state.list({ ids: [id] })).length === 0) throw runNotFound(id);
-  return changes.map(unsealChange);
+  return changes.map(shownChange);
+}
+
+/** Leaves out what is stored only for older releases. */
+function shownChange(change: RunChange): RunChange {
+  const steps = change.steps.filter(({ isPlaceholder }) => isPlaceholder !== true);
+  return unsealChange({ ...change, steps });
 }
 
 export async function explainRun(

@@ -6,17 +6,25 @@ import { namesIn } from "../../machines/workflows/references.js";
 import { rerun, type RerunDifference } from "../../machines/workflows/rewind.js";
 import type { Run } from "../../machines/workflows/run.js";
 import { unsettledChildren } from "../../machines/workflows/undo.js";
+import { hasUnknownOutcome } from "../../machines/workflows/unknown-outcome.js";
 import { known } from "../base/option-checks.js";
+import { tasks } from "../tasks/tasks.js";
+import type { Endpoint } from "../tree/node/node.js";
 import type { RerunOptions } from "./change-options.js";
 import { resolve } from "./definition/catalog.js";
 import { checkVariables, checkWorkflow } from "./definition/definition-checks.js";
 import { boundedFields } from "./definition/json.js";
+import { attemptId, attemptNameOf } from "./execution/assignment.js";
 import type { ResolvedOptions } from "./orchestration/options.js";
-import { loadRun } from "./reading.js";
+import { findRun, loadRun } from "./reading.js";
 import type { StateManager } from "./state/state-manager.js";
+
+const TASK_LOOKUPS_MAX = 1_000;
+const TASK_LOOKUP_MS = 2_000;
 
 /** The decision returns what it did, or why it is refused; for bad input it throws, before it has changed anything. */
 export async function replan(
+  node: Endpoint,
   { state, valueBytesMax }: ResolvedOptions,
   id: string,
   options: RerunOptions,
@@ -26,8 +34,10 @@ export async function replan(
   const changed = boundedFields("variables", options.variables, valueBytesMax);
   const inputs = boundedFields("inputs", options.inputs, valueBytesMax);
   const given = workflow === undefined ? null : await resolve(state, checkWorkflow(workflow));
-  const settledChildren = await settledChildrenOf(state, id);
-  return (run) => {
+  const copy = await loadRun(state, id);
+  const settledChildren = await settledChildrenOf(state, copy);
+  const withFailedTask = await stepsWithFailedTask(node, copy);
+  const decide = (run: Run): RerunDifference | string => {
     const definition = withInputs(given ?? run.plan.definition, inputs);
     const variables = { ...run.plan.variables, ...changed };
     checkVariables(definition, variables, run.plan.allowMissingVariables);
@@ -35,13 +45,56 @@ export async function replan(
     const plan = isSame
       ? run.plan
       : { ...run.plan, definition, variables, maxParallel: given?.maxParallel ?? run.plan.maxParallel };
-    return rerun(run, { plan, from, downstream, settledChildren });
+    return rerun(run, { plan, from, downstream, settledChildren, withFailedTask });
+  };
+  const hasChildren = copy.plan.definition.steps.some((step) => step.workflow !== undefined);
+  const inChildren = hasChildren ? await repeatedInChildren(state, copy, decide(copy)) : [];
+  return (run) => {
+    const difference = decide(run);
+    if (typeof difference === "string" || inChildren.length === 0) return difference;
+    return { ...difference, mayTakeEffectTwice: [...(difference.mayTakeEffectTwice ?? []), ...inChildren] };
   };
 }
 
+/** Returns the steps that may take effect twice in the children that a run resumes. `run` is a copy after its re-run. */
+async function repeatedInChildren(
+  state: StateManager,
+  run: Run,
+  difference: RerunDifference | string,
+): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const id of typeof difference === "string" ? [] : difference.reset) {
+    const { childToken, renewsKeys } = run.steps.byId.get(id)?.record ?? run.steps.strays.get(id) ?? {};
+    const child = childToken === undefined ? null : await findRun(state, attemptId(run.summary, id, childToken));
+    if (child?.status !== "failed") continue;
+    const inner = rerun(child, { plan: child.plan, from: null, downstream: true, renewsKeys });
+    if (typeof inner === "string") continue;
+    const nested = await repeatedInChildren(state, child, inner);
+    for (const step of [...(inner.mayTakeEffectTwice ?? []), ...nested]) found.push(`${id}/${step}`);
+  }
+  return found;
+}
+
+/**
+ * Returns the steps that stopped waiting for a task with their idempotency key as its id, if that task has failed since.
+ * A step that is missed here finds the failure itself, and gets its new key in the next re-run.
+ */
+async function stepsWithFailedTask(node: Endpoint, run: Run): Promise<readonly string[]> {
+  const steps = [...run.steps.byId.values()].filter(hasUnknownOutcome).slice(0, TASK_LOOKUPS_MAX);
+  const found = await Promise.all(
+    steps.map(async (step) => {
+      const task = await tasks(node)
+        .explain(attemptNameOf(run, step).idempotencyKey, { timeoutMs: TASK_LOOKUP_MS })
+        .catch(() => null);
+      return task !== null && ["dead", "cancelled", "expired"].includes(task.state) ? [step.id] : [];
+    }),
+  );
+  return found.flat();
+}
+
 /** A parent does not learn by itself that an operator has finished the undo of its child, or has deleted that child. */
-async function settledChildrenOf(state: StateManager, parentId: string): Promise<readonly string[]> {
-  const ids = unsettledChildren(await loadRun(state, parentId)).map(({ id }) => id);
+async function settledChildrenOf(state: StateManager, parent: Run): Promise<readonly string[]> {
+  const ids = unsettledChildren(parent).map(({ id }) => id);
   const children = ids.length === 0 ? [] : await state.list({ ids, limit: ids.length });
   const open = new Set(children.filter((child) => !hasEnded(child) || child.undo === "failed").map(({ id }) => id));
   return ids.filter((id) => !open.has(id));

@@ -296,7 +296,7 @@ class WorkflowsOfNode implements Workflows {
   }
 
   async #rerun(id: string, options: RerunOptions): Promise<RerunDifference> {
-    const replanned = await replan(this.#orchestrator.options, id, options);
+    const replanned = await replan(this.#node, this.#orchestrator.options, id, options);
     const checkOwner = await this.#ownerCheck("re-run", id, options);
     const decide = (run: Run): RerunDifference | string => {
       checkOwner(run);

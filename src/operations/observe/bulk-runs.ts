@@ -6,6 +6,7 @@ import type { Workflows } from "../../workflows/api.js";
 import { isGivenUpError } from "../../workflows/held/owners.js";
 import type { RunQuery } from "../../workflows/state/state-manager.js";
 import { param, present } from "./params.js";
+import { twiceWarning } from "./retry-warning.js";
 import { RUN_STATUSES } from "./run-picture.js";
 import { serviceAction, type Source } from "./source.js";
 import { SHOW, unhandledRuns } from "./unhandled-runs.js";
@@ -43,11 +44,16 @@ export const BULK_RUN_ACTIONS = {
       async run(source, { reason, show, ...filter }, by) {
         const ids = show && (await unhandledRuns(source)).items.map(({ id }) => id);
         const query = { parent: null, ...present({ ...filter, ids }), status: "failed" } as const;
-        return await changeAll(source, query, {
+        const twice: string[] = [];
+        const done = await changeAll(source, query, {
           verb: "retried",
           skips: ({ isAwaited }) => isAwaited === false,
-          change: (flows, id) => flows.rerun(id, signedBy(by, reason)),
+          async change(flows, id) {
+            const { mayTakeEffectTwice = [] } = await flows.rerun(id, signedBy(by, reason));
+            for (const step of mayTakeEffectTwice) twice.push(`${step} of run ${id}`);
+          },
         });
+        return twice.length === 0 ? done : { ...done, effect: `${done.effect}; ${twiceWarning(twice)}` };
       },
     },
   ),

@@ -7,6 +7,7 @@ import { locks } from "../../coordination/locks/locks.js";
 import { heirsOf } from "./agreement.js";
 import { explainNode } from "./node-explanation.js";
 import { param } from "./params.js";
+import { retryWarning } from "./retry-warning.js";
 import { reading, type Source } from "./source.js";
 import { describeTask } from "./tasks.js";
 import { holdOf, type Owned } from "./words.js";
@@ -65,6 +66,7 @@ const EXPLAIN = {
     const flows = await runs();
     const facts = await flows.explain(id);
     const hold = facts.status === "paused" ? await holdOfRun(flows, id) : [];
+    const warning = facts.status === "failed" ? await retryWarning(flows, id) : "";
     return {
       facts,
       lines: [
@@ -72,6 +74,7 @@ const EXPLAIN = {
         ...startedBy(facts),
         ...hold,
         ...facts.steps.map((step) => `${step.id}: ${step.explanation}`),
+        ...(warning === "" ? [] : [`in a retry, ${warning}`]),
       ],
     };
   },

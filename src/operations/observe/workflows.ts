@@ -5,6 +5,7 @@ import type { RunQuery } from "../../workflows/state/state-manager.js";
 import { RUN_FILTER } from "./bulk-runs.js";
 import { mapped, readWindow, tally, windowOf } from "./lists.js";
 import { type Checked, param, present, WINDOW } from "./params.js";
+import { retryWarning, twiceWarning } from "./retry-warning.js";
 import { loadPicture, RUN_STATUSES, type RunPicture, STEP_STATUSES, withActions } from "./run-picture.js";
 import { reading, serviceAction, type Source } from "./source.js";
 import { keptUnhandledRuns, RUN_KEPT_MS, SHOW } from "./unhandled-runs.js";
@@ -68,6 +69,11 @@ export const RUN_READINGS = {
     );
     return { ...partOf(picture, wanted), nowMs };
   }),
+
+  /** What an operator should know before `run.retry`, or "". */
+  runRetry: reading({ id: param.text, step: param.optional(param.text) }, async ({ runs }, { id, step }) => {
+    return { warning: await retryWarning(await runs(), id, step) };
+  }),
 };
 
 function partOf(picture: RunPicture, { step, status, offset, eventOffset, limit }: Checked<typeof RUN>) {
@@ -105,8 +111,11 @@ export const RUN_ACTIONS = {
   "run.retry": serviceAction(RETRY, {
     check: (source, target) => statusOf(source, target),
     async run({ runs }, { force = false, ...target }, who) {
-      const { reset, kept } = await (await runs()).rerun(target.id, { ...signed(target, "from", who), force });
-      return { effect: `${nameOf(target)} runs again (steps reset: ${reset.length}, kept: ${kept.length})` };
+      const { reset, kept, mayTakeEffectTwice } = await (
+        await runs()
+      ).rerun(target.id, { ...signed(target, "from", who), force });
+      const effect = `${nameOf(target)} runs again (steps reset: ${reset.length}, kept: ${kept.length})`;
+      return { effect: mayTakeEffectTwice === undefined ? effect : `${effect}; ${twiceWarning(mayTakeEffectTwice)}` };
     },
   }),
 

@@ -27,7 +27,7 @@ export interface Assignment<Input = unknown> {
   readonly attempt: number;
   /** Grows with each start of this step: a fencing token. */
   readonly token: number;
-  /** The same in all attempts, another after a re-run or a rollback: for services that do one thing once. */
+  /** For services that ignore duplicates. It is the same in all attempts, and in a re-run after an unknown outcome. */
   readonly idempotencyKey: string;
 }
 

@@ -3,7 +3,7 @@ import { graceMsOf } from "../../../machines/state/grace-period.js";
 import { HALTED, saysHandlerRuns } from "../../../machines/state/legacy-wording.js";
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
-import { retryDelayMs } from "../../../machines/workflows/retry.js";
+import { retryDelayMs, stepError } from "../../../machines/workflows/retry.js";
 import { sleep, sleepForLimit } from "../../base/async/sleep.js";
 import { TaskFailedError } from "../../base/errors.js";
 import { codeOf, propertyOf } from "../../base/mishaps.js";
@@ -43,7 +43,11 @@ export async function runAsTask(node: Endpoint, attempt: Attempt, meta: Meta | n
     const { obstacle, result } = await (attempt.creation = tasks(node).create({ ...spec, input }));
     if (obstacle !== null) await withdraw(node, id, { code: "NO_WORKER", message: obstacle });
     void followTask(node, attempt, watching.signal);
-    return readAnswer(attempt, await result);
+    const outcome = readAnswer(attempt, await result);
+    if (outcome.status !== "failed") return outcome;
+    // The queue repeats an interrupted task by itself, so the step has not counted that.
+    const task = await check(node, attempt);
+    return { ...outcome, hasUnknownOutcome: task !== null && task.interruptions > 0 };
   };
   try {
     return await sendHandoff(node, attempt, send);
@@ -76,6 +80,10 @@ function taskFailed({ assignment: { stepId, step } }: Attempt, error: TaskFailed
     return failedForGood("RESULT_TOO_LARGE", `step ${stepId}: ${error.failure.message}`);
   // A root of 0.4.0 cannot snooze, so the step's own attempt fails with the delay.
   if (isSnooze(error.failure)) return { status: "failed", error: readStepError(error.failure) };
+  if (error.state === "dead" && (error.failure === undefined || isTimeout)) {
+    const cause = stepError("INTERRUPTED", `the executor of step ${stepId} did not finish`);
+    return { status: "failed", error: { ...toStepError(error), cause } };
+  }
   return withdrawnOutcome(error) ?? { status: "failed", error: toStepError(error) };
 }
 

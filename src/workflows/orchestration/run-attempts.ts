@@ -181,13 +181,20 @@ export class RunAttempts {
   #ending(attempt: Attempt, outcome: AttemptOutcome): Operation {
     const isWithdrawn = outcome.status === "unrunnable" && outcome.isWithdrawn === true;
     const end = (run: Run, step: Step): void => {
+      // A node that stops aborts its executors.
+      if (isWithdrawn && step.vertex.kind === "node") run.noteUnknownOutcome(step);
       if (isWithdrawn && step.record.isCancelling !== true) run.move(step, "step.returned");
       else endAttempt(run, step, outcome, this.#port.rules);
     };
     return {
       apply: onAttempt(attempt, end),
       writes: outcome.status === "completed" ? attempt.writes : [],
-      instead: (error) => this.#ending(attempt, { status: "failed", error: toStepError(error) }),
+      instead: (error) =>
+        this.#ending(attempt, {
+          status: "failed",
+          error: toStepError(error),
+          hasUnknownOutcome: outcome.status === "completed",
+        }),
     };
   }
 

@@ -87,6 +87,14 @@ test("a run shows its version and deadline, takes a signal, and retries a failed
   expect(await act("Cancel all")).toBe("2 runs cancelled");
 });
 
+test("the dialog of a retry names the steps that may take effect twice", async () => {
+  await flows().run([{ id: "pay" }], { id: "paid" });
+  await stage.open("run/paid?step=pay");
+  await press("Retry");
+  expect(await stage.page.locator("dialog .why").innerText()).toBe("1 step may take effect twice: pay");
+  expect(await stage.confirm()).toContain("may take effect twice: pay");
+});
+
 test("schedules are listed with their next times, and can be paused, resumed and run", async () => {
   const timetable = schedules(stage.node("shop.orders"), { workflows: flows() });
   await timetable.declare("monthly-billing", { cron: "0 6 1 * *", workflow: [{ id: "pay" }], overlap: "skip" });

@@ -119,6 +119,26 @@ function testCompensation(open: OpenBackend): void {
     expect(state).toMatchObject({ status: "failed", undo: "completed", failed: ["ship"] });
   });
 
+  it("undoes beside a useless wait, and keeps a late signal and a doubtful key for the re-run", async () => {
+    const { flows, ended } = await openSaga(open);
+    const keys: string[] = [];
+    flows.register("pay", ({ idempotencyKey }) => {
+      keys.push(idempotencyKey);
+      if (keys.length === 1) throw Object.assign(new Error("lost"), { code: "EPIPE" });
+    });
+    const id = await flows.start([
+      undoable("hold"),
+      { id: "pay", input: resultOf("hold") },
+      { id: "approve", signal: "approval" },
+      step("ship", { dependencies: ["pay", "approve"] }),
+    ]);
+    expect(await ended(id)).toMatchObject({ undo: "completed", failed: ["pay"] });
+    await flows.signal(id, "approval");
+    await flows.rerun(id);
+    expect(statuses(await ended(id))).toMatchObject({ ship: "completed" });
+    expect(keys).toEqual([keys[0], keys[0]]);
+  });
+
   it("stops at a failed undo, lists it, and retries it with the same key", async () => {
     const { flows, broken, ended, order, keysOf } = await openSaga(open);
     broken.add("ship").add("hold[undo]");

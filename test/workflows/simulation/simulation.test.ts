@@ -5,6 +5,7 @@ import { applyEdit } from "../../simulation/mutations/mutation.js";
 import { runCore } from "./core-run.js";
 import { FamilyRun } from "./family-run.js";
 import { WORKFLOW_MUTATIONS } from "./mutations.js";
+import { PaymentRun } from "./payment-run.js";
 import { SchedulingRun } from "./scheduling-run.js";
 import { WorkflowsRun } from "./workflows-run.js";
 
@@ -19,6 +20,11 @@ it.each([10, 11, 12, 13, 14])("keeps the scheduling rules with seed %i", async (
 it("undoes children before their parent through crashes, with 5 seeds", async () => {
   for (let seed = 1; seed <= 5; seed += 1)
     await expect(new FamilyRun(seed).run(), `seed ${seed}`).resolves.toBeUndefined();
+});
+
+it("keeps the customer's balance right through retries, undos and re-runs, with 20 seeds", async () => {
+  for (let seed = 1; seed <= 20; seed += 1)
+    await expect(new PaymentRun(seed).run(), `seed ${seed}`).resolves.toBeUndefined();
 });
 
 it("keeps the core's promises with 100 seeds", () => {

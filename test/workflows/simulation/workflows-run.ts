@@ -23,6 +23,7 @@ import { runCore } from "./core-run.js";
 import { expectedEnds, pick, randomSteps, type Script } from "./dags.js";
 import { FamilyRun } from "./family-run.js";
 import { judge } from "./judge.js";
+import { PaymentRun } from "./payment-run.js";
 import { SchedulingRun } from "./scheduling-run.js";
 
 const ORCHESTRATORS = ["o0", "o1", "o2"];
@@ -87,6 +88,7 @@ export class WorkflowsRun {
   async #scenes(): Promise<void> {
     await new SchedulingRun(this.#seed).run();
     await new FamilyRun(this.#seed).run();
+    await new PaymentRun(this.#seed).run();
   }
 
   #boot(name: string): void {

@@ -1,16 +1,19 @@
 /** Finds workflow runs that cannot continue until an operator acts. */
 import { withAwaited } from "../../../../machines/workflows/given-up.js";
 import type { RunSummary } from "../../../../machines/workflows/records.js";
-import type { Peer, RunQuery, StateManager } from "../../../workflows/state/state-manager.js";
+import { Run } from "../../../../machines/workflows/run.js";
+import { stateOf } from "../../../../machines/workflows/views.js";
+import { ignoring } from "../../../base/mishaps.js";
+import type { Peer, StateManager } from "../../../workflows/state/state-manager.js";
 import { LIMIT_MAX } from "../params.js";
 import type { Source } from "../source.js";
 import { findUnhandledRuns, keptUnhandledRuns, type UnhandledRuns } from "../unhandled-runs.js";
 import { counted } from "../words.js";
+import { findHeldUpUndos, type RunReader } from "./held-up-undos.js";
 import { ifAny, named, type Problem, type Report } from "./problem.js";
 
 /** `peers` resolves to null if the orchestrators cannot be listed. */
-interface Runs {
-  list(query: RunQuery): Promise<readonly RunSummary[]>;
+interface Runs extends RunReader {
   peers(): Promise<readonly Peer[] | null>;
 }
 
@@ -30,7 +33,11 @@ const EXECUTOR = "executor:";
 export async function checkRuns(source: Source): Promise<readonly Report[]> {
   const flows = await source.runs();
   const { orchestratorsOf } = await import("../../../workflows/workflows.js");
-  const runs: Runs = { list: (query) => flows.list(query), peers: () => orchestratorsOf(flows) };
+  const runs: Runs = {
+    list: (query) => flows.list(query),
+    find: (id) => flows.get(id).catch(ignoring("WORKFLOW_NOT_FOUND")).catch(ignoring("WORKFLOW_TOO_NEW")),
+    peers: () => orchestratorsOf(flows),
+  };
   const open = await source.memo.keep(
     "open runs",
     () => scanOpenRuns(runs, source.endpoint.clock.wallNow()),
@@ -40,8 +47,19 @@ export async function checkRuns(source: Source): Promise<readonly Report[]> {
 }
 
 /** The same check on the storage itself, which works while no replica runs. */
-export async function checkStoredRuns(state: Pick<StateManager, "list" | "peers">, nowMs: number): Promise<Report> {
-  const runs: Runs = { list: async (query) => (await state.list(query)).map(withAwaited), peers: () => state.peers() };
+export async function checkStoredRuns(
+  state: Pick<StateManager, "list" | "load" | "peers">,
+  nowMs: number,
+): Promise<Report> {
+  const load: Runs["find"] = async (id) => {
+    const stored = await state.load(id);
+    return stored && stateOf(new Run(stored.summary, stored));
+  };
+  const runs: Runs = {
+    list: async (query) => (await state.list(query)).map(withAwaited),
+    find: (id) => load(id).catch(ignoring("WORKFLOW_TOO_NEW")),
+    peers: () => state.peers(),
+  };
   return await reportOf(runs, await scanOpenRuns(runs, nowMs), await findUnhandledRuns(runs, nowMs));
 }
 
@@ -95,10 +113,23 @@ async function executorProblems(runs: Runs): Promise<readonly Problem[]> {
 async function scanOpenRuns(runs: Runs, nowMs: number): Promise<OpenRuns> {
   const open = await runs.list({ status: ["pending", "running", "cancelling"], limit: OPEN_RUNS_MAX });
   const peers = await runs.peers();
-  const problems = [...(peers === null ? [] : stuckProblems(open, peers, nowMs)), ...(await heldProblems(runs))];
+  const problems = [
+    ...(peers === null ? [] : stuckProblems(open, peers, nowMs)),
+    ...heldUpUndoProblems(await findHeldUpUndos(runs, open, nowMs)),
+    ...(await heldProblems(runs)),
+  ];
   const scope = `${open.length === OPEN_RUNS_MAX ? "the newest " : ""}${counted(open.length, "open run")}`;
   const summary = `0 of ${scope} ${open.length === 1 ? "is" : "are"} stuck; ${counted(peers?.length ?? 0, "orchestrator")}`;
   return { count: open.length, problems, summary };
+}
+
+function heldUpUndoProblems(found: readonly RunSummary[]): readonly Problem[] {
+  return ifAny(found.length, "held-up undo", {
+    state: "blocked",
+    remedy: `an undo begins only when all steps have ended; end the open steps, or cancel the run: ${idsOf(found)}`,
+    link: ["run", found[0]?.id ?? ""],
+    commands: 'use "fractal-tree run explain ID" and "fractal-tree run cancel ID"',
+  });
 }
 
 function stuckProblems(open: readonly RunSummary[], peers: readonly Peer[], nowMs: number): readonly Problem[] {

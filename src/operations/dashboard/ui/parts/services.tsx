@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import type { ActionName } from "../../../observe/model.js";
 import type { Payload, ShownError } from "../../../observe/payloads.js";
 import { countsText, type Owned, toneOfState } from "../../../observe/words.js";
+import { useReading } from "../api.js";
 import { duration } from "../format.js";
 import { href } from "../router.js";
 import { ActionButton } from "./action.js";
@@ -191,6 +192,7 @@ export function Actions({
         params={params}
       >
         <p>{meaning}</p>
+        {name === "run.retry" && <RetryWarning id={id} step={step} />}
         {isAwaited === false && name.endsWith(".retry") && (
           <label class="row">
             <input type="checkbox" name="force" />
@@ -206,6 +208,11 @@ export function Actions({
       {of.map(button)}
     </span>
   );
+}
+
+function RetryWarning({ id, step }: { id: string; step: string | undefined }) {
+  const { value } = useReading("runRetry", { id, step }, 10_000);
+  return value?.warning ? <Why state="retrying">{value.warning}</Why> : null;
 }
 
 /** An explanation. Unlike a `Notice` it is not read aloud whenever it changes, which it does each second. */

@@ -1,0 +1,133 @@
+/**
+ * One seed: an order is paid at an unreliable provider, and an operator re-runs it until it completes. The judge looks at
+ * the customer's balance, and knows nothing of the rules for keys: the customer never pays more than the price, pays
+ * exactly the price for a completed order, and gets the money back for a sold-out one without waiting for its approval.
+ */
+import assert from "node:assert/strict";
+import { memoryLog, type Node } from "../../../src/index.js";
+import { hosting } from "../../../src/services.js";
+import {
+  type Executors,
+  resultOf,
+  serveSteps,
+  type StepDefinition,
+  variable,
+  workflows,
+  type Workflows,
+  workSteps,
+} from "../../../src/workflows.js";
+import { World } from "../../tree/node/kit.js";
+import { pick } from "./dags.js";
+import { PaymentProvider, scriptedError } from "./payment-provider.js";
+
+const ORDER = "order";
+const PRICE_CENTS = 600;
+const FAULTY_ROUNDS = 4;
+/** The first calm round may still use a key that was declined. */
+const ROUNDS_MAX = FAULTY_ROUNDS + 2;
+const ROUND_MS = 60_000;
+
+export class PaymentRun {
+  readonly #world: World;
+  readonly #root: Node;
+  readonly #provider: PaymentProvider;
+  #isSoldOut = false;
+  #isApproved = false;
+
+  constructor(seed: number) {
+    const world = new World({ seed });
+    this.#world = world;
+    this.#root = world.node({ path: "shop", ...hosting(memoryLog({ clock: world.clock }), { leaseMs: 1_500 }) });
+    this.#provider = new PaymentProvider(world.random);
+  }
+
+  /** @throws AssertionError */
+  async run(): Promise<void> {
+    const world = this.#world;
+    await world.settle(this.#root.start());
+    serveSteps(this.#root, this.#executors());
+    await world.settle(workSteps(this.#root, this.#executors(), { capabilities: ["bank"] }));
+    const flows = workflows(this.#root, { runsMax: 0, pollMs: 500 });
+    let orchestrator = this.#boot();
+    for (let round = 0; ; round += 1) {
+      assert.ok(round < ROUNDS_MAX, "re-runs do not complete the order");
+      this.#provider.isCalm = round >= FAULTY_ROUNDS;
+      this.#isSoldOut = round < FAULTY_ROUNDS && world.random() < 0.5;
+      await world.settle(this.#begin(flows, round));
+      if (world.random() < 0.3) {
+        await world.run(this.#pick([300, 700, 1_200]));
+        world.processOf(orchestrator).kill();
+        orchestrator = this.#boot();
+      }
+      if (await world.settle(this.#judge(flows), 2 * ROUND_MS)) break;
+    }
+    world.kill(orchestrator);
+  }
+
+  async #begin(flows: Workflows, round: number): Promise<void> {
+    if (round === 0) await flows.start(this.#plan(), { id: ORDER });
+    else await flows.rerun(ORDER);
+    if (this.#isSoldOut || this.#isApproved) return;
+    await flows.signal(ORDER, "approval");
+    this.#isApproved = true;
+  }
+
+  /** Waits for the run's end, and returns whether it has completed. */
+  async #judge(flows: Workflows): Promise<boolean> {
+    const { status, failed } = await flows.result(ORDER, { timeoutMs: ROUND_MS }).catch(() => flows.get(ORDER));
+    const { paidCents } = this.#provider;
+    const balance = `the order is ${status}, and the customer has paid ${paidCents} of ${PRICE_CENTS} cents`;
+    assert.ok(paidCents <= PRICE_CENTS, `charged twice: ${balance}`);
+    if (status === "completed") assert.equal(paidCents, PRICE_CENTS, `not charged: ${balance}`);
+    if (failed.includes("reserve")) assert.equal(paidCents, 0, `not refunded: ${balance}`);
+    return status === "completed";
+  }
+
+  #plan(): readonly StepDefinition[] {
+    const charge = {
+      id: "pay",
+      timeoutMs: 1_000,
+      undo: "refund",
+      ...this.#pick([{}, { retry: { maxAttempts: 2, initialDelayMs: 100 } }]),
+      ...this.#pick([{}, { node: "shop" }, { needs: ["bank"] }]),
+    };
+    const pay = this.#pick<StepDefinition>([
+      { ...charge, input: resultOf("quote", "cents") },
+      { ...charge, map: { over: resultOf("quote", "parts") } },
+      { id: "pay", input: resultOf("quote"), workflow: [{ ...charge, input: variable("cents") }] },
+    ]);
+    const reversal: StepDefinition = { id: "reverse", dependencies: ["pay"], trigger: "all_failed" };
+    return [
+      { id: "quote", ...this.#pick([{}, { undo: "release" }]) },
+      pay,
+      ...this.#pick([[], [], [reversal]]),
+      { id: "reserve", dependencies: ["pay"] },
+      { id: "approve", signal: "approval" },
+      { id: "ship", dependencies: ["reserve", "approve"] },
+    ];
+  }
+
+  #executors(): Executors {
+    const provider = this.#provider;
+    return {
+      quote: () => ({ cents: PRICE_CENTS, parts: [100, PRICE_CENTS - 100] }),
+      release: () => {},
+      pay: ({ idempotencyKey, input, signal }) => provider.charge(idempotencyKey, Number(input), signal),
+      refund: ({ input }) => provider.refund(String(input)),
+      reverse: () => provider.refundAll(),
+      reserve: () => (this.#isSoldOut ? Promise.reject(scriptedError()) : null),
+      ship: () => {},
+    };
+  }
+
+  #boot(): Node {
+    const node = this.#world.node({ path: "shop.a" });
+    void node.start();
+    workflows(node, { executors: this.#executors(), pollMs: 500, random: this.#world.random });
+    return node;
+  }
+
+  #pick<Item>(items: readonly Item[]): Item {
+    return pick(this.#world.random, items);
+  }
+}
