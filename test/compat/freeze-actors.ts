@@ -13,6 +13,7 @@
  * With `--ignored-events`, it writes an actor that has ignored events to test/compat/frozen-ignored-events/NAME.
  * With `--due-times`, it writes snoozed, rescheduled and rate-limited tasks to test/compat/frozen-due-times/NAME.
  * With `--takeovers`, it writes the evidence of a root's death to test/compat/frozen-takeovers/NAME.
+ * With `--typed-values`, it writes runs with dates, bytes and bigints to test/compat/frozen-typed-values/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -34,6 +35,7 @@ import { RECOVERY_FORMATS } from "./stored-recoveries.js";
 import { RETRY_FORMATS } from "./stored-retries.js";
 import { TAKEOVER_FORMATS } from "./stored-takeovers.js";
 import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
+import { TYPED_VALUE_FORMATS } from "./stored-typed-values.js";
 import { importWithoutStacks } from "./without-stacks.js";
 
 const [name = ""] = process.argv.slice(2);
@@ -55,6 +57,7 @@ const FORMATS = {
   retries: RETRY_FORMATS,
   takeovers: TAKEOVER_FORMATS,
   transactions: TRANSACTION_FORMATS,
+  "typed-values": TYPED_VALUE_FORMATS,
 };
 const kinds = Object.keys(FORMATS) as readonly (keyof typeof FORMATS)[];
 const samples = kinds.find((each) => process.argv.includes(`--${each}`)) ?? "actors";

@@ -15,7 +15,7 @@ async function postgresTool(name: string, ...args: readonly string[]): Promise<s
   return (await promisify(execFile)(join(await findPostgres(), name), args, { maxBuffer: Infinity })).stdout;
 }
 
-async function emptyDatabase(): Promise<string> {
+export async function emptyDatabase(): Promise<string> {
   server ??= findPostgres().then((programs) => startPostgres(programs));
   const url = new URL((await server).connectionString);
   const name = `sample_${crypto.randomUUID().replaceAll("-", "")}`;

@@ -29,6 +29,7 @@ import { RECOVERY_FORMATS } from "./stored-recoveries.js";
 import { RETRY_FORMATS } from "./stored-retries.js";
 import { TAKEOVER_FORMATS } from "./stored-takeovers.js";
 import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
+import { TYPED_VALUE_FORMATS } from "./stored-typed-values.js";
 
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
 const FROZEN_ACTORS = fileURLToPath(new URL("frozen-actors", import.meta.url));
@@ -46,6 +47,7 @@ const FROZEN_RECOVERIES = fileURLToPath(new URL("frozen-recoveries", import.meta
 const FROZEN_RETRIES = fileURLToPath(new URL("frozen-retries", import.meta.url));
 const FROZEN_TAKEOVERS = fileURLToPath(new URL("frozen-takeovers", import.meta.url));
 const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
+const FROZEN_TYPED_VALUES = fileURLToPath(new URL("frozen-typed-values", import.meta.url));
 
 /** It has rate limits, but not layout 5 of the tasks, in whose lines a task now waits for one. */
 const BEFORE_LAYOUT_5 = "13405a03";
@@ -189,6 +191,12 @@ describe.for(Object.entries(DUE_TIME_FORMATS))(
     });
   },
 );
+
+describe.for(Object.entries(TYPED_VALUE_FORMATS))("runs with dates, bytes and bigints in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_TYPED_VALUES))("continue from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_TYPED_VALUES, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
 
 describe.for(Object.entries(TAKEOVER_FORMATS))("the work of the %s root", ([sample, format]) => {
   test.for(readdirSync(FROZEN_TAKEOVERS))("continues at once from the frozen %s", async (name) => {
