@@ -1,6 +1,7 @@
 /** Dates, bytes and bigints in runs, which every state must keep alike. */
 import { expect, it } from "vitest";
 import { operation } from "../../../src/index.js";
+import { Observer } from "../../../src/operations/observe/observer.js";
 import {
   type Executors,
   HandoffProtocol,
@@ -85,6 +86,15 @@ function testReaders(open: OpenBackend): void {
     });
     const { steps } = await flows.run([{ id: "row" }, { id: "spoil", input: resultOf("row") }]);
     expect([steps["row"]?.result, steps["spoil"]?.result]).toStrictEqual([ROW, ROW]);
+  });
+
+  it("shows them as strings to the dashboard and the command line", async () => {
+    const { flows, root } = await openStage(open, { executors });
+    const { id } = await flows.run([{ id: "row" }]);
+    const observer = new Observer(root, { runs: () => Promise.resolve(flows) });
+    const { selected } = await observer.read("run", { id, step: "row" }, { payloads: true });
+    const value = { at: AT.toISOString(), pdf: "AP8=", ids: [1, "18446744073709551615", "-1"], data: LOOKALIKE };
+    expect(selected?.result).toEqual({ kind: "shown", value });
   });
 
   it("delivers the types of a declared workflow", async () => {
