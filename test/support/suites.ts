@@ -15,7 +15,7 @@ export const SLOW = [
   "test/app/{caller-context,default-log,erasure,failover,folder-restart,lifecycle,memory-limit,partitions,singleton-processes}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/cli/{actor-backup,consensus,doctor*,explain,folder-backup,serve,terminal,work-commands}.test.ts",
-  "test/compat/{create-option,sagas,transactions,wording,workflow-features}.test.ts",
+  "test/compat/{create-option,sagas,transactions,typed-values,wording,workflow-features}.test.ts",
   "test/coordination/{faults,store-watch}.test.ts",
   "test/coordination/simulation/simulation.test.ts",
   "test/log/raft/folder.test.ts",
