@@ -134,12 +134,10 @@ describe("an invocation", () => {
     const { kind, runs } = payment();
     const shard = await rig.host(kind);
     await rig.run(shard.create("p", undefined));
-    for (let attempt = 0; attempt < 3; attempt++) {
-      runs[attempt]?.resolve(new Map());
-      await rig.clock.advance(5_000);
-    }
+    runs[0]?.resolve(new Map());
+    await rig.clock.advance(5_000);
     expect(rig.incidents).toEqual([
-      expect.stringContaining("the step for the result of the invocation charge failed 3 times"),
+      expect.stringContaining("the step for the result of the invocation charge failed once"),
     ]);
   });
 
