@@ -3,6 +3,7 @@
  *
  * WC1. What is refused has changed nothing; what is done leaves an event that says who did it.
  */
+import { ADVICE } from "../state/remedies.js";
 import { signalsOf } from "./definition.js";
 import { hasEnded } from "./lifecycles.js";
 import type { Attribution } from "./records.js";
@@ -70,7 +71,7 @@ export function cancel(run: Run, options: CancelOptions): Refusal {
   if (hasEnded(run) && run.status !== "cancelled") return `it is ${run.status}`;
   const first = branch === undefined ? null : run.steps.byId.get(branch);
   if (first === undefined) return `it has no step ${branch}`;
-  if (first !== null && first.undone !== null) return `step ${first.id} is an undo step; skip it with updateStep()`;
+  if (first !== null && first.undone !== null) return `step ${first.id} is an undo step; skip it ${ADVICE.updateStep}`;
   const hasStarted = run.status !== "pending" && !run.hasPredecessor;
   if (first === null) run.turn("run.cancelled");
   if (first === null && run.hasPredecessor) run.closeRecalls(({ isPredecessor }) => isPredecessor === true);
@@ -155,7 +156,7 @@ function followsUnsettledUndo({ steps: { undos } }: Run, step: Step): boolean {
 function reopen(run: Run, failed: Step): Refusal {
   if (failed.undone !== null) reopenUndo(run);
   else if (run.steps.undos.length === 0) return reopenFailed(run, failed);
-  else return unfinishedUndo(run) ?? "its completed steps were undone; call rerun() to do them again";
+  else return unfinishedUndo(run) ?? `its completed steps were undone; ${ADVICE.rerun} to do them again`;
   return null;
 }
 

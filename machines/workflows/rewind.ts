@@ -5,6 +5,7 @@
  * WW2. A step that was undone never counts as completed again: a re-run repeats it, and no rollback restores it.
  */
 import { isSameData } from "../state/plain-data.js";
+import { ADVICE } from "../state/remedies.js";
 import { failuresOf } from "./advance.js";
 import { carryOver } from "./carry-over.js";
 import { withFormat } from "./format.js";
@@ -140,7 +141,7 @@ export function reopenFailed(run: Run, step: Step): string | null {
 /** The run is paused afterwards; what was under way at that version begins anew. */
 export function rollBack(run: Run, { plan, steps, version }: Run, { by, reason }: Attribution): string | null {
   if (run.steps.undos.length > 0 || version < (run.plan.restartVersion ?? 0))
-    return `steps were undone since version ${version}, which a rollback cannot take back; call rerun()`; // WW2
+    return `steps were undone since version ${version}, which a rollback cannot take back; ${ADVICE.rerun}`; // WW2
   const blocker = unfinishedChildUndo(run);
   if (blocker !== null) return blocker;
   if (!run.turn("run.rolledBack")) return `it is ${run.status}, which is final`; // WW1

@@ -1,4 +1,5 @@
 /** A run as users see it, and why it does not go on. */
+import { ADVICE, type Remedy } from "../state/remedies.js";
 import { spokenDuration } from "../state/spoken-duration.js";
 import { failuresOf, verdictOn } from "./advance.js";
 import { failurePolicyOf, signalsOf, type WorkflowDefinition } from "./definition.js";
@@ -114,6 +115,8 @@ export interface RunExplanation {
   readonly actor?: { readonly kind: string; readonly id: string };
   /** Whether that actor still waits for it. If not, `rerun` needs `force`. */
   readonly isAwaited?: boolean;
+  /** Present if a failed undo blocks the run. */
+  readonly remedy?: Remedy;
 }
 
 const EXPLAINED_MAX = 100;
@@ -151,6 +154,7 @@ export function explain(run: Run, orchestrators: readonly string[], limit = EXPL
     explanation: `${stands}${explainOwner(run, orchestrators)}${first}${explainAwaited(run)}`,
     steps,
     ...(actor !== undefined && { actor }),
+    ...(run.steps.undos.some(({ record }) => record.status === "failed") && { remedy: { action: "retryUndo", id } }),
   };
 }
 
@@ -174,7 +178,7 @@ function explainOwner({ summary: { owner, dueMs, isParked }, nowMs }: Run, orche
 
 function explainStep(run: Run, step: Step): string {
   const { status, error, failures = 0, dueMs = 0, reason, by } = step.record;
-  if (status === "failed") return `has failed: ${error?.message}${step.undone === null ? "" : "; call retryUndo()"}`;
+  if (status === "failed") return `has failed: ${error?.message}${step.undone === null ? "" : `; ${ADVICE.retryUndo}`}`;
   if (step.undone !== null && (status === "upstream_failed" || step.verdict === "wait"))
     return "waits for an earlier undo step";
   if (status === "running") {

@@ -81,20 +81,26 @@ export async function explainRun(
   const explained = explain(run, orchestrators, limit);
   const placed = await Promise.all(explained.steps.slice(0, PLACED_MAX).map((step) => withPlace(node, run, step)));
   const top = await topRunOf(state, run.summary);
+  const earlier = await explainPredecessor(state, run, orchestrators);
   return {
     ...explained,
-    explanation: explained.explanation + (await explainPredecessor(state, run, orchestrators)),
+    ...(earlier && { explanation: `${explained.explanation}: ${earlier.explanation}` }),
+    ...(earlier?.remedy && { remedy: earlier.remedy }),
     steps: [...placed, ...explained.steps.slice(PLACED_MAX)],
     ...(top?.actor !== undefined && { actor: top.actor, isAwaited: !isGivenUp(top) }),
   };
 }
 
-async function explainPredecessor(state: StateManager, run: Run, orchestrators: readonly string[]): Promise<string> {
+async function explainPredecessor(
+  state: StateManager,
+  run: Run,
+  orchestrators: readonly string[],
+): Promise<RunExplanation | null> {
   const found = run.hasPredecessor ? await predecessorOf(state, run.summary) : undefined;
   const earlier = found === undefined ? null : await findRun(state, found.id);
-  if (earlier === null) return "";
+  if (earlier === null) return null;
   earlier.nowMs = run.nowMs;
-  return `: ${explain(earlier, orchestrators, 1).explanation}`;
+  return explain(earlier, orchestrators, 1);
 }
 
 /** Says where an attempt is, and what the board knows of its task. */

@@ -14,6 +14,7 @@
  * With `--due-times`, it writes snoozed, rescheduled and rate-limited tasks to test/compat/frozen-due-times/NAME.
  * With `--takeovers`, it writes the evidence of a root's death to test/compat/frozen-takeovers/NAME.
  * With `--typed-values`, it writes runs with dates, bytes and bigints to test/compat/frozen-typed-values/NAME.
+ * With `--withdrawals`, it writes a task that its step has cancelled to test/compat/frozen-withdrawals/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -36,6 +37,7 @@ import { RETRY_FORMATS } from "./stored-retries.js";
 import { TAKEOVER_FORMATS } from "./stored-takeovers.js";
 import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
 import { TYPED_VALUE_FORMATS } from "./stored-typed-values.js";
+import { WITHDRAWAL_FORMATS } from "./stored-withdrawals.js";
 import { importWithoutStacks } from "./without-stacks.js";
 
 const [name = ""] = process.argv.slice(2);
@@ -57,6 +59,7 @@ const FORMATS = {
   retries: RETRY_FORMATS,
   takeovers: TAKEOVER_FORMATS,
   transactions: TRANSACTION_FORMATS,
+  withdrawals: WITHDRAWAL_FORMATS,
   "typed-values": TYPED_VALUE_FORMATS,
 };
 const kinds = Object.keys(FORMATS) as readonly (keyof typeof FORMATS)[];

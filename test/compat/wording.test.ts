@@ -3,8 +3,9 @@ import { writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { afterAll, describe, expect, it, vi } from "vitest";
+import { setup } from "xstate";
 import type { rewordSilence } from "../../src/cli/storage.js";
-import type { withCommands } from "../../src/cli/terminal/advice.js";
+import { commandText, type withCommands } from "../../src/cli/terminal/advice.js";
 import type { Node } from "../../src/index.js";
 import type { RunningWorkstream } from "../../src/services.js";
 import type { isGivenUpError } from "../../src/workflows/held/owners.js";
@@ -146,6 +147,34 @@ describe("with reworded messages", () => {
     await expect(startShop(reworded, "memory", { schedules })).rejects.toThrow(
       /^schedules.nightly.everyMs has to be [^:]*: got -1$/,
     );
+  });
+
+  it("an actor's explanation names the run to repair, and has a short summary", async () => {
+    const { actorKind, fromWorkflow, operation, stepType, workflow } = reworded;
+    const hold = stepType("hold", operation<void, void>());
+    const broken = stepType("broken", operation<void, void>());
+    const payout = workflow("payout", operation<object, void>())
+      .step("a", hold, { undo: broken })
+      .step("b", broken, { dependencies: ["a"] })
+      .build();
+    const machine = setup({ actors: { payout: fromWorkflow(payout) } }).createMachine({
+      invoke: { src: "payout", input: {} },
+    });
+    const order = actorKind("order", machine, { retry: { maxAttempts: 1 } });
+    const failure = new reworded.HandlerError("DECLINED", { retryable: false });
+    const executors = { ...hold.implement(() => {}), ...broken.implement(() => Promise.reject(failure)) };
+    await using app = await startShop(reworded, "memory", {
+      actors: [order],
+      workflows: { definitions: [payout], executors },
+    });
+    const orders = app.actors.of(order);
+    await orders.create("o");
+    await orders.until("o", ({ status }) => status === "paused");
+    const { summary, shortSummary, invocations } = await orders.explain("o");
+    const { id, explanation = "", remedy } = invocations[0]?.handoff ?? {};
+    expect(reworded.withCommands(explanation, "another", remedy)).toContain(commandText("run", "retry-undo", id ?? ""));
+    expect(summary).toContain("Its workflow payout");
+    expect(shortSummary).toMatch(/^It is paused(?!.*Its workflow)/);
   });
 
   it("a bulk retry recognizes a run that was given up", async () => {

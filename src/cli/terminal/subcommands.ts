@@ -1,4 +1,5 @@
 /** Runs a command of the form `fractal-tree NOUN VERB …`, such as `task retry`. */
+import type { RunExplanation } from "../../../machines/workflows/views.js";
 import type { Kind } from "../../operations/observe/explanations.js";
 import type { Window } from "../../operations/observe/lists.js";
 import type { ActionName, ActionParams, Done } from "../../operations/observe/model.js";
@@ -118,7 +119,8 @@ export async function printList<Row>(
 
 export async function printExplanation(here: Visit, { json }: Output, kind: Kind, id: string): Promise<void> {
   const explanation = await here.observer.read("explain", { kind, id }, { payloads: true });
-  const lines = explanation.lines.map((line) => withCommands(line, kind === "run" ? id : undefined));
+  const remedy = kind === "run" ? (explanation.facts as RunExplanation).remedy : undefined;
+  const lines = explanation.lines.map((line) => withCommands(line, kind === "run" ? id : undefined, remedy));
   printLines(json === true ? [toJson({ kind, id, ...explanation, lines })] : lines);
 }
 

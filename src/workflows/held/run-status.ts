@@ -1,4 +1,5 @@
 /** Sums up a held run for the explanation of its actor. */
+import type { Remedy } from "../../../machines/state/remedies.js";
 import type { RunStatus } from "../../../machines/workflows/lifecycles.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
@@ -14,6 +15,7 @@ export interface HeldRunStatus {
   /** The failed attempts of the step that holds the run up. */
   readonly attempts: number;
   readonly isBlocked: boolean;
+  readonly remedy?: Remedy;
 }
 
 const BLOCKED: ReadonlySet<RunStatus> = new Set(["paused", "failed", "cancelled"]);
@@ -22,7 +24,7 @@ const BLOCKED: ReadonlySet<RunStatus> = new Set(["paused", "failed", "cancelled"
 export async function statusOfRun(node: Endpoint, state: StateManager, id: string): Promise<HeldRunStatus | null> {
   const run = await findRun(state, id);
   if (run === null) return null;
-  const { explanation, steps } = await explainRun(node, state, run, 1);
+  const { explanation, steps, remedy } = await explainRun(node, state, run, 1);
   const [first] = steps;
   const step = run.steps.byId.get(first?.id ?? "");
   const childId = BLOCKED.has(run.status) ? undefined : childIdOf(run, step);
@@ -40,6 +42,7 @@ export async function statusOfRun(node: Endpoint, state: StateManager, id: strin
     explanation: explanation + place,
     attempts: record?.failures ?? 0,
     isBlocked: BLOCKED.has(run.status) || isStepBlocked || predecessor?.undo === "failed",
+    ...(remedy && { remedy }),
   };
 }
 
