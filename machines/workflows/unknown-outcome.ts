@@ -12,7 +12,11 @@ import type { UnknownOutcome } from "./records.js";
 import type { StepError } from "./retry.js";
 import type { Step } from "./step.js";
 
-const REJECTED_RESULT_CODES: ReadonlySet<string | undefined> = new Set(["INVALID_RESULT", "RESULT_TOO_LARGE"]);
+const REJECTED_RESULT_CODES: ReadonlySet<string | undefined> = new Set([
+  "INVALID_RESULT",
+  "RESULT_TOO_LARGE",
+  "RESULT_NOT_SENDABLE",
+]);
 
 const UNKNOWN_OUTCOME_CODES: ReadonlySet<string | undefined> = new Set([
   ...REJECTED_RESULT_CODES,

@@ -9,11 +9,10 @@ import { TaskFailedError } from "../../base/errors.js";
 import { codeOf, propertyOf } from "../../base/mishaps.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import type { Meta } from "../../tree/protocol/messages.js";
-import { isSnooze } from "../../tasks/snooze.js";
 import { fitsTask } from "../../tasks/task-options.js";
 import { tasks } from "../../tasks/tasks.js";
 import { refusalReasonOf } from "../../tree/protocol/stored-error.js";
-import { readStepError, toStepError } from "../definition/step-error.js";
+import { toStepError } from "../definition/step-error.js";
 import { taskTypeOf } from "./agents.js";
 import type { Attempt } from "./attempt.js";
 import { failedForGood, timedOut } from "./executor.js";
@@ -78,8 +77,6 @@ function taskFailed({ assignment: { stepId, step } }: Attempt, error: TaskFailed
   // An executor's own errors travel as the task's result, so this is the queue's rejection of that result.
   if (error.failure !== undefined && refusalReasonOf(error.failure) === "TOO_LARGE")
     return failedForGood("RESULT_TOO_LARGE", `step ${stepId}: ${error.failure.message}`);
-  // A root of 0.4.0 cannot snooze, so the step's own attempt fails with the delay.
-  if (isSnooze(error.failure)) return { status: "failed", error: readStepError(error.failure) };
   if (error.state === "dead" && (error.failure === undefined || isTimeout)) {
     const cause = stepError("INTERRUPTED", `the executor of step ${stepId} did not finish`);
     return { status: "failed", error: { ...toStepError(error), cause } };

@@ -60,6 +60,7 @@ describe.each<[string, (step: StepDefinition) => StepDefinition, string]>([
   it.each<[string, number, readonly Executor[]]>([
     ["timeouts", 1, [hangs, hangs]],
     ["a rejected result", 1, [() => new Map()]],
+    ["a result that exceeds the transport", 1, [() => "x".repeat(2_000_000)]],
     ["a lost connection, then a refused one", 1, [throws({ cause: { code: "UND_ERR_SOCKET" } }), refused]],
     ["a TimeoutError", 1, [refused, throws({ name: "TimeoutError" })]],
     ["definite failures", 2, [refused, throws({ message: "ECONNRESET timed out" })]],
