@@ -27,6 +27,8 @@ export interface Circumstances {
   readonly isInterrupted?: boolean;
   /** A snooze uses an attempt, because programs for 0.5.0 bound their polling with a retry policy here. */
   readonly countsSnoozes?: boolean;
+  /** Why a snooze uses an attempt, if not because of the user's policy. */
+  readonly whyCounted?: string | undefined;
 }
 
 export interface FailedOutcome<Failure> {
@@ -42,6 +44,7 @@ export type HandlerOutcome<Failure> =
   | FailedOutcome<Failure>;
 
 export const RETURNED = { type: "returned" } as const;
+const OWN_POLICY = "retry or retriesMax is set; omit it to snooze without limit";
 const COMPLETED = { type: "completed" } as const;
 const HANDED_OVER = { type: "handedOver" } as const;
 
@@ -55,7 +58,7 @@ export function outcomeOf<Failure extends HandlerFailure>(
 ): HandlerOutcome<Failure>;
 export function outcomeOf<Failure extends HandlerFailure>(
   end: HandlerEnd<Failure>,
-  { isStopped = false, isInterrupted = false, countsSnoozes = false }: Circumstances = {},
+  { isStopped = false, isInterrupted = false, countsSnoozes = false, whyCounted = OWN_POLICY }: Circumstances = {},
 ): HandlerOutcome<Failure> {
   if (isStopped) return HANDED_OVER;
   if (end.type === "returned") return COMPLETED;
@@ -69,6 +72,6 @@ export function outcomeOf<Failure extends HandlerFailure>(
   if (error.code !== SNOOZED || error.isFinal === true) return { type: "failed", error };
   const delayMs = error.retryAfterMs ?? 0;
   if (!countsSnoozes) return { type: "snoozed", delayMs };
-  const message = `snooze(${delayMs}) has used an attempt, because retry or retriesMax is set; omit it to snooze without limit`;
+  const message = `snooze(${delayMs}) has used an attempt, because ${whyCounted}`;
   return { type: "failed", error: { ...error, message } };
 }

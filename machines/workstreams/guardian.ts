@@ -151,8 +151,9 @@ export function abort(
 
 /** An attempt has failed or snoozed: a retry follows, or the fallback, or nothing. */
 export function retry(desk: Desk, name: StreamName, error: HandlerFailure): void {
-  const countsSnoozes = desk.group(name.group).hasDefaultRetries !== true;
-  const outcome = outcomeOf({ type: "threw", error }, { countsSnoozes });
+  const { hasDefaultRetries } = desk.group(name.group);
+  const whyCounted = hasDefaultRetries === undefined ? "release 0.5.0 or earlier has opened the group" : undefined;
+  const outcome = outcomeOf({ type: "threw", error }, { countsSnoozes: hasDefaultRetries !== true, whyCounted });
   const dueMs = error.retryAfterMs === undefined ? null : desk.facts.nowMs + error.retryAfterMs;
   desk.changeStream(name, { dueMs });
   if (outcome.type !== "failed") return desk.move(name, "stream.returned", error.message);

@@ -36,7 +36,7 @@ export function openGroup(
   desk.set("names", name, id);
   desk.set("settings", id, settings);
   desk.changeGroup(id, { ...FRESH_GROUP, name, sinceMs: desk.facts.nowMs, isSealed: streams !== null } satisfies Group);
-  if (hasDefaultRetries === true) desk.changeGroup(id, { hasDefaultRetries });
+  if (hasDefaultRetries !== undefined) desk.changeGroup(id, { hasDefaultRetries });
   if (settings.convergence === "checkpoint") desk.wake(`checkpoint ${id}`, settings.checkpointIntervalMs);
   return register(desk, id, streams ?? []) ?? { id, isNew: true, settings };
 }
