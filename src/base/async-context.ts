@@ -10,14 +10,26 @@ import { startScopes } from "./start-observer.js";
 import { userCodeObserver } from "./user-code-observer.js";
 import { userContext } from "./user-context.js";
 
-const loadScope = new AsyncResource("fractal-tree");
+/** The symbols under which a resource has the values of storages, before Node.js 24 and since. */
+const CONTEXT_KEYS: ReadonlySet<string | undefined> = new Set(["kResourceStore", "context_frame"]);
+
+const rootScope = emptyScope();
+
+/** A request may be the first to import the library, and Node.js has no public way to leave every storage. */
+function emptyScope(): AsyncResource {
+  const scope = new AsyncResource("fractal-tree");
+  for (const key of Object.getOwnPropertySymbols(scope)) {
+    if (CONTEXT_KEYS.has(key.description)) Reflect.set(scope, key, undefined);
+  }
+  return scope;
+}
 
 /**
  * Before Node.js 24, `enterWith` and `run` write their value into the current resource, so each call needs its own. One
- * that inherits from `loadScope` costs a fifth of a new resource, which would slow commands in one process by 8%.
+ * that inherits from `rootScope` costs a fifth of a new resource, which would slow commands in one process by 8%.
  */
-const inheritedScope = (): AsyncResource => Object.create(loadScope) as AsyncResource;
-const constructedScope = (): AsyncResource => loadScope.runInAsyncScope(() => new AsyncResource("fractal-tree"));
+const inheritedScope = (): AsyncResource => Object.create(rootScope) as AsyncResource;
+const constructedScope = (): AsyncResource => rootScope.runInAsyncScope(() => new AsyncResource("fractal-tree"));
 const newScope = canInherit() ? inheritedScope : constructedScope;
 
 /** False in a runtime whose `AsyncResource` has private fields. */
@@ -29,7 +41,7 @@ function canInherit(): boolean {
   }
 }
 
-/** Runs code in a new copy of the context in which the library was loaded. */
+/** Runs code in a new context, in which no storage has a value. */
 export function runInRootContext<Result>(code: () => Result): Result {
   return newScope().runInAsyncScope(code);
 }

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { runDetached } from "../../src/base/async-context.js";
 import { userCodeObserver } from "../../src/base/user-code-observer.js";
 
@@ -21,6 +21,16 @@ it("keeps a value of enterWith to the code that has set it", async () => {
     return user.getStore();
   });
   expect([readDetached(), user.getStore(), await own]).toEqual([undefined, undefined, "ada"]);
+});
+
+it("hides the value of the request that first imports the library", async () => {
+  vi.resetModules();
+  const lazy = await user.run("ada", () => import("../../src/base/async-context.js"));
+  const seen = await lazy.runDetached(async () => [
+    user.getStore(),
+    await Promise.resolve().then(() => user.getStore()),
+  ]);
+  expect(seen).toEqual([undefined, undefined]);
 });
 
 it("keeps the library's own values", () => {
