@@ -42,9 +42,12 @@ export class ChildLife implements SupervisedChild {
   killed = false;
   deadlineAtMs = Infinity;
   readyAtMs = Infinity;
+  /** What came first: a passed health check, or the end by failed ones. */
+  firstHealth: "passed" | "failed" | null = null;
 
   // The backoff
   history: RestartHistory = [];
+  unhealthyRuns = 0;
   attempt = 0;
   delayMs = 0;
   notBeforeMs = 0;
@@ -88,6 +91,7 @@ export class ChildLife implements SupervisedChild {
   /** The next failure is the first one again. */
   forgetFailures(): void {
     this.history = [];
+    this.unhealthyRuns = 0;
     this.attempt = 0;
     this.delayMs = 0;
   }
@@ -135,6 +139,7 @@ export class ChildLife implements SupervisedChild {
   #nextIncarnation(): void {
     this.generation++; // S2
     this.killed = false;
+    this.firstHealth = null;
     this.readyAtMs = Infinity;
   }
 

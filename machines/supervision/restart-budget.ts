@@ -2,12 +2,16 @@
  * How many restarts are left: of each child, and of its supervisor. One falling child must not use up what its siblings
  * may need, and many falling in turn must not go on for ever.
  */
+import type { ChildLife } from "./child-life.js";
 import { noteRestart, type RestartHistory, restartsLeft } from "./restart-intensity.js";
 import type { SupervisedChild } from "./supervised-child.js";
 import type { SupervisionDecision, SupervisorOptions } from "./supervision.js";
 
 /** Smallest default intensity of a supervisor. */
 const SUPERVISOR_INTENSITY_MIN = 10;
+
+/** The limit that a restart exceeds. */
+export type Excess = "child" | "supervisor" | "unhealthy";
 
 export class RestartBudget {
   readonly #options: SupervisorOptions;
@@ -29,13 +33,24 @@ export class RestartBudget {
     return { intensity: intensity ?? Math.max(SUPERVISOR_INTENSITY_MIN, this.#size()), periodMs };
   }
 
-  /** Counts a restart; returns whose intensity it exceeds. */
-  count(child: SupervisedChild, nowMs: number): "child" | "supervisor" | null {
+  /** Counts a restart; returns the limit that it exceeds. */
+  count(child: ChildLife, nowMs: number): Excess | null {
     const isTooManyOfChild = noteRestart(child.history, nowMs, this.child);
     const isShared = this.#options.intensity !== null || !this.#isIsolated(child);
     const isTooMany = isShared && noteRestart(this.#history, nowMs, this.supervisor);
     if (isTooManyOfChild) return "child";
-    return isTooMany ? "supervisor" : null;
+    if (isTooMany) return "supervisor";
+    if (this.#options.countsUnhealthyRuns !== true || child.firstHealth !== "failed") return null;
+    // With the default interval, one such run already outlasts the default period.
+    child.unhealthyRuns++;
+    const runsMax = Math.min(this.child.intensity, isShared ? this.supervisor.intensity : Infinity);
+    return child.unhealthyRuns > runsMax ? "unhealthy" : null;
+  }
+
+  describe(excess: Excess, child: ChildLife): string {
+    if (excess === "unhealthy") return `${child.unhealthyRuns} runs without a passed health check`;
+    const { intensity, periodMs } = this[excess];
+    return `more than ${intensity} restarts in ${periodMs} ms (${excess})`;
   }
 
   /** How long a child rests that has exceeded an intensity; null if the supervisor fails instead. */
@@ -45,8 +60,9 @@ export class RestartBudget {
   }
 
   left(child: SupervisedChild, nowMs: number): SupervisionDecision["budgetLeft"] {
+    const unhealthyLeft = Math.max(0, this.child.intensity - (child.unhealthyRuns ?? 0));
     return {
-      child: restartsLeft(child.history, nowMs, this.child),
+      child: Math.min(restartsLeft(child.history, nowMs, this.child), unhealthyLeft),
       supervisor: restartsLeft(this.#history, nowMs, this.supervisor),
     };
   }

@@ -91,6 +91,8 @@ export interface SupervisedChild {
   /** When its start or its end has taken too long, milliseconds. */
   deadlineAtMs: number;
   history: RestartHistory;
+  /** The runs since the last passed health check that failed checks have ended. */
+  unhealthyRuns?: number;
   attempt: number;
   delayMs: number;
   readyAtMs: number;

@@ -9,6 +9,8 @@ export interface SupervisorOptions {
   /** Restarts of one child borne within the period. */
   readonly childIntensity: number;
   readonly periodMs: number;
+  /** Whether runs that never passed their health check also count beyond the period. @default false */
+  readonly countsUnhealthyRuns?: boolean;
   readonly backoff: BackoffOptions;
   /** Running for so long, a child has recovered: its next failure begins with the shortest delay, milliseconds. */
   readonly stableMs: number;

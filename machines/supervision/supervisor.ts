@@ -13,7 +13,7 @@
 import { nextBackoffMs } from "./backoff.js";
 import { ChildLife, type LifeEvent, SIBLING_FAILED, type Trial } from "./child-life.js";
 import { type ChildPlan, isRestarted } from "./child-spec.js";
-import { RestartBudget } from "./restart-budget.js";
+import { type Excess, RestartBudget } from "./restart-budget.js";
 import { TurnOrder } from "./turn-order.js";
 import { causeOf, isActive, isEndingAsTold, isFailure, type SupervisedChild } from "./supervised-child.js";
 import type {
@@ -96,6 +96,7 @@ export class Supervisor {
     this.#budget.reset();
     for (const child of this.#order.all()) {
       child.history = [];
+      child.unhealthyRuns = 0;
       child.notBeforeMs = adoptUntilMs(child.plan.id);
       this.#order.sort(child);
       this.#wakeAt(child.notBeforeMs);
@@ -195,6 +196,14 @@ export class Supervisor {
     this.#send(child, { type: "child.ready" }, nowMs);
     this.#decide(child, { decision: "ready" }, nowMs);
     return this.#settle(nowMs, child);
+  }
+
+  /** The child has passed a health check, or has failed so many that it must end. */
+  healthChecked(id: string, generation: number, result: "passed" | "failed"): void {
+    const child = this.#order.get(id);
+    if (child?.generation !== generation) return; // S2
+    child.firstHealth ??= result;
+    if (result === "passed") child.unhealthyRuns = 0;
   }
 
   /** A process that nobody here started holds the path of a child that does not run. Returns null if it cannot be taken. */
@@ -508,10 +517,9 @@ export class Supervisor {
     if (sibling.state === "stopping") this.#hurry(sibling, nowMs);
   }
 
-  #exceeded(child: ChildLife, exit: SupervisedExit, excess: "child" | "supervisor", nowMs: number): void {
-    const { intensity, periodMs } = this.#budget[excess];
-    const limit = `${intensity} restarts in ${periodMs} ms`;
-    const reason = `restart intensity exceeded: more than ${limit} (${excess}), lastly of ${child.plan.id}: ${exit.reason}`;
+  #exceeded(child: ChildLife, exit: SupervisedExit, excess: Excess, nowMs: number): void {
+    const limit = this.#budget.describe(excess, child);
+    const reason = `restart intensity exceeded: ${limit}, lastly of ${child.plan.id}: ${exit.reason}`;
     this.#escalate(child, exit, reason, nowMs);
   }
 

@@ -186,8 +186,9 @@ async function watchHealth(
   node: Node,
   context: InnerStartContext,
 ): Promise<ChildExit | null> {
-  const failure = await untilUnhealthy(health, program.ending);
+  const failure = await untilUnhealthy(health, program.ending, () => context.healthChecked?.("passed"));
   if (failure === null) return null;
+  context.healthChecked?.("failed");
   // The node tells the watchers of its path. In an outage of the transport, it cannot tell the supervisor.
   node.fail(failure.reason, { code: failure.code });
   if (context.failed === undefined) program.kill();

@@ -36,10 +36,15 @@ export function resolveHealthCheck(option: ExecutableHealthCheck | undefined): H
 }
 
 /** Resolves with the program's failure after `failuresMax` failed checks in a row, or with null once `stopped` aborts. */
-export async function untilUnhealthy(health: HealthCheck, stopped: AbortSignal): Promise<HealthFailure | null> {
+export async function untilUnhealthy(
+  health: HealthCheck,
+  stopped: AbortSignal,
+  onPass: () => void,
+): Promise<HealthFailure | null> {
   let failures = 0;
   for await (const error of resultsOf(health, stopped)) {
     if (stopped.aborted) break;
+    if (error === null) onPass();
     failures = error === null ? 0 : failures + 1;
     if (failures < health.failuresMax) continue;
     const times = failures === 1 ? "" : ` ${failures} times in a row`;

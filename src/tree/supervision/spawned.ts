@@ -22,6 +22,8 @@ export interface InnerStartContext extends StartContext {
   readonly spawned?: (child: Spawned) => void;
   /** Has the supervisor stop the child within its `shutdown`, and count this as its exit. Absent like `spawned`. */
   readonly failed?: (exit: ChildExit) => void;
+  /** Reports a passed health check, or the failure that ends the child. Absent like `spawned`. */
+  readonly healthChecked?: (result: "passed" | "failed") => void;
   /** The limits of the child's subtree; null if that need not check them. Absent like `spawned`. */
   readonly timeLimits?: TimeLimits | null;
 }

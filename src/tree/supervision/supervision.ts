@@ -370,6 +370,7 @@ export class Supervision {
         random,
         args: spec.args,
         timeLimits: generation === 1 ? this.#port.checkTimeLimits(id) : null,
+        healthChecked: (result) => this.#machine.healthChecked(id, generation, result),
         failed: (exit) => this.#failed(id, incarnation, exit),
         ...(token !== null && { token }),
       },

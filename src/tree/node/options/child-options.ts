@@ -123,7 +123,13 @@ export interface SupervisionOptions {
   readonly intensity?: number;
   /** How many restarts of one child are allowed within `periodMs`. @default 3 */
   readonly childIntensity?: number;
-  /** The sliding window in which restarts are counted, milliseconds. @default 30_000 */
+  /**
+   * The sliding window in which restarts are counted, milliseconds.
+   *
+   * Unless it is given, runs that a `healthCheck` ends before any pass count until a check passes.
+   *
+   * @default 30_000
+   */
   readonly periodMs?: number;
   /** Delays before restarts. @default { baseMs: 100, maxMs: 30_000 } */
   readonly backoff?: Partial<BackoffOptions>;
@@ -354,6 +360,7 @@ export function resolveSupervision(
   return {
     ...resolved,
     isOfReplica,
+    countsUnhealthyRuns: typeof options.periodMs !== "number",
     appStartTimeoutMs: options[OF_REPLICA]?.startTimeoutMs ?? null,
     ...(isOfReplica && options.cooldownMs === undefined && { nonCriticalCooldownMs: REPLICA_COOLDOWN_MS }),
   };
