@@ -115,6 +115,10 @@ export class Work implements Workload {
     return this.#executor?.running ?? 0;
   }
 
+  get aborted(): Executor["aborted"] {
+    return this.#executor?.aborted ?? null;
+  }
+
   get queued(): number {
     return this.#executor?.queued ?? 0;
   }

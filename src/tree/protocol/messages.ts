@@ -311,6 +311,10 @@ export const UP_MESSAGES = {
     children: optional(uint),
     /** Stands for its version and what it serves: see `profileNumber`. */
     profile: optional(uint),
+    /** How long calls that timed out, or hang after a cancellation, were pending since `progress` grew. */
+    stalledMs: omittable(uint),
+    /** How often a handler has ended after a cancellation that left the sender idle. */
+    idleCancels: omittable(uint),
   }),
 
   "status.progress": unsequenced(Type.STATUS, 1, { commandId: id, value: bin }),

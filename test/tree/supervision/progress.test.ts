@@ -86,6 +86,33 @@ describe("required while calls run or wait", () => {
     });
   });
 
+  describe.each([{}, { host: {} }])("if calls have gaps: %o", (place) => {
+    test.each([
+      { ends: "timeout", obeys: false, callMs: 2_000, gapMs: 8_000, kills: 1 },
+      { ends: "timeout", obeys: true, callMs: 2_000, gapMs: 8_000, kills: 1 },
+      { ends: "timeout", obeys: true, callMs: 200, gapMs: 1_800, kills: 1 },
+      { ends: "timeout", obeys: false, callMs: 2_000, gapMs: 8_000, progresses: true, kills: 0 },
+      { ends: "cancel", obeys: false, callMs: 2_000, gapMs: 8_000, kills: 1 },
+      { ends: "cancel", obeys: true, callMs: 2_000, gapMs: 8_000, kills: 0 },
+      { ends: "cancel", obeys: true, callMs: 2_000, gapMs: 0, kills: 0 },
+    ])("only a hung child is killed: %o", async ({ ends, obeys, callMs, gapMs, progresses, kills }) => {
+      const work = (_: unknown, { signal }: { signal: AbortSignal }): Promise<void> =>
+        new Promise((_resolve, reject) => {
+          if (obeys) signal.addEventListener("abort", () => reject(new Error("aborted")));
+        });
+      const { world, shop, of, decisions } = await running({ withinMs: WITHIN_MS }, { ...place, commands: { work } });
+      for (let pendingMs = 0; pendingMs < 1.8 * WITHIN_MS; pendingMs += callMs) {
+        const caller = new AbortController();
+        void shop.tryCommand("a", "work", {}, ends === "timeout" ? { timeoutMs: callMs } : { signal: caller.signal });
+        await world.run(callMs);
+        caller.abort();
+        if (progresses === true) of("a").latest.progress();
+        await world.run(gapMs);
+      }
+      expect(only(decisions, "killed")).toHaveLength(kills);
+    });
+  });
+
   test("node.progress() counts", async () => {
     const { world, shop, of, decisions } = await running({ withinMs: WITHIN_MS }, { commands: { hang: forever } });
     void shop.tryCommand("a", "hang", {}, { timeoutMs: 3_600_000 });

@@ -33,6 +33,7 @@ import type { ContextCalls } from "../options/commands.js";
 import { otherVersions } from "../options/contract.js";
 import type { Measured } from "../options/instruments.js";
 import { guardSignal } from "../../../base/guarded-signal.js";
+import { AbortedCalls } from "./aborted-calls.js";
 import { Hold, type NodeHold, passesHold } from "./hold.js";
 import { LateHandlers } from "./late-handlers.js";
 import { toldBy } from "./told-failure.js";
@@ -80,6 +81,7 @@ class Entry implements Invocation {
   readonly handler: PreparedHandler;
   readonly deadlineAtMs: number;
   readonly timeoutMs: number;
+  readonly progressAtArrival: number;
   sink: CallSink;
   state: "new" | "held" | "queued" | "running" | "ended" = "new";
   /** Null unless it had to wait. */
@@ -105,6 +107,7 @@ class Entry implements Invocation {
     this.sink = accepted.sink;
     this.deadlineAtMs = accepted.deadlineAtMs;
     this.timeoutMs = accepted.timeoutMs;
+    this.progressAtArrival = core.progress;
     this.#core = core;
   }
 
@@ -187,6 +190,7 @@ export class Executor implements AlarmPort {
   #parked = 0;
   /** Made for the first handler that outlives its call. */
   #late: LateHandlers | null = null;
+  #aborted: AbortedCalls | null = null;
   /** Made for the first handler that returns a promise. */
   #await: ((entry: Entry, promise: PromiseLike<unknown>) => Promise<void>) | null = null;
 
@@ -217,6 +221,11 @@ export class Executor implements AlarmPort {
 
   get queued(): number {
     return this.#hold === null ? this.#queue.size : this.#queue.size + this.#hold.calls.size;
+  }
+
+  /** Null until a call has timed out or was cancelled. */
+  get aborted(): AbortedCalls | null {
+    return this.#aborted;
   }
 
   get underWay(): Iterable<Invocation & Pick<Entry, "state">> {
@@ -570,6 +579,7 @@ export class Executor implements AlarmPort {
 
   #fail(entry: Entry, thrown: unknown): void {
     if (entry.state !== "ended") this.#port.progressed(); // X6
+    if (entry.state === "ended") this.#aborted?.handlerEnded(entry);
     const error = toError(thrown);
     if (error instanceof InvalidInput) return this.#finish(entry, refused("INVALID_INPUT", error.message));
     this.#logFailure(entry, error);
@@ -611,8 +621,16 @@ export class Executor implements AlarmPort {
   }
 
   /** A long poll has no slot to keep, and the package's own handlers do none of the work that `concurrency` limits. */
-  #keepSlot(entry: Entry, outcome: Outcome): void {
+  #noteAbort(entry: Entry, outcome: Outcome): void {
     if (entry.isParked || isReservedName(entry.name)) return;
+    if (entry.state === "running") this.#keepSlot(entry, outcome); // X5
+    const waitsForLateHandler = entry.state === "queued" && (this.#late?.size ?? 0) > 0;
+    if (entry.state !== "running" && !waitsForLateHandler) return;
+    this.#aborted ??= new AbortedCalls(this.#core);
+    this.#aborted.add(entry, this.running + this.queued === 1);
+  }
+
+  #keepSlot(entry: Entry, outcome: Outcome): void {
     this.#late ??= new LateHandlers(this.#core);
     this.#late.add(entry, () => {
       entry.sink.handlerEnded?.(outcome, entry.id);
@@ -623,7 +641,7 @@ export class Executor implements AlarmPort {
   /** The first outcome counts: a handler that ends after its deadline or cancellation only frees its slot. */
   #finish(entry: Entry, outcome: Outcome): void {
     if (entry.state === "ended") return this.#late?.free(entry); // X2
-    if ((outcome === EXPIRED || outcome === CANCELLED) && entry.state === "running") this.#keepSlot(entry, outcome); // X5
+    if (outcome === EXPIRED || outcome === CANCELLED) this.#noteAbort(entry, outcome);
     if (entry.state === "queued") this.#queue.delete(entry.id);
     else if (entry.state === "held") this.#hold?.calls.delete(entry);
     entry.state = "ended";

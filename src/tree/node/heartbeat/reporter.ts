@@ -31,6 +31,7 @@ export interface Workload {
   /** Handlers of commands that run, and commands that wait for one. */
   readonly running: number;
   readonly queued: number;
+  readonly aborted: { readonly stalledMs: number; readonly idleCancels: number } | null;
   /** New commands are refused. */
   readonly isDraining: boolean;
   /** Commands wait for an operator. */
@@ -118,6 +119,7 @@ export class Reporter {
       progress: core.progress,
       children: children.size,
       profile: work.profileNumber,
+      ...(work.aborted && { stalledMs: work.aborted.stalledMs, idleCancels: work.aborted.idleCancels }),
     };
   }
 }
