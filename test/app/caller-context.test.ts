@@ -239,6 +239,35 @@ describe("a node", () => {
         start: inProcess(({ path, transport }) => read("starter", id) && createNode({ path, transport })),
       }),
     );
+    expect(seenAt("starter")).toEqual(USERS);
+  });
+
+  test("starts a waiting child without the value of the caller whose child has failed", async () => {
+    const supervision = { strategy: "one_for_all" } as const;
+    await using node = createNode({ path: "shop", transport: memoryTransport(), supervision, logger: "silent" });
+    await node.start();
+    const start = inProcess(({ id, path, transport }) => {
+      read("starter", id);
+      if (id === USERS[0]) throw new Error("no database");
+      return createNode({ path, transport });
+    });
+    await asEach((id) => node.startChild({ id, start }).catch(String));
     expect(await leaksAt("starter")).toEqual([]);
+  });
+
+  test("keeps a value that authorize sets from the next call", async () => {
+    const authorize = ({ name }: { readonly name: string }): boolean => {
+      read("authorize", name);
+      user.enterWith(name);
+      return true;
+    };
+    const transport = memoryTransport();
+    const commands = Object.fromEntries(USERS.map((name) => [name, () => name]));
+    await using root = createNode({ path: "shop", transport, authorize });
+    await using web = createNode({ path: "shop.web", transport });
+    await using bank = createNode({ path: "shop.bank", transport, commands });
+    for (const node of [root, web, bank]) await node.start();
+    await asEach((name) => web.call("shop.bank", name, null));
+    expect(await leaksAt("authorize")).toEqual([]);
   });
 });

@@ -4,6 +4,7 @@
  * The machine in `machines/supervision/supervisor.ts` decides who runs. Only the order in which a node ends all its children is set here, in
  * `endAll`.
  */
+import { runDetached } from "../../base/async-context.js";
 import type { Logger } from "../../base/logging/logger.js";
 import type { Trial } from "../../../machines/supervision/child-life.js";
 import type { ChildPlan } from "../../../machines/supervision/child-spec.js";
@@ -148,7 +149,7 @@ export class Supervision {
 
   declare(spec: OwnedSpec, options?: { readonly isTrial: boolean }): void {
     this.#specs.set(spec.plan.id, spec);
-    this.#do(this.#machine.declare(spec.plan, this.nowMs, options));
+    this.#do(this.#machine.declare(spec.plan, this.nowMs, options), spec.plan.id);
   }
 
   /** Starts the children that are to run. */
@@ -219,7 +220,7 @@ export class Supervision {
   }
 
   restart(id: string): void {
-    this.#do(this.#machine.restart(id, this.nowMs));
+    this.#do(this.#machine.restart(id, this.nowMs), id);
   }
 
   renew(id: string, reason: string): void {
@@ -318,18 +319,20 @@ export class Supervision {
     if (this.isActive(id)) await this.#waits.until(id, () => !this.isActive(id));
   }
 
-  #do(actions: readonly SupervisorAction[]): void {
-    for (const action of actions) this.#act(action);
+  /** Only the child that the caller has asked for, `requestedId`, starts in the caller's asynchronous context. */
+  #do(actions: readonly SupervisorAction[], requestedId?: string): void {
+    for (const action of actions) this.#act(action, requestedId);
     this.#setTimer(this.#isClosed ? Infinity : this.#machine.wakeAtMs);
     this.#holdDate();
     this.#port.stepped();
   }
 
-  #act(action: SupervisorAction): void {
+  #act(action: SupervisorAction, requestedId?: string): void {
     const port = this.#port;
     switch (action.type) {
       case "child.start":
-        return this.#start(action.id, action.generation);
+        if (action.id === requestedId) return this.#start(action.id, action.generation);
+        return runDetached(() => this.#start(action.id, action.generation));
       case "child.stop":
         return this.#stop(
           action.id,

@@ -1,6 +1,6 @@
 /** Whether a node lets a call pass that comes from, or goes to, another branch of the tree: its user's rule decides. */
 import { type Outcome, refused } from "../../calls/call.js";
-import { callUser } from "../../../base/mishaps.js";
+import { callListener } from "../../../base/mishaps.js";
 import { pathBelow } from "../../protocol/path.js";
 import type { NodeCore } from "../core/core.js";
 import type { PassingCall } from "../options/options.js";
@@ -17,7 +17,7 @@ export function refusalBy(core: NodeCore, call: PassingCall): Outcome | null {
     // One that is asynchronous by mistake allows nothing, and may throw later.
     return answer;
   };
-  callUser(ask, call, complain);
+  callListener(ask, call, complain);
   if (isAllowed) return null;
   const caller = call.caller ?? "an unidentified node";
   return refused("FORBIDDEN", `${core.path} does not let ${caller} call ${call.path}: its option authorize decides`);
