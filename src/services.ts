@@ -79,7 +79,7 @@ export type {
 } from "./tasks/task-api.js";
 export type { TaskRateLimit, TaskRetry } from "./tasks/task-policies.js";
 export type { StoredError } from "../machines/state/stored-error.js";
-export type { ClaimedTask, FailTaskOptions, RunningTask } from "./tasks/claimed-task.js";
+export type { ClaimedTask, FailTaskOptions, RunningTask, TaskContext } from "./tasks/claimed-task.js";
 export type { TypedEntry, TypedStore, TypedVersion } from "./coordination/store/typed-store.js";
 export type { Blocker, BlockerOptions, OpenBlocker, Severity } from "./tasks/task-blockers.js";
 export type { TaskOptions, WorkOptions } from "./tasks/task-options.js";

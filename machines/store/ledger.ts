@@ -40,6 +40,8 @@ export interface Memory {
 
 /** Workflows keep their runs below this prefix, as binary values. */
 export const WORKFLOWS_PREFIX = "ft/workflows/";
+/** Without a backlog, tasks keep their checkpoints below this prefix, as binary values. */
+export const CHECKPOINTS_PREFIX = "ft/checkpoints/";
 
 const BEGIN: Progress = { revision: 0, oldest: 0, first: 1, last: 0, bytes: 0, pastBytes: 0 };
 
@@ -117,7 +119,7 @@ export class Ledger extends Draft<StoreNotice> {
     removeKey(this, key);
     this.delete("keys", key);
     this.set("deleted", key, this.#progress.last);
-    if (key.startsWith(WORKFLOWS_PREFIX)) this.#eraseRun(key);
+    if (key.startsWith(WORKFLOWS_PREFIX) || key.startsWith(CHECKPOINTS_PREFIX)) this.#erasePast(key);
   }
 
   /** Ends the decision: the host is told what has changed. */
@@ -159,8 +161,8 @@ export class Ledger extends Draft<StoreNotice> {
     return version;
   }
 
-  /** Replaces a deleted run's past values by null: an idle store would keep them for ever. */
-  #eraseRun(key: string): void {
+  /** Replaces the past values of a deleted run or checkpoint by null: an idle store would keep them for ever. */
+  #erasePast(key: string): void {
     const bytes = bytesOfText(key);
     let place = rowAt(this, this.#progress.last)?.previous;
     for (let row = rowAt(this, place); row?.version.value instanceof Uint8Array; row = rowAt(this, place)) {

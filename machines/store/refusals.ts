@@ -1,7 +1,7 @@
 /** Why the store refuses a request, and what to do instead. Each refusal names the field, its value and the rule. */
 import type { Refusal } from "../state/log-machine.js";
 import { bytesOfData } from "../state/plain-data.js";
-import { type Ledger, type Progress, WORKFLOWS_PREFIX } from "./ledger.js";
+import { CHECKPOINTS_PREFIX, type Ledger, type Progress, WORKFLOWS_PREFIX } from "./ledger.js";
 import type { StoreOperation, StoreOptions } from "./requests.js";
 
 export type StoreRefusalCode =
@@ -24,6 +24,8 @@ export interface StoreRefusal extends Refusal {
 export type StoreLimits = Required<StoreOptions>;
 
 const KEY_LENGTH_MAX = 512;
+/** Checkpoints leave the rest of the store to workflows, which would wait for space, and to users' keys. */
+const CHECKPOINTS_SHARE = 0.75;
 
 interface Fault {
   readonly field: string;
@@ -94,6 +96,24 @@ export function refuseSize(ledger: Ledger, { keysMax, bytesMax }: StoreLimits): 
   if (bytes <= bytesMax || !ledger.hasGrown("bytes")) return null;
   const fault = { field: "bytes", value: bytes, rule: `must be at most ${bytesMax} in all (bytesMax)` };
   return refuse("STORE_FULL", { ...fault, advice: "delete some keys, or raise the limit at the host" });
+}
+
+/** After everything was written: whether a checkpoint has used the space that is reserved for other work. */
+export function refuseCheckpoint(
+  ledger: Ledger,
+  operations: readonly StoreOperation[],
+  limits: StoreLimits,
+): StoreRefusal | null {
+  if (!operations.some(({ type, key }) => type === "put" && key.startsWith(CHECKPOINTS_PREFIX))) return null;
+  const used = { bytes: ledger.progress.bytes, keys: ledger.size("keys") };
+  for (const field of ["bytes", "keys"] as const) {
+    const max = Math.floor(CHECKPOINTS_SHARE * limits[`${field}Max`]);
+    if (used[field] <= max) continue;
+    const rule = `in the store must be at most ${max} for a checkpoint (three quarters of ${field}Max)`;
+    const advice = `delete dead and cancelled tasks, raise the store's ${field}Max, or use PostgreSQL`;
+    return refuse("STORE_FULL", { field, value: used[field], rule, advice });
+  }
+  return null;
 }
 
 /** While the root's memory is full, only deletions and the writes of workflows go on. */

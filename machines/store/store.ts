@@ -15,7 +15,14 @@
 import type { Decision, Effects, Facts, LogMachine, Proposal, Refusal, Tables } from "../state/log-machine.js";
 import { Ledger, latestOf, progressOf } from "./ledger.js";
 import { changesSince, healthOf, historyOf, listKeys } from "./reading.js";
-import { refuseKey, refuseOperations, refuseSize, refuseWhenFull, type StoreLimits } from "./refusals.js";
+import {
+  refuseCheckpoint,
+  refuseKey,
+  refuseOperations,
+  refuseSize,
+  refuseWhenFull,
+  type StoreLimits,
+} from "./refusals.js";
 import type { StoreAnswer, StoreNotice, StoreOperation, StoreOptions, StoreRequest, StoreResult } from "./requests.js";
 import { carryOut, holds } from "./transaction.js";
 import { endWatches, unwatch, watch, watchesOf } from "./watching.js";
@@ -119,7 +126,10 @@ function settle(
   const memory = whyFull === undefined ? limits : { ...limits, pastBytesMax: 0 };
   const results = carryOut(ledger, operations, lease);
   if ("refusal" in results) return results;
-  const refusal = refuseSize(ledger, limits) ?? (isOutOfMemory ? refuseWhenFull(operations, whyFull) : null);
+  const refusal =
+    refuseCheckpoint(ledger, operations, limits) ??
+    refuseSize(ledger, limits) ??
+    (isOutOfMemory ? refuseWhenFull(operations, whyFull) : null);
   if (refusal !== null) return { refusal };
   return ledger.close(memory).answering(toAnswer(results, ledger.progress.revision));
 }

@@ -3,11 +3,13 @@ import { spokenDuration } from "../state/spoken-duration.js";
 import type { Board, Worker } from "./board.js";
 import { assign, refill } from "./claims.js";
 import { closeClaim, endTask, failAttempt, releaseClaim, revoke, snoozeAttempt } from "./ends.js";
+import { resetInterruptions } from "./interruptions.js";
 import { beginWindow } from "./rate-limits.js";
 import { refuseClaimant, refuseFull, refuseValue, staleToken, unknownTask, unknownWorker } from "./refusals.js";
 import type { ClaimName, RequestOf, TaskAnswer, TaskOutcome } from "./requests.js";
 import { type Claim, toLoadRow } from "./rows.js";
 import { NOTED } from "./short-forms.js";
+import { takeWake } from "./wakes.js";
 
 const VOID: TaskAnswer = { type: "claim.void" };
 
@@ -78,7 +80,8 @@ export function settle(board: Board, request: RequestOf<"task.complete" | "task.
 }
 
 function snooze(board: Board, claim: Claim, delayMs: number): TaskAnswer {
-  snoozeAttempt(board, board.task(claim.task), delayMs);
+  const isWoken = takeWake(board, claim.task); // TK20
+  snoozeAttempt(board, board.task(claim.task), isWoken ? 0 : delayMs);
   closeClaim(board, claim, "left");
   return { type: "claim.snoozed" };
 }
@@ -98,6 +101,7 @@ export function report(board: Board, request: RequestOf<"task.begin" | "task.pro
   if (claim.isVoid) return VOID;
   if (request.type === "task.progress") return progress(board, claim, request.progress);
   if (request.type === "task.overdue") timeOut(board, claim);
+  else if (request.hasAdvanced === true) resetInterruptions(board, claim.task);
   else board.setClaim({ ...claim, isOffer: false });
   return NOTED;
 }

@@ -52,6 +52,8 @@ export interface TaskDescription extends TaskSummary {
   /** Attempts that ended with their worker. */
   readonly interruptions: number;
   readonly progress?: unknown;
+  /** The names of its checkpoints, oldest first. Only `explain` gives them, and only if there are any. */
+  readonly checkpoints?: readonly string[];
   /** The latest failures, oldest first. */
   readonly failures: readonly TaskFailure[];
 }

@@ -40,6 +40,7 @@ export function endTask(board: Board, id: string, { state, message, by = null, r
   if (stand.state === "running") stopRunning(board, task, stand);
   else stopWaiting(board, task, stand);
   forgetRetrying(board, id, stand);
+  board.drop("woken", id);
   endLatest(board, task, state !== "completed");
   const plain: TaskEnd = { type: "task.ended", id, state, round: stand.round, message, by, result };
   const whole = failure === undefined ? plain : { ...plain, failure };

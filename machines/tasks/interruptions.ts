@@ -15,6 +15,8 @@ import type { Claim } from "./rows.js";
 
 /** How long the claims of a replaced lease wait for `task.resume`, in milliseconds. Older workers never send it. */
 const RESUME_MS = 5_000;
+/** A handler that stores a checkpoint with a new name and then kills its process must still end. */
+const RESETS_MAX = 20;
 const REPLACED = "replaced";
 const RESTARTED = "restarted";
 
@@ -28,6 +30,8 @@ interface Interrupted {
   readonly leases: readonly string[];
   /** The latest interruption was a restart of an application on a folder. */
   readonly isRestart?: boolean;
+  /** How often a new checkpoint has reset the count of interruptions. */
+  readonly resets?: number;
 }
 
 /** The end of this lease counts as no crash. */
@@ -64,6 +68,21 @@ export function recordInterruption(board: Board, { task, lease, token, isVoid, i
   const row = interruptedOf(board, task) ?? { createdMs, round, firstToken: token, leases: [] };
   const isRestart = board.get("doubted", lease) === RESTARTED;
   board.set("interrupted", task, isOffer ? row : { ...row, leases: [...row.leases, lease], isRestart });
+}
+
+/** The task has stored a new checkpoint since its last interruption. */
+export function resetInterruptions(board: Board, id: string): void {
+  const row = interruptedOf(board, id);
+  const resets = (row?.resets ?? 0) + 1;
+  if (resets > RESETS_MAX) return;
+  if (row !== undefined) board.set("interrupted", id, { ...row, leases: [], resets });
+  board.setStand(id, { ...board.stand(id), interruptions: 0 });
+}
+
+/** Keeps workers from reporting the outcome of an attempt that has begun by now under a later claim. */
+export function forbidAdoption(board: Board, id: string): void {
+  const row = interruptedOf(board, id);
+  if (row !== undefined) board.set("interrupted", id, { ...row, firstToken: board.token() });
 }
 
 /** Returns the lowest token of an attempt that a worker may adopt for this task, if any was interrupted. */

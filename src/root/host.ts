@@ -30,8 +30,10 @@ import { Feeder } from "../tasks/backlog/feeder.js";
 import { assertEmptyBacklog } from "../tasks/backlog/missing-backlog.js";
 import { backlogReports } from "../tasks/backlog/reports.js";
 import type { BacklogParts } from "../tasks/backlog/table.js";
+import { isCheckpointRequest } from "../tasks/checkpoints/requests.js";
 import { clockReports } from "./clock-reports.js";
 import {
+  type Asked,
   type Gone,
   type hostContract,
   type HostStatus,
@@ -63,6 +65,7 @@ import type { NodeCore } from "../tree/node/core/core.js";
 import { deathEvidenceOf, type FormerRoot, setFormerRoot, type Suspect } from "../tree/node/core/death-evidence.js";
 import { expectReplicas } from "../tree/node/core/expected-replicas.js";
 import { type FolderLockKind, Restart } from "./restart.js";
+import { RootCheckpoints } from "./root-checkpoints.js";
 import type { RootSettings } from "./root-settings.js";
 import { ScheduleReports } from "./schedule-reports.js";
 import { StorePushes } from "../coordination/host/store-pushes.js";
@@ -105,6 +108,7 @@ export class Host {
   readonly #schedules: ScheduleReports;
   readonly #queue: QueueMonitor;
   readonly #feeder: Feeder | null;
+  readonly #checkpoints: RootCheckpoints;
   readonly #answers: ReadAnswers;
   readonly #leases: LeaseBook;
   readonly #restart: Restart | null;
@@ -140,6 +144,13 @@ export class Host {
     });
     this.#look = new Alarm({ clock: node.clock, wake: (nowMs) => this.#endSilent(nowMs) });
     this.#feeder = port.backlog === undefined ? null : this.#feederOf(port.backlog);
+    this.#checkpoints = new RootCheckpoints({
+      node,
+      inBacklog: port.backlog?.checkpoints,
+      read: (asked) => this.#ask(asked, node.path),
+      write: (asked) => this.#decide(this.#guarded(this.#decisions.own(asked))),
+      isRepeatable: (code) => REPEATABLE.has(code),
+    });
   }
 
   /** Goes on where the host before it has ended. @throws LogTooNewError, LogUnavailableError, TermOverError */
@@ -260,6 +271,7 @@ export class Host {
     this.#look.stop();
     this.#alarms.close();
     this.#queue.close();
+    this.#checkpoints.close();
     this.#feeder?.close();
     for (const forget of this.#forget) forget();
   }
@@ -305,11 +317,18 @@ export class Host {
 
   async #read(read: Read, caller: string | null): Promise<ReadAnswer> {
     if (read.service === PARTS) return this.#answers.next(read, caller);
+    const { service, request } = read;
+    const isAboutCheckpoints = service === "tasks" && isCheckpointRequest(request);
+    const outcome = await (isAboutCheckpoints ? this.#checkpoints.answer(request) : this.#ask(read, caller));
+    return this.#answers.fit(outcome, read, caller);
+  }
+
+  #ask(read: Asked, caller: string | null): Promise<Outcome> {
     const { term } = this.#port;
     const ask = this.#decisions.ask(read, caller);
     const feeder = read.service === "tasks" ? this.#feeder : null;
     const asking = feeder?.withRows(read.request as TaskRequest, "", (withRows) => term.decide(withRows(ask)));
-    return this.#answers.fit(await (asking ?? term.decide(ask)), read, caller);
+    return asking ?? term.decide(ask);
   }
 
   #propose(proposed: Proposed, proposal: Proposal, caller: string | null): Promise<Outcome | Gone> {
@@ -435,6 +454,7 @@ export class Host {
       if (notice.service === SETTINGS) this.#settingsChanged(notice.content as { readonly applied: AppliedSettings });
     }
     this.#queue.changed();
+    this.#checkpoints.changed();
     this.#feeder?.changed();
   }
 

@@ -6,7 +6,7 @@ import type { Assignment, RequestOf } from "../../machines/tasks/requests.js";
 import { runDetached } from "../base/async-context.js";
 import { waitOptionsOf } from "../base/async/deadline.js";
 import type { Registry } from "../tree/calls/registry.js";
-import { TaskRevokedError } from "../base/errors.js";
+import { NodeEndedError, TaskRevokedError, WrongStateError } from "../base/errors.js";
 import { abandonHandler, type AwaitedHandler, logLeftBehind } from "../tree/node/core/abandoned-handlers.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { ActivityEnd } from "../tree/node/options/activity.js";
@@ -21,6 +21,10 @@ import { isManual, runAsWork, setLimit } from "../base/time/manual-clock.js";
 import type { HostWaitOptions } from "../coordination/client/client.js";
 import { logFailure } from "./attempt-log.js";
 import type { BoardLine } from "./board-line.js";
+import { AttemptStorage } from "./checkpoints/attempt-storage.js";
+import type { CheckpointClient } from "./checkpoints/checkpoint-client.js";
+import { Checkpoints } from "./checkpoints/checkpoints.js";
+import { checkpointOwner } from "./checkpoints/storage.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import type { Isolated, Isolation } from "./isolation.js";
 import type { LocalAttempts } from "./local-attempts.js";
@@ -61,8 +65,19 @@ export interface RunningTask<Input = unknown> {
   readonly blocked: (options: BlockerOptions, wait?: HostWaitOptions) => Promise<unknown>;
 }
 
+/** All that a handler gets. Later releases may add members, so build one for a test with `runningTask`. */
+export interface TaskContext<Input = unknown> extends RunningTask<Input> {
+  /**
+   * Runs `work`, stores its result, and resolves with a copy. Later attempts get that copy without running `work`. An
+   * error is not stored, and a crash before the write repeats `work`. A name must mean the same in every attempt.
+   *
+   * @throws HandlerError (`DUPLICATE_CHECKPOINT`, `INVALID_CHECKPOINT`), the reason of an aborted `signal`, what `work` throws
+   */
+  readonly checkpoint: <Value>(name: string, work: () => Value | PromiseLike<Value>) => Promise<Value>;
+}
+
 /** A task that was claimed by hand. `await using` gives it back unless it was completed or failed. */
-export interface ClaimedTask<Input = unknown> extends RunningTask<Input>, AsyncDisposable {
+export interface ClaimedTask<Input = unknown> extends TaskContext<Input>, AsyncDisposable {
   /** @throws TaskRevokedError, RequestRefusedError (`TOO_LARGE`, `STALE_TOKEN`), LeaseLostError */
   complete(result?: unknown, wait?: HostWaitOptions): Promise<void>;
   /** Fails the attempt. Another one follows, unless the failure is final or this was the last. `snooze(ms)` is no failure. */
@@ -85,6 +100,8 @@ const CLOSING_MS = 1_000;
 type Closing = RequestOf<"task.complete" | "task.fail" | "task.release">;
 
 export interface ClaimOwner {
+  /** The node is stopping, and waits for the handlers of this worker. */
+  readonly isNodeDraining: boolean;
   /** The worker has it no more. */
   closed(): void;
 }
@@ -96,6 +113,7 @@ export interface ClaimPort {
     readonly isolation: Isolation;
     readonly claims: Registry<Claim, number>;
     readonly attempts: LocalAttempts<Claim>;
+    readonly checkpoints: CheckpointClient;
     resumed(): Promise<void>;
     readInput(id: string): Promise<unknown>;
   };
@@ -114,7 +132,7 @@ export class Claim implements ClaimedTask {
   input: unknown;
   /** It reports a failure that was logged under an earlier lease. */
   isFailureLogged = false;
-  /** The handler has read `signal`, so an abort may cut its result short. */
+  /** The handler has read `signal`, or a checkpoint has thrown its reason, so an abort may cut its result short. */
   hasTakenSignal = false;
   /** When the task was cancelled or timed out, by the node's monotonic clock; null unless this process knows of that. */
   revokedAtMs: number | null = null;
@@ -142,6 +160,8 @@ export class Claim implements ClaimedTask {
   #closing: Closing["type"] | null = null;
   #timeout: Timer | null = null;
   #progress: ProgressReporter | null = null;
+  #checkpoints: Checkpoints | null = null;
+  #checkpointStorage: AttemptStorage | null = null;
 
   constructor(port: ClaimPort) {
     const { id, type, attempt, token, input, attemptsMax = 0, createdMs = 0 } = port.assignment;
@@ -221,6 +241,7 @@ export class Claim implements ClaimedTask {
 
   abort(reason: unknown): void {
     (this.#abort ??= guardedController(`task ${this.id}`)).abort(reason);
+    if (reason instanceof TaskRevokedError) this.#checkpointStorage?.revoke(reason);
     if (reason instanceof TaskRevokedError) this.revokedAtMs ??= this.#port.crew.board.clock.now();
     // A handler that goes on without its lease may get the task back, and must still time out.
     else if (!this.#isHandled || codeOf(reason) !== "LEASE_LOST") this.#stopTimeout();
@@ -394,6 +415,47 @@ export class Claim implements ClaimedTask {
     return askForHelp(crew.followed, { line, name, worker: assignment.worker, claim: assignment }, options, wait);
   };
 
+  readonly checkpoint: TaskContext["checkpoint"] = (name, work) =>
+    (this.#checkpoints ??= this.#openCheckpoints()).run(name, work);
+
+  #openCheckpoints(): Checkpoints {
+    const { board, checkpoints } = this.#port.crew;
+    const storage = new AttemptStorage({
+      clock: board.clock,
+      owner: checkpointOwner(this.id, this.createdAtMs),
+      token: this.token,
+      signal: this.signal,
+      nodeEnded: checkpoints.nodeEnded,
+      locate: () => checkpoints.locate(this.#port.line),
+      reportAdvance: () => this.#reportAdvance(),
+    });
+    this.#checkpointStorage = storage;
+    return new Checkpoints({
+      read: () => storage.read(),
+      write: (name, value) => storage.write(name, value),
+      assertActive: () => this.#assertActive(),
+      handOverIfStopping: () => {
+        if (this.#port.owner.isNodeDraining)
+          this.abort(new NodeEndedError(board.path, "another worker continues the task from its checkpoints"));
+      },
+    });
+  }
+
+  #assertActive(): void {
+    const { signal } = this;
+    if (signal.aborted) this.hasTakenSignal = true;
+    signal.throwIfAborted();
+    if (this.#closing !== null || !this.isOpen || (this.#isHandled && !this.#isRunning))
+      throw new WrongStateError(`the attempt at task ${this.id} has ended: await each checkpoint before that`);
+  }
+
+  /** Only an offer follows an interruption, which a new checkpoint resets. */
+  async #reportAdvance(): Promise<void> {
+    const { assignment, line } = this.#port;
+    if (assignment.isOffer !== true) return;
+    await line.propose({ type: "task.begin", token: this.token, hasAdvanced: true }).catch(unlessOver);
+  }
+
   complete(result?: unknown, wait?: HostWaitOptions): Promise<void> {
     return wait === undefined
       ? this.#complete(result)
@@ -460,11 +522,14 @@ export class Claim implements ClaimedTask {
     const { line, assignment } = this.#port;
     this.#closing = closing.type;
     try {
+      if (this.#checkpointStorage?.isWriting === true) await this.#checkpointStorage.flush();
       const { type } = await (closing.type === "task.release"
         ? line.propose(closing)
         : line.proposeEnd(closing, assignment.worker, this.#startPosition));
       if (type !== "claim.void")
         this.#measured?.end(type === "claim.snoozed" ? { status: "released" } : endOf(closing));
+      if (this.#checkpointStorage !== null && closing.type === "task.complete" && type !== "claim.void")
+        await this.#checkpointStorage.remove();
       this.#end();
       return type !== "claim.void";
     } catch (error) {
@@ -500,8 +565,8 @@ export class Claim implements ClaimedTask {
 }
 
 /** Returns a handler's argument as a plain object, so that `{ ...task }` copies every field. */
-function runningTaskOf(claim: Claim): RunningTask {
-  const { id, type, input, meta, attempt, attemptsMax, createdAtMs, token, progress, blocked } = claim;
+function runningTaskOf(claim: Claim): TaskContext {
+  const { id, type, input, meta, attempt, attemptsMax, createdAtMs, token, progress, blocked, checkpoint } = claim;
   return {
     id,
     type,
@@ -513,6 +578,7 @@ function runningTaskOf(claim: Claim): RunningTask {
     token,
     progress,
     blocked,
+    checkpoint,
     get signal(): AbortSignal {
       claim.hasTakenSignal = true;
       return claim.signal;

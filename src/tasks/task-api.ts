@@ -165,7 +165,12 @@ export interface Tasks {
    */
   reschedule(id: string, options: RescheduleOptions, wait?: HostWaitOptions): Promise<boolean>;
   /**
-   * Deletes an ended task with its input, result and failures, and frees its id and idempotency key. Resolves with
+   * Makes a delayed task due now. If the task is running, its next `snooze` ends at once. Record what the task waits for
+   * before you wake it. An ended or unknown task is ignored.
+   */
+  wake(id: string, wait?: HostWaitOptions): Promise<void>;
+  /**
+   * Deletes an ended task with its input, result, checkpoints and failures, and frees its id and idempotency key. Resolves with
    * whether the task existed. The audit log keeps its entries about the task until `trailMs` has passed.
    *
    * @throws RequestRefusedError (`NOT_ENDED`; `STILL_AWAITED` if an actor or a workflow step still waits for its result; `ROOT_TOO_OLD`)

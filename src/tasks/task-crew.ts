@@ -7,6 +7,7 @@ import { codeOf } from "../base/mishaps.js";
 import { onAbort } from "../base/shared-listeners.js";
 import { BatchedReads } from "./batched-reads.js";
 import type { BoardLine } from "./board-line.js";
+import type { CheckpointClient } from "./checkpoints/checkpoint-client.js";
 import { Claim, type ClaimOwner } from "./claimed-task.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import { Isolation } from "./isolation.js";
@@ -28,6 +29,7 @@ const FORMER_LEASES_MAX = 64;
 export class Crew {
   readonly board: RemoteBoard;
   readonly followed: FollowedTasks;
+  readonly checkpoints: CheckpointClient;
   readonly isolation: Isolation;
   /** Those that are not closed, by id. */
   readonly members = new Map<string, CrewMember>();
@@ -46,9 +48,10 @@ export class Crew {
   #formerLeases: readonly string[] = [];
   #resuming: Promise<void> = Promise.resolve();
 
-  constructor(board: RemoteBoard, followed: FollowedTasks) {
+  constructor(board: RemoteBoard, followed: FollowedTasks, checkpoints: CheckpointClient) {
     this.board = board;
     this.followed = followed;
+    this.checkpoints = checkpoints;
     this.isolation = new Isolation(board.clock);
     this.attempts = new LocalAttempts(board.node);
     this.#inputs = new BatchedReads(board, () => Math.ceil((this.#watched?.lease.batchBytes ?? 1) / this.#inputBytes));

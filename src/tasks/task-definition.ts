@@ -10,7 +10,7 @@ import { HandlerError } from "../tree/node/options/handler-error.js";
 import type { Signature } from "../tree/node/options/operation.js";
 import { validate } from "../tree/node/options/schema-issues.js";
 import { callable, known, positiveInteger, record } from "../base/option-checks.js";
-import type { RunningTask } from "./claimed-task.js";
+import type { TaskContext } from "./claimed-task.js";
 import { withDefaults } from "./declared-defaults.js";
 import { withOwnSlots } from "./own-slots.js";
 import { hasLimits, inheritedBy, limitsIn, mergeOptions } from "./task-defaults.js";
@@ -65,7 +65,7 @@ export interface TaskDefinition<Input, Result, Taken = Input, Returned = Result,
    * @throws InvalidOptionError
    */
   handler(
-    run: (task: RunningTask<Taken>) => Returned | PromiseLike<Returned>,
+    run: (task: TaskContext<Taken>) => Returned | PromiseLike<Returned>,
     options?: {
       /**
        * Gives the type this many slots of its own in each replica or worker. It then uses no others.
@@ -111,7 +111,7 @@ export function task<Input, Result, Taken, Returned, Errors>(
     input,
     output,
     defaults: { ...defaults },
-    handler: (run: (task: RunningTask<Taken>) => unknown, options = {}) => ({
+    handler: (run: (task: TaskContext<Taken>) => unknown, options = {}) => ({
       [name]: withOptions(validating(callable<TaskHandler>("handler", run), input, output), defaults, options),
     }),
   });

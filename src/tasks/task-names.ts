@@ -9,7 +9,7 @@ function isShortText(text: string): boolean {
   return typeof text === "string" && text !== "" && text.length <= TASK_NAME_LENGTH_MAX && text.isWellFormed();
 }
 
-/** The key of a limit, which is often made of users' data and may have line breaks. @throws InvalidOptionError */
+/** The key of a limit or the name of a checkpoint, which is often made of users' data and may have line breaks. @throws InvalidOptionError */
 export function limitKey(option: string, key: string): string {
   if (isShortText(key)) return key;
   throw new InvalidOptionError(option, key, `a string of 1 to ${TASK_NAME_LENGTH_MAX} characters`);

@@ -71,6 +71,7 @@ const REGISTER_PAUSE_MS = 2_000;
 export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, CrewMember {
   readonly id: string;
   running = 0;
+  isNodeDraining = false;
   readonly #crew: Crew;
   readonly #handlers: Readonly<Record<string, TaskHandler>>;
   readonly #waiters = new Set<Settlers<Claim>>();
@@ -84,7 +85,6 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
   #pause: Timer | null = null;
   #end: { readonly reason: Error; readonly done: Promise<void> } | null = null;
   #undrain = (): void => {};
-  #isNodeDraining = false;
   #idle = (): void => {};
 
   constructor(crew: Crew, wish: WorkerWish, handlers: Readonly<Record<string, TaskHandler>>) {
@@ -114,7 +114,7 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     if (this.#end !== null) return;
     this.#undrain = addService(this.#crew.board.node, {
       drain: () => {
-        this.#isNodeDraining = true;
+        this.isNodeDraining = true;
         return this.close();
       },
     });
@@ -342,7 +342,7 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     this.#waiters.clear();
     await this.#line?.propose({ type: "worker.unregister", worker: this.id }).catch(unlessOver);
     // A draining node rejects the call with the last assignments, which would wait for its next renewal (TW2).
-    if (this.#isNodeDraining) await this.#line?.lease.fetchNotices();
+    if (this.isNodeDraining) await this.#line?.lease.fetchNotices();
     if (this.running > 0) await new Promise<void>((resolve) => (this.#idle = resolve));
     this.#undrain();
     this.#unkeep();

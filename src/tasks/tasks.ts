@@ -28,6 +28,7 @@ import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../coord
 import { perHost, type ServiceOptions } from "../coordination/client/per-host.js";
 import { text } from "../coordination/client/request-checks.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
+import { CheckpointClient } from "./checkpoints/checkpoint-client.js";
 import { FollowedTasks } from "./followed-tasks.js";
 import { HeldTasks } from "./held-tasks.js";
 import type {
@@ -68,6 +69,7 @@ import { type TaskOptions, toDueTime, toWish, toWorkerWish, type WorkOptions } f
 import { checkTrail, TaskTrail, type TrailOptions } from "./task-trail.js";
 import { packResult, unpackValue } from "./task-values.js";
 import { waitIn } from "./task-waits.js";
+import { wakeTask } from "./task-waker.js";
 import { TrailWitness, type Witness, type WitnessOptions, type WitnessSink } from "./task-witness.js";
 import type { TaskHandler, TaskWorker } from "./task-worker.js";
 import { WorkerGroup } from "./worker-group.js";
@@ -77,7 +79,7 @@ export type { Task, Tasks };
 type Declared = DeclaredTask<never, unknown>;
 
 export interface TasksClientOptions extends ServiceOptions {
-  /** The root's backlog, for `create` with `transaction`. The node keeps it for later calls. @default none */
+  /** The root's backlog, for checkpoints and for `create` with `transaction`. The node keeps it for later calls. @default none */
   readonly backlog?: TaskBacklog;
 }
 
@@ -150,11 +152,12 @@ class TasksOfNode implements Tasks {
     this.#trail = new TaskTrail(this.#board);
     this.#followed = new FollowedTasks(this.#board);
     this.#creator = new TaskCreator(this.#board, this.#followed);
-    this.#crew = new Crew(this.#board, this.#followed);
+    this.#crew = new Crew(this.#board, this.#followed, new CheckpointClient(client, this.#board));
   }
 
   useBacklog(backlog: TaskBacklog): void {
     this.#creator.inTransactions.inbox = partsOf(backlog).inbox;
+    this.#crew.checkpoints.inBacklog = partsOf(backlog).checkpoints;
   }
 
   async work(
@@ -233,12 +236,21 @@ class TasksOfNode implements Tasks {
     return (await this.#write<"task.rescheduled">(request, within)).isChanged;
   }
 
+  async wake(id: string, wait?: HostWaitOptions): Promise<void> {
+    taskName("id", id);
+    await this.#board.within(wait, (until) => wakeTask(this.#board, id, until));
+  }
+
   async delete(id: string, given?: TaskActionOptions): Promise<boolean> {
     // `ids.map(delete)` passes an index.
     const options = typeof given === "object" && given !== null ? given : {};
     const wait = waitIn(options, ["reason", "by"], undefined);
     taskName("id", id);
-    return await this.#board.within(wait, (until) => deleteTask(this.#board, id, signed(options), until));
+    return await this.#board.within(wait, async (until) => {
+      const existed = await deleteTask(this.#board, id, signed(options), until);
+      await this.#crew.checkpoints.sweep(id, until);
+      return existed;
+    });
   }
 
   async cancelMany(
@@ -257,7 +269,12 @@ class TasksOfNode implements Tasks {
   async resolve(id: string, value?: unknown, wait?: HostWaitOptions): Promise<TaskState> {
     try {
       const request = { type: "task.resolve", id: taskName("id", id), result: packResult("result", value) } as const;
-      return (await this.#write<"task.resolved">(request, wait)).state;
+      return await this.#board.within(wait, async (until) => {
+        const { state } = await this.#board.insist<"task.resolved">(request, until);
+        // The task is resolved in any case, and the root's own sweep follows.
+        await this.#crew.checkpoints.sweep(id, until).catch(() => {});
+        return state;
+      });
     } catch (error) {
       throw await this.#board.namingLimit(error);
     }
@@ -317,11 +334,12 @@ class TasksOfNode implements Tasks {
 
   async explain(id: string, wait?: HostWaitOptions): Promise<TaskDescription> {
     taskName("id", id);
-    return await this.#board.within(wait, (until) => this.#describe(id, until));
+    return await this.#board.within(wait, (until) => this.#describe(id, until, { withCheckpoints: true }));
   }
 
   async owner(id: string, wait?: HostWaitOptions): Promise<string | null> {
-    const { state, worker } = await this.explain(id, wait);
+    taskName("id", id);
+    const { state, worker } = await this.#board.within(wait, (until) => this.#describe(id, until));
     return state === "running" ? worker : null;
   }
 
@@ -435,8 +453,12 @@ class TasksOfNode implements Tasks {
     return (await this.#board.within(wait, (until) => this.#creator.create(wish, until, transaction))) as Task<never>;
   }
 
-  async #describe(id: string, until: AbortSignal | undefined): Promise<TaskDescription> {
-    const { task } = await this.#board.ask<"task.described">({ type: "task.describe", id }, until);
+  async #describe(
+    id: string,
+    until: AbortSignal | undefined,
+    details?: { readonly withCheckpoints: true },
+  ): Promise<TaskDescription> {
+    const { task } = await this.#board.ask<"task.described">({ type: "task.describe", id, ...details }, until);
     return task.progress === undefined ? task : { ...task, progress: unpackValue(task.progress) };
   }
 

@@ -10,6 +10,7 @@ import { roundOfRow } from "../rows.js";
 import { serialLimitOf } from "../sequences.js";
 import { fullRequest } from "../short-forms.js";
 import { counted, statsOf } from "../stats.js";
+import { WOKEN } from "../wakes.js";
 import { endedReadOf, redrivePage } from "./bulk-redrive.js";
 import type { Lookup, StoredRow } from "./contract.js";
 import { pullToEnd, pullToStart } from "./intake.js";
@@ -140,7 +141,8 @@ function answerOfRow(board: Board, request: TaskRequest, stored: StoredRow): Tas
     case "task.redrive":
       return { refusal: notEnded(id, state) };
     case "task.reschedule":
-      return state === "delayed" ? rescheduleTask(board, request, stored) : NOT_RESCHEDULED;
+      if (state === "delayed") return rescheduleTask(board, request, stored);
+      return request.isWake === true ? WOKEN : NOT_RESCHEDULED;
     case "task.delete":
       return { refusal: unfinished(id, state) };
     case "task.cancel": {

@@ -32,6 +32,9 @@ const PUBLIC_FUNCTIONS = [
  * `task_records` has a copy of each task in the root's memory, and the ended tasks that have left it. `task_counts` says
  * how many ended records each type has in each state. Triggers keep it, so no statement that changes records counts.
  * The one row of `task_queue_status` has what the view and `create_task` cannot know without the root.
+ *
+ * Workers write `task_checkpoints`. A value is a MessagePack payload, and empty for `undefined`. The key has the name's
+ * hash, because a long id and a long name together exceed an index entry.
  */
 export const BACKLOG_LEDGER: Ledger = {
   table: "backlog_migrations",
@@ -147,8 +150,37 @@ export const BACKLOG_LEDGER: Ledger = {
       sql: (s) => `
         alter table ${s}.task_records add is_given_up boolean;`,
     },
+    {
+      name: "checkpoints",
+      oldestReader: 1,
+      sql: (s) => `
+        create table ${s}.task_checkpoints (
+          id bytea,
+          created_ms bigint,
+          name_hash bytea,
+          name bytea not null,
+          stored_at timestamptz not null default clock_timestamp(),
+          value bytea not null,
+          primary key (id, created_ms, name_hash)
+        ) with (autovacuum_vacuum_scale_factor = 0.05);
+        ${copyGrants(`${s}.task_records`, `${s}.task_checkpoints`)}`,
+    },
   ],
 };
+
+/** Replicas and backups keep working after an upgrade, also if their roles have no default privileges. */
+function copyGrants(from: string, to: string): string {
+  return `
+    do $body$ declare given record; begin
+      for given in
+        select privilege_type, case grantee when 0 then 'public' else grantee::regrole::text end as role
+        from pg_class, aclexplode(coalesce(relacl, acldefault('r', relowner)))
+        where oid = '${from}'::regclass and privilege_type in ('SELECT', 'INSERT', 'UPDATE', 'DELETE')
+      loop
+        execute format('grant %s on ${to} to %s', given.privilege_type, given.role);
+      end loop;
+    end $body$;`;
+}
 
 function countingTriggers(s: string): string {
   const added = "select type, state, 1 as change from added where ended_ms is not null";

@@ -19,6 +19,7 @@ import type { Page, TaskWish } from "../../../machines/tasks/requests.js";
 import type { TaskState } from "../../../machines/tasks/task.js";
 import type { TaskTrend } from "../../../machines/tasks/trend.js";
 import { InvalidOptionError } from "../../base/errors.js";
+import type { CheckpointStorage } from "../checkpoints/storage.js";
 import type { RecordLimits } from "./record-cache.js";
 
 export interface Position {
@@ -156,6 +157,8 @@ export interface BacklogParts {
   readonly limits: BacklogLimits;
   readonly table: BacklogTable;
   readonly inbox: BacklogInbox;
+  /** A simulated backlog lacks it, and leaves checkpoints to the store. */
+  readonly checkpoints?: CheckpointStorage;
   /** For simulations, whose roots have to evict after a few tasks. */
   readonly recordLimits?: RecordLimits;
   /** Checks the server and the tables. @throws StateManagerError */

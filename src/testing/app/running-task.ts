@@ -1,10 +1,11 @@
 import { known, record } from "../../base/option-checks.js";
-import type { RunningTask } from "../../tasks/claimed-task.js";
+import { Checkpoints } from "../../tasks/checkpoints/checkpoints.js";
+import type { TaskContext } from "../../tasks/claimed-task.js";
 
 /**
  * Builds the argument of a task's handler, for a unit test that calls the handler itself. Fields that you leave out get
- * defaults, so a new field of `RunningTask` breaks no test: it is the first of three attempts, its signal never aborts,
- * and `progress` and `blocked` resolve with nothing.
+ * defaults, so a new field of `TaskContext` breaks no test: it is the first of three attempts, its signal never aborts,
+ * and `progress` and `blocked` resolve with nothing. `checkpoint` checks its name and value, and always runs its work.
  *
  * @throws InvalidOptionError for an unknown field
  * @example
@@ -13,9 +14,16 @@ import type { RunningTask } from "../../tasks/claimed-task.js";
  * console.log(greet(runningTask({ input: { name: "Ada" }, attempt: 2 }))); // Hello, Ada
  * ```
  */
-export function runningTask<Input = undefined>(fields: Partial<RunningTask<Input>> = {}): RunningTask<Input> {
+export function runningTask<Input = undefined>(fields: Partial<TaskContext<Input>> = {}): TaskContext<Input> {
   const { attempt = 1 } = record("fields", fields);
-  const task: RunningTask<Input> = {
+  const signal = fields.signal ?? new AbortController().signal;
+  const checkpoints = new Checkpoints({
+    read: () => Promise.resolve(new Map()),
+    write: (_name, value) => Promise.resolve(value),
+    assertActive: () => signal.throwIfAborted(),
+    handOverIfStopping: () => {},
+  });
+  const task: TaskContext<Input> = {
     id: fields.id ?? "task-1",
     type: fields.type ?? "task",
     input: fields.input as Input,
@@ -24,9 +32,10 @@ export function runningTask<Input = undefined>(fields: Partial<RunningTask<Input
     attemptsMax: fields.attemptsMax ?? Math.max(3, attempt),
     createdAtMs: fields.createdAtMs ?? Date.now(),
     token: fields.token ?? attempt,
-    signal: fields.signal ?? new AbortController().signal,
+    signal,
     progress: fields.progress ?? (() => Promise.resolve()),
     blocked: fields.blocked ?? (() => Promise.resolve()),
+    checkpoint: fields.checkpoint ?? ((name, work) => checkpoints.run(name, work)),
   };
   known("fields", fields, Object.keys(task));
   return task;

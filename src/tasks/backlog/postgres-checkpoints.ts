@@ -1,0 +1,91 @@
+/** Checkpoints in PostgreSQL. Workers read and write them without the root, so a value is written once. */
+import type { Database } from "../../base/postgres/database.js";
+import { isOutage } from "../../base/postgres/errors.js";
+import type { CheckpointOwner, CheckpointStorage, NewCheckpoint, OwnerPage, Retry } from "../checkpoints/storage.js";
+import { textOf } from "./postgres-record-reads.js";
+
+/** Takes `keyOf` as the first two parameters. */
+const IS_OF_OWNER = "id = $1 and created_ms = $2";
+const PAGE_OWNERS = 500;
+
+export class PostgresCheckpoints implements CheckpointStorage {
+  readonly #database: Database;
+  readonly #table: string;
+
+  constructor(database: Database) {
+    this.#database = database;
+    this.#table = `${database.schema}.task_checkpoints`;
+  }
+
+  async read(owner: CheckpointOwner): Promise<Map<string, Uint8Array>> {
+    const rows = await this.#database.rows<[name: string, value: string]>(
+      `select json_build_array(encode(name, 'base64'), encode(value, 'base64'))::text as json
+       from ${this.#table} where ${IS_OF_OWNER}`,
+      keyOf(owner),
+    );
+    return new Map(rows.map(([name, value]) => [textOf(name), Buffer.from(value, "base64")]));
+  }
+
+  /** Unlike a select, the update also finds a row that was committed after the statement began (CKP1). */
+  async add(owner: CheckpointOwner, { name, value }: NewCheckpoint, retry: Retry): Promise<Uint8Array> {
+    const statement = `insert into ${this.#table} as c (id, created_ms, name_hash, name, value)
+      values ($1, $2, sha256($3), $3, $4)
+      on conflict (id, created_ms, name_hash) do update set stored_at = c.stored_at
+      returning json_build_array(case when value <> $4 then encode(value, 'base64') end)::text as json`;
+    const values = [...keyOf(owner), Buffer.from(name), Buffer.from(value)];
+    const [[earlier]] = (await retry(() => this.#database.rows(statement, values))) as [[string | null]];
+    return earlier === null ? value : Buffer.from(earlier, "base64");
+  }
+
+  async names(owner: CheckpointOwner): Promise<readonly string[]> {
+    const names = await this.#database.rows<string>(
+      `select to_json(encode(name, 'base64'))::text as json from ${this.#table} where ${IS_OF_OWNER} order by stored_at`,
+      keyOf(owner),
+    );
+    return names.map(textOf);
+  }
+
+  async remove(owner: CheckpointOwner): Promise<void> {
+    await this.#database.rows(`delete from ${this.#table} where ${IS_OF_OWNER}`, keyOf(owner));
+  }
+
+  async ownersWithId(id: string): Promise<readonly CheckpointOwner[]> {
+    const statement = `select distinct created_ms::text as json from ${this.#table} where id = $1`;
+    const times = await this.#database.rows<number>(statement, [Buffer.from(id)]);
+    return times.map((createdMs) => ({ id, createdMs }));
+  }
+
+  async owners(after: string | null): Promise<OwnerPage> {
+    const start = after === null ? { id: "", createdMs: 0 } : (JSON.parse(after) as CheckpointOwner);
+    const rows = await this.#database.rows<[string, number, boolean]>(
+      selectOwners(this.#database.schema),
+      keyOf(start),
+    );
+    const found = rows.map(([id, createdMs, isNeeded]) => ({ owner: { id: textOf(id), createdMs }, isNeeded }));
+    const last = found.at(-1);
+    const owners = found.filter(({ isNeeded }) => !isNeeded).map(({ owner }) => owner);
+    return { owners, next: last === undefined ? null : JSON.stringify(last.owner) };
+  }
+
+  isOutage(error: unknown): boolean {
+    return isOutage(error);
+  }
+}
+
+function keyOf({ id, createdMs }: CheckpointOwner): unknown[] {
+  return [Buffer.from(id), createdMs];
+}
+
+/** Skips through the primary key from task to task, so the cost does not grow with a task's checkpoints. */
+function selectOwners(s: string): string {
+  const firstAfter = (position: string): string => `(select id, created_ms from ${s}.task_checkpoints
+    where (id, created_ms) > (${position}) order by id, created_ms limit 1)`;
+  const isTask = "t.id = page.id and t.created_ms + 0 = page.created_ms";
+  return `with recursive owners as (
+      ${firstAfter("$1::bytea, $2::bigint")}
+      union all select later.* from owners o, lateral ${firstAfter("o.id, o.created_ms")} later)
+    select json_build_array(encode(id, 'base64'), created_ms, coalesce(
+      (select true from ${s}.task_backlog t where ${isTask} limit 1),
+      (select state <> 'completed' from ${s}.task_records t where ${isTask}), false))::text as json
+    from (select * from owners limit ${PAGE_OWNERS}) page order by id, created_ms`;
+}
