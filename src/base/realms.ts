@@ -9,11 +9,14 @@ export const isBytes = types.isUint8Array;
 
 export const isDate = types.isDate;
 
-/** Whether objects with this prototype are plain ones: it is null, or some realm's `Object.prototype`. */
+/**
+ * Whether objects with this prototype are plain ones. It is null, some realm's `Object.prototype`, or an empty object
+ * that inherits nothing, as for Fastify's queries and parameters. The prototype of a class has at least `constructor`.
+ */
 export function isPlainPrototype(prototype: object | null): boolean {
   if (prototype === null || prototype === Object.prototype) return true;
-  // Only that one has the methods which all others inherit.
-  return Object.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, "isPrototypeOf");
+  if (Object.getPrototypeOf(prototype) !== null) return false;
+  return Object.hasOwn(prototype, "isPrototypeOf") || Reflect.ownKeys(prototype).length === 0;
 }
 
 /** Whether it can be asked and listened to like one. */

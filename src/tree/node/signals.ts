@@ -11,6 +11,7 @@ import { coreOf } from "./core/endpoint-core.js";
 import { replicaLifeOf } from "./core/replica-life.js";
 import { tolerateInterruptedWaits } from "./interrupted-waits.js";
 import type { Node, StopOptions } from "./node.js";
+import { type HttpServer, ServerCloser, socketOwners } from "./server-closer.js";
 
 /** Such as SIGTERM; a type of our own, since `NodeJS.Signals` is there only with `@types/node`. */
 export type SignalName = `SIG${string}`;
@@ -23,18 +24,27 @@ export interface StopOnSignalsOptions extends Omit<StopOptions, "signal"> {
    * returned promise resolves or rejects. @default nothing
    */
   readonly before?: () => unknown;
-  /** How long `before` may take before the node stops all the same, in milliseconds. @default no limit; 10_000 for an application */
+  /**
+   * An HTTP or HTTP/2 server that closes before the stop, alongside `before`. Requests in flight are answered; idle
+   * connections and the streams of the dashboard and the gateway end. It also closes if the node ends otherwise.
+   * In a replica with live actors, WebSockets stay open until their actors end. @default none
+   */
+  readonly server?: HttpServer;
+  /** How long `before` and `server` may take before the node stops all the same, in milliseconds. @default no limit; 10_000 for an application or `server` */
   readonly beforeTimeoutMs?: number;
 }
 
 /** Of this process. */
 const signalListeners = new SharedListeners<NodeJS.Signals>(new Map(), onceSignal);
 
-const OPTIONS = ["signals", "before", "beforeTimeoutMs", "timeoutMs", "reason"] as const;
+/** With the default `shutdownTimeoutMs`, a stop then fits into the 30 seconds that Kubernetes gives a pod. */
+export const BEFORE_TIMEOUT_MS = 10_000;
+
+const OPTIONS = ["signals", "server", "before", "beforeTimeoutMs", "timeoutMs", "reason"] as const;
 
 /**
  * Stops the node or client at the first of these signals. The process then ends by itself once nothing else keeps it alive; close
- * the transport and your servers after `await node.ended`. A further signal within a second is ignored; a later
+ * the transport after `await node.ended`. A further signal within a second is ignored; a later
  * one ends the process at once. If the stop rejects a wait such as `node.until`, and nothing catches that error,
  * the process exits normally within a second after the stop.
  *
@@ -49,7 +59,7 @@ export function stopOnSignals(
   options: StopOnSignalsOptions = {},
 ): () => void {
   withMethods("node", node, ["stop"]);
-  const { signals, before, stop } = resolve(options);
+  const { signals, closer, before, stop } = resolve(node, options);
   const off = (): void => forget.forEach((each) => each());
   const leave = async (signal: NodeJS.Signals): Promise<void> => {
     // A wrapper may pass on a terminal's SIGINT as SIGTERM.
@@ -65,34 +75,65 @@ export function stopOnSignals(
     await node.stop({ reason: signal, ...stop });
   };
   const forget = signals.map((signal) => signalListeners.once(signal, () => void leave(signal)));
-  void node.ended.then(off);
-  return off;
+  const stopTracking = closer?.track();
+  let isUndone = false;
+  const finish = (): void => {
+    off();
+    if (!isUndone) closer?.destroy();
+  };
+  void node.ended.then(finish);
+  return () => {
+    isUndone = true;
+    off();
+    stopTracking?.();
+  };
 }
 
 /** Tells a replica, given as an application or as its node, that its process is about to end. */
 export function announceSignal(target: object): void {
-  const node = "node" in target ? (target.node as object) : target;
-  replicaLifeOf(coreOf(node))?.signalled();
+  replicaLifeOf(coreOf(nodeOf(target)))?.signalled();
+}
+
+function nodeOf(target: object): object {
+  return "node" in target ? (target.node as object) : target;
+}
+
+async function prepareStop(target: object, closer: ServerCloser | undefined, before: () => unknown): Promise<void> {
+  const core = coreOf(nodeOf(target));
+  const closed = core !== undefined && socketOwners.has(core) ? closer?.closeRequests() : closer?.close();
+  try {
+    await before();
+  } finally {
+    await closed;
+  }
 }
 
 /** A mistake is to show when the service starts, not when it is to end. */
-function resolve(options: StopOnSignalsOptions): {
+function resolve(
+  target: object,
+  options: StopOnSignalsOptions,
+): {
   readonly signals: readonly NodeJS.Signals[];
+  readonly closer: ServerCloser | undefined;
   readonly before: () => unknown;
   readonly stop: StopOptions;
 } {
   known("options", record("options", options), OPTIONS);
-  const { signals: names = ["SIGTERM", "SIGINT"], before: given = () => {}, beforeTimeoutMs, ...stop } = options;
+  const { signals: names = ["SIGTERM", "SIGINT"], before: given = () => {}, server, ...rest } = options;
+  const { beforeTimeoutMs = server && BEFORE_TIMEOUT_MS, ...stop } = rest;
+  const closer = server === undefined ? undefined : new ServerCloser(server);
   callable("before", given);
   const wait = beforeTimeoutMs === undefined ? {} : { timeoutMs: delay("beforeTimeoutMs", beforeTimeoutMs) };
   const before = (): Promise<unknown> =>
-    withDeadline(wait, { clock: realClock, what: "the end of before, in stopOnSignals" }, async () => given());
+    withDeadline(wait, { clock: realClock, what: "the end of before, in stopOnSignals" }, () =>
+      prepareStop(target, closer, given),
+    );
   const signals = list("signals", names).map((name, place) => toSignal(`signals[${place}]`, name));
   if (stop.timeoutMs !== undefined) delay("timeoutMs", stop.timeoutMs);
   if (stop.reason !== undefined && typeof stop.reason !== "string") {
     throw new InvalidOptionError("reason", stop.reason, "a text");
   }
-  return { signals, before, stop };
+  return { signals, closer, before, stop };
 }
 
 /** Those that no process can handle. */

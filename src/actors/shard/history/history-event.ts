@@ -9,7 +9,7 @@ import type { StoredError } from "../../../../machines/state/stored-error.js";
 import { propertyOf, shortened } from "../../../base/mishaps.js";
 import { decodePayload, encodePayload } from "../../../tree/protocol/payload.js";
 import { toStoredError } from "../../../tree/protocol/stored-error.js";
-import { isBytes } from "../../../base/realms.js";
+import { isBytes, isPlainPrototype } from "../../../base/realms.js";
 import type { ActorHistoryEntry } from "../../kind/history.js";
 import type { StoredEntry } from "../../state/history.js";
 import { copyData } from "../../statechart/copy-data.js";
@@ -105,8 +105,7 @@ function isJson(value: unknown, depth: number): boolean {
 
 function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== "object" || value === null) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
+  return isPlainPrototype(Object.getPrototypeOf(value) as object | null);
 }
 
 /** For `JSON.stringify`: bigints become decimal strings, and bytes base64. */

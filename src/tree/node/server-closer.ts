@@ -1,14 +1,15 @@
 /** Closes the user's HTTP server without cutting off a request, and without waiting for keep-alive connections. */
 import type { Server } from "node:http";
+import type { Http2Session } from "node:http2";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { withMethods } from "../base/option-checks.js";
+import { withMethods } from "../../base/option-checks.js";
 
-/** A server of `node:http` or `node:https`: what Express's `listen` returns, or Fastify's `server`. */
+/** A server of `node:http`, `node:https` or `node:http2`: what Express's `listen` or Hono's `serve` returns, or Fastify's `server`. */
 export interface HttpServer {
   close(callback?: (error?: Error) => void): unknown;
-  closeIdleConnections(): void;
-  closeAllConnections(): void;
+  closeIdleConnections?(): void;
+  closeAllConnections?(): void;
 }
 
 /** A server emits no event when a connection becomes idle. */
@@ -16,16 +17,20 @@ const IDLE_CHECK_MS = 100;
 /** Time for the last responses, once the application has ended. */
 const FLUSH_MS = 1_000;
 
+/** The cores of nodes whose live actors close their own sockets during the stop, which must not wait for those. */
+export const socketOwners = new WeakSet<object>();
+
 export class ServerCloser {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   /** The connections that have left HTTP, such as WebSockets. */
   readonly #upgraded = new Set<Duplex>();
+  readonly #sessions = new Set<Http2Session>();
   #closed: Promise<void> | undefined;
 
   /** @throws InvalidOptionError */
   constructor(server: HttpServer) {
-    this.#server = withMethods("server", server, ["close", "closeIdleConnections", "closeAllConnections"]) as Server;
+    this.#server = withMethods("server", server as Server, ["close", "on"]);
   }
 
   /** Tracks new connections. Returns a function that stops it. */
@@ -33,9 +38,15 @@ export class ServerCloser {
     const add = (socket: Socket): void =>
       void this.#sockets.add(socket.once("close", () => this.#sockets.delete(socket)));
     this.#server.on("connection", add);
+    const addSession = (session: Http2Session): void => {
+      this.#sessions.add(session);
+      session.once("close", () => this.#sessions.delete(session));
+    };
+    this.#server.on("session", addSession);
     const stopTrackingUpgrades = this.#trackUpgrades();
     return () => {
       this.#server.off("connection", add);
+      this.#server.off("session", addSession);
       stopTrackingUpgrades();
     };
   }
@@ -58,7 +69,7 @@ export class ServerCloser {
 
   /** Closes the server, and cuts off the connections that remain after a moment. */
   destroy(): void {
-    const timer = setTimeout(() => this.#server.closeAllConnections(), FLUSH_MS).unref();
+    const timer = setTimeout(() => this.#closeAll(), FLUSH_MS).unref();
     void this.close().then(() => clearTimeout(timer));
   }
 
@@ -80,15 +91,33 @@ export class ServerCloser {
   }
 
   async #drain(): Promise<void> {
-    // A busy keep-alive client may never be idle at a check.
-    this.#server.prependListener("request", (_, response) => response.setHeader("connection", "close"));
+    this.#endKeepAlive();
     const timer = setInterval(() => this.#closeIdle(), IDLE_CHECK_MS).unref();
     await new Promise((resolve) => void this.#server.close(resolve));
     clearInterval(timer);
   }
 
+  /** A busy keep-alive client may never be idle at a check. */
+  #endKeepAlive(): void {
+    // A first listener would switch an HTTP/2 server from streams to requests.
+    if (this.#server.listenerCount("request") === 0) return;
+    this.#server.prependListener("request", (request, response) => {
+      if (request.httpVersionMajor === 1) response.setHeader("connection", "close");
+    });
+  }
+
+  #closeAll(): void {
+    const server: HttpServer = this.#server;
+    if (server.closeAllConnections !== undefined) return server.closeAllConnections();
+    for (const session of this.#sessions) session.destroy();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
   #closeIdle(): void {
-    this.#server.closeIdleConnections();
+    const server: HttpServer = this.#server;
+    server.closeIdleConnections?.();
+    // An HTTP/2 session finishes its open streams first.
+    for (const session of this.#sessions) session.close();
     // Browsers and proxies open connections ahead of time, which Node does not count as idle.
     for (const socket of this.#sockets) if (socket.bytesRead === 0) socket.destroy();
   }
