@@ -1,4 +1,11 @@
 /** The public subpath `fractal-tree/nats`. */
+export {
+  credsAuthenticator,
+  jwtAuthenticator,
+  nkeyAuthenticator,
+  tokenAuthenticator,
+  usernamePasswordAuthenticator,
+} from "@nats-io/transport-node";
 export { jetStreamLog } from "./log/jet-stream-log.js";
 export { connectNats } from "./tree/transport/connect-nats.js";
 export { natsTransport } from "./tree/transport/nats.js";

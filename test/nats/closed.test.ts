@@ -65,6 +65,10 @@ describe.each<[string, Client]>([
 
   test("ends, and says why, when the client has dialled in vain for as often as it may", async () => {
     const node = await idle(await dial(2));
+    expect(warned.mock.calls).toMatchObject([
+      [expect.stringContaining("maxReconnectAttempts: 2"), { code: "NATS_RECONNECT_LIMITED" }],
+    ]);
+    warned.mockClear();
     await server.kill();
     expect(await node.ended).toBe("transportClosed");
     expect(warned.mock.calls).toMatchObject([[expect.any(String), { code: "transport.disconnected" }], [{}]]);

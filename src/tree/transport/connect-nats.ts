@@ -24,7 +24,7 @@ export interface NatsOptions extends NatsTransportSettings {
   readonly pass?: string;
   /** The token with which to authenticate, in place of `user` and `pass`. */
   readonly token?: string;
-  /** From `@nats-io/transport-node`: `credsAuthenticator`, `nkeyAuthenticator` … */
+  /** From `fractal-tree/nats`: `credsAuthenticator`, `nkeyAuthenticator` … */
   readonly authenticator?: NonNullable<NodeConnectionOptions["authenticator"]>;
   /** Certificates, such as `{ caFile }`. With this or an address `tls://…`, a server without TLS is refused. */
   readonly tls?: NonNullable<NodeConnectionOptions["tls"]>;

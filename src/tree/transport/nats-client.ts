@@ -24,6 +24,7 @@ interface ServerPool {
 interface ClientInternals {
   readonly options?: {
     readonly reconnect?: boolean;
+    readonly maxReconnectAttempts?: number;
     readonly ignoreAuthErrorAbort?: boolean;
     readonly servers?: string | readonly string[];
   };
@@ -116,6 +117,14 @@ export function resendSubscriptions(connection: object): void {
 /** Whether the client closes the connection when its credentials are rejected twice, as it does by default. */
 export function givesUpOnCredentials(connection: object): boolean {
   return (connection as ClientInternals).options?.ignoreAuthErrorAbort === false;
+}
+
+/** Returns the option with which the client closes the connection during a long outage, as it does by default. */
+export function reconnectLimitOf(connection: object): string | undefined {
+  const { reconnect, maxReconnectAttempts = -1 } = (connection as ClientInternals).options ?? {};
+  if (reconnect === false) return "reconnect: false";
+  const isUnlimited = maxReconnectAttempts === -1 || maxReconnectAttempts === Infinity;
+  return isUnlimited ? undefined : `maxReconnectAttempts: ${maxReconnectAttempts}`;
 }
 
 /** The server's latest error. The statuses of version 2 carry only a code, which is the same for most errors. */

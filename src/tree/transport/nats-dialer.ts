@@ -7,6 +7,7 @@
 import { createConnection, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { connect, type NatsConnection, type NodeConnectionOptions, setTransportFactory } from "@nats-io/transport-node";
+// A private file, which any release may move. So package.json names the client's exact version.
 import { NodeTransport, nodeResolveHost } from "@nats-io/transport-node/lib/node_transport.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { realClock } from "../../base/time/real-clock.js";

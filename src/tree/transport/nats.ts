@@ -21,7 +21,7 @@ import {
 import { nonNegativeInteger } from "../../base/option-checks.js";
 import type { Timer } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";
-import { callUser, surface, toError, withCode } from "../../base/mishaps.js";
+import { callUser, surface, toError, withCode, WARNING_NAME } from "../../base/mishaps.js";
 import { assertToken } from "../protocol/path.js";
 import { ConnectionListeners } from "./connection-listeners.js";
 import {
@@ -33,6 +33,7 @@ import {
   lastErrorOf,
   pendingPong,
   preferOtherServers,
+  reconnectLimitOf,
   resendSubscriptions,
   restoreListedServers,
   stopIteration,
@@ -107,7 +108,16 @@ export function natsTransport(options: NatsTransportOptions): Transport {
   if (typeof options.connection?.publish !== "function" || options.connection.isClosed()) {
     throw new InvalidOptionError("connection", connectionPlaceholder(options.connection), "an open NATS connection");
   }
+  warnOfReconnectLimit(options.connection);
   return new NatsTransport(options.connection, settings);
+}
+
+function warnOfReconnectLimit(connection: NatsConnectionLike): void {
+  const limit = reconnectLimitOf(connection);
+  if (limit === undefined) return;
+  const problem = `the NATS connection has ${limit}, so an outage can close it and end its nodes`;
+  const advice = "open it with reconnect: true and maxReconnectAttempts: -1, or use connectNats";
+  process.emitWarning(`${problem}; ${advice}`, { type: WARNING_NAME, code: "NATS_RECONNECT_LIMITED" });
 }
 
 export type ResolvedNatsSettings = Required<NatsTransportSettings>;
