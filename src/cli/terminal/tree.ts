@@ -1,6 +1,7 @@
 /** `fractal-tree tree` and `fractal-tree watch`: a subtree once, and its changes. */
 import type { TreeRow, TreeView } from "../../index.js";
 import { isOfApplication, stateOf } from "../../operations/observe/words.js";
+import { parentPath } from "../../tree/protocol/path.js";
 import { formatTable } from "../format.js";
 import { FLAG, parseArguments, TEXT, wholeNumber } from "../usage.js";
 import { atNodeOrAlias } from "./aliases.js";
@@ -18,6 +19,7 @@ ${DEPTH_HELP}
   --verbose            adds the epochs and the built-in operations, which --json always has`;
 const WATCH_HELP = `Prints a line for each node, and then for each change, until it is interrupted.
 With --json each line is a row with at and type, which is added, changed or removed.
+The state is UNKNOWN while the node that reports it does not answer.
 A singleton's alias as PATH selects the node that runs it now. To follow its moves, watch the whole tree.
 
 ${DEPTH_HELP}
@@ -70,16 +72,32 @@ export async function printChanges(view: TreeView, { json = false, load = false,
     printLines([json ? toJson({ at, type, ...row }) : `${at}  ${type.padEnd(7)}  ${row.path}  ${text}`.trimEnd()]);
   };
   const tell = (row: TreeRow): void => {
-    const summary = summaryOf(row, verbose || json);
+    const unseen = whyOutdated(row, view);
+    const shown = unseen === "" ? row : { ...row, state: "UNKNOWN", unseen };
+    const summary = unseen === "" ? summaryOf(row, verbose || json) : `UNKNOWN  ${unseen}`;
     const text = load ? `${summary}  ${loadOf(row)}` : summary;
-    if (told.get(row.path) !== row.epoch + text) print(told.has(row.path) ? "changed" : "added", row, text);
+    if (told.get(row.path) !== row.epoch + text) print(told.has(row.path) ? "changed" : "added", shown, text);
     told.set(row.path, row.epoch + text);
   };
   for (const row of view.list()) tell(row);
+  let wasAnyUnseen = view.list().some(isUnseen);
   for await (const { changed, removed } of view) {
     for (const path of removed) if (told.delete(path)) print("removed", { path }, "");
-    for (const row of changed) tell(row);
+    // The rows below a node do not change when it stops answering, or answers again.
+    const rows: readonly TreeRow[] = wasAnyUnseen || changed.some(isUnseen) ? view.list() : changed;
+    for (const row of rows) tell(row);
+    wasAnyUnseen = rows.some(isUnseen);
   }
+}
+
+function isUnseen({ unseen }: TreeRow): boolean {
+  return unseen !== "";
+}
+
+/** Empty for a current row. A row comes from the node's parent, and the topmost row from the node itself. */
+function whyOutdated(row: TreeRow, view: TreeView): string {
+  const parent = view.rows.get(parentPath(row.path) ?? "");
+  return parent === undefined ? row.unseen : whyOutdated(parent, view) || parent.unseen;
 }
 
 function summaryOf(row: TreeRow, isVerbose: boolean): string {
