@@ -1,6 +1,6 @@
 /** The logger of a replica's nodes: it lowers the level of lines that are routine in a replica. */
 import { type Logger, loggerFrom } from "../base/logging/logger.js";
-import { asResolved, givenLevelOf } from "../base/logging/resolve-logger.js";
+import { asWrapperOf } from "../base/logging/resolve-logger.js";
 import { codeOf, propertyOf } from "../base/mishaps.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
 import { hasSkippedHandover } from "./outage-cutoff.js";
@@ -23,7 +23,7 @@ export function nodeLogger(options: ResolvedAppOptions): Logger {
     (level: Level): Logger[Level] =>
     (fields, message) =>
       options.logger[levelOf(level, fields, options)](fields, message);
-  return asResolved(loggerFrom(at), givenLevelOf(options.logger));
+  return asWrapperOf(options.logger, loggerFrom(at));
 }
 
 function levelOf(level: Level, fields: object, options: ResolvedAppOptions): Level {

@@ -141,5 +141,5 @@ describe("a process warning", () => {
 });
 
 it("rejects an unknown level", () => {
-  expect(() => resolveLogger("loud" as never)).toThrow("one of debug, info, warn, error, silent");
+  expect(() => resolveLogger("loud" as never)).toThrow("one of trace, debug, info, warn, error, fatal, silent");
 });

@@ -6,10 +6,14 @@ export interface Logger {
   error(fields: object, message: string): void;
 }
 
-/** The lowest level that is logged. As the option `logger`, it gives pino's JSON lines on stdout. */
-export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";
+export interface TraceLogger {
+  trace(fields: object, message: string): void;
+}
 
-export const LOG_LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error", "silent"];
+/** The lowest level that is logged. As the option `logger`, it gives pino's JSON lines on stdout. `"trace"` adds every `COORD_*` message. */
+export type LogLevel = "trace" | "debug" | "info" | "warn" | "error" | "fatal" | "silent";
+
+export const LOG_LEVELS: readonly LogLevel[] = ["trace", "debug", "info", "warn", "error", "fatal", "silent"];
 
 export function loggerFrom(methodFor: (level: keyof Logger) => Logger[keyof Logger]): Logger {
   return { debug: methodFor("debug"), info: methodFor("info"), warn: methodFor("warn"), error: methodFor("error") };

@@ -72,6 +72,7 @@ class Copier {
       Object.defineProperty(copy, name, { value, enumerable, writable: true, configurable: true });
     }
     guardFormatters(copy);
+    completeJson(copy);
     return copy;
   }
 }
@@ -90,6 +91,16 @@ function guardFormatters(copy: Error): void {
     };
     Object.defineProperty(copy, name, { value, writable: true, configurable: true });
   }
+}
+
+/** `JSON.stringify` leaves out an error's message and stack, and so does the `toJSON` of many classes. */
+function completeJson(copy: Error): void {
+  const format = propertyOf(copy, "toJSON");
+  const value = (): unknown => {
+    const json: unknown = typeof format === "function" ? Reflect.apply(format, copy, []) : plainFields(copy);
+    return isObject(json) && !Array.isArray(json) ? { message: copy.message, stack: copy.stack, ...json } : json;
+  };
+  Object.defineProperty(copy, "toJSON", { value, writable: true, configurable: true });
 }
 
 function plainFields(error: Error): object {

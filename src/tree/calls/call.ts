@@ -163,8 +163,8 @@ export function refused(code: CommandErrorCode, message: string): Outcome {
 }
 
 /** Aliases of singletons recognize the missing node by this message, which every release sends. */
-export function noChild(id: string): Outcome {
-  return refused("UNKNOWN_CHILD", `there is no child ${id}`);
+export function noChild(id: string, why = ""): Outcome {
+  return refused("UNKNOWN_CHILD", `there is no child ${id}${why === "" ? "" : `: ${why}`}`);
 }
 
 /** That a call was not started this time says nothing of another executor that was lost with it. */

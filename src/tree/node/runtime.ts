@@ -51,6 +51,8 @@ import { Rest } from "./rest.js";
 import type { BuiltInContext } from "./routing/built-in-lane.js";
 import { SingletonAliases } from "./routing/singleton-aliases.js";
 import { inspectNode } from "./view/inspected-node.js";
+import { recordingOf } from "./view/recording.js";
+import { traceMessages } from "./view/trace.js";
 import { Work } from "./work.js";
 import type { Starter } from "../supervision/starter.js";
 import type { ChildCounts } from "../../../machines/node/thresholds.js";
@@ -215,6 +217,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     const { transport } = this.core.options;
     this.phase = "running";
     transport.locals?.add(this.core.boot);
+    traceMessages(this.core);
     this.#connection = followTransport(this);
     if (!this.core.isClient) this.children.listen();
     this.clients?.links.listen();
@@ -227,6 +230,11 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
       return this.requestCoordination();
     }
     this.uplink.seek();
+  }
+
+  recordStart(): void {
+    if (this.core.isClient || this.coordinator.isAvailable || this.core.tap?.isRecording === true) return;
+    if (this.phase === "running") recordingOf(this).awaitReader();
   }
 
   /** What they open may take long: only then the node claims its place. */

@@ -174,6 +174,11 @@ const inspection = {
   inspected: omittable(bool),
 };
 
+const recording = {
+  /** The sender records its messages for a reader, who will also want the start of the receiver. */
+  recorded: omittable(bool),
+};
+
 /** The kinds that travel down. */
 export const DOWN_MESSAGES = {
   /** A starting parent calls the children that are there; also sent to one child whose session it does not know. */
@@ -211,6 +216,7 @@ export const DOWN_MESSAGES = {
     /** With `ticketKey`: the pool's monotonic time, by which tickets expire. */
     ticketClockMs: omittable(uint),
     ...inspection,
+    ...recording,
   }),
 
   /** Why the process with this boot id gets no session; it may go on announcing itself. */
@@ -385,6 +391,7 @@ export const UP_MESSAGES = {
     versionMin: uint,
     versionMax: uint,
     ...inspection,
+    ...recording,
   }),
 
   "ready.subtree": unsequenced(Type.READY, 1, { state: uint }),

@@ -8,6 +8,9 @@ export const SEQUENCE = "ft.node.sequence";
 /** Of one recording. */
 export const EVENTS_MAX = 200;
 
+/** The kind of the first event of a recording that a handshake has started. */
+export const FIRST_SNAPSHOT = "node.observed";
+
 export interface SequenceQuestion {
   /** The id of the recording that `after` counts in; empty at first. */
   readonly recording: string;

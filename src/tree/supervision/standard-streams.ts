@@ -5,6 +5,8 @@
  * `stdio: "inherit"` clears it. The next write to a full pipe would then stop the event loop. So the flag is set again.
  */
 import { writeSync } from "node:fs";
+import type { Readable } from "node:stream";
+import type { Worker } from "node:worker_threads";
 import { setTimeout as sleep } from "node:timers/promises";
 import { codeOf } from "../../base/mishaps.js";
 
@@ -23,6 +25,31 @@ const STALLED_MS = 5_000;
 export function keepOutputNonBlocking(): void {
   for (const stream of [process.stdout, process.stderr]) if (!stream.isTTY) setBlocking(stream, false);
 }
+
+const threadOutputs = new WeakSet<Readable>();
+
+/**
+ * Node pipes a thread's output into this process's. If that is closed, the pipe throws the error of any write, even of
+ * a `console.log`, and then leaves the thread's output to pile up.
+ */
+export function tolerateClosedOutput(worker: Worker): void {
+  for (const name of ["stdout", "stderr"] as const) {
+    const stream = process[name];
+    threadOutputs.add(worker[name]);
+    ignoreErrors(stream);
+    if (!stream.listeners("unpipe").includes(discardThreadOutput)) stream.on("unpipe", discardThreadOutput);
+  }
+}
+
+function discardThreadOutput(source: Readable): void {
+  if (threadOutputs.has(source)) process.nextTick(() => source.resume());
+}
+
+function ignoreErrors(stream: StandardStream): void {
+  if (!stream.listeners("error").includes(ignore)) stream.on("error", ignore);
+}
+
+function ignore(): void {}
 
 /** Resolves when the bytes are written, or lost because the output is closed. */
 export async function writeWithoutBlocking(stream: StandardStream, bytes: Buffer): Promise<void> {
@@ -55,7 +82,7 @@ function writeToStream(stream: StandardStream, bytes: Buffer): Promise<void> {
   return new Promise((resolve) => {
     stream.write(bytes, (error) => {
       // As with console.log, a closed output does not crash this process.
-      if (error && stream.listenerCount("error") === 0) stream.once("error", () => {});
+      if (error) ignoreErrors(stream);
       resolve();
     });
     // A replaced `write` may never call back.

@@ -6,6 +6,7 @@ import { noteBoots, threadBoots } from "./boots.js";
 import { cloneable, environment, known, optionsOf, strings } from "./program-options.js";
 import { programUrl } from "./program-url.js";
 import { type RawExit, type SeparateChild, startSeparate } from "./separate-child.js";
+import { tolerateClosedOutput } from "./standard-streams.js";
 import { THREAD_MARK } from "./starter-mark.js";
 import type { StartContext, Starter } from "./starter.js";
 
@@ -53,6 +54,7 @@ export function workerThread(url: URL | string, options: WorkerThreadOptions = {
     start: async (context) => {
       context.signal.throwIfAborted();
       const worker = new Worker(moduleUrl, { ...given, env: environment("env", env), workerData: THREAD_MARK });
+      tolerateClosedOutput(worker);
       return startSeparate(asSeparate(worker), telling(context, worker), { program, data, outlivesParent: false });
     },
   };

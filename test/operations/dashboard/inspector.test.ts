@@ -157,10 +157,10 @@ test("a node's screen draws its messages without internet", async () => {
   await stage.client.call("shop.orders.eu-1", "echo", 1);
   await expect(stage.client.call("shop.orders.us-1", "refund", 1)).rejects.toThrow("refund");
   stage.node("shop.orders.eu-2").fail("the database is gone");
-  await stage.sees(/command\.run echo for eu-1.*error\.node the database is gone.*DEGRADED → SYNCHRONIZED/s, card);
-  const arrow = stage.page.getByLabel("complete.command echo, from shop.orders.eu-1 to shop.orders").first();
+  await stage.sees(/COORD_COMMAND echo for eu-1.*COORD_ERROR the database is gone.*DEGRADED → SYNCHRONIZED/s, card);
+  const arrow = stage.page.getByLabel("COORD_COMPLETE echo, from shop.orders.eu-1 to shop.orders").first();
   expect(await arrow.getAttribute("class")).toContain("up");
-  const label = stage.page.getByText("error.command refund UNKNOWN_COMMAND").last();
+  const label = stage.page.getByText("COORD_ERROR refund UNKNOWN_COMMAND").last();
   expect(
     await label.evaluate<boolean, never>(
       (span: Record<"scrollWidth" | "clientWidth", number>) => span.scrollWidth > span.clientWidth,

@@ -138,3 +138,14 @@ describe("a command", () => {
     expect(message).toBe("hello at shop.a: no result within 700 ms: the deadline passed");
   });
 });
+
+test.for([[{ id: "x" }], []])(
+  "a call from a node without its parent blames the parent, listed child or not (%#)",
+  async (children) => {
+    const world = new World();
+    const a = world.node({ path: "shop.a", children });
+    await Promise.all([a.start(), world.node({ path: "shop.a.x" }).start()]);
+    const error = await world.failure(a.command("x", "count", null, { timeoutMs: 3_000 }));
+    expect(String(error)).toContain("shop.a admits no child until its parent shop has admitted it");
+  },
+);

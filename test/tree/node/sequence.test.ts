@@ -126,7 +126,60 @@ const arrows = ({ events }: News) =>
     typeof sourceId === "string" ? [`${sourceId} > ${sessionId}: ${(event as { type: string }).type}`] : [],
   );
 
+/** The states that a path goes through, without repeats. */
+function states(rounds: readonly News[], path: string): readonly string[] {
+  const shown = rounds
+    .flatMap(({ events }) => events)
+    .filter(({ sessionId, snapshot }) => sessionId === path && snapshot !== undefined)
+    .map(({ snapshot }) => snapshot as { status: string; value: string })
+    .map(({ status, value }) => (status === "active" ? value : status));
+  return shown.filter((state, place) => state !== shown[place - 1]);
+}
+
 describe("an inspection", () => {
+  test("shows the start of a subtree, with its handshakes", async () => {
+    const { world, node, inspect } = await stage();
+    const { round } = await inspect();
+    await world.up(world.node({ path: "shop.c", children: [{ id: "y" }] }), node("shop.c.y"));
+    const rounds = [await round(), await round()];
+    for (const path of ["shop.c", "shop.c.y"])
+      expect(states(rounds, path)).toEqual(["DISCONNECTED", "CONNECTING", "SYNCHRONIZED"]);
+    expect(rounds.flatMap(arrows)).toEqual(
+      expect.arrayContaining([
+        "shop > shop.c: COORD_INIT",
+        "shop.c.y > shop.c: COORD_READY",
+        "shop.c > shop.c.y: COORD_INIT",
+      ]),
+    );
+  });
+
+  test("shows the start of the next root", async () => {
+    const { world, shop, inspect } = await stage();
+    const { round } = await inspect();
+    world.kill(shop);
+    await world.up(world.node({ path: "shop", children: [{ id: "a" }] }));
+    const rounds = [await round(), await round()];
+    expect(states(rounds, "shop")).toEqual(["CONNECTING", "SYNCHRONIZED"]);
+    expect(rounds.flatMap(arrows)).toContain("shop > shop.a: COORD_INIT");
+  });
+
+  test.for([
+    ["kill", true],
+    ["end", true],
+    ["kill", false],
+  ] as const)("after a parent's %s and restart, shows whether its child lives: %s", async ([how, lives]) => {
+    const { world, node, a, x, inspect } = await stage();
+    const { round } = await inspect();
+    const rounds: News[] = [];
+    if (!lives) world.kill(x);
+    await world[how](a);
+    while (rounds.length < 12) rounds.push(await round());
+    await world.up(node("shop.a"));
+    while (rounds.length < 24) rounds.push(await round());
+    expect(states(rounds, "shop.a.x").slice(0, -1)).not.toContain("stopped");
+    expect(states(rounds, "shop.a.x").at(-1)).toBe(lives ? "SYNCHRONIZED" : "stopped");
+  });
+
   test("tells each message once, causes first, although all happen in one millisecond", async () => {
     const { world, web, inspect } = await stage();
     const { inspection, round } = await inspect();

@@ -169,3 +169,32 @@ it("names the actor that waits for a failed task", async () => {
   `);
   expect(stderr).toMatch(/\[task\.failed].*order.*o-17/);
 });
+
+it("keeps a thread and its supervisor running after the reader of stdout has gone", async () => {
+  const running = run(`
+    import { isMainThread } from "node:worker_threads";
+    const print = () => new Promise((resolve) => process.stdout.write("x".repeat(100_000), () => resolve()));
+    if (isMainThread) {
+      const shop = createNode({ path: "shop", transport, children: [{ id: "a", start: workerThread(new URL(import.meta.url)) }] });
+      await shop.start();
+      await shop.until("SYNCHRONIZED");
+      console.log("ready");
+      for (let round = 0; round < 5; round++) await shop.command("a", "print");
+      await shop.stop();
+      console.error("done");
+    } else await runChild(({ path, transport }) => createNode({ path, transport, commands: { print } }));`);
+  running.child.stdout?.destroy();
+  expect((await running).stderr).toBe("done\n");
+});
+
+it.each([
+  ["trace", /"path":"shop\.a".*COORD_READY/],
+  ["fatal", /^$/],
+])("at the level %s a child prints %s", async (level, printed) => {
+  const { stdout } = await run(`
+    const shop = createNode({ path: "shop", transport, logger: "${level}", children: [{ id: "a", start: leaf }] });
+    await shop.start();
+    await shop.command("a", "reserve").catch(() => {});
+    await shop.stop();`);
+  expect(stdout).toMatch(printed);
+});

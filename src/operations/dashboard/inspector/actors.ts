@@ -2,7 +2,8 @@
 import { coordinationMachine } from "../../../../machines/node/coordination.js";
 import type { TreeRow } from "../../../tree/node/view/tree-view.js";
 import type { SequenceEvent } from "../../observe/sequence.js";
-import { actorOf, labelOf } from "../../../tree/node/view/message-summary.js";
+import { actorOf } from "../../../tree/node/view/message-summary.js";
+import { labelOf } from "../../../tree/protocol/message-label.js";
 import { parentPath } from "../../../tree/protocol/path.js";
 import { allBelow, type MachineSnapshot } from "../../../tree/protocol/sequence.js";
 import type { Witnessed } from "./interleave.js";
@@ -105,7 +106,10 @@ export class Actors {
     const snapshot = { ...before, value, context: { ...before.context, ...context } };
     this.#nodes.set(event.to, snapshot);
     const told = this.#event(event.to, event);
-    return [told, { ...told, type: "@xstate.snapshot", snapshot }];
+    // A node that waits for no child passes CONNECTING within one step.
+    const hasPassed = event.kind === "coordination.requested" && event.detail !== undefined && value !== "CONNECTING";
+    const snapshots = hasPassed ? [{ ...snapshot, value: "CONNECTING" }, snapshot] : [snapshot];
+    return [told, ...snapshots.map((each) => ({ ...told, type: "@xstate.snapshot" as const, snapshot: each }))];
   }
 
   #actor(path: string): InspectionEvent {

@@ -2,6 +2,7 @@
 import { textOf } from "../../../base/mishaps.js";
 import type { Endpoint } from "../../../tree/node/node.js";
 import type { TreeRow, TreeView } from "../../../tree/node/view/tree-view.js";
+import { FIRST_SNAPSHOT, type MachineSnapshot } from "../../../tree/protocol/sequence.js";
 import { disclose } from "../../observe/payloads.js";
 import { readSequence, type Sequence } from "../../observe/sequence.js";
 import { runsMachine } from "../../observe/words.js";
@@ -10,6 +11,7 @@ import { DurableActors, type DurablePlan, isOwnRead } from "./durable-actors.js"
 import { interleave, type Witnessed } from "./interleave.js";
 import { isLiveLookup, LiveActorSample, type LivePlan } from "./live-actors.js";
 import { machineIdOf, NodeMachines } from "./node-machines.js";
+import { UnreachableNodes } from "./unreachable-nodes.js";
 import { UserMachines } from "./user-machines.js";
 
 export interface InspectionPlan extends DurablePlan, LivePlan {
@@ -37,6 +39,7 @@ export class Inspection {
   readonly #nodeMachines: NodeMachines;
   readonly #durable: DurableActors;
   readonly #live: LiveActorSample;
+  readonly #unreachable: UnreachableNodes;
   readonly #closed = new AbortController();
   readonly #cursors = new Map<string, { readonly recording: string; readonly after: number }>();
   #view: TreeView | null = null;
@@ -47,6 +50,7 @@ export class Inspection {
   constructor(endpoint: Endpoint, plan: InspectionPlan) {
     this.#endpoint = endpoint;
     this.#plan = plan;
+    this.#unreachable = new UnreachableNodes(plan.actorsMax);
     this.#actors = new Actors(plan.path, () => endpoint.clock.wallNow());
     this.#machines = new UserMachines((...fields) => this.#actors.head(...fields));
     const source = { endpoint, within: { timeoutMs: ANSWER_MS, signal: this.#closed.signal } };
@@ -69,11 +73,12 @@ export class Inspection {
       this.#view ??= await this.#endpoint.followTree(this.#plan.path, { signal: this.#closed.signal });
       const { rows } = this.#view;
       const chosen = this.#choose(rows);
+      const unreachable = this.#unreachable.update(chosen, this.#endpoint.clock.now());
       const [answers, machines] = await Promise.all([
         Promise.all(chosen.map((row) => this.#ask(row))),
-        this.#readMachines(chosen),
+        this.#readMachines(chosen, unreachable),
       ]);
-      const events = [...this.#take(answers), ...machines];
+      const events = [...this.#take([...answers, ...unreachable.map((row) => ({ row }))]), ...machines];
       this.#history = [...this.#history, ...events].slice(-HISTORY_MAX);
       this.#status = [statusOf(answers, rows.size), ...this.#durable.notes, ...this.#live.notes].join(" · ");
       return { events, status: this.#status };
@@ -89,7 +94,7 @@ export class Inspection {
   /** Nodes that are shown stay; free places go to those nearest to the top. */
   #choose(rows: TreeView["rows"]): readonly TreeRow[] {
     const shown = this.#actors.paths.flatMap((path) => rows.get(path) ?? []);
-    if (shown.length >= Math.min(rows.size, this.#plan.actorsMax)) return shown;
+    if (shown.length >= Math.min(rows.size, this.#plan.actorsMax)) return shown.slice(0, this.#plan.actorsMax);
     const byDepth = [...rows.values()].toSorted((one, other) => depthOf(one) - depthOf(other));
     return [...new Set([...shown, ...byDepth])].slice(0, this.#plan.actorsMax);
   }
@@ -111,11 +116,12 @@ export class Inspection {
   }
 
   /** A machine stays while its node is shown, also while the node restarts and serves nothing. */
-  async #readMachines(rows: readonly TreeRow[]): Promise<readonly InspectionEvent[]> {
+  async #readMachines(rows: readonly TreeRow[], unreachable: readonly TreeRow[]): Promise<readonly InspectionEvent[]> {
     const machines = this.#machines;
     const paths = rows.filter((row) => runsMachine(row) || machines.has(machineIdOf(row.path))).map(({ path }) => path);
     const news = await Promise.all([this.#nodeMachines.read(paths), this.#durable.read(), this.#live.read()]);
     const shown = new Set([...paths.map(machineIdOf), ...this.#durable.ids, ...this.#live.ids]);
+    for (const { path } of unreachable) shown.add(machineIdOf(path));
     return [...news.flat().flatMap((each) => machines.show(each)), ...machines.keepOnly(shown)];
   }
 
@@ -124,7 +130,9 @@ export class Inspection {
     const actors = this.#actors;
     const gone = new Set(actors.paths);
     const show = ({ row, sequence }: Answer) => actors.show(row, sequence?.snapshot);
-    const introduced = answers.filter(({ row }) => !gone.delete(row.path)).flatMap(show);
+    const introduced = answers
+      .filter(({ row }) => !gone.delete(row.path))
+      .flatMap(({ row, sequence }) => actors.show(row, sequence && firstSnapshotOf(sequence)));
     const sequences = answers.map(
       ({ row: { path }, sequence }) =>
         sequence?.events
@@ -147,6 +155,10 @@ interface Answer {
   readonly row: TreeRow;
   readonly sequence?: Sequence;
   readonly problem?: string;
+}
+
+function firstSnapshotOf({ events: [first], snapshot }: Sequence): MachineSnapshot | undefined {
+  return first?.kind === FIRST_SNAPSHOT ? first.snapshot : snapshot;
 }
 
 function depthOf({ path }: TreeRow): number {

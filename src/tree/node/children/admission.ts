@@ -217,6 +217,7 @@ export class Admission {
       broadcastSeq: offer.broadcastStart,
       initBudgetMs: this.#port.initBudgetMs(),
       inspected: this.#core.options.inspect !== null,
+      ...(this.#core.tap?.isRecording === true && { recorded: true }),
       nextInMs: this.#port.nextInMs(this.#core.isLocal(offer.boot)),
       syncVersion: this.#port.syncVersion(),
       owned: this.#port.owns(link.id),

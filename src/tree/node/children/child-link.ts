@@ -136,7 +136,11 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     if (this.isAttached) return this.#port.core.outage || silenceOf(`child ${this.id}`, this.channel);
     const state = this.state === "left" ? `child ${this.id} has left` : `child ${this.id} is ${this.state}`;
     if (this.isOpen) return this.report === null ? state : `${state}: it is ${STATES[this.report.state]}`;
-    return `${state}: ${this.endedWhy === "" ? `no process has announced itself as ${this.path}` : this.endedWhy}`;
+    return `${state}: ${this.whyNoSession}`;
+  }
+
+  get whyNoSession(): string {
+    return this.endedWhy || this.#port.core.whyNoChildJoins || `no process has announced itself as ${this.path}`;
   }
 
   /** The calls sent to it; made for the first, since most children get none. */

@@ -51,6 +51,7 @@ export class Reception {
   #receive(decoded: Decoded, id: string, link: ChildLink | undefined): void {
     if (decoded.kind === "malformed") return this.#host.core.drop(id, decoded.reason);
     const { frame } = decoded;
+    if (frame.session === "" && frame.messages.some(isRecorded)) this.#host.core.recordStart();
     this.#host.core.tap?.carried(`${this.#host.path}.${id}`, this.#host.core.path, frame.messages);
     if (frame.session === "") return this.#receiveSessionless(id, frame);
     const speaker = link === undefined ? null : this.#speakerIn(link, frame.session);
@@ -89,4 +90,8 @@ export class Reception {
     if (handovers?.has(message.childBoot) === true) core.drop(id, "it is leaving"); // HO1
     else admission.announced(id, message);
   }
+}
+
+function isRecorded(message: Frame["messages"][number]): boolean {
+  return message.kind === "ready.announce" && message.recorded === true;
 }

@@ -49,10 +49,13 @@ export type Phase = "created" | "running" | "stopping" | "leaving" | "ended";
 export interface CoreOwner {
   /** Is told once that the transport turned out to be closed, with the error that says so. */
   readonly ending: { transportClosed(error: Error): void };
+  recordStart(): void;
 }
 
 /** Hears what a node sends, receives and decides. */
 export interface Tap {
+  /** Set while a dashboard or an inspector reads the node. */
+  readonly isRecording?: boolean;
   carried(from: string, to: string, messages: Frame["messages"]): void;
   stepped(event: CoordinationEvent): void;
 }
@@ -118,6 +121,17 @@ export class NodeCore {
   /** Made for each use: no node holds one. */
   get log(): Logger {
     return new KeepingLogger(this);
+  }
+
+  /** Why even a running child cannot join; empty once the node has an epoch, from which it derives its children's. */
+  get whyNoChildJoins(): string {
+    if (this.epoch.length > 0 || this.parentPath === null) return "";
+    return `${this.path} admits no child until its parent ${this.parentPath} has admitted it`;
+  }
+
+  /** A neighbour's handshake says that it is being recorded. Its reader learns of this node only after the handshake. */
+  recordStart(): void {
+    this.#owner?.recordStart();
   }
 
   /** It is no node of the tree: it speaks with the root, and to nobody else. */

@@ -338,6 +338,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
       versionMin: PROTOCOL_VERSION_MIN,
       versionMax: PROTOCOL_VERSION_MAX,
       inspected: this.core.options.inspect !== null,
+      ...(this.core.tap?.isRecording === true && { recorded: true }),
     });
   }
 
@@ -497,6 +498,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     const { version, session, broadcastSeq } = message;
     this.channel = new Channel(this, { version, session, broadcastStart: broadcastSeq });
     this.#takeTicketKey(message);
+    if (message.recorded === true) this.core.recordStart();
     this.#port.opened({ budgetMs: message.initBudgetMs, sameParent });
   }
 

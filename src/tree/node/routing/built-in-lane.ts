@@ -175,7 +175,7 @@ export class BuiltInLane implements Way {
     const { core, children } = this.#port;
     const { childId, rest } = splitTarget(target);
     const link = children.get(childId);
-    if (link === undefined) return this.#settle(entry, noChild(childId));
+    if (link === undefined) return this.#settle(entry, noChild(childId, core.whyNoChildJoins));
     const { channel, state } = link;
     if (channel === null) return this.#settle(entry, refused("UNAVAILABLE", link.absence));
     if (state === "suspect") return this.#settle(entry, refused("UNAVAILABLE", `${link.path} has fallen silent`));

@@ -247,7 +247,10 @@ export class CommandRouter implements CallSink, Way {
     const client = this.#clientAt(target);
     if (client !== undefined) return this.submitTo(client, call);
     const { childId, rest } = splitTarget(target);
-    const refusal = childId === CLIENTS_ID ? refused("UNKNOWN_CHILD", `there is no client ${rest}`) : noChild(childId);
+    const refusal =
+      childId === CLIENTS_ID
+        ? refused("UNKNOWN_CHILD", `there is no client ${rest}`)
+        : noChild(childId, this.#port.core.whyNoChildJoins);
     call.sink.settle(refusal, call.id);
   }
 

@@ -273,7 +273,7 @@ function wouldOvertake({ destination, inFlight }: Alias, leader: string): boolea
 }
 
 function isMissing({ code, message }: Outcome, id: string): boolean {
-  return code === "UNKNOWN_CHILD" && message === noChild(id).message;
+  return code === "UNKNOWN_CHILD" && message.split(": ")[0] === noChild(id).message;
 }
 
 /** Whether the call has not started because the singleton or its replica is away. An unknown node below it is no miss. */

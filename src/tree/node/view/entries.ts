@@ -66,11 +66,11 @@ export function childEntry({ owned }: EntriesPort, link: ChildLink, nowMs: numbe
   return role === undefined ? entry : [...entry, SINGLETON_ROLES.indexOf(role)];
 }
 
-function absenceOf({ endedWhy, path }: ChildLink, role: SingletonRole | undefined): string {
+function absenceOf({ endedWhy, whyNoSession }: ChildLink, role: SingletonRole | undefined): string {
   // Only viewers of 0.3.0 show this text.
   if (role === "standby") return "its replica stands by for this singleton";
   if (role === "withdrawn") return endedWhy || "it was stopped on this replica";
-  return endedWhy || `no process has announced itself as ${path}`;
+  return whyNoSession;
 }
 
 function lagMsOf({ detector, isLocal }: ChildLink, nowMs: number): number {

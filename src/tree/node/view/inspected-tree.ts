@@ -9,6 +9,7 @@
  */
 import { type AnyActorRef, createActor, createMachine, type InspectionEvent } from "xstate";
 import { isAmongClients } from "../../protocol/client-path.js";
+import { labelOf } from "../../protocol/message-label.js";
 import type { Message } from "../../protocol/messages.js";
 import { parentPath, rootOf } from "../../protocol/path.js";
 import { allBelow } from "../../protocol/sequence.js";
@@ -16,7 +17,7 @@ import type { NodeCore } from "../core/core.js";
 import type { Inspect } from "../options/options.js";
 import { isBuiltIn } from "../routing/built-in-lane.js";
 import { createMachineView, createView, withViews } from "./actor-views.js";
-import { actorOf, callIdOf, detailOf, isHeartbeat, labelOf } from "./message-summary.js";
+import { actorOf, callIdOf, detailOf, isHeartbeat } from "./message-summary.js";
 import { RunningNodes } from "./running-nodes.js";
 
 type Listener = (event: InspectionEvent) => void;

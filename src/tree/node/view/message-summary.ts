@@ -10,12 +10,6 @@ export function isHeartbeat(kind: string): boolean {
   return kind === "status.report" || kind === "ack.frame" || kind.startsWith("heartbeat.");
 }
 
-/** The protocol's name for a message and the name of its call: `COORD_COMMAND echo` for the kind `command.run`. */
-export function labelOf(kind: string, name: string | undefined): string {
-  const type = `COORD_${kind.replace(/\..*/s, "").toUpperCase()}`;
-  return name === undefined ? type : `${type} ${name}`;
-}
-
 /** The actor that stands for a path in an inspector. All clients of one name are one actor. */
 export function actorOf(path: string): string {
   const name = clientName(path);

@@ -1,7 +1,7 @@
 /**
  * The latest messages of a node and the steps of its machine, for sequence diagrams.
  *
- * TP1. It exists only while somebody asks for it.
+ * TP1. It exists only while somebody asks for it, or after the node has started beside a node that has one.
  * TP2. It takes a bounded number of events each second, and keeps a bounded number. Calls, heartbeats and the rest each have
  *      their own allowance, so that load hides no session; a change of state is always taken.
  * TP3. An answer is taken if its call was. Built-in operations, by which people look, never are.
@@ -14,6 +14,7 @@ import type { Message, UnknownMessage } from "../../protocol/messages.js";
 import { encodePayload } from "../../protocol/payload.js";
 import {
   EVENTS_MAX,
+  FIRST_SNAPSHOT,
   isSequenceQuestion,
   type MachineSnapshot,
   type RecordedEvent,
@@ -44,6 +45,7 @@ export function recordingOf(node: RecordingPort): Recording {
 }
 
 class Recording implements Tap {
+  readonly isRecording = true;
   readonly #node: RecordingPort;
   readonly #id: string;
   readonly #events: { readonly event: RecordedEvent; readonly bytes: number }[] = [];
@@ -51,7 +53,7 @@ class Recording implements Tap {
   readonly #calls = new Map<string, string>();
   readonly #alarm = new Alarm(this);
   readonly #undo: () => void;
-  /** The tap of the option `inspect`, which goes on during the recording and after it. */
+  /** The tap of the option `inspect` or of the trace, which goes on during the recording and after it. */
   readonly #inspector: Tap | null;
   #left: Record<Allowance, number> = { ...EACH_SECOND };
   #count = 0;
@@ -70,6 +72,15 @@ class Recording implements Tap {
 
   get clock(): Clock {
     return this.#node.core.options.clock;
+  }
+
+  /** Records although no question has come yet. A root is already CONNECTING at its first handshake. */
+  awaitReader(): void {
+    const nowMs = this.clock.now();
+    const { path } = this.#node.core;
+    this.#wantedUntilMs = nowMs + KEPT_MS;
+    this.#alarm.coverUntil(nowMs + 1_000);
+    this.#note({ from: path, to: path, kind: FIRST_SNAPSHOT, snapshot: this.#snapshot() });
   }
 
   /** @throws InvalidOptionError */

@@ -1,5 +1,6 @@
 /** A node's messages and the events of its machine, as a sequence diagram. */
 import { useState } from "preact/hooks";
+import { labelOf } from "../../../../tree/protocol/message-label.js";
 import type { Sequence, SequenceEvent } from "../../../observe/sequence.js";
 import { useReading } from "../api.js";
 import { count, time } from "../format.js";
@@ -79,7 +80,8 @@ function grouped(path: string): string {
 function Arrow({ event, lifelines }: { event: SequenceEvent; lifelines: readonly string[] }) {
   const placeOf = (path: string) => (lifelines.indexOf(grouped(path)) + lifelines.length) % lifelines.length;
   const [from, to] = [placeOf(event.from), placeOf(event.to)];
-  const label = [event.kind, event.name, event.detail].filter(Boolean).join(" ");
+  const name = event.snapshot === undefined ? labelOf(event.kind, event.name) : event.kind;
+  const label = [name, event.detail].filter(Boolean).join(" ");
   const whole = from === to ? label : `${label}, from ${event.from} to ${event.to}`;
   const way = from < to ? "down" : "up";
   return (
@@ -108,8 +110,8 @@ function toneOf({ kind, callId, detail }: SequenceEvent): string {
 
 function Details({ kind, from, to, name, callId, detail, snapshot, payload }: SequenceEvent) {
   return (
-    <Dialog title={kind}>
-      <Json value={snapshot ?? { from, to, name, callId, detail }} />
+    <Dialog title={snapshot === undefined ? labelOf(kind, name) : kind}>
+      <Json value={snapshot ?? { kind, from, to, name, callId, detail }} />
       {payload && <PayloadView payload={payload} />}
       <DialogButtons />
     </Dialog>
