@@ -187,6 +187,7 @@ export type { NodeWatch, WatchNodeOptions, WatchOptions } from "./tree/watch/wat
 export type { NodeEnd } from "./tree/watch/watched-node.js";
 export type { Meta } from "./tree/protocol/messages.js";
 export type { ChildProcessOptions } from "./tree/supervision/child-process.js";
+export type { AttachContext } from "./tree/node/attach-context.js";
 export type { ExecutableOptions } from "./tree/node/executable.js";
 export type { ExecutableHealthCheck, ExecutableReady } from "./tree/supervision/executable-ready.js";
 export type { ChildContext, RunChildOptions } from "./tree/supervision/run-child.js";

@@ -1,5 +1,5 @@
 /**
- * Supervises a program that knows nothing of this library. Once the program is ready, a node without handlers holds its
+ * Supervises a program that knows nothing of this library. Once the program is ready, a node holds its
  * path in the supervisor's process, so the tree treats it like any other child. Each of the two ends with the other.
  */
 import { constants } from "node:os";
@@ -7,7 +7,7 @@ import { setImmediate as nextIteration } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { InvalidOptionError } from "../../base/errors.js";
 import { WARNING_NAME, withCode } from "../../base/mishaps.js";
-import { flag } from "../../base/option-checks.js";
+import { callable, flag } from "../../base/option-checks.js";
 import { codeOfStart, exitOfEnd, gaveWay } from "../supervision/exit.js";
 import { inspectorVariables } from "../supervision/inspector-options.js";
 import { environment, known, optionsOf, strings } from "../supervision/program-options.js";
@@ -19,13 +19,20 @@ import type { InnerStartContext } from "../supervision/spawned.js";
 import { hasStarterMark } from "../supervision/starter-mark.js";
 import { isWithinSingleton } from "../supervision/running-singletons.js";
 import type { ChildExit, StartContext, StartedChild, Starter } from "../supervision/starter.js";
+import type { AttachContext } from "./attach-context.js";
+import { attachTo, EXIT_WAIT_MAX_MS, handlersLogger, stopAttached } from "./attach.js";
 import { createNode } from "./create-node.js";
 import { inherited } from "./machine/children.js";
 import type { Node } from "./node.js";
 import type { InnerStarter } from "./runtime.js";
 import type { SignalName } from "./signals.js";
 
-export interface ExecutableOptions {
+export interface ExecutableOptions<Attached = unknown> {
+  /**
+   * Speaks to the program over its standard input and output. It runs at each start, after `ready`, and the child is
+   * ready when it resolves. Health checks get its result as `attached`. @default none
+   */
+  readonly attach?: (context: AttachContext) => Attached | PromiseLike<Attached>;
   /** Added to this process's environment. @default {} */
   readonly env?: Readonly<Record<string, string>>;
   /** The program's working directory. @default this process's */
@@ -33,7 +40,7 @@ export interface ExecutableOptions {
   /** When the program is ready. It must be so within the child's `startTimeoutMs`. @default once it is spawned */
   readonly ready?: ExecutableReady;
   /** Restarts the program when it hangs. @default none */
-  readonly healthCheck?: ExecutableHealthCheck;
+  readonly healthCheck?: ExecutableHealthCheck<Attached>;
   /** The signal that asks the program to stop. @default "SIGTERM" */
   readonly stopSignal?: SignalName;
   /**
@@ -62,16 +69,21 @@ const REPORT_MS = 250;
  * const pdf = { id: "pdf", start: executable("python3", ["server.py"], { ready: { port: 8001 } }) };
  * ```
  */
-export function executable(command: string, args: readonly string[] = [], options: ExecutableOptions = {}): Starter {
+export function executable<Attached = unknown>(
+  command: string,
+  args: readonly string[] = [],
+  options: ExecutableOptions<Attached> = {},
+): Starter {
   if (typeof command !== "string" || command === "") {
     throw new InvalidOptionError("command", command, "the name or path of a program");
   }
-  known(optionsOf("executable", options), ["env", "cwd", "ready", "healthCheck", "stopSignal", "stopGroup"]);
+  known(optionsOf("executable", options), ["env", "cwd", "ready", "healthCheck", "stopSignal", "stopGroup", "attach"]);
+  const attach = options.attach === undefined ? null : callable("attach", options.attach);
   const { env = {}, stopSignal = "SIGTERM", stopGroup = true } = options;
   environment("env", env);
   const given = { file: command, args: strings("args", args), cwd: resolveCwd(options.cwd) };
   const readiness = resolveReadiness(options.ready);
-  const health = resolveHealthCheck(options.healthCheck);
+  const health = resolveHealthCheck(options.healthCheck as ExecutableHealthCheck | undefined);
   const stop = { signal: resolveStopSignal(stopSignal), isForGroup: flag("stopGroup", stopGroup) };
   const start = async (
     context: InnerStartContext,
@@ -84,20 +96,34 @@ export function executable(command: string, args: readonly string[] = [], option
     const variables = environment("env", { ...inspectorVariables(), ...env });
     if (context.token !== undefined) variables["FRACTAL_TREE_FENCING_TOKEN"] = String(context.token);
     const program = await Program.spawn(
-      { ...given, args: [...given.args, ...moreArgs], env: variables, stop, isKilledWhenOrphaned },
+      {
+        ...given,
+        args: [...given.args, ...moreArgs],
+        env: variables,
+        stop,
+        isKilledWhenOrphaned,
+        isAttached: attach !== null,
+      },
       context.signal,
     );
     context.spawned?.(program);
+    let node: Node | undefined;
     try {
       await untilReady(command, program, readiness, context.signal);
-      const node = await startNode(context, shared);
+      node = nodeFor(context, shared);
+      const attached = attach && {
+        attached: await untilAttached(command, program, attachTo(program, node, attach), context.signal),
+      };
+      await node.start();
       const child = bind(program, node);
       if (health === null) return child;
-      const failure = watchHealth(health, program, node, context);
+      const check: HealthCheck["check"] = ({ signal }) => health.check({ signal, ...attached });
+      const failure = watchHealth({ ...health, check }, program, node, context);
       return { ...child, exited: child.exited.then(async (exit) => (await failure) ?? exit) };
     } catch (error) {
       if (!program.isStopping) program.kill();
       await program.exited;
+      await node?.stop({ reason: "its start has failed" });
       throw error;
     }
   };
@@ -105,7 +131,7 @@ export function executable(command: string, args: readonly string[] = [], option
     // A user's starter that calls this one has interpreted the child's `args` itself.
     start: (context) => start(context, {}, []),
     within: (parent) => {
-      const shared = inherited(parent);
+      const shared = { ...inherited(parent), ...(attach && { logger: handlersLogger(parent.core.log) }) };
       return { start: (context) => start(context, shared, argumentsOf(context)) };
     },
   };
@@ -147,18 +173,31 @@ function untilReady(command: string, program: Program, readiness: Readiness, sig
   }).finally(() => over.abort());
 }
 
+async function untilAttached(
+  command: string,
+  program: Program,
+  attaching: Promise<unknown>,
+  signal: AbortSignal,
+): Promise<unknown> {
+  const wait: Readiness["wait"] = async (_program, _signal, report) => {
+    report("attach has not resolved");
+    await attaching;
+  };
+  await untilReady(command, program, { wait }, signal);
+  return await attaching;
+}
+
 function toStartError(command: string, { kind, reason, code = "0", details }: ChildExit): Error {
   const error = new Error(`${command} ended before it was ready: ${reason}`);
   return Object.assign(error, { code: codeOfStart(kind === "dependencyDown", code), details });
 }
 
-async function startNode(context: StartContext, shared: SharedOptions): Promise<Node> {
+function nodeFor(context: StartContext, shared: SharedOptions): Node {
   const { path, transport, clock, random, booted } = context;
   const rules = { acceptJoining: false, onFailed: "end", shutdownTimeoutMs: REPORT_MS } as const;
   // The supervisor logs all that there is to say about the program.
-  const node = createNode({ ...shared, path, transport, clock, random, logger: "silent", ...rules });
+  const node = createNode({ logger: "silent", ...shared, path, transport, clock, random, ...rules });
   booted([node.boot]);
-  await node.start();
   return node;
 }
 
@@ -167,7 +206,8 @@ function bind(program: Program, node: Node): StartedChild {
   const nodeEnded = node.ended.then((reason) => {
     nodeExit = exitOfEnd(reason, { failure: null });
     // After any other end of the node, the supervisor's deadline applies.
-    return gaveWay(nodeExit) ? program.kill() : program.stop();
+    if (gaveWay(nodeExit)) return program.kill();
+    return program.streams === null ? program.stop() : program.endInput(EXIT_WAIT_MAX_MS);
   });
   const exited = program.exited.then(async (exit) => {
     // The node ended first, and the program only followed it.
@@ -176,7 +216,9 @@ function bind(program: Program, node: Node): StartedChild {
     await nodeEnded;
     return exit;
   });
-  return { exited, stop: () => program.stop(), kill: () => program.kill() };
+  const stop = (timeoutMs: number): void =>
+    program.streams === null ? program.stop() : stopAttached(program, node, timeoutMs);
+  return { exited, stop, kill: () => program.kill() };
 }
 
 /** Ends a program that fails its health check, and resolves with that failure. Resolves with null at any other end. */

@@ -11,11 +11,16 @@ export type ExecutableReady =
   | ((context: { readonly signal: AbortSignal }) => boolean | Promise<boolean>);
 
 /** Finds a program that runs but no longer works. Checks run one at a time, from its readiness until its stop. */
-export interface ExecutableHealthCheck {
+export interface ExecutableHealthCheck<Attached = unknown> {
   /** Fails by returning false, by throwing, or by taking longer than `intervalMs`. After that time, `signal` aborts. */
-  readonly check: (context: { readonly signal: AbortSignal }) => boolean | Promise<boolean>;
+  readonly check: (context: { readonly signal: AbortSignal } & WithAttached<Attached>) => boolean | Promise<boolean>;
   /** The time from one check to the next, and the limit for each, in milliseconds. @default 10_000 */
   readonly intervalMs?: number;
   /** After this many failures in a row, the program is stopped and restarted as after a crash. @default 3 */
   readonly failuresMax?: number;
 }
+
+/** `attached` is what `attach` has returned for this run of the program. */
+type WithAttached<Attached> = unknown extends Attached
+  ? { readonly attached?: Attached }
+  : { readonly attached: Attached };

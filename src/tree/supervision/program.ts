@@ -5,6 +5,7 @@ import { closeSync, existsSync, statSync } from "node:fs";
 import type { Socket } from "node:net";
 import { constants } from "node:os";
 import { basename, dirname } from "node:path";
+import { finished } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { codeOf, textOf, withCode } from "../../base/mishaps.js";
 import { redactSecrets } from "../../base/secrets.js";
@@ -24,6 +25,13 @@ export interface Command {
   readonly stop: StopMethod;
   /** Whether the watchdog kills the program at once, without its stop signal, when this process is gone. */
   readonly isKilledWhenOrphaned: boolean;
+  /** Whether user code gets the program's standard input and output. */
+  readonly isAttached: boolean;
+}
+
+export interface ProgramStreams {
+  readonly stdin: Socket;
+  readonly stdout: Socket;
 }
 
 /** How long output may take to be copied after the exit, in milliseconds. */
@@ -39,9 +47,11 @@ export class Program implements Spawned {
   readonly info: ProcessInfo;
   /** Resolves when the program and its descendants are gone; never rejects. */
   readonly exited: Promise<ChildExit>;
+  /** Null unless the program is attached. */
+  readonly streams: ProgramStreams | null;
   readonly #stop: StopMethod;
   readonly #group: ProcessGroup;
-  readonly #stdout: ProgramOutput;
+  readonly #stdout: ProgramOutput | null;
   readonly #stderr: ProgramOutput;
   readonly #ending = new AbortController();
   #isStopping = false;
@@ -57,7 +67,7 @@ export class Program implements Spawned {
         ...invocation.options,
         detached: HAS_GROUPS,
         windowsHide: true,
-        stdio: ["ignore", pipes[0]?.fd ?? "pipe", pipes[1]?.fd ?? "pipe"],
+        stdio: [command.isAttached ? "pipe" : "ignore", pipes[0]?.fd ?? "pipe", pipes[1]?.fd ?? "pipe"],
       });
       if (child.pid === undefined) await once(child, "spawn");
       return new Program(command, child, pipes);
@@ -75,13 +85,18 @@ export class Program implements Spawned {
   private constructor(command: Command, child: ChildProcess, [stdout, stderr]: readonly OutputPipe[]) {
     this.#stop = command.stop;
     this.#group = new ProcessGroup(child, command.isKilledWhenOrphaned ? "KILL" : firstStepOf(command.stop));
-    this.#stdout = new ProgramOutput(stdout?.reader ?? (child.stdout as Socket), process.stdout);
+    const output = stdout?.reader ?? (child.stdout as Socket);
+    this.streams = command.isAttached ? { stdin: child.stdin as Socket, stdout: output } : null;
+    // The program's exit reports a broken pipe.
+    this.streams?.stdin.on("error", () => {});
+    this.streams?.stdout.on("error", () => {});
+    this.#stdout = command.isAttached ? null : new ProgramOutput(output, process.stdout);
     this.#stderr = new ProgramOutput(stderr?.reader ?? (child.stderr as Socket), process.stderr);
     this.info = {
       name: basename(command.file),
       pid: child.pid as number,
       args: command.args,
-      lastLines: () => ({ stdout: this.#stdout.lastLines, stderr: this.#stderr.lastLines }),
+      lastLines: () => ({ stdout: this.#stdout?.lastLines ?? "", stderr: this.#stderr.lastLines }),
     };
     // A signal that could not be sent is no exit.
     child.on("error", () => {});
@@ -89,9 +104,9 @@ export class Program implements Spawned {
     this.exited = this.#untilGone(child);
   }
 
-  /** Resolves when the standard output or the standard error matches. */
+  /** Resolves when a copied output matches. */
   prints(pattern: RegExp): Promise<void> {
-    return Promise.race([this.#stdout.matches(pattern), this.#stderr.matches(pattern)]);
+    return Promise.race(this.#copied.map((output) => output.matches(pattern)));
   }
 
   get isStopping(): boolean {
@@ -103,9 +118,24 @@ export class Program implements Spawned {
     return this.#ending.signal;
   }
 
-  stop(): void {
+  /** Ends the health checks. An orderly exit counts as a shutdown from now on. */
+  beginStop(): void {
     this.#ending.abort();
     this.#isStopping = true;
+  }
+
+  /** Closes the standard input, and sends the stop signal if the program still runs `waitMs` later. */
+  endInput(waitMs: number): void {
+    this.beginStop();
+    this.streams?.stdin.end();
+    // The reader may have left, and a full pipe would block the program.
+    this.streams?.stdout.resume();
+    const timer = setTimeout(() => this.stop(), waitMs);
+    void this.exited.then(() => clearTimeout(timer));
+  }
+
+  stop(): void {
+    this.beginStop();
     this.#group.terminate(this.#stop);
   }
 
@@ -120,12 +150,19 @@ export class Program implements Spawned {
     return stderr === "" ? message : `${message}: ${stderr}`;
   }
 
+  get #copied(): readonly ProgramOutput[] {
+    return this.#stdout === null ? [this.#stderr] : [this.#stdout, this.#stderr];
+  }
+
   async #untilGone(child: ChildProcess): Promise<ChildExit> {
     await this.#group.gone;
-    const outputs = [this.#stdout, this.#stderr];
-    const closed = Promise.all(outputs.map((output) => output.readToEnd()));
+    const outputs = this.#copied;
+    // A program may answer a call just before it exits.
+    const answered = this.streams && finished(this.streams.stdout.resume(), { writable: false }).catch(() => {});
+    const closed = Promise.all([answered, ...outputs.map((output) => output.readToEnd())]);
     await Promise.race([closed, sleep(LAST_OUTPUT_MS, undefined, { ref: false })]);
     for (const output of outputs) output.release();
+    this.streams?.stdout.unref();
     return this.#exitOf(child);
   }
 
