@@ -14,7 +14,7 @@ export { singleton } from "./coordination/elections/singleton.js";
 export { stores } from "./coordination/store/store.js";
 export { snooze } from "./tasks/snooze.js";
 export { task, taskFailureOf } from "./tasks/task-definition.js";
-export { tasks } from "./tasks/tasks.js";
+export { tasks } from "./task-queue.js";
 export { parseTemplate } from "./workstreams/template.js";
 export { workstreams } from "./workstreams/workstreams.js";
 export type { ArriveOptions, Barrier, Barriers, Passage } from "./coordination/barriers/barriers.js";

@@ -1,4 +1,5 @@
 /** One attempt at a task, at the worker that has it. */
+import type { AnyEventObject } from "xstate";
 import { spokenDuration } from "../../machines/state/spoken-duration.js";
 import { graceMsOf } from "../../machines/state/grace-period.js";
 import { outcomeOf } from "../../machines/state/handler-outcome.js";
@@ -25,6 +26,7 @@ import { AttemptStorage } from "./checkpoints/attempt-storage.js";
 import type { CheckpointClient } from "./checkpoints/checkpoint-client.js";
 import { Checkpoints } from "./checkpoints/checkpoints.js";
 import { checkpointOwner } from "./checkpoints/storage.js";
+import { ChunkSender } from "./chunk-sender.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import type { Isolated, Isolation } from "./isolation.js";
 import type { LocalAttempts } from "./local-attempts.js";
@@ -74,6 +76,11 @@ export interface TaskContext<Input = unknown> extends RunningTask<Input> {
    * @throws HandlerError (`DUPLICATE_CHECKPOINT`, `INVALID_CHECKPOINT`), the reason of an aborted `signal`, what `work` throws
    */
   readonly checkpoint: <Value>(name: string, work: () => Value | PromiseLike<Value>) => Promise<Value>;
+  /**
+   * Adds a chunk to the stream of the durable actor that waits for this task, if there is one. Chunks are not stored and
+   * may be lost, so return the whole result too. Never throws or waits.
+   */
+  readonly emit: (event: AnyEventObject) => void;
 }
 
 /** A task that was claimed by hand. `await using` gives it back unless it was completed or failed. */
@@ -160,6 +167,7 @@ export class Claim implements ClaimedTask {
   #closing: Closing["type"] | null = null;
   #timeout: Timer | null = null;
   #progress: ProgressReporter | null = null;
+  #chunks: ChunkSender | null = null;
   #checkpoints: Checkpoints | null = null;
   #checkpointStorage: AttemptStorage | null = null;
 
@@ -240,6 +248,8 @@ export class Claim implements ClaimedTask {
   }
 
   abort(reason: unknown): void {
+    // A handover between checkpoints still sends what is queued, because no later attempt emits it again.
+    if (codeOf(reason) !== "NODE_ENDED" || this.#port.line.lease.signal.aborted) this.#chunks?.stop();
     (this.#abort ??= guardedController(`task ${this.id}`)).abort(reason);
     if (reason instanceof TaskRevokedError) this.#checkpointStorage?.revoke(reason);
     if (reason instanceof TaskRevokedError) this.revokedAtMs ??= this.#port.crew.board.clock.now();
@@ -418,6 +428,13 @@ export class Claim implements ClaimedTask {
   readonly checkpoint: TaskContext["checkpoint"] = (name, work) =>
     (this.#checkpoints ??= this.#openCheckpoints()).run(name, work);
 
+  readonly emit = (event: AnyEventObject): void => {
+    const { crew, assignment } = this.#port;
+    if (assignment.actor === undefined || this.isAborted || this.#closing !== null || !this.isOpen) return;
+    this.#chunks ??= new ChunkSender(crew.board.node, assignment.actor, this.id, this.token);
+    this.#chunks.add(event);
+  };
+
   #openCheckpoints(): Checkpoints {
     const { board, checkpoints } = this.#port.crew;
     const storage = new AttemptStorage({
@@ -522,6 +539,7 @@ export class Claim implements ClaimedTask {
     const { line, assignment } = this.#port;
     this.#closing = closing.type;
     try {
+      if (this.#chunks !== null) await this.#chunks.finish();
       if (this.#checkpointStorage?.isWriting === true) await this.#checkpointStorage.flush();
       const { type } = await (closing.type === "task.release"
         ? line.propose(closing)
@@ -566,7 +584,8 @@ export class Claim implements ClaimedTask {
 
 /** Returns a handler's argument as a plain object, so that `{ ...task }` copies every field. */
 function runningTaskOf(claim: Claim): TaskContext {
-  const { id, type, input, meta, attempt, attemptsMax, createdAtMs, token, progress, blocked, checkpoint } = claim;
+  const { id, type, input, meta, attempt, attemptsMax, createdAtMs, token, progress, blocked, checkpoint, emit } =
+    claim;
   return {
     id,
     type,
@@ -579,6 +598,7 @@ function runningTaskOf(claim: Claim): TaskContext {
     progress,
     blocked,
     checkpoint,
+    emit,
     get signal(): AbortSignal {
       claim.hasTakenSignal = true;
       return claim.signal;

@@ -85,16 +85,7 @@ export interface TasksClientOptions extends ServiceOptions {
 
 const serviceOf = perHost((client) => new TasksOfNode(client));
 
-/**
- * Returns the task queue of the tree that a node or client belongs to. The root hosts it: see `hosting`.
- *
- * @example
- * ```ts
- * await tasks(node).work({ add: async ({ input }) => (input as number[]).reduce((sum, each) => sum + each, 0) });
- * const { result } = await tasks(node).create({ type: "add", input: [1, 2] });
- * console.log(await result); // 3
- * ```
- */
+/** Returns the task queue of the tree that a node or client belongs to. Users get it through `task-queue.ts`. */
 export function tasks(node: Endpoint, options?: TasksClientOptions): Tasks {
   if (options !== undefined) known("options", options, ["at", "backlog"]);
   const service = serviceOf(node, options?.at === undefined ? undefined : { at: options.at });

@@ -15,7 +15,7 @@ const LAYERS = [
   ["web"],
   ["operations"],
   ["app"],
-  ["create-node.ts"],
+  ["create-node.ts", "task-queue.ts"],
   ["actors"],
   ["workflows"],
   ["root"],

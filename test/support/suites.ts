@@ -2,6 +2,7 @@
 
 /** `npm run test:slow`: files that take over about eight seconds, except a few that `npm test` needs for their area. */
 export const SLOW = [
+  "test/postgres/task-chunks.test.ts",
   "test/postgres/handler-contract/*.test.ts",
   "test/actors/cluster/{bulk,one-host,sharing}.test.ts",
   "test/actors/handoffs/{enqueue-task,given-up,in-time,log-names-actor,nobody-waits}.test.ts",

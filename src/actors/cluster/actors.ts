@@ -22,6 +22,8 @@ import { askDirectory, isTransient, runtimeOf } from "./directory-client.js";
 import { type ActorHost, type ActorHostOptions, checkKinds, Hosts } from "./hosting/host.js";
 import { Router } from "./calls/router.js";
 import { subscribe } from "./streams/stream-reader.js";
+import { sendChunks } from "./streams/task-chunks.js";
+import type { ChunkDelivery } from "../../tasks/chunk-sender.js";
 import { type ActorsInternals, INTERNALS } from "./subscription.js";
 import { Watches } from "./watches/watches.js";
 
@@ -46,6 +48,9 @@ export function actors(node: Endpoint): Actors {
   return made;
 }
 
+export const deliverChunks: ChunkDelivery = (node, kind, batch, signal) =>
+  sendChunks(ActorsOfNode.routerOf(node, kind), batch, signal);
+
 const QUEUE_MAX = 100_000;
 const LIST_PAUSE_MS = 100;
 
@@ -67,6 +72,10 @@ class ActorsOfNode implements Actors {
     else node.on("node.ended", end);
     // With one listener that stays, none is added to the signal and removed again for each call.
     onAbort(ended.signal, () => {});
+  }
+
+  static routerOf(node: Endpoint, kind: string): Router {
+    return (actors(node) as ActorsOfNode).#clientOf(kind).router;
   }
 
   get [INTERNALS](): ActorsInternals {

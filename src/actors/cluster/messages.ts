@@ -25,7 +25,7 @@ const QUERY_OPERATIONS = ["list", "count", "deadLetters"] as const;
 export type QueryOperation = (typeof QUERY_OPERATIONS)[number];
 
 export const HOST_OPERATIONS = [...ACTOR_OPERATIONS, ...QUERY_OPERATIONS, "watch", "deliver", "describe"] as const;
-export type HostOperation = (typeof HOST_OPERATIONS)[number] | ActorOperation;
+export type HostOperation = (typeof HOST_OPERATIONS)[number] | ActorOperation | "emit";
 
 /** A host's answer. A rejection means that the call changed nothing, and `owner` is where to try next. */
 export type Reply<Value> = { readonly value: Value } | { readonly owner: string | null; readonly why: string };

@@ -5,7 +5,9 @@
  * (`stepper.ts`), and the steps of all actors are committed in groups (`committer.ts`). Effects and answers follow.
  */
 import type { AnyEventObject } from "xstate";
+import { unlessAborted } from "../../base/async/abort.js";
 import { ActorError } from "../../base/errors.js";
+import type { ChunkBatch } from "../../tasks/chunk-sender.js";
 import type { Meta } from "../../tree/protocol/messages.js";
 import { eventProblem } from "../../tree/statechart/view.js";
 import type { ActorAnswer, ActorChange, ActorExplanation, ActorView } from "../kind/views.js";
@@ -39,6 +41,7 @@ import {
   PromisedAnswer,
   type SentEvent,
 } from "./steps/steps.js";
+import { TaskStreams } from "./streams/task-streams.js";
 import { Streams } from "./streams/streams.js";
 import { withUndelivered } from "./views.js";
 import { Waker } from "./residents/waker.js";
@@ -65,6 +68,7 @@ export class Shard {
   readonly #receiver: Receiver;
   readonly #waker: Waker;
   readonly #feed: Feed;
+  readonly #taskStreams: TaskStreams;
   #resolveEnded: (end: ShardEnd) => void = () => {};
   /** Calls in the inboxes of all actors. */
   #inputs = 0;
@@ -79,6 +83,7 @@ export class Shard {
     this.ended = new Promise((resolve) => (this.#resolveEnded = resolve));
     this.#overflows = storedOverflows(context);
     this.#feed = new Feed(context);
+    this.#taskStreams = new TaskStreams(context.streams, (id, input) => this.#post(id, input));
     this.#handoffs = new Handoffs(context, {
       open: options.handoffs,
       heldResultsMax: options.heldResultsMax ?? 10_000,
@@ -191,6 +196,18 @@ export class Shard {
     return this.#context.streams;
   }
 
+  /** Adds a task's chunks to its actor's stream, and resolves with whether more are wanted. Undefined if the shard ends. */
+  async emit(batch: ChunkBatch): Promise<boolean | undefined> {
+    if (this.#closed !== null) return undefined;
+    const { signal } = this.#context;
+    try {
+      return await unlessAborted(this.#taskStreams.append(batch), signal);
+    } catch (error) {
+      if (signal.aborted) return undefined;
+      throw error;
+    }
+  }
+
   /** Asks the storage whether the claim still holds. If it does not, the shard ends as `fenced`. */
   confirm(): void {
     if (this.#closed === null) void this.#committer.barrier();
@@ -273,7 +290,10 @@ export class Shard {
       post: (id, input) => this.#post(id, input),
       countInputs: (change) => (this.#inputs += change),
       setWake: (id, atMs) => this.#waker.set(id, atMs),
-      publish: (id, record, emitted) => this.#feed.publish(id, record, emitted),
+      publish: (id, record, emitted) => {
+        this.#taskStreams.follow(id, record);
+        this.#feed.publish(id, record, emitted);
+      },
       onSettled: (resident) => this.#residents.settled(resident),
     };
   }

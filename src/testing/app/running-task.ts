@@ -35,6 +35,7 @@ export function runningTask<Input = undefined>(fields: Partial<TaskContext<Input
     signal,
     progress: fields.progress ?? (() => Promise.resolve()),
     blocked: fields.blocked ?? (() => Promise.resolve()),
+    emit: fields.emit ?? (() => {}),
     checkpoint: fields.checkpoint ?? ((name, work) => checkpoints.run(name, work)),
   };
   known("fields", fields, Object.keys(task));

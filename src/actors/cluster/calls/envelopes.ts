@@ -16,6 +16,7 @@ const VARIANTS = new Map<unknown, HostOperation>([
   ["deleteMatching", "delete"],
   ["createAndSend", "send"],
   ["deliver", "deliver"],
+  ["emit", "deliver"],
   ["list", "list"],
   ["count", "count"],
 ]);

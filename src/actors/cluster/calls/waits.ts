@@ -73,7 +73,7 @@ export async function withinWait<Value>(
   return await deadline.race(untilDiscovered(router, deadline.signal).then(() => work(deadline.signal, untilMs)));
 }
 
-async function untilDiscovered(router: Router, signal: AbortSignal): Promise<void> {
+export async function untilDiscovered(router: Router, signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
   while (router.shards === 0) {
     await router.discover();

@@ -2,6 +2,7 @@
 import { shardOf } from "../../../../machines/actors/placement.js";
 import { atMost } from "../../../base/async/sleep.js";
 import { ActorError } from "../../../base/errors.js";
+import type { ChunkBatch } from "../../../tasks/chunk-sender.js";
 import { textOf } from "../../../base/mishaps.js";
 import type { NodeCore } from "../../../tree/node/core/core.js";
 import { InvalidInput } from "../../../tree/node/handlers/executor.js";
@@ -97,6 +98,8 @@ export class HostOperations implements LocalHost {
         return this.#watch(input as WatchPoll, call);
       case "deliver":
         return this.#deliver(input as Delivery);
+      case "emit":
+        return this.#emit(input as ChunkBatch);
       case "describe":
         return Promise.resolve({ value: structuredClone(describeMachine(this.#kind.machine)) });
       case "list":
@@ -161,6 +164,13 @@ export class HostOperations implements LocalHost {
       if (!(error instanceof ActorError)) throw error;
       return { owner: null, why: `did not take the messages: ${error.reason}` };
     }
+  }
+
+  async #emit(batch: ChunkBatch): Promise<Reply<boolean>> {
+    if (!isChunkBatch(batch)) throw malformed("emit");
+    const number = shardOf(batch.actorId, this.#store.shards);
+    const isWanted = await this.openShard(number)?.emit(batch);
+    return isWanted === undefined ? this.#notHere(number) : { value: isWanted };
   }
 
   /** On a log, a host reads only the shards that it has open. */
@@ -236,6 +246,11 @@ function isList(value: unknown): boolean {
 function isWatchPoll({ shard, session, round, received, watchers }: WatchPoll): boolean {
   const hasWatchers = watchers === null || (Array.isArray(watchers) && watchers.every(isWatcher));
   return [shard, round, received].every(isUint) && isStorableName(session) && hasWatchers;
+}
+
+function isChunkBatch({ actorId, token, offset, chunks }: ChunkBatch): boolean {
+  const hasChunks = isList(chunks) && chunks.every((chunk) => ArrayBuffer.isView(chunk));
+  return isStorableName(actorId) && Number.isSafeInteger(token) && isUint(offset) && hasChunks;
 }
 
 function isBatch(batch: MessageBatch | null): boolean {

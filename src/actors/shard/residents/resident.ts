@@ -461,6 +461,7 @@ export class Resident implements StepOwner, Callee {
     if (input?.type === "message" && input.isCreation === true) return this.stepper.add({ input });
     if (input?.type === "message") return this.#parkTooNew(input);
     if (input?.type === "handoff") return takeHandoff(this.#context, this, input);
+    if (input?.type === "amend") return input.done?.();
     if (!isCall(input)) return;
     input.reject(new ActorError({ code: "ACTOR_TOO_NEW", kind: this.#context.kind.name, id: this.id, reason }));
   }

@@ -27,8 +27,8 @@ export type StreamItem =
 
 /** The stream of one execution of an invocation. */
 export interface StreamWriter {
-  /** Never throws. */
-  emit(event: AnyEventObject): void;
+  /** Never throws. A chunk whose `offset` the run has passed is a repeat, and is ignored. */
+  emit(event: AnyEventObject, offset?: number): void;
   /** `last` is the step that readers have been shown last. */
   end(last: StepKey): void;
 }
@@ -69,8 +69,9 @@ export class Streams {
     let hasFailed = false;
     this.#bufferOf(id).running.add(run);
     return {
-      emit: (event) => {
-        const offset = count++;
+      emit: (event, offset = count) => {
+        if (offset < count) return;
+        count = offset + 1;
         try {
           this.#add(id, run, offset, this.#encodeChunk({ run: name, offset, invocation, event }));
           this.#notify(id);

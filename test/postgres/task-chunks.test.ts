@@ -1,0 +1,145 @@
+/** What a task emits reaches the readers of the actor that waits for it. */
+import { once } from "node:events";
+import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { setup } from "xstate";
+import type { StreamChunk } from "../../src/actors.js";
+import * as current from "../../src/app.js";
+import { testApp } from "../../src/testing/index.js";
+import { recorder } from "../app/shop.js";
+import { loadRelease, PREVIOUS } from "../compat/releases.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
+import { gate } from "../tree/node/kit.js";
+
+let postgres: Awaited<ReturnType<typeof startPostgres>>;
+let schemas = 0;
+
+beforeAll(async () => {
+  postgres = await startPostgres(await findPostgres());
+  return () => postgres[Symbol.asyncDispose]();
+});
+
+type Library = Pick<typeof current, "actorKind" | "fromTask" | "task" | "operation" | "startApp">;
+type Handler = (task: current.TaskContext<null>) => unknown;
+
+function declared({ actorKind, fromTask, task, operation }: Library) {
+  const answer = task("answer", operation<null, unknown>(), { retry: { initialDelayMs: 1 } });
+  const machine = setup({ actors: { answer: fromTask(answer) } }).createMachine({
+    initial: "idle",
+    on: { end: ".done" },
+    states: {
+      idle: { on: { ask: "answering" } },
+      answering: { invoke: { id: "reply", src: "answer", input: null, onDone: "done" }, on: { cancel: "idle" } },
+      done: { type: "final" },
+    },
+  });
+  return { answer, chat: actorKind("chat", machine) };
+}
+
+const { answer, chat } = declared(current);
+
+async function ask(app: current.App) {
+  const chats = app.actors.of(chat);
+  const chunks: StreamChunk[] = [];
+  await chats.create("c");
+  const stream = chats.stream("c");
+  await chats.send("c", { type: "ask" });
+  const read = async () => {
+    for await (const chunk of stream) chunks.push(chunk);
+    const runs = [...new Set(chunks.map(({ run }) => run))];
+    return chunks.map(({ run, offset, event }) => `${runs.indexOf(run)}:${offset}:${event.type}`);
+  };
+  return { chats, chunks, all: read() };
+}
+
+/** The worker hosts no actors. */
+async function apart(handler: Handler, hostLibrary: Library = current) {
+  const { logger, warnings } = recorder();
+  const common = { name: "desk", storage: postgres.connectionString, schema: `chunks${++schemas}`, failoverMs: 60_000 };
+  const worker = await current.startApp({ ...common, logger, tasks: answer.handler(handler) });
+  onTestFinished(() => worker[Symbol.asyncDispose]());
+  const startHost = async (library: Library) => {
+    const host = await library.startApp({ ...common, logger: "silent", actors: [declared(library).chat] });
+    onTestFinished(() => host[Symbol.asyncDispose]());
+    return host;
+  };
+  return { host: await startHost(hostLibrary), startHost, warnings, ...(await ask(worker)) };
+}
+
+async function together(handler: Handler) {
+  const { logger, warnings } = recorder();
+  const app = await testApp({ name: "desk", logger, actors: [chat], tasks: answer.handler(handler) });
+  onTestFinished(() => app[Symbol.asyncDispose]());
+  return { warnings, ...(await ask(app)) };
+}
+
+describe.each([
+  ["under testApp", together],
+  ["between replicas", apart],
+])("%s", (_, start) => {
+  test("each attempt is a run, and a stored checkpoint emits nothing again", async () => {
+    const { all, chunks } = await start(async ({ emit, checkpoint, attempt }) => {
+      await checkpoint("first", () => emit({ type: "once" }));
+      emit({ type: "always" });
+      if (attempt === 1) throw Object.assign(new Error("busy"), { retryAfterMs: 0 });
+    });
+    expect(await all).toEqual(["0:0:once", "0:1:always", "1:0:always"]);
+    expect(chunks[0]?.invocation).toBe("reply");
+  });
+
+  test("a chunk that cannot be sent leaves a gap and one warning", async () => {
+    const { all, warnings } = await start(({ emit }) => {
+      for (const value of [new Map(), "x".repeat(5_000_000), 1]) emit({ type: "token", value });
+    });
+    expect(await all).toEqual(["0:2:token"]);
+    expect(warnings.filter(({ event }) => event === "task.chunksLost")).toHaveLength(1);
+  });
+
+  test("a flood loses its oldest chunks", async () => {
+    const end = gate();
+    const { all, chunks } = await start(({ emit }) => {
+      for (let count = 0; count < 100; count++) emit({ type: "token", text: "x".repeat(100_000) });
+      return end.opened;
+    });
+    await expect.poll(() => chunks.at(-1)?.offset).toBe(99);
+    end.open();
+    expect((await all).length).toBeLessThanOrEqual(41);
+  });
+
+  test("an aborted attempt emits nothing", async () => {
+    const ended = gate();
+    const { all, chunks, chats } = await start(async ({ emit, signal }) => {
+      emit({ type: "early" });
+      await once(signal, "abort");
+      emit({ type: "late" });
+      ended.open();
+    });
+    await expect.poll(() => chunks).toHaveLength(1);
+    await chats.send("c", { type: "cancel" });
+    await ended.opened;
+    await chats.send("c", { type: "end" });
+    expect(await all).toEqual(["0:0:early"]);
+  });
+});
+
+test("after the actor has moved, a new run continues the offsets", async () => {
+  const [moved, end] = [gate(), gate()];
+  const { all, chunks, host, startHost } = await apart(async ({ emit }) => {
+    emit({ type: "before" });
+    await moved.opened;
+    emit({ type: "after" });
+    await end.opened;
+  });
+  await expect.poll(() => chunks).toHaveLength(1);
+  await host.stop();
+  moved.open();
+  await startHost(current);
+  await expect.poll(() => chunks).toHaveLength(2);
+  end.open();
+  expect(await all).toEqual(["0:0:before", "1:1:after"]);
+});
+
+test("a host of the previous release drops the chunks, and gets the result", async () => {
+  const { all, warnings } = await apart(({ emit }) => emit({ type: "token" }), await loadRelease(PREVIOUS));
+  expect(await all).toEqual([]);
+  expect(warnings.filter(({ event }) => event === "task.chunksLost")).toEqual([]);
+});
