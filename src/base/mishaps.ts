@@ -46,7 +46,16 @@ export function surface(thrown: unknown, where = "an uncaught error"): void {
   const detail = safeStack(cause.stack ?? "", cause.message);
   deliverIfExiting(() => warning);
   // Node prints the detail below the message, and a stack only where it is asked to.
-  process.emitWarning(Object.assign(warning, { name: WARNING_NAME, detail })); // MH2
+  emitAsWarning(Object.assign(warning, { name: WARNING_NAME, detail })); // MH2
+}
+
+/** Emits an error as a warning. Node rejects an error of another realm, such as Jest's, and then gets its text. */
+export function emitAsWarning(error: Error & { readonly detail?: string }): void {
+  try {
+    process.emitWarning(error);
+  } catch {
+    process.emitWarning(error.message, { type: error.name, code: codeOf(error), detail: error.detail });
+  }
 }
 
 /** Creates a warning with the code of its cause, or with `BACKGROUND_ERROR` if the cause has none. */

@@ -2,7 +2,7 @@
 import type { Authenticator, NodeConnectionOptions } from "@nats-io/transport-node";
 import { whenAborted } from "../../base/async/abort.js";
 import { InvalidOptionError, TransportUnavailableError } from "../../base/errors.js";
-import { propertyOf } from "../../base/mishaps.js";
+import { emitAsWarning, propertyOf } from "../../base/mishaps.js";
 import { abortSignal, flag } from "../../base/option-checks.js";
 import { assertPath } from "../protocol/path.js";
 import { connectFirst } from "./first-connection.js";
@@ -76,7 +76,7 @@ export async function connectNats(options: NatsOptions): Promise<Transport> {
   return connectFirst(() => connectOnce(connectionOptions, settings, options), {
     waits: flag("waitOnFirstConnect", options.waitOnFirstConnect ?? false),
     signal,
-    onWaiting: options.onError ?? ((error) => process.emitWarning(error)),
+    onWaiting: options.onError ?? ((error) => emitAsWarning(error)),
   });
 }
 

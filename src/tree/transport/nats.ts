@@ -21,7 +21,7 @@ import {
 import { nonNegativeInteger } from "../../base/option-checks.js";
 import type { Timer } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";
-import { callUser, surface, toError, withCode, WARNING_NAME } from "../../base/mishaps.js";
+import { emitAsWarning, callUser, surface, toError, withCode, WARNING_NAME } from "../../base/mishaps.js";
 import { assertToken } from "../protocol/path.js";
 import { ConnectionListeners } from "./connection-listeners.js";
 import {
@@ -377,7 +377,7 @@ export class NatsTransport implements Transport {
 
   #warn(error: TransportRejectedError): void {
     // A client that gives up closes the transport, and TransportClosedError then gives the same reason.
-    if (error.reason !== "credentials" || !givesUpOnCredentials(this.#connection)) process.emitWarning(error);
+    if (error.reason !== "credentials" || !givesUpOnCredentials(this.#connection)) emitAsWarning(error);
   }
 
   /** A server has accepted a new connection. */

@@ -3,6 +3,7 @@
  * wants to know once, which subject it is and what to do.
  */
 import { PermissionDeniedError } from "../../base/errors.js";
+import { emitAsWarning } from "../../base/mishaps.js";
 import type { NatsStatusLike } from "./nats-connection.js";
 
 /** A subject that stays refused is told again after this time. */
@@ -19,7 +20,7 @@ export function refusalIn({ error, permissionContext }: NatsStatusLike): Permiss
 
 /** Unless the user listens: a node that is refused its subjects must not stand there mute and deaf without a word. */
 export function warnOfRefusal(error: Error): void {
-  if (error instanceof PermissionDeniedError) process.emitWarning(error);
+  if (error instanceof PermissionDeniedError) emitAsWarning(error);
 }
 
 /** Permissions that were written for an earlier release lack this one. The server then deletes idle consumers itself. */

@@ -5,6 +5,7 @@
 import { type Epoch, formatEpoch } from "../../../../machines/node/epoch.js";
 import { NODE_FAILED } from "../../../../machines/state/legacy-wording.js";
 import { DuplicatePathError, NodeFencedError } from "../../../base/errors.js";
+import { emitAsWarning } from "../../../base/mishaps.js";
 import { isDependencyDown } from "../../supervision/exit.js";
 import type { EndReason, Fault } from "../core/events.js";
 import { HOOKS_MIN_MS } from "../core/hooks.js";
@@ -136,7 +137,7 @@ export class Ending implements End {
     } else {
       log.error({ event: "transport.closed", path, err: cause }, `the node ends: ${error.message}`);
       // Nobody meant it to end.
-      if (options.logger === null) process.emitWarning(error);
+      if (options.logger === null) emitAsWarning(error);
     }
     this.finish("transportClosed");
   }
@@ -201,7 +202,7 @@ export class Ending implements End {
     if (level === "error") core.log.error(fields, error.message);
     else if (level === "warn") core.log.warn(fields, error.message);
     else core.log.info(fields, error.message);
-    if (core.options.logger === null && !core.emitter.hasListeners("node.fenced")) process.emitWarning(error);
+    if (core.options.logger === null && !core.emitter.hasListeners("node.fenced")) emitAsWarning(error);
     core.emitter.emit("node.fenced", { error });
     this.#port.endCalls("the node was superseded");
     // Speaking once more tells the parent that two processes are alive at this path.
