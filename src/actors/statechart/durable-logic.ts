@@ -139,6 +139,11 @@ export function messageAction(name: string, resolve: Resolver, elsewhere?: Resol
   return Object.defineProperty(action, "name", { value: name });
 }
 
+/** Returns what a `messageAction` leaves in its step, or undefined for any other action. */
+export function messageOfAction({ exec, info, params }: ExecutableActionObject): unknown {
+  return exec && resolvers.get(exec)?.(info, params);
+}
+
 /** Returns the event that gives a placeholder the snapshot of its running invocation. */
 export function updateEvent(snapshot: AnySnapshot): AnyEventObject {
   const event = { type: "xstate.invocation.update" };

@@ -26,6 +26,8 @@ const ROOT = "test";
 const WAIT_MS = 60_000;
 /** How often the actor is read while it still takes steps of its own. */
 const READS_MAX = 100;
+/** The virtual time in which a message reaches an actor on the same host. */
+const DELIVERY_MS = 500;
 const ignore = (): void => {};
 
 export class HostedActor {
@@ -65,6 +67,14 @@ export class HostedActor {
     else if (step.type === "wait") this.#dateMs += step.ms;
     else if ("emit" in step.outcome) await this.#emit(step);
     else this.#act(step);
+  }
+
+  /** Waits for the messages that the actor sends to itself. A timer may send them, and fires only in a `read`. */
+  async deliverOwnMessages(count: number): Promise<void> {
+    for (let delivered = 0; delivered < count; delivered++) {
+      await this.read();
+      await this.world.run(DELIVERY_MS);
+    }
   }
 
   /** Resolves when a new host has loaded the actor from the storage. */

@@ -2,12 +2,15 @@
  * One run of the model: the machine on plain XState, and the retries that a host adds to it. An invocation's error that
  * no `onError` handles never reaches the machine. The invocation restarts after a backoff, or the actor is paused.
  */
+import type { AnyEventObject, StateValue } from "xstate";
 import { HEALTHY_MS } from "../../../machines/actors/progress.js";
 import type { RetryPolicy } from "../../../machines/workflows/retry.js";
 import type { ActorKind } from "../../actors/kind/actor-kind.js";
+import { validateEvent } from "../../actors/shard/checks.js";
 import { type AttemptRules, nextAttempt } from "../../actors/shard/steps/next-attempt.js";
-import { codeOf } from "../../base/mishaps.js";
+import { codeOf, propertyOf } from "../../base/mishaps.js";
 import { retryHintsOf } from "../../tree/protocol/stored-error.js";
+import { eventProblem } from "../../tree/statechart/view.js";
 import { PlainRun } from "../../actors/statechart/model/plain-run.js";
 import type { StandIn } from "../../actors/statechart/model/stand-ins.js";
 import { copyOf } from "./canonical.js";
@@ -16,6 +19,8 @@ import { identityOf, type InvocationStep, standInFor, type Step } from "./steps.
 export const ACTOR_ID = "test";
 /** The date at which the model and the hosted actor are created. */
 export const START_MS = 1_700_000_000_000;
+/** A longer chain of messages that an actor sends to itself counts as endless. */
+const OWN_MESSAGES_MAX = 10_000;
 
 export interface Retry {
   readonly failures: number;
@@ -37,6 +42,9 @@ export function exactRetryPolicy({ settings }: ActorKind): RetryPolicy {
 
 export class ModelRun {
   readonly plain: PlainRun;
+  /** The state in which the actor received each message that it sent to itself in the last step. */
+  receivedIn: StateValue[] = [];
+  readonly #kind: ActorKind;
   readonly #rules: Pick<AttemptRules, "policy" | "countsSnoozes">;
   readonly #failed = new Map<StandIn, { readonly failures: number; readonly retryAtMs: number }>();
   /** The invocations that have paused the actor, with their failures until then. */
@@ -55,6 +63,8 @@ export class ModelRun {
       actors,
     });
     this.#rules = { policy: exactRetryPolicy(kind), countsSnoozes: kind.settings.isRetryGiven === true };
+    this.#kind = kind;
+    this.#deliverOwnMessages();
   }
 
   get isPaused(): boolean {
@@ -97,6 +107,29 @@ export class ModelRun {
       this.#nowMs += step.ms;
       this.plain.wait(step.ms);
     }
+    this.#deliverOwnMessages();
+  }
+
+  #deliverOwnMessages(): void {
+    const { plain } = this;
+    this.receivedIn = [];
+    while (plain.messages.length > 0 && plain.failure === null && plain.snapshot.status === "active") {
+      const event = this.#ownEventOf(plain.messages.shift());
+      if (event === null) continue;
+      this.receivedIn.push(plain.snapshot.value as StateValue);
+      if (this.receivedIn.length <= OWN_MESSAGES_MAX) plain.send(event);
+      else plain.failure = { thrown: new Error(`it sends over ${OWN_MESSAGES_MAX} messages to itself in a row`) };
+    }
+  }
+
+  /** Null for a message to another actor, and for one that a host rejects. An asynchronous schema is skipped. */
+  #ownEventOf(message: unknown): AnyEventObject | null {
+    if (propertyOf(message, "kind") !== this.#kind.name || propertyOf(message, "id") !== ACTOR_ID) return null;
+    const event = propertyOf(message, "event") as AnyEventObject;
+    if (eventProblem(event) !== null) return null;
+    const validated = validateEvent(this.#kind, copyOf(event));
+    if (typeof validated === "string") return null;
+    return validated instanceof Promise ? event : validated;
   }
 
   #act(step: InvocationStep): void {

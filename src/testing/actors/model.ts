@@ -29,6 +29,8 @@ export interface Visit {
   /** What the hosted actor must show, as `describeView` writes it. */
   readonly expected: string;
   readonly activeStates: readonly string[];
+  /** How many messages the actor sends to itself after the step. */
+  readonly ownMessages: number;
   readonly failure: PlainRun["failure"];
   readonly nextSteps: readonly Step[];
 }
@@ -108,13 +110,14 @@ export class ActorModel implements Model<Visit, Step> {
 
   #visit(run: ModelRun, previous: Visit | null, step: Step): Visit {
     const { failure } = run.plain;
-    const visit = { previous, step, failure, key: this.#keyOfRun(run), expected: this.#expected(run) };
+    const ownMessages = run.receivedIn.length;
+    const visit = { previous, step, failure, ownMessages, key: this.#keyOfRun(run), expected: this.#expected(run) };
     if (failure !== null) return { ...visit, activeStates: [], nextSteps: [] };
     const { status, value, context } = run.plain.snapshot;
     const isEnd = status !== "active" || this.#settings.stopWhen({ value, context });
     return {
       ...visit,
-      activeStates: activeStates(value),
+      activeStates: [...run.receivedIn, value].flatMap((each) => activeStates(each)),
       nextSteps: isEnd ? [] : this.#stepsFrom(run, { value, context }),
     };
   }

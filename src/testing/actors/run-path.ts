@@ -49,6 +49,7 @@ async function takeSteps(
     for (const visit of path) {
       taken.push(describeStep(visit.step));
       await actor.take(visit.step);
+      await actor.deliverOwnMessages(visit.ownMessages);
       await settings.check(await compare(visit), [...actor.chunks]);
       for (const fault of actor.world.random() < 0.5 ? settings.faults : settings.faults.toReversed()) {
         taken.push(fault);

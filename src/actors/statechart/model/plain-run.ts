@@ -15,6 +15,7 @@ import {
 import { callUser } from "../../../base/mishaps.js";
 import { atStepTime } from "../../../base/user-context.js";
 import { isMachine } from "../../../tree/statechart/describe.js";
+import { messageOfAction } from "../durable-logic.js";
 import { optionsOf } from "../durable-persist.js";
 import { TimerTable } from "../durable-timers.js";
 import { activeNodes } from "../fit.js";
@@ -37,6 +38,8 @@ const ignore = (): void => {};
 export class PlainRun {
   /** Set once a step has failed. */
   failure: { readonly thrown: unknown } | null = null;
+  /** What actions such as `sendToActor` have sent. The caller removes what it has handled. */
+  readonly messages: unknown[] = [];
   readonly #standIns = new StandIns();
   readonly #timers = new TimerTable(() => ++this.#serial);
   readonly #maxMicrosteps: number;
@@ -121,7 +124,7 @@ export class PlainRun {
     if (ref.id === ref.sessionId) ref.id = `spawn:${++this.#serial}`;
     ref.system.scheduler = this.#timers;
     const isSpawnedInline = typeof ref.src !== "string" && ref.sessionId !== event.rootId;
-    ref.logic = withLenientActions(isSpawnedInline ? this.#withoutEffects(ref) : ref.logic);
+    ref.logic = withLenientActions(isSpawnedInline ? this.#withoutEffects(ref) : ref.logic, this.messages);
   }
 
   /** A host rejects a child that is spawned from logic that is not listed, and never starts it. */
@@ -135,21 +138,25 @@ export class PlainRun {
   }
 }
 
-/** In a durable actor, an action that throws does not fail its machine. `sendToActor` is such an action here. */
-function withLenientActions(logic: AnyActorLogic): AnyActorLogic {
+/** In a durable actor, an action that throws does not fail its machine. */
+function withLenientActions(logic: AnyActorLogic, messages: unknown[]): AnyActorLogic {
   const overrides: Partial<AnyActorLogic> = {
-    getInitialSnapshot: (scope, input) => initialSnapshotOf(logic, lenient(scope), input),
-    transition: (snapshot, event, scope) => logic.transition(snapshot, event, lenient(scope)),
+    getInitialSnapshot: (scope, input) => initialSnapshotOf(logic, lenient(scope, messages), input),
+    transition: (snapshot, event, scope) => logic.transition(snapshot, event, lenient(scope, messages)),
   };
   return Object.assign(Object.create(logic) as AnyActorLogic, overrides);
 }
 
-function lenient(scope: AnyActorScope): AnyActorScope {
+function lenient(scope: AnyActorScope, messages: unknown[]): AnyActorScope {
   return {
     ...scope,
     id: scope.self.id,
     actionExecutor: (action) => {
-      const exec = (): void => callUser(() => action.exec?.(action.info, action.params), undefined, ignore);
+      const run = (): unknown => {
+        const message = messageOfAction(action);
+        return message === undefined ? action.exec?.(action.info, action.params) : messages.push(message);
+      };
+      const exec = (): void => callUser(run, undefined, ignore);
       scope.actionExecutor(action.type.startsWith("xstate.") ? action : { ...action, exec });
     },
   };
