@@ -1,7 +1,7 @@
 /** Collects the errors of user code that the runtime only logs, so that they fail a generated test. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { textOf } from "../base/mishaps.js";
 import { type UserCodeObserver, userCodeObserver } from "../base/user-code-observer.js";
+import { unfakedSleep } from "./world/unfaked-clock.js";
 
 /** How long a path waits at its end for user code that still runs, in real milliseconds. Such code need never end. */
 const PENDING_WAIT_MS = 250;
@@ -12,6 +12,7 @@ export class UserCodeFailure extends Error {}
 export class UserErrors implements UserCodeObserver {
   #first: UserCodeFailure | null = null;
   #pending = 0;
+  #isExcused: (thrown: unknown) => boolean = () => false;
 
   /** Whether a promise of user code has not settled yet. */
   get hasPending(): boolean {
@@ -28,7 +29,13 @@ export class UserErrors implements UserCodeObserver {
     void Promise.allSettled([work]).then(() => this.#pending--);
   }
 
+  /** Ignores later errors that the test itself has caused. */
+  excuse(isExcused: (thrown: unknown) => boolean): void {
+    this.#isExcused = isExcused;
+  }
+
   failed(description: string, thrown: unknown): void {
+    if (this.#isExcused(thrown)) return;
     this.#first ??= new UserCodeFailure(`${description}: ${textOf(thrown)}`, { cause: thrown });
   }
 
@@ -40,7 +47,7 @@ export class UserErrors implements UserCodeObserver {
   /** Gives pending user code the time to fail. `tick` is called once in each real millisecond. */
   async waitForPending(tick?: () => Promise<unknown>): Promise<void> {
     for (let waitedMs = 0; waitedMs < PENDING_WAIT_MS && this.hasPending; waitedMs++) {
-      await sleep(1);
+      await unfakedSleep(1);
       await tick?.();
     }
   }

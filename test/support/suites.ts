@@ -42,7 +42,7 @@ export const SLOW = [
   "test/simulation/routes/simulation.test.ts",
   "test/tasks/{flow-control,large-inputs,late-result,workers}.test.ts",
   "test/tasks/simulation/simulation.test.ts",
-  "test/testing/{node-paths,test-actor,test-app-hang,test-app-waits}.test.ts",
+  "test/testing/{node-paths,planted-bugs,test-actor,test-app-hang,test-app-waits}.test.ts",
   "test/tree/machine-node/rejected-events.test.ts",
   "test/tree/node/{deploys,detection,generated-paths,unacknowledged}.test.ts",
   "test/tree/pools/simulation/simulation.test.ts",

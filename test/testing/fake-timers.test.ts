@@ -1,4 +1,4 @@
-/** The built `testApp` in a process whose timers are all fake. Jest's fakes are a subset of these. */
+/** The built test tools in a process whose timers are all fake. Jest's fakes are a subset of these. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
@@ -13,7 +13,8 @@ const FAKE = `
 const IMPORT = `
   const { createMachine } = await import("xstate");
   const { actorKind } = await import("fractal-tree/app");
-  const { testApp } = await import("fractal-tree/testing");
+  const { createNode } = await import("fractal-tree");
+  const { nodePaths, simulate, testActor, testApp } = await import("fractal-tree/testing");
 `;
 
 const RUN = `
@@ -28,6 +29,16 @@ const RUN = `
   await app.pass(86400000);
   console.log((await expired).value, await result, (await app.workflows.get(id)).status);
   await app.stop();
+
+  const { nextTick } = process;
+  process.nextTick = Object.assign(() => {}, { clock: {} });
+  const wait = (node) => new Promise((resolve) => node.clock.setTimeout(resolve, 1000));
+  const extend = (node) => void node.on("node.ended", () => wait(node));
+  await nodePaths((here) => createNode({ path: "shop", extend, ...here }), { states: { SYNCHRONIZED: wait } })[0].run();
+  const { paths } = await testActor(order);
+  const { broken } = await simulate({ seed: 1, nodes: 5 });
+  process.nextTick = nextTick;
+  console.log(paths, broken.length);
 `;
 
 it.each([
@@ -36,5 +47,5 @@ it.each([
 ])("works with fake timers that are installed %s the import", async (_, setUp) => {
   const options = { cwd: new URL("../..", import.meta.url), timeout: 120_000 };
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", setUp + RUN], options);
-  expect(stdout).toBe("expired 1 failed\n");
+  expect(stdout).toBe("expired 1 failed\n1 0\n");
 });

@@ -95,6 +95,7 @@ test("every path ends with a recovery or a stop, and none is the beginning of an
 test("a node that ends at a failure or without its parent is not expected to recover", () => {
   const paths = nodePaths(shop({ path: "shop.mail", onFailed: "end", onOrphaned: "stop" }));
   expect(paths.map(({ description }) => description)).toEqual([
+    "start → SYNCHRONIZED, parent sends a document → SYNCHRONIZED",
     "start → SYNCHRONIZED, stop → DISCONNECTED",
     "start → SYNCHRONIZED, fail → FAILED, clean up → DISCONNECTED",
     "start → SYNCHRONIZED, fail → FAILED, stop → DISCONNECTED",
@@ -184,7 +185,7 @@ test("a listener's error fails only its own path, at its step, among concurrent 
   const paths = nodePaths(shop({ children, extend }));
   const lastSteps = await Promise.all(paths.map(({ run }) => run().catch((error: NodeTestError) => error.path.at(-1))));
   expect(lastSteps).toEqual(
-    paths.map(({ description }) => description.split(", ").find((step) => step.endsWith("DEGRADED"))),
+    paths.map(({ description }) => description.split(", ").find((step) => /DEGRADED$|dies silently/.test(step))),
   );
 });
 

@@ -1,7 +1,7 @@
 /** Moves the date of a `testApp` from one due time to the next. */
 import { WaitTimeoutError } from "../../base/errors.js";
 import type { TestClock } from "./test-clock.js";
-import { nextTurn, unfakedClock } from "./unfaked-clock.js";
+import { nextTurn, unfakedClock } from "../world/unfaked-clock.js";
 import { dateOf, SLOW_CODE_MS, type Warnings } from "./warnings.js";
 
 /** How long one handler may hold a pass up, in real milliseconds. */

@@ -8,7 +8,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { whenAborted } from "../../base/async/abort.js";
 import type { UserWork } from "../../base/time/manual-clock.js";
 import { type TestContext, userContext } from "../../base/user-context.js";
-import { unfakedClock } from "./unfaked-clock.js";
+import { unfakedClock } from "../world/unfaked-clock.js";
 
 /** Code that ends within this many real milliseconds counts as quick. Aborted code holds the date no longer. */
 const QUICK_MS = 200;

@@ -11,7 +11,7 @@ import { actorsWithPosts } from "./memory-posts.js";
 import { passUntil } from "./pass.js";
 import { RecordingState, RunRecords } from "./recording-state.js";
 import { TestClock } from "./test-clock.js";
-import { nextTurn } from "./unfaked-clock.js";
+import { nextTurn } from "../world/unfaked-clock.js";
 import { Warnings } from "./warnings.js";
 
 /** The options of `startApp`. Those that concern the storage or other replicas are ignored. */

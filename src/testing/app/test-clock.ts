@@ -3,7 +3,7 @@ import type { Timer } from "../../base/time/clock.js";
 import type { ManualClock, UserWork } from "../../base/time/manual-clock.js";
 import { type Entry, TimerHeap } from "../world/timer-heap.js";
 import { RunningWork } from "./running-work.js";
-import { unfakedClock } from "./unfaked-clock.js";
+import { unfakedClock } from "../world/unfaked-clock.js";
 
 /** A timer that the real clock does not keep. Its callback is null once it has fired or was cleared. */
 type OwnTimer = Pick<Entry, "callback">;

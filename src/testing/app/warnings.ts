@@ -7,7 +7,7 @@ import { WARNING_NAME } from "../../base/mishaps.js";
 import type { Timer } from "../../base/time/clock.js";
 import type { RunRecords } from "./recording-state.js";
 import type { TestClock } from "./test-clock.js";
-import { unfakedClock } from "./unfaked-clock.js";
+import { unfakedClock } from "../world/unfaked-clock.js";
 
 /** How long a test waits without a warning for running code, and for an idle application, in real milliseconds. */
 export const SLOW_CODE_MS = 3_000;

@@ -1,6 +1,7 @@
 /** Selects the paths through a node's model that become tests. */
 import { explore, type Model, nearest, pathTo } from "../model-graph.js";
 import { describeStep, describeVisit, type NodeModel, type Step, type Visit } from "./model.js";
+import type { ModelChild } from "./options.js";
 
 /**
  * Returns paths that take each step from each of the node's states, with each of its results. A path then continues to
@@ -8,7 +9,7 @@ import { describeStep, describeVisit, type NodeModel, type Step, type Visit } fr
  */
 export function coveringPaths(model: NodeModel): readonly (readonly Visit[])[] {
   const targets = firstOfEach(explore(model).targets, transitionOf);
-  const recovered = targets.map((target) => recoveryFrom(model, target) ?? target);
+  const recovered = targets.map((target) => continued(model, target));
   const paths = firstOfEach(recovered.map(pathTo), describePath);
   // A path that another one continues needs no run of its own.
   const descriptions = paths.map(describePath);
@@ -22,6 +23,24 @@ export function describePath(path: readonly Visit[]): string {
 function transitionOf({ previous, step, entered }: Visit): string {
   const from = previous?.snapshot.value;
   return [from, previous?.step.type === "loseParent", describeStep(step, from), ...entered].join();
+}
+
+/** Adds the recovery. A setback of a SYNCHRONIZED node then happens again, because user code may survive only one. */
+function continued(model: NodeModel, target: Visit): Visit {
+  const recovered = recoveryFrom(model, target);
+  if (recovered === undefined) return target;
+  const { previous, step } = target;
+  const isSetback = previous?.snapshot.value === "SYNCHRONIZED" && !isRecoveryStep(step);
+  if (!isSetback) return recovered;
+  const rejoined = "child" in step ? withChild(model, recovered, step.child) : recovered;
+  if (!model.canRepeat(rejoined, step)) return recovered;
+  return recoveryFrom(model, model.next(rejoined, step)) ?? recovered;
+}
+
+/** Its thresholds may let a node be SYNCHRONIZED without the child. */
+function withChild(model: NodeModel, visit: Visit, child: ModelChild): Visit {
+  const join = model.stepsOf(visit).find((step) => step.type === "join" && step.child === child);
+  return join === undefined ? visit : model.next(visit, join);
 }
 
 function recoveryFrom(model: NodeModel, initial: Visit): Visit | undefined {

@@ -7,6 +7,7 @@ import {
   type CoordinationState,
 } from "../../../machines/node/coordination.js";
 import { type ChildCounts, NO_CHILDREN } from "../../../machines/node/thresholds.js";
+import { nextBackoffMs } from "../../../machines/supervision/backoff.js";
 import { coordinationInput } from "../../tree/node/coordination/coordination-run.js";
 import type { ResolvedNodeOptions } from "../../tree/node/options/options.js";
 import { PROBE_ANSWER_MAX_MS } from "../../tree/node/parent/announcer.js";
@@ -15,8 +16,8 @@ import type { ModelChild } from "./options.js";
 
 export type Step =
   | { readonly type: "create" | "start" | "timeout" | "fail" | "cleanUp" | "retry" | "stop" }
-  | { readonly type: "loseParent" | "regainParent" }
-  | { readonly type: "join" | "leave" | "crash"; readonly child: ModelChild };
+  | { readonly type: "loseParent" | "regainParent" | "sync" }
+  | { readonly type: "join" | "leave" | "crash" | "die"; readonly child: ModelChild };
 
 type Snapshot = SnapshotFrom<typeof coordinationMachine>;
 
@@ -33,13 +34,22 @@ export interface Visit {
   readonly entered: readonly CoordinationState[];
   /** In the order of the children. */
   readonly statuses: readonly ChildStatus[];
-  /** A path has at most one crash of a supervised child, so that it stays within every restart limit. */
+  /** A supervised child has crashed. Only `canRepeat` allows a second crash, so that no path exceeds a restart limit. */
   readonly hasRestarted: boolean;
 }
 
+const CHILD_VERBS = { join: "joins", leave: "leaves", crash: "crashes", die: "dies silently" } as const;
+const CHILD_STATUSES = { join: "ready", leave: "absent", crash: "failed", die: "failed" } as const;
+
+/** A generous limit for the time in which a node finds a silent child dead. */
+export function detectionMaxMs({ failureDetector, heartbeat }: ResolvedNodeOptions): number {
+  return 2 * (failureDetector.deadMs + failureDetector.pauseMs + heartbeat.maxMs);
+}
+
 export function describeStep(step: Step, from: CoordinationState | undefined): string {
-  if ("child" in step) return `${step.child.id} ${{ join: "joins", leave: "leaves", crash: "crashes" }[step.type]}`;
+  if ("child" in step) return `${step.child.id} ${CHILD_VERBS[step.type]}`;
   if (step.type === "timeout") return from === "CONNECTING" ? "init timeout" : "recovery timeout";
+  if (step.type === "sync") return "parent sends a document";
   if (step.type === "loseParent") return "parent leaves";
   if (step.type === "regainParent") return "parent returns";
   return step.type === "cleanUp" ? "clean up" : step.type;
@@ -68,7 +78,7 @@ export class NodeModel implements Model<Visit, Step> {
 
   /** Remote children that are declared alike are interchangeable. */
   keyOf({ step, snapshot, statuses, hasRestarted }: Visit): string {
-    if (step.type === "create" || step.type === "stop") return step.type;
+    if (step.type === "create" || step.type === "stop" || step.type === "sync") return step.type;
     const children = this.#children.map(
       ({ id, critical, isSupervised }, place) => `${isSupervised ? id : ""} ${critical} ${statuses[place]}`,
     );
@@ -79,7 +89,7 @@ export class NodeModel implements Model<Visit, Step> {
     const state = visit.snapshot.value;
     const { onFailed, onOrphaned, recoveryTimeoutMs } = this.#options;
     if (visit.previous === null) return [{ type: "start" }];
-    if (visit.step.type === "stop") return [];
+    if (visit.step.type === "stop" || visit.step.type === "sync") return [];
     if (visit.step.type === "loseParent") {
       const reconnectsInTime = recoveryTimeoutMs === null || recoveryTimeoutMs > PROBE_ANSWER_MAX_MS;
       return reconnectsInTime ? [{ type: "regainParent" }, { type: "stop" }] : [{ type: "stop" }];
@@ -91,7 +101,36 @@ export class NodeModel implements Model<Visit, Step> {
     // The supervisor's own timeout would end a start that is held for so long.
     if (hasTimeout && this.#nextToStart(visit) === undefined) steps.push({ type: "timeout" });
     if (this.#hasParent && state === "SYNCHRONIZED" && onOrphaned !== "stop") steps.push({ type: "loseParent" });
+    if (state === "SYNCHRONIZED") steps.push(...this.#silentDeaths(steps, visit));
+    if (this.#hasParent && state === "SYNCHRONIZED") steps.push({ type: "sync" });
     return [...steps, { type: "fail" }, { type: "stop" }];
+  }
+
+  /** Whether a node that has recovered from this step can take it again, within its own limits. */
+  canRepeat(recovered: Visit, step: Step): boolean {
+    const { intensity, childIntensity } = this.#options.supervision;
+    const allowsTwo = Math.min(intensity ?? Infinity, childIntensity) >= 2 && this.#waitsForRestarts();
+    const possible = this.stepsOf(allowsTwo ? { ...recovered, hasRestarted: false } : recovered);
+    const state = recovered.snapshot.value;
+    return possible.some((each) => describeStep(each, state) === describeStep(step, state));
+  }
+
+  /** A remote child can die silently, unless a timeout might expire first. A supervised one is dead after its crash. */
+  #silentDeaths(steps: readonly Step[], visit: Visit): Step[] {
+    const { children, recoveryTimeoutMs } = this.#options;
+    const waitsForDetection =
+      (recoveryTimeoutMs ?? Infinity) > detectionMaxMs(this.#options) &&
+      this.#nextToStart(visit) === undefined &&
+      !children.some(({ owned }) => owned?.progress?.whileIdle);
+    if (!waitsForDetection) return [];
+    return steps.flatMap((step): Step[] => (step.type === "leave" ? [{ ...step, type: "die" }] : []));
+  }
+
+  /** Whether the recovery timeout exceeds the longest delay before a second restart. */
+  #waitsForRestarts(): boolean {
+    const { recoveryTimeoutMs, supervision } = this.#options;
+    const firstMs = nextBackoffMs(supervision.backoff, 0, 1);
+    return (recoveryTimeoutMs ?? Infinity) > nextBackoffMs(supervision.backoff, firstMs, 1);
   }
 
   #stepsOfChild(child: ModelChild, visit: Visit): Step[] {
@@ -134,8 +173,11 @@ export class NodeModel implements Model<Visit, Step> {
       this.#statusAfter(previous, step, child, previous.statuses[place] as ChildStatus),
     );
     const event = eventOf(step, previous.snapshot.value, this.#countsOf(statuses));
-    const { snapshot, entered } = this.#transition(previous.snapshot, event);
-    const hasRestarted = previous.hasRestarted || (step.type === "crash" && step.child.isSupervised);
+    // A silent child is suspect before it is dead, and counts meanwhile as one that has left.
+    const suspected = step.type === "die" ? this.next(previous, { ...step, type: "leave" }) : null;
+    const { snapshot, entered: last } = this.#transition((suspected ?? previous).snapshot, event);
+    const entered = [...(suspected?.entered ?? []), ...last];
+    const hasRestarted = previous.hasRestarted || causesRestart(step);
     return { previous, step, snapshot, entered, statuses, hasRestarted };
   }
 
@@ -158,10 +200,10 @@ export class NodeModel implements Model<Visit, Step> {
       return isKept ? status : "absent";
     }
     if (!("child" in step)) return status;
-    if (step.type === "crash" && step.child.isSupervised) {
+    if (causesRestart(step)) {
       return this.#takenDownBy(step.child).includes(child) ? "absent" : status;
     }
-    return step.child === child ? ({ join: "ready", leave: "absent", crash: "failed" } as const)[step.type] : status;
+    return step.child === child ? CHILD_STATUSES[step.type] : status;
   }
 
   #countsOf(statuses: readonly ChildStatus[]): ChildCounts {
@@ -175,6 +217,10 @@ export class NodeModel implements Model<Visit, Step> {
       criticalUnavailable: critical.length - count(critical, "ready"),
     };
   }
+}
+
+function causesRestart(step: Step): boolean {
+  return step.type === "crash" && step.child.isSupervised;
 }
 
 /** XState's type of an action lacks `emit`. */

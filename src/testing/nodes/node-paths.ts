@@ -30,6 +30,7 @@ interface Plan {
  *
  * The node may declare up to 20 children. A pool is one stand-in that answers for its members. Supervised children are
  * replaced too, so no process starts. One of them crashes on a path, unless it is temporary or has `onFailure`.
+ * It crashes a second time if the restart limits and `recoveryTimeoutMs` allow that.
  *
  * A `recoveryTimeoutMs` below the restart delay fails the paths on which a supervised child crashes. At 100 ms or less,
  * a lost parent does not return. A path waits 250 ms of real time for unfinished listeners to reject.
@@ -71,6 +72,12 @@ async function runPath(plan: Plan, path: readonly Visit[], errors: UserErrors): 
   let place = 0;
   try {
     for (const visit of path) {
+      // A node may react to a document in any way, so only an error fails this last step.
+      if (visit.step.type === "sync") {
+        await tree.begin(visit.step);
+        await errors.waitForPending(() => tree.clock.advance(0));
+        break;
+      }
       // An error in user code comes first, because it may be why the node differs from the model.
       await take(tree, visit, plan).finally(() => errors.assertNone());
       const beforeMs = tree.clock.now();

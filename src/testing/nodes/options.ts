@@ -24,7 +24,7 @@ export interface NodeTestOptions<Tested extends Node = Node> {
   /** Your checks by state. Each runs after every step that leaves the node in that state. @default none */
   readonly states?: { readonly [State in CoordinationState]?: NodeCheck<Tested> };
   /**
-   * What the stand-in of each child serves, by the child's id.
+   * What each stand-in serves, by a child's id or by a full path, such as the parent's. An id wins over a path.
    *
    * Give `commands`, or `extend: (node) => node.serve(…)` for a contract.
    *
@@ -79,7 +79,6 @@ export function modelChildren({ options: { children } }: NodeCore, options: Node
   }
   if (ids.length > CHILDREN_MAX)
     throw new InvalidOptionError("children", ids.length, `at most ${CHILDREN_MAX} children`);
-  known("standIns", options.standIns ?? {}, ids);
   return children.map(({ id, owned }) => ({
     id,
     critical: criticalById.get(id) === true,

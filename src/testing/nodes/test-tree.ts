@@ -1,19 +1,21 @@
 /** The node under test among stand-ins for its children and ancestors, on a network without delays, in virtual time. */
-import { setTimeout as sleep } from "node:timers/promises";
 import type { CoordinationState } from "../../../machines/node/coordination.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import { createNode } from "../../create-node.js";
 import type { Node } from "../../tree/node/node.js";
 import { replacedStarters } from "../../tree/node/owned-children/replaced-starters.js";
 import { parentPath } from "../../tree/protocol/path.js";
 import { inProcess } from "../../tree/supervision/in-process.js";
+import type { StartContext } from "../../tree/supervision/starter.js";
+import { unfakedSleep } from "../world/unfaked-clock.js";
 import type { UserErrors } from "../user-errors.js";
 import { seededRandom } from "../world/prng.js";
 import { SimulatedClock } from "../world/simulated-clock.js";
 import type { SimulatedHost } from "../world/simulated-host.js";
 import { SimulatedNetwork } from "../world/simulated-network.js";
-import type { Step } from "./model.js";
+import { emitWithoutDocument } from "./missing-document.js";
+import { detectionMaxMs, type Step } from "./model.js";
 import { createTested, type ModelChild, type NodeTestOptions, type NodeUnderTest } from "./options.js";
+import { NodeStandIns } from "./stand-ins.js";
 
 interface StandIn {
   readonly node: Node;
@@ -40,7 +42,7 @@ export class TestTree {
     random: seededRandom(1),
     faults: { minDelayMs: 0, maxDelayMs: 0 },
   });
-  readonly #options: NodeTestOptions;
+  readonly #standIns: NodeStandIns;
   readonly #errors: UserErrors;
   readonly #hosts: SimulatedHost[] = [];
   readonly #remote = new Map<string, StandIn>();
@@ -52,20 +54,18 @@ export class TestTree {
   /** @throws InvalidOptionError, and what `create` throws */
   constructor(create: NodeUnderTest, options: NodeTestOptions, errors: UserErrors) {
     this.#errors = errors;
-    this.#options = options;
     const host = this.#newHost();
-    const starter = inProcess(async ({ path, signal }) => {
-      const id = path.slice(this.node.path.length + 1);
-      await new Promise<void>((resolve) => {
-        this.#heldStarts.set(id, resolve);
-        signal.addEventListener("abort", () => this.#heldStarts.delete(id));
-      });
-      const node = this.#standIn(path, host, id);
-      this.#supervised.set(id, node);
+    const starter = inProcess(async (context) => {
+      await this.#holdStart(context);
+      // On the node's own transport, this starter would replace those of the stand-in's children too.
+      const hasChildren = this.#standIns.childIdsOf(context.path).length > 0;
+      const node = this.#standIns.create(context.path, hasChildren ? this.#newHost() : host);
+      this.#supervised.set(context.id, node);
       return node;
     });
     replacedStarters.set(host.transport, starter);
     [this.node, this.core] = createTested(create, host);
+    this.#standIns = new NodeStandIns(this.core, options);
     this.node.on("state.changed", ({ state }) => this.entered.push(state));
   }
 
@@ -87,6 +87,10 @@ export class TestTree {
         return void this.#remote.get(step.child.id)?.node.stop();
       case "crash":
         return this.#crash(step.child);
+      case "die":
+        return this.#die(step.child);
+      case "sync":
+        return this.#sync();
       case "fail":
         return this.node.fail("nodePaths has called fail()");
       case "cleanUp":
@@ -112,7 +116,7 @@ export class TestTree {
       // The clock moves only from one timer to the next.
       this.clock.setTimeout(() => {}, withinMs);
       if (await this.clock.runUntil(isOver, { withinMs })) return void (await work);
-      await Promise.race([ended, sleep(1)]);
+      await Promise.race([ended, unfakedSleep(1)]);
     }
     throw new Error("a check or a hook of the node never ends");
   }
@@ -131,7 +135,7 @@ export class TestTree {
     const above = parentPath(path);
     if (above === null) return;
     await this.#startAncestors(above);
-    const parent = this.#standIn(above, this.#newHost());
+    const parent = this.#standIns.create(above, this.#newHost());
     await parent.start();
     await this.clock.runUntil(() => parent.state === "SYNCHRONIZED", { withinMs: this.stepMs });
     this.#parent = parent;
@@ -140,7 +144,7 @@ export class TestTree {
   async #replaceParent(): Promise<void> {
     if (this.#parent === null) return;
     await this.finish(this.#parent.stop());
-    this.#parent = this.#standIn(this.#parent.path, this.#newHost());
+    this.#parent = this.#standIns.create(this.#parent.path, this.#newHost());
     await this.#parent.start();
   }
 
@@ -152,12 +156,12 @@ export class TestTree {
       return;
     }
     const host = this.#newHost();
-    const node = this.#standIn(`${this.node.path}.${id}`, host, id);
+    const node = this.#standIns.create(`${this.node.path}.${id}`, host);
     this.#remote.set(id, { node, host });
     await node.start();
   }
 
-  /** A remote stand-in reports its failure before it dies. The detection of a silent death would race with timeouts. */
+  /** A remote stand-in reports its failure before it dies. */
   async #crash({ id, isSupervised }: ModelChild): Promise<void> {
     if (isSupervised) return this.#supervised.get(id)?.fail("the stand-in has crashed");
     const standIn = this.#remote.get(id);
@@ -173,10 +177,27 @@ export class TestTree {
     this.#remote.clear();
   }
 
-  #standIn(path: string, { transport, clock, random }: SimulatedHost, id?: string): Node {
-    const { treeId, heartbeat, failureDetector, initTimeoutMs } = this.core.options;
-    const served = id === undefined ? {} : this.#options.standIns?.[id];
-    return createNode({ path, transport, clock, random, treeId, heartbeat, failureDetector, initTimeoutMs, ...served });
+  #holdStart({ id, signal }: StartContext): Promise<void> {
+    return new Promise((resolve) => {
+      this.#heldStarts.set(id, resolve);
+      signal.addEventListener("abort", () => this.#heldStarts.delete(id));
+    });
+  }
+
+  async #die({ id }: ModelChild): Promise<void> {
+    this.#remote.get(id)?.host.kill();
+    this.#remote.delete(id);
+    await this.clock.runUntil(() => this.node.child(id)?.link === "dead", {
+      withinMs: detectionMaxMs(this.core.options),
+    });
+  }
+
+  /** Sends a new version of the document that the parent's stand-in has shared. */
+  async #sync(): Promise<void> {
+    const { synced } = this.node;
+    if (synced === null) return emitWithoutDocument(this.node, this.core, this.#errors);
+    this.#parent?.synchronize(synced.document);
+    await this.clock.runUntil(() => this.node.synced?.version !== synced.version, { withinMs: this.stepMs });
   }
 
   #newHost(): SimulatedHost {

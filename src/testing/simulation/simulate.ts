@@ -13,6 +13,7 @@ import { type FaultSchedule, scheduleFaults } from "./schedule.js";
 import { SimulatedTree } from "./simulated-tree.js";
 import { watchStrategies } from "./strategy-watch.js";
 import { Workload } from "./workload.js";
+import { nextTurn } from "../world/unfaked-clock.js";
 import { seededRandom } from "../world/prng.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { toError, WARNING_NAME } from "../../base/mishaps.js";
@@ -106,7 +107,7 @@ async function run(tree: SimulatedTree, schedule: FaultSchedule, faultsMs: numbe
     checkRuns(tree, workload.issued);
     checkRivals(tree);
     // Warnings are told after the job.
-    await new Promise((resolve) => setImmediate(resolve));
+    await nextTurn();
   } catch (error) {
     journal.violated("no-uncaught", `thrown: ${error instanceof Error ? error.stack : String(error)}`);
   } finally {

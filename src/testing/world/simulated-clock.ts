@@ -5,6 +5,7 @@
  */
 import { duration } from "../../base/option-checks.js";
 import type { Clock, Timer } from "../../base/time/clock.js";
+import { afterMicrotasks, nextTurn } from "./unfaked-clock.js";
 import { type Entry, TimerHeap } from "./timer-heap.js";
 
 export interface SimulatedClockOptions {
@@ -119,6 +120,5 @@ export class SimulatedClock implements Clock {
 
 /** Lets all promise reactions run, and now and then a real turn of the event loop, so that the process stays alive. */
 function settle(instant: number): Promise<void> {
-  if (instant % REAL_TURN_EVERY === 0) return new Promise((resolve) => setImmediate(resolve));
-  return new Promise((resolve) => process.nextTick(resolve));
+  return instant % REAL_TURN_EVERY === 0 ? nextTurn() : afterMicrotasks();
 }

@@ -1,5 +1,5 @@
 /**
- * The real time of a `testApp`, which goes on under a test runner's fake timers, whenever they were installed.
+ * The real time of the test tools, which goes on under a test runner's fake timers, whenever they were installed.
  *
  * Fakes replace the globals and the functions of `node:timers` and `node:timers/promises`. None of Jest, Vitest and
  * `node:test` replaces the `performance` of `node:perf_hooks`, or the methods on the scheduler's prototype.
@@ -15,6 +15,17 @@ const original = Object.getPrototypeOf(scheduler) as typeof scheduler;
 /** Resolves in the next iteration of the event loop. */
 export function nextTurn(): Promise<void> {
   return original.yield.call(scheduler);
+}
+
+/** Resolves once no promise reaction is left. That costs less than `nextTurn`, unless `nextTick` is a fake. */
+export function afterMicrotasks(): Promise<void> {
+  const nextTick: object = Reflect.get(process, "nextTick");
+  const isFaked = "clock" in nextTick || "mock" in nextTick;
+  return isFaked ? nextTurn() : new Promise((resolve) => process.nextTick(resolve));
+}
+
+export function unfakedSleep(delayMs: number): Promise<void> {
+  return original.wait.call(scheduler, delayMs);
 }
 
 const endOfTurn = new Batch<() => void>(

@@ -1,0 +1,53 @@
+/** Creates the nodes that surround a node under test, with what `standIns` gives them to serve. */
+import { InvalidOptionError } from "../../base/errors.js";
+import { createNode } from "../../create-node.js";
+import type { NodeCore } from "../../tree/node/core/core.js";
+import type { Node } from "../../tree/node/node.js";
+import { isPath, rootOf, splitTarget } from "../../tree/protocol/path.js";
+import type { Here } from "../world/simulated-world.js";
+import type { NodeTestOptions } from "./options.js";
+
+type Served = NonNullable<NodeTestOptions["standIns"]>[string];
+
+export class NodeStandIns {
+  readonly #tested: NodeCore;
+  readonly #byPath = new Map<string, Served>();
+
+  /** @throws InvalidOptionError */
+  constructor(tested: NodeCore, { standIns = {} }: NodeTestOptions) {
+    this.#tested = tested;
+    const ids = tested.options.children.map(({ id }) => id);
+    for (const [key, served] of Object.entries(standIns)) {
+      if (ids.includes(key)) this.#byPath.set(`${tested.path}.${key}`, served);
+      else if (!this.#byPath.has(key)) this.#byPath.set(checkPath(key, tested.path, ids), served);
+    }
+  }
+
+  /** The ids of the stand-ins that the one at this path supervises. The test starts the node's ancestors itself. */
+  childIdsOf(path: string): readonly string[] {
+    const ids = new Set([...this.#byPath.keys()].flatMap((other) => idTowards(path, other) ?? []));
+    return [...ids].filter((id) => id !== idTowards(path, this.#tested.path));
+  }
+
+  create(path: string, here: Here): Node {
+    const { transport, clock, random } = here;
+    const { treeId, heartbeat, failureDetector, initTimeoutMs } = this.#tested.options;
+    const shared = { transport, clock, random, treeId, heartbeat, failureDetector, initTimeoutMs };
+    const children = this.childIdsOf(path).map((id) => ({ id, start: () => this.create(`${path}.${id}`, here) }));
+    return createNode({ path, children, ...shared, ...this.#byPath.get(path) });
+  }
+}
+
+/** The id of the child through which `from` reaches `to`; null if `to` is not its descendant. */
+function idTowards(from: string, to: string): string | null {
+  return to.startsWith(`${from}.`) ? splitTarget(to.slice(from.length + 1)).childId : null;
+}
+
+function checkPath(key: string, testedPath: string, ids: readonly string[]): string {
+  const root = rootOf(testedPath);
+  const childId = idTowards(testedPath, key);
+  const isOtherNode = isPath(key) && rootOf(key) === root && key !== testedPath;
+  if (isOtherNode && (childId === null || ids.includes(childId))) return key;
+  const rule = `the id of a declared child (${ids.join(", ") || "none"}), or the full path of another node in ${root}`;
+  throw new InvalidOptionError(`standIns.${key}`, key, rule);
+}
