@@ -6,6 +6,7 @@ import type { RunningTask } from "fractal-tree/services";
 import { resultOf, sequential, type StepContext } from "fractal-tree/workflows";
 import { assign, enqueueActions, setup } from "xstate";
 import type { ProcessJournal } from "../process-journal.js";
+import { surveyHandler } from "./checkpoint-load.js";
 import { Executions } from "./executions.js";
 import type { AppPlan, Release } from "./plan.js";
 import { checkout, dispatch, hold, payment, type Purchase, release, shipping, type WorkInput } from "./purchase.js";
@@ -119,6 +120,7 @@ function handlersOf(host: Host, executions: Executions): NonNullable<AppOptions[
   };
   return {
     ...Object.fromEntries([...TASK_TYPES, TICK].map((type) => [type, handle])),
+    ...surveyHandler(host.journal),
     ...receipt.handler(handle, { slots: RECEIPT_SLOTS }),
     ...(host.plan.hosts !== undefined && echo.handler(({ input }) => input, { slots: ECHO_SLOTS })),
     ...payment.handler(async (running) => {

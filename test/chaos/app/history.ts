@@ -58,6 +58,8 @@ export class History {
   readonly calm: Calm;
   readonly processes: readonly Process[];
   readonly executions: readonly Execution[];
+  /** Not among `executions`, because surveys have their own slots and their own rule. */
+  readonly surveyExecutions: readonly Execution[];
   readonly tasks: readonly Task[];
   /** When the type that the operator pauses may have been paused. */
   readonly pauses: readonly Span[];
@@ -75,7 +77,9 @@ export class History {
     this.endMs = this.records.at(-1)?.atMs ?? 0;
     this.calm = new Calm(this.records, this.plan.failoverMs);
     this.processes = this.#readProcesses();
-    this.executions = this.#readExecutions();
+    const executions = this.#readExecutions();
+    this.executions = executions.filter(({ start }) => start.isSurvey !== true);
+    this.surveyExecutions = executions.filter(({ start }) => start.isSurvey === true);
     this.#byWork = groupBy(this.executions, ({ start }) => start.work);
     this.tasks = this.#readTasks();
     this.pauses = this.#readPauses();

@@ -15,6 +15,6 @@ it("keeps the majority serving while the root's zone is cut off", async () => {
   const folder = await runAppChaos({ ...plan, programs: inject("programs"), tell: () => {} });
   const judgement = judge(readJournals<AppEvent>(folder));
   expect(isClean(judgement), `${toText(judgement)}\nThe journals are in ${folder}`).toBe(true);
-  expect(judgement.verdicts[13]?.exercised["the majority during cutZone"]).toBe(2);
+  expect(judgement.verdicts[14]?.exercised["the majority during cutZone"]).toBe(2);
   await rm(folder, { recursive: true });
 });

@@ -6,6 +6,7 @@ import { History } from "./history.js";
 import type { AppPlan } from "./plan.js";
 import type { AppRecord } from "./records.js";
 import { anyRoot } from "./rules/any-root.js";
+import { checkpoints } from "./rules/checkpoints.js";
 import { dueWorkStarts } from "./rules/due-work-starts.js";
 import { firstWriterKeepsId } from "./rules/first-writer.js";
 import { nothingGivenUpRuns } from "./rules/given-up.js";
@@ -35,6 +36,7 @@ const RULES: readonly (readonly [title: string, rule: Rule])[] = [
   ["Handlers that ignore their signal do limited harm", hungHandlers],
   ["A singleton runs once", singleton],
   ["Rooms keep their promises", rooms],
+  ["A task resumes from its checkpoints", checkpoints],
 ];
 
 const RULES_ON_HOSTS: typeof RULES = [...RULES, ["A majority serves", majorityServes]];
@@ -87,7 +89,7 @@ function summarize(findings: readonly Finding[]): Omit<Verdict, "promise" | "tit
 export function unfinishedIn(records: readonly AppRecord[]): number {
   const count = (some: readonly AppRecord[]): number => {
     const history = new History(some);
-    const findings = [...nothingLost(history), ...nobodyWaitsForNothing(history)];
+    const findings = [...nothingLost(history), ...nobodyWaitsForNothing(history), ...checkpoints(history)];
     return findings.filter((finding) => finding.verdict === "broken" && finding.isUnfinished).length;
   };
   const restoring = records.findIndex(({ type }) => type === "restoring");

@@ -86,7 +86,7 @@ it.for<[name: string, kept: AppRecord[], violated: AppRecord[], message: string]
   ["they stay ready only if the root warns", paused({}), cutWith(NO_DATABASE), READY],
   ["no records are lost", logging("STATE_UNAVAILABLE"), logging("LOG_RECORDS_LOST"), "r1 reported lost records"],
 ])("%s", ([, kept, violated, message]) => {
-  const violationsIn = (records: AppRecord[]) => judge(records).verdicts[13]?.violations.map(({ what }) => what);
+  const violationsIn = (records: AppRecord[]) => judge(records).verdicts[14]?.violations.map(({ what }) => what);
   expect(violationsIn(kept)).toEqual([]);
   expect(violationsIn(violated)).toEqual([message]);
 });

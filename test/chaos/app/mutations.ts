@@ -69,6 +69,48 @@ function becomeDue(board, task) {
       },
     ],
   },
+  {
+    name: "large-checkpoints-unread",
+    bug: "An attempt does not read the large checkpoints of its task.",
+    violation: "the stored checkpoint large of",
+    edits: [
+      {
+        file: "src/tasks/checkpoints/checkpoints.ts",
+        find: "this.#bytes += sizeOf(name, value);",
+        replace: "if (value.length > 50_000) stored.delete(name);",
+      },
+    ],
+  },
+  {
+    name: "checkpoints-by-position",
+    bug: "An attempt gets the stored values by their position, and not by their names.",
+    violation: "attempts saw two values",
+    edits: [
+      {
+        file: "src/tasks/checkpoints/checkpoints.ts",
+        find: "stored.get(name)",
+        replace: "[...stored.values()].at(-1)",
+      },
+    ],
+  },
+  {
+    name: "wake-misses-running-task",
+    bug: "A wake that comes just before a snooze is forgotten.",
+    violation: "was woken, but is delayed",
+    edits: [{ file: "machines/tasks/wakes.ts", find: 'board.set("woken", id, true);', replace: "return WOKEN;" }],
+  },
+  {
+    name: "checkpoints-outlive-task",
+    bug: "Neither the worker nor the root removes the checkpoints of a completed task.",
+    violation: "has left checkpoints behind",
+    edits: [
+      {
+        file: "src/tasks/backlog/postgres-checkpoints.ts",
+        find: "`delete from ${this.#table} where ${IS_OF_OWNER}`",
+        replace: "`delete from ${this.#table} where ${IS_OF_OWNER} and false`",
+      },
+    ],
+  },
 ];
 
 /** Compiles the run's programs against a copy of the package that has the bug. */

@@ -140,6 +140,7 @@ type HostEvent =
       readonly work: string;
       readonly id: string;
       readonly step?: "hold" | "dispatch" | "release" | "convert";
+      readonly isSurvey?: true;
       readonly token?: number;
       readonly attempt?: number;
       /** Only for a step. A task's is in its spec. */
@@ -178,6 +179,20 @@ type RoomEvent =
   | { readonly type: "roomReceived"; readonly guest: string; readonly from: string; readonly number: number }
   | { readonly type: "roomRead"; readonly guests: readonly string[]; readonly calledMs: number };
 
+/** One run of the handler of the survey `id`, which began at `sinceMs`. */
+interface SurveyAttempt {
+  readonly id: string;
+  readonly sinceMs: number;
+}
+
+type SurveyEvent =
+  | { readonly type: "surveyCreating"; readonly id: string; readonly approvedMs: number }
+  /** A `wake` that was called after the time of approval has resolved. */
+  | { readonly type: "surveyWoken"; readonly id: string }
+  | (SurveyAttempt & { readonly type: "surveyReturned" })
+  | (SurveyAttempt & { readonly type: "checkpointRan"; readonly name: string })
+  | (SurveyAttempt & { readonly type: "checkpointResolved"; readonly name: string; readonly value: string });
+
 type SingletonEvent =
   | { readonly type: "singletonDeclared" }
   /** A program of this replica has run from the replica's kill at `sinceMs` until now. */
@@ -202,7 +217,15 @@ type NetworkEvent =
   /** The replica has lost a lock that no other replica asks for. */
   | { readonly type: "lockLost" };
 
-export type AppEvent = DriverEvent | CallerEvent | HostEvent | LiveEvent | RoomEvent | SingletonEvent | NetworkEvent;
+export type AppEvent =
+  | DriverEvent
+  | CallerEvent
+  | HostEvent
+  | LiveEvent
+  | RoomEvent
+  | SurveyEvent
+  | SingletonEvent
+  | NetworkEvent;
 export type AppRecord = Journaled<AppEvent>;
 export type RecordOf<Type extends AppEvent["type"]> = AppRecord & { readonly type: Type };
 
@@ -241,6 +264,8 @@ export interface Stored {
   readonly backlog: { readonly counted: number; readonly rows: number };
   /** Where the view `tasks` disagrees with the API. Absent without PostgreSQL. */
   readonly viewDifferences?: readonly string[];
+  /** Absent if no survey was created. */
+  readonly surveys?: { readonly tasks: Stored["tasks"]; readonly withCheckpoints: readonly string[] };
 }
 
 /** A row that a step has written in the transaction that completed it. The table has no unique key. */

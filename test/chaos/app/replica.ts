@@ -5,6 +5,7 @@ import { seededRandom } from "fractal-tree/testing";
 import { ProcessJournal, readJournals } from "../process-journal.js";
 import { account, ACTORS, type Host, hostedBy, ledger } from "./application.js";
 import { Caller } from "./caller.js";
+import { startCheckpointLoad, wakeRemaining } from "./checkpoint-load.js";
 import { startHungLoad } from "./hung-load.js";
 import { startLiveLoad } from "./live-load.js";
 import { beat, probe, startLoad } from "./load.js";
@@ -82,8 +83,9 @@ const COMMANDS = {
     startTaskLoad(caller);
     startHungLoad(caller);
     startPurchaseLoad(caller);
-    // The option --library may name a release without live actors.
+    // The option --library may name a release without live actors or checkpoints.
     if ("live" in app) startLiveLoad(caller, id);
+    if ("wake" in app.tasks) startCheckpointLoad(caller);
     startRoomLoad(caller, id);
     if (plan.hosts !== undefined) startServiceLoad(caller, id);
     void caller.every(LOOK_MS, () => lookAtSettings(caller));
@@ -100,6 +102,7 @@ const COMMANDS = {
   sendLargeEvents: () => caller.track(sendLargeEvents(caller)),
   block: () => caller.track(createBlocking(caller)),
   lookAtSettings: () => caller.track(lookAtSettings(caller)),
+  wakeRemaining: () => wakeRemaining(caller, readJournals<AppEvent>(folder)),
   readStored: () => caller.repeat(() => readStored(caller, readJournals<AppEvent>(folder))),
 };
 

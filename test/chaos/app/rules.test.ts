@@ -385,5 +385,5 @@ it("accepts both results of a race with a deadline, and counts it", () => {
 });
 
 it("reports that a run without work has exercised no promise", () => {
-  expect(unexercisedIn([judge(runWith([]))])).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
+  expect(unexercisedIn([judge(runWith([]))])).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
 });

@@ -47,6 +47,8 @@ const EVERY_FAULT_MS = 10 * 60_000;
 const RESTED = 0.5;
 const OPERATOR_PAUSE_MAX_MS = 4_000;
 const RESUME_MS = 60_000;
+/** Longer than the root waits before it sweeps the checkpoints that a crash has left behind. */
+const STUCK_MIN_MS = 40_000;
 const READ_PAUSE_MS = 1_500;
 /** In the order in which the manual gives them. */
 const REMEDIES: readonly Action[] = ["resumeType", "retryAll", "resumeAll"];
@@ -205,13 +207,14 @@ async function untilSingletonRuns({ folder }: World, replica: string): Promise<v
  * Ticks never end, so they are none.
  */
 async function settle({ plan, fleet, folder, journal }: World): Promise<void> {
-  const stuckMs = 15_000 + 5 * plan.failoverMs;
+  const stuckMs = Math.max(STUCK_MIN_MS, 15_000 + 5 * plan.failoverMs);
   const beganMs = sharedNowMs();
   const limitMs = beganMs + 3 * PATIENCE_MS + stuckMs;
   let progress = { count: Infinity, started: 0, atMs: 0 };
   for (; ; await sleep(READ_PAUSE_MS)) {
     const atMs = sharedNowMs();
     for (const remedy of REMEDIES) await fleet.askAny(remedy);
+    await fleet.askAny("wakeRemaining");
     await fleet.askAny("lookAtSettings");
     const read = { type: "read", stored: (await fleet.askAny("readStored")) as Stored } as const;
     const records = readJournals<AppEvent>(folder);

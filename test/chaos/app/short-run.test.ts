@@ -19,5 +19,6 @@ it("keeps the application's promises under faults and an operator", async () => 
   expect(verdicts[9]?.exercised["an event to a live actor"]).toBeGreaterThan(0);
   expect(verdicts[11]?.exercised["a token of the singleton"]).toBeGreaterThan(0);
   expect(verdicts[12]?.exercised["a broadcast to a member"]).toBeGreaterThan(0);
+  expect(verdicts[13]?.exercised["a wake"]).toBeGreaterThan(0);
   await rm(folder, { recursive: true });
 });

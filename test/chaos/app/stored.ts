@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { queryOnce } from "../../support/postgres-replica.js";
 import { account, ACTORS, ledger } from "./application.js";
 import type { Caller } from "./caller.js";
+import { readCheckpointOwners } from "./checkpoint-load.js";
 import {
   type AppRecord,
   type Effect,
@@ -45,7 +46,15 @@ export async function readStored(caller: Caller, records: readonly AppRecord[]):
     ...(view !== null && { viewDifferences: await lastingDifferences({ view, tasks }, readLater) }),
     runs: await readEach(idsOf(records, "submitted", "run"), (id) => readRun(caller, id)),
     effects: await query<Effect>("select run, step, execution from effects"),
+    ...(await readSurveys(caller, records)),
   };
+}
+
+async function readSurveys(caller: Caller, records: readonly AppRecord[]): Promise<Pick<Stored, "surveys">> {
+  const ids = recordsOf(records, "surveyCreating").map(({ id }) => id);
+  if (ids.length === 0) return {};
+  const tasks = await readEach(ids, (id) => readTask(caller, id));
+  return { surveys: { tasks, withCheckpoints: await readCheckpointOwners(caller) } };
 }
 
 async function readTask({ app }: Caller, id: string): Promise<StoredTask | null> {

@@ -20,7 +20,7 @@ export interface Isolation {
 }
 
 export function isolationsIn(history: History): Isolation[] {
-  const handlers = history.executions.filter(({ start }) => start.step === undefined);
+  const handlers = [...history.executions, ...history.surveyExecutions].filter(({ start }) => start.step === undefined);
   const tasks = [...groupBy(handlers, ({ start }) => start.id).values()];
   const suspects = tasks.filter((attempts) => lossesBeforeLast(history, attempts).length >= LOSSES);
   return suspects.flatMap((attempts) => {
@@ -59,7 +59,7 @@ function isolationsOfLast(history: History, attempts: readonly Execution[], endM
   if (suspectedMs === undefined) return [];
   const aloneMs = ALONE.forMs * ALONE.growth ** (losses.length - LOSSES);
   const waitingMs = Math.max(suspectedMs, start.atMs - aloneMs);
-  const waits = history.executions
+  const waits = [...history.executions, ...history.surveyExecutions]
     .filter((each) => each.start.process === start.process)
     .map(({ span: [fromMs, toMs] }): Span => [Math.max(fromMs, waitingMs), Math.min(toMs, start.atMs)]);
   const run: Span = [start.atMs, Math.min(span[1], start.atMs + aloneMs, endMs)];

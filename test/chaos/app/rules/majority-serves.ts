@@ -1,5 +1,5 @@
 /**
- * Promise 14: a majority serves while a network fault lasts, and every replica serves after it has healed. At both times,
+ * Promise 15: a majority serves while a network fault lasts, and every replica serves after it has healed. At both times,
  * a replica that cannot serve is not ready and says why.
  */
 import { lengthOf } from "../calm.js";
