@@ -3,6 +3,7 @@ import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { compiledFolder } from "../harness/child-process.js";
 import { measureCommit, measureCommitCost, measureHeap } from "./backlog.js";
+import { measureCheckpoints } from "./checkpoints.js";
 import { measureDeploy, measureStall } from "./disruptions.js";
 import { guarded, reportFailure } from "./failures.js";
 import { measureFirstEnqueue } from "./first-enqueue.js";
@@ -68,6 +69,7 @@ function atOnce(subjects: readonly Subject[]): Subject[] {
 /** The peers come first, because a short run repeats nothing after its first two minutes. */
 const PARTS: Readonly<Record<string, Part>> = {
   peers: measureRivals,
+  checkpoints: measureCheckpoints,
   tasks: measureTaskCost,
   single: measureSingleTask,
   statements: measureStatements,
@@ -162,6 +164,12 @@ export const app: Bench = {
     "startApp, 50 ms tasks in 10 slots, CPU per task": [atMostTimes(1, UNBATCHED), NO_HIGHER],
     "startApp, 50 ms tasks in 100 slots, CPU per task": atMostTimes(0.4, UNBATCHED),
     "startApp, 10 kB inputs, CPU per task": [atMostTimes(3.5, "pg-boss"), NO_HIGHER],
+    "startApp, statements per checkpoint": atMost(1),
+    "startApp, checkpoints in one task": times(2, "DBOS"),
+    "startApp, 100 kB checkpoints, WAL against size": atMost(1.5),
+    "startApp, resume, 10,000 against 1,000 checkpoints": atMost(12),
+    "startApp, no checkpoints, statements per task": NO_HIGHER,
+    "startApp, no checkpoints, tasks in bulk": { ...NO_LOWER, limit: 0.97 },
     "16 replicas, 10 kB task, bytes from the database": { of: "ratio", is: "<=", limit: 1.3 },
     "startApp, input of 2 kB, create to handler": atMost(4),
     "startApp, commit to handler, p50": atMost(40),
@@ -195,6 +203,7 @@ export const app: Bench = {
     "Workflow runs have ten empty steps in a row, and 100 are in flight. DBOS runs them directly, without a queue. For tasks in bulk, two processes each enqueue 10,000 empty tasks in batches of 1,000 while they work, and the time ends when the last completion is stored. With ids, the caller gives each task a random UUID, which the root must look up.",
     "A replica calls create for each task, up to 1,000 at once. A peer gets these jobs in one call. Its variant per job gets one call for each (send or addJob), has the same workers, and runs at most 2,000 jobs in a measurement. pg-boss keeps finished jobs, as a replica does, and Graphile Worker deletes them.",
     "A relay counts the statements per task, and the bytes in both directions, during one load after a warm-up and for a second afterwards. The counts include idle work, and the polls that find the end of the load.",
+    "For checkpoints, one task stores 1,000 small results in a row, or 100 of random text, and one DBOS workflow does the same with runStep. Time and WAL count from the creation to the result. Statements are the mean of 300 checkpoints or of 300 tasks in a row, rounded to a whole number, because the count includes idle work. A resume is the median time in which seven attempts pass their stored checkpoints.",
     "For the heap, SQL writes a million tasks into the inbox of one replica without workers, which moves them to the backlog.",
     "For tasks in bulk, a replica has 100 slots and a prefetch of 400. pg-boss has two workers in each process, with batches of 1,000, notifications and burst mode. Graphile Worker has a concurrency of 24, a local queue of 500 and batched completions.",
     "CPU per task is that of two processes, which both enqueue and work, and of a PostgreSQL server that nothing else uses. Each variant runs alone, for a warm-up and five measurements. One task at a time means an empty task every 50 ms, so its figure includes the idle work in between; its warm-up is 4,000 single tasks in quick succession. The other loads are enqueued at once: 500 tasks for 10 slots in each process, 2,000 for 100 slots, 1,000 with 10 kB of random text, and 10,000 in bulk.",

@@ -46,8 +46,8 @@ function subjectsOf(stage: Stage, release: Release, pair: readonly Replica[]): S
   const withIds = pair.map((replica) => ({ ...replica, enqueue: replica.enqueueWithIds }));
   return [
     guarded(release, () => steps(stage, pair)),
-    guarded(release, () => tasks(stage, pair)),
-    guarded(release, () => tasks(stage, withIds, "tasks in bulk with ids")),
+    guarded(release, () => measureBulkRate(stage, pair)),
+    guarded(release, () => measureBulkRate(stage, withIds, "tasks in bulk with ids")),
   ];
 }
 
@@ -59,8 +59,8 @@ function bothWays(stage: Stage, peer: string, pair: readonly RunsJobs[]): Subjec
   }));
   const operations = stage.operations ?? PER_JOB_TASKS_MAX / pair.length;
   return [
-    guarded(peer, () => tasks(stage, pair)),
-    guarded(perJob(peer), () => tasks({ ...stage, operations }, calledPerJob)),
+    guarded(peer, () => measureBulkRate(stage, pair)),
+    guarded(perJob(peer), () => measureBulkRate({ ...stage, operations }, calledPerJob)),
   ];
 }
 
@@ -70,7 +70,7 @@ async function steps({ operations }: Stage, pair: readonly RunsWorkflows[]): Pro
   return [{ case: "workflow steps", unit: "steps/s", value: CHAIN.length * totalRate(runs) }];
 }
 
-async function tasks(
+export async function measureBulkRate(
   { operations }: Stage,
   pair: readonly RunsJobs[],
   name = "tasks in bulk",

@@ -58,7 +58,7 @@ interface Dbos {
   setConfig(config: object): void;
   launch(): Promise<void>;
   registerWorkflow(workflow: RunStages, options: object): RunStages;
-  runStep(step: () => Promise<number>, options: object): Promise<number>;
+  runStep(step: () => Promise<unknown>, options: object): Promise<unknown>;
   registerQueue(name: string, options: object): Promise<unknown>;
   startWorkflow(
     workflow: RunStages,
@@ -67,10 +67,13 @@ interface Dbos {
   shutdown(): Promise<void>;
 }
 
-export async function openDbos(connectionString: string): Promise<RunStages> {
+export async function openDbos(
+  connectionString: string,
+  step: () => Promise<unknown> = async () => 1,
+): Promise<RunStages> {
   const { DBOS } = requirePeer("@dbos-inc/dbos-sdk") as { readonly DBOS: Dbos };
   const workflow: RunStages = async (stages) => {
-    for (const names of stages) await Promise.all(names.map((name) => DBOS.runStep(async () => 1, { name })));
+    for (const names of stages) await Promise.all(names.map((name) => DBOS.runStep(step, { name })));
   };
   const run = DBOS.registerWorkflow(workflow, { name: "stages" });
   DBOS.setConfig({ name: "bench", systemDatabaseUrl: connectionString, logLevel: "error" });
