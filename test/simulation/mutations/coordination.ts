@@ -21,7 +21,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/tree/node/handlers/executor.ts",
-        find: "      const result = entry.invoke(this.#port);",
+        find: "      const result = runDetached(() => entry.invoke(this.#port));",
         replace: `      const input = decodeInput(entry.call.input);
       const { value } = input as { value: unknown };
       entry.sink.settle(completed(encodePayload({ echo: value, path: "" }, "result")));
