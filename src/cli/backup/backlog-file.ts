@@ -1,6 +1,7 @@
 /**
- * The tasks that are outside a log, in two files beside its backup. `FILE.backlog` has the backlog and the inbox.
+ * The tasks that are outside a log, in files beside its backup. `FILE.backlog` has the backlog and the inbox.
  * `FILE.tasks` has the records of ended tasks, if there are any; a root writes those of unfinished tasks again.
+ * `FILE.checkpoints` has the checkpoints, if there are any. Release 0.5.0 would take them for damage in another file.
  */
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
@@ -23,7 +24,11 @@ export interface SavedTasks {
 export interface TaskFiles {
   readonly backlog: SavedTasks | undefined;
   readonly ended: SavedTasks | undefined;
+  readonly checkpoints: { readonly file: string; readonly count: number } | undefined;
 }
+
+/** A file that exists only if it has rows, named by the field of the backlog's header that counts them. */
+type OptionalPart = "records" | "checkpoints";
 
 const STATEMENT_TIMEOUT_MS = 600_000;
 
@@ -31,7 +36,9 @@ function backlogFileOf(file: string): TableFile {
   return { path: `${file}.backlog`, tables: ["task_backlog", "task_inbox"], condition: "true" };
 }
 
-function endedFileOf(file: string): TableFile {
+function optionalFileOf(file: string, part: OptionalPart): TableFile {
+  if (part === "checkpoints")
+    return { path: `${file}.checkpoints`, tables: ["task_checkpoints"], condition: "true", largeColumn: "value" };
   return { path: `${file}.tasks`, tables: ["task_records"], condition: "ended_ms is not null" };
 }
 
@@ -46,22 +53,26 @@ export async function withBacklog(
 ): Promise<BackupInfo> {
   const s = quotedSchema(storage.schema);
   const backlog = backlogFileOf(file);
-  const ended = endedFileOf(file);
+  const ended = optionalFileOf(file, "records");
+  const checkpointFile = optionalFileOf(file, "checkpoints");
   return await outsideSession(storage, async (session, outside) => {
     const flushed = await lockPosition(session, s, log);
     const info = await outside(backUpLog);
     if (flushed === undefined) {
-      for (const { path } of [backlog, ended]) await outside(() => rm(path, { force: true }));
+      for (const { path } of [backlog, ended, checkpointFile]) await outside(() => rm(path, { force: true }));
       return info;
     }
     await session.query("rollback to savepoint locked");
     const header = { format: 1, backup: info.checksum, flushed };
     const rows = await countRows(session, s, backlog);
     const records = (await hasRecords(session, s)) ? await countRows(session, s, ended) : 0;
+    const checkpoints = (await hasCheckpoints(session, s)) ? await countRows(session, s, checkpointFile) : 0;
     await outside(async () => {
-      await saveRows(session, s, backlog, { ...header, rows, records });
+      await saveRows(session, s, backlog, { ...header, rows, records, checkpoints });
       if (records === 0) await rm(ended.path, { force: true });
       else await saveRows(session, s, ended, { ...header, rows: records });
+      if (checkpoints === 0) await rm(checkpointFile.path, { force: true });
+      else await saveRows(session, s, checkpointFile, { ...header, rows: checkpoints });
     });
     return info;
   });
@@ -90,6 +101,12 @@ async function hasRecords(session: SqlSession, s: string): Promise<boolean> {
   return rows.length > 0;
 }
 
+/** In a schema of release 0.5.0, a table of that name is the user's. */
+async function hasCheckpoints(session: SqlSession, s: string): Promise<boolean> {
+  const { rows } = await session.query(`select from ${s}.${BACKLOG_LEDGER.table} where name = 'checkpoints'`);
+  return rows.length > 0;
+}
+
 async function hasTable(session: SqlSession, table: string): Promise<boolean> {
   const [exists] = await queryJson(session, "select to_json(to_regclass($1) is not null)::text as json", [table]);
   return exists === true;
@@ -102,23 +119,25 @@ export async function verifyTaskFiles(file: string, { checksum }: BackupInfo): P
     return { file: each.path, tasks: await verifyRows(each, checksum) };
   };
   const backlog = await verify(backlogFileOf(file));
-  const ended = await verify(await endedFileIn(file, checksum));
-  return { backlog, ended };
+  const ended = await verify(await optionalFileIn(file, "records", checksum));
+  const found = await optionalFileIn(file, "checkpoints", checksum);
+  const checkpoints = found && { file: found.path, count: await verifyRows(found, checksum) };
+  return { backlog, ended, checkpoints };
 }
 
-/** Release 0.2.0 leaves the file of ended tasks in place when it overwrites a backup. Its header then counts none. */
-async function endedFileIn(file: string, checksum: string): Promise<TableFile | undefined> {
-  const ended = endedFileOf(file);
-  return existsSync(ended.path) && (await countEnded(file, checksum)) !== 0 ? ended : undefined;
+/** A release that does not know a file leaves it in place when it overwrites a backup. Its header then counts no rows. */
+async function optionalFileIn(file: string, part: OptionalPart, checksum: string): Promise<TableFile | undefined> {
+  const found = optionalFileOf(file, part);
+  return existsSync(found.path) && (await countIn(file, part, checksum)) !== 0 ? found : undefined;
 }
 
 /** Returns null if the backlog's file is missing. */
-async function countEnded(file: string, checksum: string): Promise<number | null> {
+async function countIn(file: string, part: OptionalPart, checksum: string): Promise<number | null> {
   const backlog = backlogFileOf(file);
-  return existsSync(backlog.path) ? ((await readHeader(backlog, checksum)).records ?? 0) : null;
+  return existsSync(backlog.path) ? ((await readHeader(backlog, checksum))[part] ?? 0) : null;
 }
 
-/** The log counts the tasks in its backlog, and the backlog's file counts the ended ones. @throws Error */
+/** The log counts the tasks in its backlog, and the backlog's file counts the rows of the other files. @throws Error */
 export async function assertTaskFilesPresent(file: string, { checksum }: BackupInfo, image: LogImage): Promise<void> {
   const advice = `put it beside ${file}, or restore with --partial to give those tasks up`;
   const backlog = backlogFileOf(file).path;
@@ -127,9 +146,15 @@ export async function assertTaskFilesPresent(file: string, { checksum }: BackupI
     throw new Error(
       `${backlog} is missing, and holds ${waiting} tasks of this backup; ${advice} (a root without a backlog then needs the option ignoreBacklog)`,
     );
-  const ended = endedFileOf(file).path;
-  const records = existsSync(ended) ? 0 : ((await countEnded(file, checksum)) ?? 0);
+  const ended = optionalFileOf(file, "records").path;
+  const records = existsSync(ended) ? 0 : ((await countIn(file, "records", checksum)) ?? 0);
   if (records > 0) throw new Error(`${ended} is missing, and holds ${records} ended tasks of this backup; ${advice}`);
+  const { path } = optionalFileOf(file, "checkpoints");
+  const checkpoints = existsSync(path) ? 0 : ((await countIn(file, "checkpoints", checksum)) ?? 0);
+  if (checkpoints > 0)
+    throw new Error(
+      `${path} is missing, and holds ${checkpoints} checkpoints of this backup; put it beside ${file}, or restore with --partial to let their work run again`,
+    );
 }
 
 /**
@@ -138,7 +163,9 @@ export async function assertTaskFilesPresent(file: string, { checksum }: BackupI
  */
 export async function restoreBacklog(storage: Storage, file: string, info: BackupInfo, log: string): Promise<void> {
   const s = quotedSchema(storage.schema);
-  const files = [backlogFileOf(file), await endedFileIn(file, info.checksum)]
+  const ended = await optionalFileIn(file, "records", info.checksum);
+  const checkpoints = await optionalFileIn(file, "checkpoints", info.checksum);
+  const files = [backlogFileOf(file), ended, checkpoints]
     .filter((each) => each !== undefined)
     .filter(({ path }) => existsSync(path));
   const { flushed } = await readHeader(files[0] as TableFile, info.checksum);

@@ -42,8 +42,8 @@ const HELP = `${USAGE}
 
 With --all, saves a whole application on a folder or JetStream, running or stopped. Otherwise it writes a consistent,
 checksummed copy of one log to FILE, without actors. From PostgreSQL that copy has the tasks, schedules and keys, but no
-workflows. The task backlog goes to FILE.backlog, and ended tasks to FILE.tasks. Progress goes to stderr.
-See docs/operations/backup.md.
+workflows. The task backlog goes to FILE.backlog, ended tasks to FILE.tasks, and checkpoints to FILE.checkpoints.
+Progress goes to stderr. See docs/operations/backup.md.
 
   --all                                        saves everything. FILE is then a folder, which gets one file for each log
   --engine NAME        FRACTAL_TREE_ENGINE     jetstream (default), or raft to ask a running member over NATS
@@ -96,6 +96,8 @@ export async function backup(args: readonly string[]): Promise<number> {
     if (files?.backlog !== undefined)
       lines.push(`${files.backlog.file} holds the backlog of ${files.backlog.tasks} tasks; keep the files together`);
     if (files?.ended !== undefined) lines.push(`${files.ended.file} holds ${files.ended.tasks} ended tasks`);
+    if (files?.checkpoints !== undefined)
+      lines.push(`${files.checkpoints.file} holds ${files.checkpoints.count} checkpoints`);
     console.log(flags.json === true ? JSON.stringify({ ok: true, file, ...info, ...files }) : lines.join("\n"));
     return 0;
   });

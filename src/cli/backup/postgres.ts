@@ -79,8 +79,8 @@ export async function restoreHooksFor({ storage, log, partial }: RestoreTarget, 
       }
       if (!partial) await assertTaskFilesPresent(file, info, image);
       const files = await verifyTaskFiles(file, info);
-      if (storage === undefined) return checkWithoutTables(files, usage);
-      if (files.backlog === undefined && files.ended === undefined) return;
+      if (storage === undefined) return checkWithoutTables(files, partial, usage);
+      if ((files.backlog ?? files.ended ?? files.checkpoints) === undefined) return;
       if (found !== undefined)
         throw new UsageError(
           `${found.file} and ${file} both have a backlog; restore each into its own --schema`,
@@ -96,9 +96,13 @@ export async function restoreHooksFor({ storage, log, partial }: RestoreTarget, 
 }
 
 /** Only PostgreSQL has tables for these files. A move to another storage may give up ended tasks, but no waiting one. */
-function checkWithoutTables({ backlog, ended }: TaskFiles, usage: string): void {
+function checkWithoutTables({ backlog, ended, checkpoints }: TaskFiles, partial: boolean, usage: string): void {
   if (backlog !== undefined && backlog.tasks > 0)
     throw new UsageError(`${backlog.file} holds ${backlog.tasks} tasks, which need PostgreSQL; give --storage`, usage);
+  if (checkpoints !== undefined && !partial) {
+    const problem = `${checkpoints.file} holds ${checkpoints.count} checkpoints, which need PostgreSQL`;
+    throw new UsageError(`${problem}; give --storage, or --partial to let their work run again`, usage);
+  }
   if (ended === undefined) return;
   console.error(
     `warning: ${ended.file} needs PostgreSQL, so of its ${ended.tasks} ended tasks only the latest, which the log has too, are restored`,

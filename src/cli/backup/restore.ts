@@ -44,7 +44,7 @@ Into JetStream (the default)
 
 Into PostgreSQL, with --storage
   Restore before the application's first start, into a log with the application's name. Missing tables are created.
-  The tasks in FILE.backlog and FILE.tasks are restored with it.
+  FILE.backlog, FILE.tasks and FILE.checkpoints are restored with it.
 
 Into Raft
   --dir FOLDER                                 a new folder: a log of its own, or the first member of a new cluster

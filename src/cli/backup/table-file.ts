@@ -20,6 +20,8 @@ export interface TableFile {
   readonly tables: readonly string[];
   /** The SQL condition of the rows that belong in it. */
   readonly condition: string;
+  /** A column whose values may take megabytes, so that fewer rows are fetched at a time. */
+  readonly largeColumn?: string;
 }
 
 export interface Header {
@@ -31,9 +33,12 @@ export interface Header {
   readonly rows?: number;
   /** In the file of a backlog: how many rows the file of ended tasks has. Release 0.2.0 ignores it. */
   readonly records?: number;
+  /** In the file of a backlog: how many rows the file of checkpoints has. Release 0.5.0 ignores it. */
+  readonly checkpoints?: number;
 }
 
 const FETCHED_ROWS = 200;
+const FETCHED_BYTES = 16_777_216;
 const INSERTED_BYTES = 1_048_576;
 
 export async function countRows(session: SqlSession, s: string, { tables, condition }: TableFile): Promise<number> {
@@ -51,13 +56,21 @@ async function* linesOf(session: SqlSession, s: string, file: TableFile, header:
   yield `${JSON.stringify(header)}\n`;
   for (const table of file.tables) {
     const select = `select to_json(t)::text as json from ${s}.${table} t where ${file.condition}`;
+    const count = await rowsPerFetch(session, `${s}.${table}`, file);
     await session.query(`declare ${table} no scroll cursor for ${select}`);
     for (;;) {
-      const { rows } = await session.query(`fetch ${FETCHED_ROWS} from ${table}`);
+      const { rows } = await session.query(`fetch ${count} from ${table}`);
       if (rows.length === 0) break;
       yield rows.map((row) => `${table} ${(row as { readonly json: string }).json}\n`).join("");
     }
   }
+}
+
+async function rowsPerFetch(session: SqlSession, table: string, { largeColumn }: TableFile): Promise<number> {
+  if (largeColumn === undefined) return FETCHED_ROWS;
+  const select = `select greatest(1, max(octet_length(${largeColumn})))::text as json from ${table}`;
+  const [largestBytes = 1] = await queryJson<number>(session, select);
+  return Math.min(FETCHED_ROWS, Math.ceil(FETCHED_BYTES / largestBytes));
 }
 
 async function writeLines(file: string, lines: AsyncIterable<string>): Promise<void> {
@@ -134,7 +147,9 @@ async function* unpackLines(path: string): AsyncGenerator<string, void> {
   pipeline(createReadStream(path), text).catch(() => {});
   let rest = "";
   for await (const chunk of text) {
-    const lines = (rest + String(chunk)).split(/[\r\n]/);
+    // Only the new text is searched, because a line may span hundreds of chunks.
+    const [first = "", ...others] = String(chunk).split(/[\r\n]/);
+    const lines = [rest + first, ...others];
     rest = lines.pop() ?? "";
     yield* withoutBlanks(lines);
   }

@@ -9,7 +9,7 @@ import { explainNode } from "./node-explanation.js";
 import { param } from "./params.js";
 import { retryWarning } from "./retry-warning.js";
 import { reading, type Source } from "./source.js";
-import { describeTask } from "./tasks.js";
+import { describeTask, shownCheckpoints } from "./tasks.js";
 import { holdOf, type Owned } from "./words.js";
 import { describeGroup } from "./workstreams.js";
 
@@ -30,7 +30,9 @@ const EXPLAIN = {
     const counts =
       attempts + interruptions === 0 ? [] : [`failed attempts: ${attempts}, interruptions: ${interruptions}`];
     const fairKey = facts.fairKey === undefined ? [] : [`fair key: ${facts.fairKey}`];
-    return { facts, lines: [facts.explanation, ...startedBy(facts), ...fairKey, ...counts, ...failures] };
+    const { checkpoints } = shownCheckpoints(facts);
+    const stored = checkpoints === undefined ? [] : [`checkpoints: ${checkpoints.join(", ")}`];
+    return { facts, lines: [facts.explanation, ...startedBy(facts), ...fairKey, ...counts, ...stored, ...failures] };
   },
 
   async lock({ endpoint, within }: Source, name: string): Promise<Explanation> {

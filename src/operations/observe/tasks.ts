@@ -82,9 +82,11 @@ export const TASK_READINGS = {
   task: reading({ id: param.text }, async (source, { id }) => {
     const [task, { input, result }] = await Promise.all([describeTask(source, id), tasks(source.endpoint).values(id)]);
     const payloads = { input: payload(input), result: payload(result, stepOf(propertyOf(input, "metadata"))) };
-    return { ...withActions(task), needs: labelsOf(task.needs), ...payloads };
+    return { ...withActions(task), needs: labelsOf(task.needs), ...payloads, ...shownCheckpoints(task) };
   }),
 };
+
+const CHECKPOINTS_SHOWN = 100;
 
 const TARGET = { id: param.text, reason: param.optional(param.text) };
 const RETRY = { ...TARGET, force: param.optional(param.flag) };
@@ -196,6 +198,15 @@ function keptByLimited<Value>(
 
 function cannotCancel(id: string, state: string): Error {
   return new WrongStateError(`cannot cancel task ${id}: it is ${state} already`);
+}
+
+/** A task may have many thousand checkpoints, so only the latest are shown. */
+export function shownCheckpoints({ checkpoints }: { readonly checkpoints?: readonly string[] }): {
+  readonly checkpoints?: readonly string[];
+} {
+  if (checkpoints === undefined) return {};
+  const earlier = checkpoints.length - CHECKPOINTS_SHOWN;
+  return { checkpoints: earlier > 0 ? [`(${earlier} earlier)`, ...checkpoints.slice(earlier)] : checkpoints };
 }
 
 export async function describeTask({ endpoint }: Source, id: string) {

@@ -257,6 +257,7 @@ function About({ task }: { task: Read<"task"> }) {
           Slots: task.cost,
           "Failed attempts": `${task.attempts} of ${task.attemptsMax}`,
           Interruptions: task.interruptions,
+          Checkpoints: task.checkpoints?.join(", "),
         }}
       />
     </Card>
