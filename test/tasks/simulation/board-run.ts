@@ -70,7 +70,7 @@ export class BoardRun implements Stage {
     this.#table = seed % 4 === 2 ? new SimulatedTable(this.#clock, seededRandom(-seed)) : null;
     const backlog = this.#table !== null && { backlog: simulatedBacklog(this.#table) };
     this.#candidates = new Candidates(this, this.#truth, { leaseMs: 2_000, tasks, ...backlog });
-    this.#users = new BoardUsers(this, { hasOrders });
+    this.#users = new BoardUsers(this, { hasOrders, hasImports: seed % 5 === 2 || seed % 20 === 1 });
   }
 
   get nowMs(): number {

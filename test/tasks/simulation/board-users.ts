@@ -3,6 +3,7 @@ import { codeOf, toError } from "../../../src/base/mishaps.js";
 import { tasks, type TaskWorker, type TrailEntry } from "../../../src/services.js";
 import type { Leaf, Stage } from "../../coordination/simulation/stage.js";
 import { claimsDuringPauses, FlowUsers } from "./flow-users.js";
+import { Imports } from "./imports.js";
 import { Jobs } from "./jobs.js";
 import { Orders, overtakenEntries, starvedTasks } from "./orders.js";
 import { Races } from "./races.js";
@@ -23,16 +24,18 @@ export class BoardUsers {
   readonly #flow: FlowUsers;
   readonly #tenants: Tenants;
   readonly #orders: Orders | null;
+  readonly #imports: Imports | null;
   /** Numbers of the entries that have reached the sink; null in a run without one. */
   readonly #witnessed: Set<number> | null;
 
-  constructor(stage: Stage, { hasOrders }: { readonly hasOrders: boolean }) {
+  constructor(stage: Stage, { hasOrders, hasImports }: { readonly hasOrders: boolean; readonly hasImports: boolean }) {
     this.#stage = stage;
     this.#jobs = new Jobs(stage);
     this.#races = new Races(stage);
     this.#flow = new FlowUsers(stage);
     this.#tenants = new Tenants(stage);
     this.#orders = hasOrders ? new Orders(stage) : null;
+    this.#imports = hasImports ? new Imports(stage) : null;
     this.#witnessed = stage.random() < 0.25 ? new Set() : null;
   }
 
@@ -48,6 +51,7 @@ export class BoardUsers {
     void this.#try(this.#flow.work(leaf));
     void this.#try(this.#tenants.work(leaf));
     if (this.#orders !== null) void this.#try(this.#orders.work(leaf));
+    if (this.#imports !== null) void this.#try(this.#imports.work(leaf));
     const sink = async (entries: readonly TrailEntry[]): Promise<void> => {
       await leaf.pause(700);
       for (const { number } of entries) this.#witnessed?.add(number);
@@ -67,6 +71,7 @@ export class BoardUsers {
         this.#tenants.act(leaf),
         ...pulled,
         ...(this.#orders === null ? [] : [this.#orders.act(leaf)]),
+        ...(this.#imports === null ? [] : [this.#imports.act(leaf), this.#imports.act(leaf)]),
       ];
       await Promise.all(acts.map((act) => this.#try(act)));
       await leaf.pause(random() * 3_000);
@@ -91,10 +96,16 @@ export class BoardUsers {
   async faults(leaf: Leaf, leaves: number): Promise<readonly string[]> {
     const board = tasks(leaf.node);
     await this.#flow.settle(leaf);
+    await this.#imports?.settle(leaf);
     const stats = await board.stats();
     const isIdle = stats.used === 0 && stats.tasks.running + stats.tasks.delayed === 0;
-    if (!isIdle || stats.workers !== leaves * (WORKERS_OF_LEAF + Number(this.#orders !== null)))
+    if (
+      !isIdle ||
+      stats.workers !== leaves * (WORKERS_OF_LEAF + Number(this.#orders !== null) + Number(this.#imports !== null))
+    )
       return [`the board does not come to rest: ${JSON.stringify(stats)}`];
+    const leftovers = (await this.#imports?.faults(leaf)) ?? [];
+    if (leftovers.length > 0) return leftovers;
     const [waiting, jobs, flow, tenants, trail] = await Promise.all([
       board.list({ state: "waiting" }),
       this.#jobs.faults(leaf),

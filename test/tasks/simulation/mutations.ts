@@ -13,8 +13,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "deploy-costs-attempt",
     bug: "a handler that ends with its node has failed",
     file: "src/tasks/task-worker.ts",
-    find: "if (claim.isAborted) return await claim.giveBack();",
-    replace: "",
+    find: "{ isInterrupted: claim.isAborted }",
+    replace: "{}",
   },
   {
     name: "claims-outlive-lease",
@@ -304,6 +304,34 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     file: "machines/tasks/urgency.ts",
     find: "if (board.overtaken.get(rival.task) !== undefined) return rival;",
     replace: "",
+  },
+  {
+    name: "checkpoint-runs-again",
+    bug: "an attempt repeats the work of a stored checkpoint",
+    file: "src/tasks/checkpoints/checkpoints.ts",
+    find: "stored.get(name) ?? ",
+    replace: "",
+  },
+  {
+    name: "checkpoint-overwritten",
+    bug: "the late write of an earlier attempt replaces a value that another attempt has used",
+    file: "src/tasks/checkpoints/store-checkpoints.ts",
+    find: "[{ key, exists: false }]",
+    replace: "[]",
+  },
+  {
+    name: "wake-slept-through",
+    bug: "a task that is woken while it runs snoozes all the same",
+    file: "machines/tasks/attempts.ts",
+    find: "isWoken ? 0 : delayMs",
+    replace: "delayMs",
+  },
+  {
+    name: "checkpoints-outlive-task",
+    bug: "the root keeps the checkpoints of a task that is gone",
+    file: "src/tasks/checkpoints/leftovers.ts",
+    find: "task !== undefined && ",
+    replace: "task === undefined || ",
   },
 ];
 
