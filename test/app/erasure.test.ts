@@ -6,7 +6,7 @@ import { connect } from "@nats-io/transport-node";
 import { Pool, type PoolClient } from "pg";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { assign, createMachine } from "xstate";
-import { actorKind, type App, type AppOptions, startApp } from "../../src/app.js";
+import { actorKind, type App, type AppOptions, startApp, type TaskContext } from "../../src/app.js";
 import { SkippingClock } from "../../src/testing/index.js";
 import type { Timer } from "../../src/base/time/clock.js";
 import { eventually } from "../support/eventually.js";
@@ -63,7 +63,7 @@ const customer = actorKind(
 );
 
 function start(options: Omit<AppOptions, "name">): Promise<App> {
-  const tasks = { email: ({ input }: { input: unknown }) => input };
+  const tasks = { email: ({ input, checkpoint }: TaskContext) => checkpoint(String(input), () => input) };
   const { logger } = recorder();
   return startApp({ name: "shop", actors: [customer], tasks, workflows: {}, logger, ...options });
 }
@@ -78,7 +78,7 @@ function inTransaction(pool: Pool): Write {
   };
 }
 
-/** Stores the address in an actor, its history, a task and a run. */
+/** Stores the address in an actor, its history, a task, its checkpoint and a run. */
 async function store(app: App, id: string, email: string, write: Write = (act) => act({})): Promise<void> {
   await app.actors.of(customer).create(id, email);
   await app.actors.of(customer).send(id, { type: "change", email });

@@ -18,6 +18,7 @@ import {
 } from "./stored-formats.js";
 import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
+import { CHECKPOINT_FORMATS } from "./stored-checkpoints.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
 import { DUE_TIME_FORMATS } from "./stored-due-times.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
@@ -49,6 +50,7 @@ const FROZEN_RECOVERIES = fileURLToPath(new URL("frozen-recoveries", import.meta
 const FROZEN_RETRIES = fileURLToPath(new URL("frozen-retries", import.meta.url));
 const FROZEN_TAKEOVERS = fileURLToPath(new URL("frozen-takeovers", import.meta.url));
 const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
+const FROZEN_CHECKPOINTS = fileURLToPath(new URL("frozen-checkpoints", import.meta.url));
 const FROZEN_TYPED_VALUES = fileURLToPath(new URL("frozen-typed-values", import.meta.url));
 
 /** It has rate limits, but not layout 5 of the tasks, in whose lines a task now waits for one. */
@@ -197,6 +199,12 @@ describe.for(Object.entries(DUE_TIME_FORMATS))(
 describe.for(Object.entries(TYPED_VALUE_FORMATS))("runs with dates, bytes and bigints in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_TYPED_VALUES))("continue from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_TYPED_VALUES, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(CHECKPOINT_FORMATS))("tasks with checkpoints and wakes in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_CHECKPOINTS))("continue from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_CHECKPOINTS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 
