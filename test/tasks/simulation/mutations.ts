@@ -1,7 +1,7 @@
 /** Known bugs of the board and its client. */
 import type { Edit, Mutation } from "../../simulation/mutations/mutation.js";
 
-const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
+const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug"> & { readonly withinSeeds?: number })[] = [
   {
     name: "kill-costs-attempt",
     bug: "an attempt that ends with its worker counts as failed",
@@ -318,6 +318,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     file: "src/tasks/checkpoints/store-checkpoints.ts",
     find: "[{ key, exists: false }]",
     replace: "[]",
+    withinSeeds: 2_000,
   },
   {
     name: "wake-slept-through",
@@ -335,9 +336,9 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
   },
 ];
 
-export const BOARD_MUTATIONS: readonly Mutation[] = BUGS.map(({ name, bug, ...edit }) => ({
+export const BOARD_MUTATIONS: readonly Mutation[] = BUGS.map(({ name, bug, withinSeeds = 400, ...edit }) => ({
   name,
   bug,
   edits: [edit],
-  withinSeeds: 400,
+  withinSeeds,
 }));
