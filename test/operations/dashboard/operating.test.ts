@@ -52,6 +52,18 @@ test("tasks: the newest come first, a type is paused, and a filter is retried or
   expect(await act("Cancel all")).toBe("2 tasks cancelled");
 });
 
+test("a task shows the names of its latest checkpoints", async () => {
+  const board = tasks(stage.node("shop.orders"));
+  await using worker = await board.work({}, { types: ["import"] });
+  await board.create({ id: "import-1", type: "import" });
+  await using claim = await worker.next();
+  for (let page = 1; page <= 102; page++) await claim.checkpoint(`page ${page}`, () => page);
+  expect((await board.explain("import-1")).checkpoints).toHaveLength(102);
+  await stage.open("task/import-1");
+  await stage.sees(/Checkpoints\s+\(2 earlier\), page 3, page 4, .*page 102/);
+  await claim.complete();
+});
+
 test("a run shows its version and deadline, takes a signal, and retries a failed undo", async () => {
   await flows().define({
     name: "order",

@@ -3,6 +3,10 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { build } from "esbuild";
 
+/** Calls of `createElement` are smaller than those of the automatic JSX runtime, which name every list of children. */
+const CLASSIC_JSX = `/* @jsxRuntime classic @jsx jsxElement @jsxFrag JsxFragment */ import { createElement as jsxElement, Fragment as JsxFragment } from "preact";`;
+const loadTsx = ({ path }) => ({ loader: "tsx", contents: CLASSIC_JSX + readFileSync(path, "utf8") });
+
 const { metafile, outputFiles } = await build({
   entryPoints: [
     "src/operations/dashboard/ui/app.tsx",
@@ -16,6 +20,7 @@ const { metafile, outputFiles } = await build({
   format: "esm",
   target: "es2023",
   loader: { ".svg": "copy" },
+  plugins: [{ name: "classic-jsx", setup: (plugin) => plugin.onLoad({ filter: /\.tsx$/ }, loadTsx) }],
   metafile: true,
   write: false,
 });
