@@ -1,9 +1,13 @@
 /** Checks connections out of any pool so that no event of the database ends the process, and no silence lasts for ever. */
 import { StateManagerError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
+import { realClock } from "../time/real-clock.js";
+import { stateOfPool } from "./address-state.js";
 import { limitSession } from "./client-timeout.js";
+import { type PgClient, pgClientOf } from "./pg-internals.js";
 import { type ConnectRequest, type ServerLimit, serverLimitOf } from "./server-limit.js";
 import type { SqlConnection, SqlPool, SqlSession } from "./session.js";
+import { type SentStatement, type SilentConnections, trackArrivals } from "./silent-connections.js";
 import { within } from "./within.js";
 
 interface Emitter {
@@ -41,22 +45,23 @@ function noAnswer(when: string): Error {
 export class Checkout implements SqlSession {
   /** The pool's own object, without the limit. */
   readonly connection: SqlConnection;
+  readonly #client: PgClient | undefined;
   readonly #limit: ServerLimit;
+  readonly #silence: SilentConnections;
   readonly #silenceMs: number;
   readonly #signal: AbortSignal | undefined;
   #givenUp: Error | null = null;
+  #givenUpText: string | null = null;
 
-  private constructor(
-    connection: SqlConnection,
-    limit: ServerLimit,
-    silenceMs: number,
-    signal: AbortSignal | undefined,
-  ) {
+  private constructor(connection: SqlConnection, pool: SqlPool, silenceMs: number, signal: AbortSignal | undefined) {
     this.connection = connection;
-    this.#limit = limit;
+    this.#client = pgClientOf(connection);
+    this.#limit = serverLimitOf(pool);
+    this.#silence = stateOfPool(pool).silence;
     this.#silenceMs = silenceMs;
     this.#signal = signal;
     connection.on("error", ignore);
+    if (this.#client !== undefined) trackArrivals(this.#client);
   }
 
   /** Waits for a connection for `silenceMs` at most. `signal` gives up the statements. An urgent caller goes first. */
@@ -64,7 +69,7 @@ export class Checkout implements SqlSession {
     guard(pool);
     const limit = serverLimitOf(pool);
     const request: ConnectRequest = { isUrgent, isAbandoned: false };
-    const connecting = limit.connect(request).then((connection) => new Checkout(connection, limit, silenceMs, signal));
+    const connecting = limit.connect(request).then((connection) => new Checkout(connection, pool, silenceMs, signal));
     const checkout = await within(connecting, silenceMs, undefined, () => {
       request.isAbandoned = true;
       connecting.then((late) => late.release(false)).catch(ignore);
@@ -74,9 +79,24 @@ export class Checkout implements SqlSession {
         "check that the server runs, and that the pool has a free connection",
       );
     });
+    if (checkout.#closeIfSuspect()) return Checkout.from(pool, silenceMs, signal, isUrgent); // PGS1
     const limiting = limitSession(pool, checkout.connection);
     if (limiting !== undefined) await checkout.#awaitSetup(limiting);
+    if (checkout.#silence.needsCheck) await checkout.#checkSuspects();
     return checkout;
+  }
+
+  #closeIfSuspect(): boolean {
+    if (this.#client === undefined || !this.#silence.isSuspect(this.#client)) return false;
+    this.release(true);
+    // The pool would wait for the server to close its end.
+    this.#client.connection.stream.destroy();
+    return true;
+  }
+
+  /** If the server rejects the question, the suspects keep their own time limits. */
+  #checkSuspects(): Promise<void> {
+    return this.#awaitSetup(this.#silence.check(this.connection).catch(ignore));
   }
 
   async #awaitSetup(setup: Promise<unknown>): Promise<void> {
@@ -88,17 +108,30 @@ export class Checkout implements SqlSession {
     }
   }
 
-  /** Whether a statement was given up, which the server may still be running. */
-  get hasGivenUp(): boolean {
-    return this.#givenUp !== null;
+  /** The statement that was given up, which the server may still be running, or null. */
+  get givenUpText(): string | null {
+    return this.#givenUpText;
   }
 
   query(text: string, values?: unknown[], limitMs: number = this.#silenceMs): ReturnType<SqlSession["query"]> {
     if (this.#givenUp !== null) return Promise.reject(this.#givenUp);
-    return within(this.connection.query(text, values), limitMs, this.#signal, () => {
+    const answer = this.connection.query(text, values);
+    const statement = this.#track(text, answer);
+    return within(answer, limitMs, this.#signal, () => {
+      this.#givenUpText = text;
+      if (statement !== undefined) this.#silence.gaveUp(statement);
       const when = this.#signal?.aborted === true ? "before its caller gave up" : `within ${limitMs} ms`;
       return (this.#givenUp = noAnswer(when));
     });
+  }
+
+  #track(text: string, answer: Promise<unknown>): SentStatement | undefined {
+    if (this.#client === undefined) return undefined;
+    const statement: SentStatement = { client: this.#client, text, sentAtMs: realClock.now() };
+    const forget = (): void => void this.#silence.inFlight.delete(statement);
+    this.#silence.inFlight.add(statement);
+    answer.then(forget, forget);
+    return statement;
   }
 
   /** The same connection with another time limit for each statement. */

@@ -23,6 +23,7 @@ export function sizeOf(pool: SqlPool): number {
 export class ConnectionLimit {
   readonly max: number;
   readonly #waiters = new Set<Settlers>();
+  readonly #stalled = new Set<object>();
   #taken = 0;
   #reserved = 0;
 
@@ -37,15 +38,37 @@ export class ConnectionLimit {
   }
 
   release(): void {
-    const [next] = this.#waiters;
-    if (next === undefined || this.#taken > this.#capacity) this.#taken -= 1;
-    else if (this.#waiters.delete(next)) next.resolve();
+    this.#taken -= 1;
+    this.#admit();
   }
 
   /** Takes a connection that is kept, such as one that listens, from work's share, until the result is called. */
   reserve(): () => void {
     this.#reserved += 1;
-    return () => void (this.#reserved -= 1);
+    return () => {
+      this.#reserved -= 1;
+      this.#admit();
+    };
+  }
+
+  /** Records whether some of an owner's reservations are sessions that the server keeps in a stalled commit. */
+  setStalled(owner: object, isStalled: boolean): void {
+    if (isStalled) this.#stalled.add(owner);
+    else this.#stalled.delete(owner);
+  }
+
+  /** Whether stalled commits have used up work's share. */
+  get isStalled(): boolean {
+    return this.#stalled.size > 0 && this.#reserved >= this.max;
+  }
+
+  #admit(): void {
+    for (const waiter of this.#waiters) {
+      if (this.#taken >= this.#capacity) return;
+      this.#waiters.delete(waiter);
+      this.#taken += 1;
+      waiter.resolve();
+    }
   }
 
   get #capacity(): number {

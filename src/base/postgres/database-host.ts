@@ -7,11 +7,12 @@ import { whenSilent } from "../time/silence.js";
 import { queryJson, type SqlConnection, type SqlPool } from "./session.js";
 import { within } from "./within.js";
 
-/** The part of a `Pool` of `pg` that `Checkout` and `ServerLimit` look for. */
+/** The part of a `Pool` of `pg` that `Checkout`, `ServerLimit` and `PoolBackends` look for. */
 export interface HostPool extends SqlPool {
   readonly totalCount: number;
   readonly idleCount: number;
   on(event: "error" | "acquire" | "remove", listener: (subject: unknown) => void): unknown;
+  off(event: "acquire" | "remove", listener: (subject: unknown) => void): unknown;
 }
 
 export const READ_ONLY = "25006";

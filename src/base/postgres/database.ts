@@ -5,6 +5,7 @@
  * PG2. The library's own statements run at read committed, whatever the application's default is.
  * PG3. A connection whose statement was given up is closed, also in a user's pool.
  * PG4. A statement that was given up does not go on waiting for a lock in the server.
+ * PG5. A commit that was given up counts as a connection while the server keeps it waiting.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { InvalidOptionError, StateManagerError } from "../errors.js";
@@ -12,6 +13,7 @@ import { codeOf, propertyOf, textOf } from "../mishaps.js";
 import { DELAY_MAX_MS, flag } from "../option-checks.js";
 import { unwrapSetting } from "../text-input.js";
 import { AbandonedStatements } from "./abandoned-statements.js";
+import { shareState, stateOfUrl } from "./address-state.js";
 import { type CachedStatement, CachedStatements } from "./cached-statements.js";
 import { Checkout } from "./checkout.js";
 import { CLIENT_TIMEOUT_MS, clientTimeoutOf, setClientTimeout } from "./client-timeout.js";
@@ -22,6 +24,7 @@ import { isLockTimeout, secretsIn, toStateError } from "./errors.js";
 import { FailoverPool } from "./failover-pool.js";
 import { heartbeatPoolOf } from "./kept-connection.js";
 import { type DatabaseIdentity, IDENTITY, identityOf, isSameIdentity } from "./identity.js";
+import { LOGIN_MS, loginsOf } from "./logins.js";
 import { LongRead, type LongReadLimits } from "./long-read.js";
 import { type Ledger, migrate, missingMigrations } from "./migrations.js";
 import { OptionalObjects } from "./optional-objects.js";
@@ -45,7 +48,6 @@ type Lane = "work" | "heartbeat";
 type Statement = string | CachedStatement;
 type Work<Result> = (session: Checkout) => Promise<Result>;
 
-const CONNECT_MS = 10_000;
 /** Finds a vanished server during a statement that has no time limit. The kernel's default is two hours. */
 const KEEPALIVE_MS = 30_000;
 const SILENCE_MIN_MS = 30_000;
@@ -72,7 +74,7 @@ export class Database {
   readonly #limit: ConnectionLimit;
   /** Long reads leave most connections to the commits. */
   readonly #longReads: ConnectionLimit;
-  readonly #abandoned = new AbandonedStatements((work) => this.#limited(work));
+  readonly #abandoned: AbandonedStatements;
   readonly #pools: { [Name in Lane]?: Promise<SqlPool> } = {};
   #opening: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
@@ -105,6 +107,7 @@ export class Database {
     this.#reports = schemaReportsOf(options.pool);
     this.poll = workPollOf(options.pool);
     this.#limit = limitOf(options.pool);
+    this.#abandoned = new AbandonedStatements((work) => this.#connected("follow-up", work), this.#limit);
     this.#longReads = new ConnectionLimit(Math.ceil(this.#limit.max / 3));
   }
 
@@ -307,13 +310,8 @@ export class Database {
     return this.#labelled(checkout, statement.sql(this.schema), values);
   }
 
-  async #labelled<Row>(checkout: Checkout, statement: string, values: unknown[]): Promise<Row[]> {
-    const label = this.#abandoned.nextLabel();
-    try {
-      return await this.#readCommitted<Row>(checkout, `${label} ${statement}`, values);
-    } finally {
-      if (checkout.hasGivenUp) this.#abandoned.cancel(label); // PG4
-    }
+  #labelled<Row>(checkout: Checkout, statement: string, values: unknown[]): Promise<Row[]> {
+    return this.#readCommitted<Row>(checkout, `${this.#abandoned.nextLabel()} ${statement}`, values);
   }
 
   /** A serialization failure shows that the default has changed since `open` (PG2). */
@@ -338,14 +336,16 @@ export class Database {
     await this.#limit.acquire();
     try {
       signal?.throwIfAborted();
+      if (this.#limit.isStalled) throw commitsStalled(); // PG5
       return await this.#connected("work", work, signal);
     } finally {
       this.#limit.release();
     }
   }
 
-  async #connected<Result>(lane: Lane, work: Work<Result>, signal?: AbortSignal): Promise<Result> {
-    const checkout = await this.#connect(lane, signal);
+  /** The follow-up of abandoned statements uses a connection of work, and is not followed up itself. */
+  async #connected<Result>(lane: Lane | "follow-up", work: Work<Result>, signal?: AbortSignal): Promise<Result> {
+    const checkout = await this.#connect(lane === "follow-up" ? "work" : lane, signal);
     this.#connections += 1;
     try {
       const result = await work(checkout);
@@ -356,6 +356,7 @@ export class Database {
       throw explainError(error, this.#options);
     } finally {
       this.#connections -= 1;
+      if (lane !== "follow-up") this.#abandoned.add(checkout); // PG4, PG5
     }
   }
 
@@ -377,6 +378,13 @@ export class Database {
   }
 }
 
+function commitsStalled(): StateManagerError {
+  return new StateManagerError(
+    "PostgreSQL did not answer earlier commits, which still hold all connections",
+    "check the server's disk and its synchronous standbys",
+  );
+}
+
 /** Returns the error with a remedy and without the password of the address. */
 export function explainError(error: unknown, address: DatabaseOptions): StateManagerError {
   const { pool, connectionString = propertyOf(propertyOf(pool, "options"), "connectionString") } = address;
@@ -390,6 +398,10 @@ export async function createPool(
   clientTimeoutMs?: number,
 ): Promise<SqlPool> {
   const pool = await createPgPool(connectionString, max);
+  shareState(pool, stateOfUrl(connectionString));
+  if (pool instanceof FailoverPool) {
+    for (const hostPool of pool.hostPools) loginsOf(pool).watch(hostPool);
+  }
   if (clientTimeoutMs !== undefined) setClientTimeout(pool, clientTimeoutMs);
   return pool;
 }
@@ -402,7 +414,7 @@ async function createPgPool(connectionString: string | undefined, max: number): 
     connectionString: connectionString === undefined ? undefined : unwrapSetting(connectionString),
     fallback_application_name: "fractal-tree",
     max,
-    connectionTimeoutMillis: CONNECT_MS,
+    connectionTimeoutMillis: LOGIN_MS,
     keepAlive: true,
     keepAliveInitialDelayMillis: KEEPALIVE_MS,
     allowExitOnIdle: true,
@@ -411,7 +423,7 @@ async function createPgPool(connectionString: string | undefined, max: number): 
   const urls = serverUrlsOf(options.connectionString);
   if (urls.length === 1) return new pg.Pool({ ...options, connectionString: urls[0] });
   const hostAt = (url: string): DatabaseHost =>
-    new DatabaseHost((stream) => new pg.Pool({ ...options, connectionString: url, stream }), CONNECT_MS);
+    new DatabaseHost((stream) => new pg.Pool({ ...options, connectionString: url, stream }), LOGIN_MS);
   return new FailoverPool(urls.map(hostAt), options);
 }
 

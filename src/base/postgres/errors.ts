@@ -83,6 +83,12 @@ export function isWrongLogin(error: unknown): boolean {
   return ["28P01", "3D000"].includes(codeOf(error)) || NO_PASSWORD.test(textOf(error));
 }
 
+/** Whether the server, or PgBouncer with its one code, has rejected the credentials. Takes an error of `pg`. */
+export function isRejectedLogin(error: unknown): boolean {
+  const code = codeOf(error);
+  return code.startsWith("28") || (code === "08P01" && textOf(error).includes("authentication failed"));
+}
+
 /** Returns the password of a connection string, and the pieces into which a malformed URL would split it. */
 export function secretsIn(connectionString: unknown): readonly string[] {
   if (typeof connectionString !== "string") return [];

@@ -45,6 +45,10 @@ export class FailoverPool implements HostPool {
     for (const host of hosts) void this.#watch(host);
   }
 
+  get hostPools(): readonly HostPool[] {
+    return this.#hosts.map(({ pool }) => pool);
+  }
+
   get totalCount(): number {
     return this.#current.pool.totalCount;
   }
@@ -55,6 +59,10 @@ export class FailoverPool implements HostPool {
 
   on(event: "error" | "acquire" | "remove", listener: (subject: unknown) => void): void {
     for (const { pool } of this.#hosts) pool.on(event, listener);
+  }
+
+  off(event: "acquire" | "remove", listener: (subject: unknown) => void): void {
+    for (const { pool } of this.#hosts) pool.off(event, listener);
   }
 
   connect(): Promise<SqlConnection> {

@@ -3,7 +3,9 @@
  * it, and hold the whole pool for longer than a lease.
  */
 import type { Settlers } from "../async/settlers.js";
+import { shareState, stateOfPool } from "./address-state.js";
 import { clientTimeoutOf, setClientTimeout } from "./client-timeout.js";
+import { loginsOf } from "./logins.js";
 import type { SqlConnection, SqlPool } from "./session.js";
 
 const byPool = new WeakMap<SqlPool, { readonly kept: KeptConnection; users: number }>();
@@ -13,6 +15,7 @@ export function keepConnection(pool: SqlPool): { close(): Promise<void> } {
   const entry = byPool.get(pool) ?? { kept: new KeptConnection(pool), users: 0 };
   byPool.set(pool, entry);
   setClientTimeout(entry.kept, clientTimeoutOf(pool));
+  shareState(entry.kept, stateOfPool(pool));
   entry.users += 1;
   return {
     close: async () => {
@@ -29,7 +32,7 @@ export function heartbeatPoolOf(pool: SqlPool): SqlPool {
 }
 
 /** While the kept connection is in use, a caller gets that one or another of the pool, whichever is free first. */
-class KeptConnection implements SqlPool {
+export class KeptConnection implements SqlPool {
   readonly #pool: SqlPool;
   readonly #waiters: Settlers<SqlConnection>[] = [];
   #idle: SqlConnection | null = null;
@@ -59,7 +62,7 @@ class KeptConnection implements SqlPool {
   async #request(): Promise<void> {
     this.#requests += 1;
     try {
-      this.#offer(await this.#pool.connect());
+      this.#offer(await loginsOf(this.#pool).connect());
     } catch (error) {
       if (this.#waiters.length >= this.#requests) this.#waiters.shift()?.reject(error);
     }

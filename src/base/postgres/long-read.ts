@@ -1,5 +1,6 @@
 /** A read that may take as long as its caller waits, and that stops in the server when the caller gives up. */
 import type { Checkout } from "./checkout.js";
+import { OWN_SESSIONS } from "./own-sessions.js";
 import { queryJson } from "./session.js";
 
 export interface LongReadLimits {
@@ -20,7 +21,7 @@ const LIMIT_AND_IDENTIFY = `
     set_config('statement_timeout', least(nullif(setting::integer, 0), $1::integer)::text, true)
   from pg_settings where name = 'statement_timeout'`;
 const CANCEL = `
-  select pg_cancel_backend(pid) from pg_stat_activity where pid = $1 and extract(epoch from xact_start)::text = $2`;
+  select pg_cancel_backend(pid) from ${OWN_SESSIONS} where pid = $1 and extract(epoch from xact_start)::text = $2`;
 
 export class LongRead {
   readonly #limits: LongReadLimits;

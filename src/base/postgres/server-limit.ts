@@ -8,8 +8,10 @@
  *       work could lock out the log or the listener for as long as it lasts. If that does not help, its callers fail.
  */
 import type { Settlers } from "../async/settlers.js";
-import { propertyOf } from "../mishaps.js";
 import { isTooManyConnections } from "./errors.js";
+import { KeptConnection } from "./kept-connection.js";
+import { loginsOf } from "./logins.js";
+import { countOf } from "./pg-internals.js";
 import type { SqlConnection, SqlPool } from "./session.js";
 
 /** One caller's wait for a connection. */
@@ -42,6 +44,7 @@ export function serverLimitOf(pool: SqlPool): ServerLimit {
 
 export class ServerLimit {
   readonly #pool: SqlPool;
+  readonly #source: Pick<SqlPool, "connect">;
   readonly #waiters: Settlers[] = [];
   /** Connections that are lent or being opened. */
   #taken = 0;
@@ -51,6 +54,8 @@ export class ServerLimit {
 
   constructor(pool: SqlPool) {
     this.#pool = pool;
+    // A kept connection logs in through the pool behind it.
+    this.#source = pool instanceof KeptConnection ? pool : loginsOf(pool);
   }
 
   /** The server's error that makes callers wait, or undefined. */
@@ -65,7 +70,7 @@ export class ServerLimit {
       else await this.#turn(request.isUrgent || !isFirst); // PGL1
       try {
         if (request.isAbandoned) throw new Error("the caller no longer waits for a connection");
-        return await this.#pool.connect();
+        return await this.#source.connect();
       } catch (error) {
         if (!isTooManyConnections(error)) {
           this.released();
@@ -144,9 +149,4 @@ export class ServerLimit {
     this.#taken -= 1;
     this.#setCapacity(others);
   }
-}
-
-/** Counts the connections of a pool of `pg`. Any other pool appears to have none. */
-function countOf(pool: SqlPool, name: "totalCount" | "idleCount"): number {
-  return Number(propertyOf(pool, name)) || 0;
 }
