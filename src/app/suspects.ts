@@ -12,7 +12,7 @@ export interface ReplicaRow extends Omit<Suspect, "evidence"> {
   readonly isClosed: boolean | null;
   /** When its connections were last known to be open, by the server's clock. */
   readonly openAt: string;
-  /** The server ends an idle session as soon as its client has exited, so such a session contradicts a proof. */
+  /** The server ends an idle session as soon as its client has exited, so such a session contradicts a proof. A session whose state is hidden counts. */
   readonly hasIdleSession: boolean | null;
 }
 
@@ -21,11 +21,14 @@ const ITS_SESSIONS = "select from pg_stat_activity where pid = any (pids)";
 
 /**
  * Whether all listed connections of a row have closed since they were known to be open. The crash of one server process
- * ends all sessions and keeps the start time, so a session from before then must be left (AY3).
+ * ends all sessions and keeps the start time, so a session from before then must be left (AY3). After `SET ROLE` the
+ * server hides the age of sessions. But such a crash also resets the statistics, so an older reset rules it out too.
+ * That test comes last, because it is slow before version 15.
  */
 export function isClosedSince(openAt: string): string {
   return `(pids is not null and not exists (${ITS_SESSIONS}) and ${IS_SAME_SERVER}
-    and exists (select from pg_stat_activity where backend_type = 'client backend' and backend_start < ${openAt}))`;
+    and (exists (select from pg_stat_activity where backend_type = 'client backend' and backend_start < ${openAt})
+      or coalesce(pg_stat_get_bgwriter_stat_reset_time() < ${openAt}, false)))`;
 }
 
 /** Selects a `ReplicaRow`. */
@@ -34,7 +37,7 @@ export function replicaRow(openAt: string): string {
     'path', id, 'renewal', extract(epoch from renewed_at)::text, 'failoverMs', 1000 * extract(epoch from lease),
     'fingerprint', fingerprint, 'hasExited', has_exited, 'isClosed', ${isClosedSince(openAt)},
     'openAt', case when ${IS_SAME_SERVER} and exists (${ITS_SESSIONS}) then now() else ${openAt} end,
-    'hasIdleSession', ${IS_SAME_SERVER} and exists (${ITS_SESSIONS} and state = 'idle'))::text as json`;
+    'hasIdleSession', ${IS_SAME_SERVER} and exists (${ITS_SESSIONS} and coalesce(state, 'idle') = 'idle'))::text as json`;
 }
 
 export class SuspectFinder {

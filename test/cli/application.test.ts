@@ -193,7 +193,18 @@ test("migrate prepares all tables for a role that may not create any", async () 
   await app.workflows.start("approval", { id: "run-1" });
   expect(await cli("run signal run-1 yes", asWorker)).toMatch(/^exit 0/);
   expect((await app.workflows.result("run-1")).status).toBe("completed");
-  const passed = ["postgres", "tables", "privileges", "application", "notify", "tree", "services", "actors", "runs"];
+  const passed = [
+    "postgres",
+    "tables",
+    "privileges",
+    "application",
+    "recovery",
+    "notify",
+    "tree",
+    "services",
+    "actors",
+    "runs",
+  ];
   expect(await cli("doctor", asWorker)).toMatch(
     new RegExp(`^exit 0.*${passed.map((each) => `\nok +${each} `).join(".*")}`, "s"),
   );

@@ -68,6 +68,18 @@ it("reports a replica whose connections have closed, and no idle one", async () 
   ]);
 });
 
+it("reports a replica to a role that cannot see the sessions' details, until a server process crashes", async () => {
+  const victim = await register("victim");
+  await admin.query(`create role shop; grant usage on schema fractal_tree to shop;
+    grant all on all tables in schema fractal_tree to shop`);
+  const { registration } = await register("observer", { options: "-c role=shop" });
+  expect(await registration.suspects.find()).toEqual([]);
+  await victim.kill();
+  expect(await registration.suspects.find()).toMatchObject([{ path: "victim", evidence: "closed" }]);
+  await crashOwnBackend();
+  await eventually(async () => expect(await registration.suspects.find()).toEqual([]));
+});
+
 it("does not report a replica whose pool has closed its idle connections", async () => {
   const { registration } = await register("observer");
   await register("thrifty", { idleTimeoutMillis: 50 });

@@ -13,6 +13,7 @@ import {
 import { checkDatabase, checkTables } from "./database.js";
 import { attempt, type Examination, examineNats } from "./examination.js";
 import { type Finding, judged } from "./finding.js";
+import { checkRecovery } from "./recovery.js";
 import { checkRuns } from "./runs.js";
 import { checkNode } from "./servers.js";
 import { checkTree } from "./tree.js";
@@ -40,7 +41,8 @@ export async function* examineApplication(plan: AppExamination): AsyncIterable<F
   yield* database;
   if (database.some(({ status }) => status === "fail")) return;
   const readTables = () => withSession(storage, timeoutMs, (session) => checkTables(session, storage.schema));
-  yield* await attempt("tables", readTables, STORAGE_CURE);
+  const tables = await attempt("tables", readTables, STORAGE_CURE);
+  yield* tables;
   let name: string;
   let isOnNats: boolean;
   try {
@@ -51,6 +53,9 @@ export async function* examineApplication(plan: AppExamination): AsyncIterable<F
     return;
   }
   yield judged("application", `the schema ${storage.schema} belongs to ${name}`);
+  const readRecovery = (): Promise<readonly Finding[]> =>
+    withSession(storage, timeoutMs, (session) => checkRecovery(session, storage.schema));
+  if (tables.every(({ status }) => status !== "fail")) yield* await attempt("recovery", readRecovery, STORAGE_CURE);
   const findings = isOnNats && natsOf !== null ? examineNats(natsOf(name)) : examineNotifications(plan, name);
   for await (const finding of findings) {
     // An application's runs are in its tables. The store matters only if a restored log has left stuck runs in it.
