@@ -37,6 +37,8 @@ export interface AppStorage {
   readonly isDown?: (error: unknown) => boolean;
   /** Returns why this process could not load more data than its open logs have, or null. */
   readonly whyFull?: () => string | null;
+  /** Returns why the storage will reject this process until it is restarted, or an empty string. */
+  readonly whyRestart?: () => string;
   /** Counts live actors in the same limit. */
   readonly liveMemory?: LiveMemory;
   /** Resolves if this replica may no longer use the storage. */

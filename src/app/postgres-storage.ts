@@ -3,6 +3,7 @@ import { postgresActors } from "../actors/state/postgres/postgres-actors.js";
 import { InvalidOptionError } from "../base/errors.js";
 import { postgresLog } from "../log/postgres/postgres-log.js";
 import { codeOf, propertyOf, textOf } from "../base/mishaps.js";
+import { stateOfPool, stateOfUrl } from "../base/postgres/address-state.js";
 import { setClientTimeout } from "../base/postgres/client-timeout.js";
 import { POOL_SIZE } from "../base/postgres/connection-limit.js";
 import { type Address, Connections } from "../base/postgres/connections.js";
@@ -10,6 +11,7 @@ import { createPool, Database } from "../base/postgres/database.js";
 import { isOutage } from "../base/postgres/errors.js";
 import type { DatabaseIdentity } from "../base/postgres/identity.js";
 import { keepConnection } from "../base/postgres/kept-connection.js";
+import type { SqlPool } from "../base/postgres/session.js";
 import type { WorkPoll } from "../base/postgres/work-poll.js";
 import { workSubject } from "../tree/protocol/subjects.js";
 import { postgresBacklog } from "../tasks/backlog/postgres-backlog.js";
@@ -26,6 +28,7 @@ import type { Closers } from "./closers.js";
 import { openNats } from "./nats.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { Registration } from "./registration.js";
+import { RejectedLogins } from "./rejected-logins.js";
 import type { AppStorage } from "./app-storage.js";
 import { listenUrlOf, urlOf } from "./storage-address.js";
 import { atHost, logStorage, warnOfUrlSchema } from "./storage-log.js";
@@ -93,8 +96,20 @@ export async function openPostgres(
     votes: registration,
     ping: (timeoutMs) => database.heartbeat("select 'true' as json", [], timeoutMs),
     isDown,
+    whyRestart: watchLogins(pool, options, closers),
     revoked: registration.revoked,
   };
+}
+
+/** Returns a function that says why only a restart can make logins work. A pool of another driver may renew its password. */
+function watchLogins(pool: SqlPool, options: ResolvedAppOptions, closers: Closers): () => string {
+  const settings = propertyOf(pool, "options");
+  const hasFixedPassword = settings !== undefined && typeof propertyOf(settings, "password") !== "function";
+  const addresses = new Map([[stateOfPool(pool), hasFixedPassword]]);
+  const listenUrl = listenUrlOf(options);
+  if (listenUrl !== undefined) addresses.set(stateOfUrl(listenUrl), true);
+  const watches = Array.from(addresses, ([state, isFixed]) => closers.add(new RejectedLogins(state, isFixed, options)));
+  return () => watches.map(({ whyRestart }) => whyRestart).find((why) => why !== "") ?? "";
 }
 
 async function openTransport(

@@ -9,7 +9,7 @@ import { runtimeOf } from "../actors/cluster/directory-client.js";
 import { postTo } from "../actors/cluster/posts/post.js";
 import { usesHandlers } from "../actors/handoffs/services.js";
 import type { LiveActors } from "../actors/live/api.js";
-import { liveActors } from "../actors/live/live.js";
+import { hostsLiveActors, liveActors } from "../actors/live/live.js";
 import { limitLiveMemory } from "../actors/live/live-memory.js";
 import { outboxOf } from "../actors/live/outbox.js";
 import { unlessAborted } from "../base/async/abort.js";
@@ -17,6 +17,7 @@ import { setLastChoice, setLeaderHint } from "../log/leader-hints.js";
 import { codeOf, textOf, toError } from "../base/mishaps.js";
 import { runForStart, type StartObserver } from "../base/start-observer.js";
 import { markOnFolder } from "../actors/shard/invocations/invocation-host.js";
+import { addService } from "../tree/node/core/services.js";
 import type { Node, StopOptions } from "../tree/node/node.js";
 import type { Health } from "../tree/node/obstacles.js";
 import { singletonElections } from "../coordination/elections/singleton-elections.js";
@@ -73,6 +74,8 @@ export class Replica implements App {
     if (keepsActorsInLog) runtimeOf(this.node).core.whyFull = storage.whyFull ?? null;
     if (storage.liveMemory !== undefined) limitLiveMemory(runtimeOf(this.node).core, storage.liveMemory);
     outboxOf(this.node);
+    // The sockets of live actors work without the storage, and a restart would end them.
+    addService(this.node, { whyRestart: () => (hostsLiveActors(this.node) ? "" : (storage.whyRestart?.() ?? "")) });
     runtimeOf(this.node).useSingletons(singletonElections(this.node, this.#life));
     const backlog = options.parts.services?.backlog ?? storage.backlog;
     if (backlog !== undefined) tasks(this.node, { backlog });

@@ -7,6 +7,7 @@ import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
 import type { CodeBlock } from "../../docs/site/code-blocks.js";
+import { managedServer } from "../postgres/managed/server.js";
 import { blocksOf } from "../support/manual.js";
 import { signalChild, startNatsServer } from "../support/nats-server.js";
 import { freePort } from "../support/ports.js";
@@ -225,4 +226,27 @@ test("the checklist's server answers its Deployment's probes, has metrics and a 
   // The page sets the logger to "info", which is pino's level 30. A healthy run logs nothing else.
   await finished(server, (output) => output.replaceAll(/^\{"level":30,.*\}\n/gm, ""));
   expect(server.output()).toContain('"event":"app.leading"');
+});
+
+test("the checklist's pool logs in with the current token", async () => {
+  const { proxy, sql, endSessions } = await managedServer();
+  const folder = saveFiles(blocksOf("operations/production.md"));
+  const main = `import { once } from "node:events";
+    import { startApp } from "fractal-tree/app";
+    import { pool } from "./pool.js";
+    const app = await startApp({ name: "shop", storage: pool, logger: "silent" });
+    console.log("started");
+    await once(process.stdin.resume(), "end");
+    await app.store.put("token", "rotated");
+    await app.stop();
+    await pool.end();`;
+  writeFileSync(join(folder, "main.ts"), main);
+  writeFileSync(join(folder, "token"), "first\n");
+  const env = { PGHOST: "127.0.0.1", PGPORT: String(proxy.port), PGUSER: "monday", PGDATABASE: "postgres" };
+  const program = await ready(run(folder, "main.ts", env, "started\n"));
+  await sql("alter role monday password 'second'");
+  writeFileSync(join(folder, "token"), "second\n");
+  await endSessions();
+  program.child.stdin?.end();
+  await finished(program);
 });

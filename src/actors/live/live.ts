@@ -56,6 +56,11 @@ export function liveActors(node: Endpoint): LiveActors {
   return liveRuntimeOf(node);
 }
 
+/** Whether any live actor runs on the node. */
+export function hostsLiveActors(node: Endpoint): boolean {
+  return byNode.get(node)?.hasActors === true;
+}
+
 /** Returns a room of a kind that may be known only by its name. @throws InvalidOptionError */
 export function roomOf(node: Endpoint, kind: LiveKind | string, name: string): RoomHandle {
   return new RoomHandle(liveRuntimeOf(node), kind, name);
@@ -111,6 +116,10 @@ class LiveRuntime implements LiveActors, KindPort, LiveActorPort {
       this.rooms?.close();
       this.#sessions.close();
     });
+  }
+
+  get hasActors(): boolean {
+    return this.#actors.kinds.some((kind) => this.#actors.sizeOf(kind) > 0);
   }
 
   of<Machine extends AnyStateMachine, Context>(kind: LiveKind<Machine, Context>): LiveActorsOf<Machine, Context> {

@@ -2,12 +2,12 @@
 import { redactSecrets } from "../../base/secrets.js";
 import type { Children } from "./children/children.js";
 import { whyNotLive } from "./core/abandoned-handlers.js";
-import { whyServicesNotReady } from "./core/services.js";
+import { whyServicesNeedRestart, whyServicesNotReady } from "./core/services.js";
 import type { NodeParts } from "./node-parts.js";
 
 /** What health endpoints tell. */
 export interface Health {
-  /** It has not ended, and runs at most `abandonedHandlersMax` abandoned handlers. A lost parent or server does not count, because a restart would not help. */
+  /** It has not ended, runs at most `abandonedHandlersMax` abandoned handlers, and is not locked out of PostgreSQL by an outdated password. A lost parent or server does not count, because a restart would not help. */
   readonly live: boolean;
   /** It takes calls: it is SYNCHRONIZED or DEGRADED, reaches its parent or can call a direct pool without it, neither drains nor stops, and can run the actors that it hosts. */
   readonly ready: boolean;
@@ -22,7 +22,7 @@ export function healthOf(node: NodeParts): Health {
   const canCall = uplink?.isOpen !== false || node.direct?.hasUsableRoute === true;
   const ready = coordinator.isAvailable && core.outage === "" && canCall;
   const why = ready ? whyServicesNotReady(core) : obstaclesOf(node);
-  const whyRestart = whyNotLive(core);
+  const whyRestart = whyNotLive(core) || (why === "" ? "" : whyServicesNeedRestart(core));
   return { live: whyRestart === "", ready: why === "", why: redactSecrets(whyRestart || why) };
 }
 

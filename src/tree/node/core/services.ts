@@ -24,6 +24,8 @@ export interface NodeService {
   readonly parentSession?: () => void;
   /** Returns why the node is not ready, or an empty string. */
   readonly whyNotReady?: () => string;
+  /** Returns why only a restart can help, or an empty string. The node asks while it is not ready. */
+  readonly whyRestart?: () => string;
 }
 
 type Member = keyof NodeService;
@@ -86,6 +88,11 @@ export function tellParentSession(core: NodeCore): void {
 /** The reason of the first service that is not ready, or an empty string. */
 export function whyServicesNotReady(core: NodeCore): string {
   return Array.from(membersOf(core, "whyNotReady"), (check) => check()).find((why) => why !== "") ?? "";
+}
+
+/** The reason of the first service that needs a restart, or an empty string. */
+export function whyServicesNeedRestart(core: NodeCore): string {
+  return Array.from(membersOf(core, "whyRestart"), (check) => check()).find((why) => why !== "") ?? "";
 }
 
 /** The endpoint's resolved `shutdownTimeoutMs`. */

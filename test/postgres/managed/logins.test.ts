@@ -1,0 +1,85 @@
+/** Logins that fail or get no answer. */
+import { Socket } from "node:net";
+import { expect, it, onTestFinished } from "vitest";
+import { createMachine } from "xstate";
+import { type App, liveKind, startApp } from "../../../src/app.js";
+import { Checkout } from "../../../src/base/postgres/checkout.js";
+import type { SqlPool } from "../../../src/base/postgres/session.js";
+import { PATIENCE_MS } from "../../support/patience.js";
+import { managedServer } from "./server.js";
+
+const ignore = (): void => {};
+
+async function connect(pool: SqlPool): Promise<string> {
+  const checkout = await Checkout.from(pool, PATIENCE_MS);
+  checkout.release(false);
+  return "connected";
+}
+
+async function start(storage: string | SqlPool): Promise<{ app: App; rejections: string[] }> {
+  const rejections: string[] = [];
+  const warn = (fields: object, message: string): void => {
+    if ("event" in fields && fields.event === "app.loginRejected") rejections.push(message);
+  };
+  const logger = { debug: ignore, info: ignore, warn, error: ignore };
+  const app = await startApp({ name: "shop", storage, failoverMs: 3_000, logger });
+  onTestFinished(() => app.stop());
+  return { app, rejections };
+}
+
+it("closes the sockets of a failing password function, and lets all callers share one later login", async () => {
+  const sockets: Socket[] = [];
+  let isFailing = true;
+  const pool = (await managedServer()).poolOf({
+    password: () => (isFailing ? Promise.reject(new Error("no token")) : "first"),
+    stream: () => {
+      const socket = new Socket();
+      sockets.push(socket);
+      return socket;
+    },
+  });
+  const connectAll = (): Promise<string[]> => Promise.all([1, 2, 3].map(() => connect(pool).catch(String)));
+  await expect(connect(pool)).rejects.toThrow("no token");
+  await expect(pool.query("select")).rejects.toThrow("no token");
+  const sinceMs = performance.now();
+  for (let round = 0; round < 5; round++) expect(await connectAll()).toEqual(Array(3).fill("Error: no token"));
+  expect(performance.now() - sinceMs).toBeGreaterThan(300);
+  expect(sockets.map(({ destroyed }) => destroyed)).toEqual(Array(7).fill(true));
+  isFailing = false;
+  expect(await connectAll()).toEqual(Array(3).fill("connected"));
+});
+
+it("ends an unanswered login that fills a user's pool, unless only the user waits", async () => {
+  const { poolOf, proxy } = await managedServer();
+  const [unneeded, needed] = [poolOf({ max: 1 }), poolOf({ max: 1 })];
+  const settings = { ...needed.options };
+  for (const pool of [unneeded, needed]) (await Checkout.from(pool, PATIENCE_MS)).release(true);
+  proxy.pause();
+  const [patient, blocking] = [unneeded.query("select"), needed.query("select")];
+  const waiting = connect(needed);
+  await expect(blocking).rejects.toThrow("timeout of 10000 ms");
+  proxy.resume();
+  expect(await waiting).toBe("connected");
+  expect((await patient).rowCount).toBe(1);
+  expect(needed.options).toEqual(settings);
+});
+
+it("fails liveness after a rotation, but not beside a live actor, with a password function, or in an outage", async () => {
+  const { url, poolOf, postgres, sql, endSessions } = await managedServer();
+  const fixed = await start(url);
+  const renewing = await start(poolOf({ password: () => "first" }));
+  const session = await fixed.app.live.of(liveKind("session", createMachine({}))).start("s-1");
+  await sql("alter role monday password 'second'");
+  await endSessions();
+  await expect.poll(() => [fixed.rejections.length, renewing.rejections.length]).toEqual([1, 1]);
+  for (const { app } of [fixed, renewing]) expect(app.health).toMatchObject({ live: true, ready: false });
+
+  void session.stop();
+  await expect.poll(() => fixed.app.health).toMatchObject({ live: false, why: expect.stringContaining("restart") });
+  await postgres.crash();
+  await expect.poll(() => fixed.app.health.live).toBe(true);
+
+  await postgres.restart(0);
+  await sql("alter role monday password 'first'");
+  await expect.poll(() => fixed.app.health).toEqual({ live: true, ready: true, why: "" });
+});
