@@ -246,7 +246,7 @@ test("the checklist's pool logs in with the current token", async () => {
   const program = await ready(run(folder, "main.ts", env, "started\n"));
   await sql("alter role monday password 'second'");
   writeFileSync(join(folder, "token"), "second\n");
-  await endSessions();
+  expect(await endSessions()).not.toEqual([]);
   program.child.stdin?.end();
   await finished(program);
 });
