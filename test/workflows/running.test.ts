@@ -123,11 +123,15 @@ it("branches by a skip, and joins by a trigger rule", async () => {
 });
 
 it.each([
-  ["x".repeat(200), "RESULT_TOO_LARGE", "step a: result must be at most 100 bytes"],
+  [
+    "x".repeat(200),
+    "RESULT_TOO_LARGE",
+    "step a: the handler has run, but its result cannot be stored: result must be at most 100 bytes",
+  ],
   [
     { at: [new Map()] },
     "INVALID_RESULT",
-    "step a: result.at[0] must be JSON, a Date, bytes or a bigint, got an instance of Map",
+    "step a: the handler has run, but its result cannot be stored: result.at[0] must be JSON, a Date, bytes or a bigint, got an instance of Map",
   ],
 ])("a result that cannot be kept names its step, and is not tried again (%#)", async (result, code, message) => {
   const { flows, ended } = await orchestrated({ valueBytesMax: 100, executors: { a: () => result } });

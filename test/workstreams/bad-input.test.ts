@@ -105,7 +105,9 @@ it("keeps every limit, and fails a stream whose result cannot travel", () =>
       for (const [reason, call] of Object.entries(calls)) await expect(call()).rejects.toMatchObject({ reason });
       finishA("x".repeat(200));
       finishB(new Map());
-      expect((await failureOf(group)).message).toMatch(/a failed: the result has 201 bytes.*b failed: .*Map/);
+      expect((await failureOf(group)).message).toMatch(
+        /a failed: the handler has run, but its result cannot be stored: the result has 201 bytes.*b failed: .*Map/,
+      );
       expect(await (await workstreams(shop).open("x")).converge()).toEqual({});
     },
     { workstreams: { groupsMax: 1, streamsMax: 2, messagesMax: 1, grantsMax: 1, valueBytesMax: 100 } },
@@ -165,7 +167,9 @@ it("carries values of 100 levels everywhere, and refuses deeper ones at the call
     finishA(deepest);
     finishB({ deepest });
     const { message, results, status } = await failureOf(group);
-    expect(message).toContain("b failed: result is nested deeper than 100 levels");
+    expect(message).toContain(
+      "b failed: the handler has run, but its result cannot be stored: result is nested deeper than 100 levels",
+    );
     expect([results, status.streams[1]?.failures]).toEqual([{ a: deepest, c: deepest }, 1]);
   }));
 

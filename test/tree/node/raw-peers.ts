@@ -19,13 +19,13 @@ const NO_DETAILS = [false, new Uint8Array(), false];
 const NO_ORIGIN = [null, false];
 const OPTIONAL: Readonly<Record<string, readonly unknown[]>> = {
   "1.0": [false],
-  "1.1": [new Uint8Array(), 0, false],
+  "1.1": [new Uint8Array(), 0, false, false],
   "2.0": NO_ORIGIN,
   "2.2": NO_DETAILS,
   "7.4": NO_ORIGIN,
   "8.0": [...NO_DETAILS, false],
-  "9.0": [false],
-  "10.0": [false],
+  "9.0": [false, false],
+  "10.0": [false, false],
 };
 
 export interface RawFrame {
