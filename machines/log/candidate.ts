@@ -9,6 +9,8 @@
  * L11. A claim counts only directly behind the last record that its writer had read. So the silence that the writer has
  *      measured since that record is a time in which no request was sent that a record has answered.
  * L12. A last choice claims later than any other candidate would, unless it is the named heir.
+ * L13. A holder makes progress while its records come back less than `silenceMs` apart, however old they are by then.
+ *      That tells a slow log from one that is down. It proves nothing about other candidates, so no answer rests on it.
  */
 import { type CandidacyEvent, type CandidacyState, candidacyTable } from "./candidacy.js";
 import { Holding, type Sent } from "./holding.js";
@@ -146,6 +148,15 @@ export class Candidate<Content> {
     return this.#state === "leading" && this.#holding !== null && nowMs < this.#holding.sureUntilMs; // L4
   }
 
+  /** Its records keep coming back. True whenever `isConfirmed` is. */
+  isProgressing(nowMs: number): boolean {
+    return (this.#state === "leading" || this.#state === "unsure") && nowMs < this.#progressUntilMs;
+  }
+
+  get #progressUntilMs(): number {
+    return this.#heardMs + this.#options.silenceMs; // L13
+  }
+
   /** Wants to hold the log from now on, or not any more. */
   stand(isStanding: boolean): void {
     this.#isStanding = isStanding;
@@ -219,7 +230,8 @@ export class Candidate<Content> {
   wakeAtMs(nowMs: number): number {
     if (this.#holding !== null) {
       const upkeepMs = this.#holding.wakeAtMs(nowMs);
-      return this.#state === "leading" ? Math.min(upkeepMs, this.#holding.sureUntilMs) : upkeepMs;
+      if (this.#state === "leading") return Math.min(upkeepMs, this.#holding.sureUntilMs);
+      return this.isProgressing(nowMs) ? Math.min(upkeepMs, this.#progressUntilMs) : upkeepMs;
     }
     if (!this.#isStanding || this.#state === "reading") return Infinity;
     const deferredUntilMs = this.#deferral?.place === this.#place ? this.#deferral.untilMs : -Infinity;

@@ -1,7 +1,7 @@
 /**
  * Tracks how long each lease has been silent, and reports those that have expired.
  *
- * Silence is measured in listening time: a counter that advances only while a confirmed host can receive requests. A host
+ * Silence is measured in listening time: a counter that advances only while a host accepts and can receive requests. A host
  * calls `inherit` once, then `open` and `hear` as requests arrive, and `look` at `wakeAtMs`. It writes `silence` to the log
  * so that its successor continues the count.
  *

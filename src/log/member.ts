@@ -114,6 +114,11 @@ export class Member implements LogReader {
     return this.#candidate.isConfirmed(this.#options.clock.now()) && this.#author?.isSure !== false;
   }
 
+  /** Whether the log commits its writes, even if too slowly to confirm it (L13). */
+  get isProgressing(): boolean {
+    return this.#candidate.isProgressing(this.#options.clock.now()) && this.#author?.isSure !== false;
+  }
+
   /** Whether it has read all that there was. */
   get isCaughtUp(): boolean {
     return this.#candidate.state !== "reading";
@@ -348,7 +353,7 @@ export class Member implements LogReader {
     this.#candidate.setLastChoice(isLastChoice(this.#options.log));
     const actions = this.#candidate.wake({ nowMs, wallMs: clock.wallNow(), random: random() });
     for (const action of actions) this.#act(action);
-    if (this.#candidate.state !== state) changed();
+    if (this.#candidate.state !== state || state === "unsure") changed(); // L13
     return this.#candidate.wakeAtMs(nowMs);
   }
 

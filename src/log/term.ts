@@ -80,6 +80,16 @@ export function isConfirmed(term: Term): boolean {
   return term instanceof HeldTerm ? term.isConfirmed : term.isSure;
 }
 
+/** Whether the log commits the term's writes, however slowly. Another process may lead meanwhile (L13). */
+export function isProgressing(term: Term): boolean {
+  return term instanceof HeldTerm ? term.isProgressing : term.isSure;
+}
+
+/** Calls back whenever `isProgressing` changes while the term lasts. */
+export function onProgress(term: Term, listener: (isProgressing: boolean) => void): Subscription {
+  return term instanceof HeldTerm ? term.onProgress(listener) : term.onSurety(listener);
+}
+
 export class HeldTerm implements Term {
   readonly log: string;
   readonly number: number;
@@ -92,9 +102,11 @@ export class HeldTerm implements Term {
   readonly #member: Member;
   readonly #controller = guardedController("a term");
   readonly #listeners = new Set<(isSure: boolean) => void>();
+  readonly #progressListeners = new Set<(isProgressing: boolean) => void>();
   #end!: () => void;
   #requestEnd!: () => void;
   #wasSure = true;
+  #wasProgressing = true;
   #isOver = false;
 
   constructor(log: string, member: Member) {
@@ -129,6 +141,15 @@ export class HeldTerm implements Term {
     return this.#isHeld && this.#member.isConfirmed;
   }
 
+  get isProgressing(): boolean {
+    return this.#isHeld && this.#member.isProgressing;
+  }
+
+  onProgress(listener: (isProgressing: boolean) => void): Subscription {
+    this.#progressListeners.add(listener);
+    return { unsubscribe: () => void this.#progressListeners.delete(listener) };
+  }
+
   onSurety(listener: (isSure: boolean) => void): Subscription {
     const call = (isSure: boolean): void => listener(isSure);
     this.#listeners.add(call);
@@ -160,7 +181,8 @@ export class HeldTerm implements Term {
     const isSure = this.isConfirmed;
     if (!isSure) this.#controller.abort(new TermOverError(this.log));
     this.#isOver = !this.#isHeld;
-    if (isSure !== this.#wasSure) this.#tell((this.#wasSure = isSure));
+    if (!this.#isOver) this.#setProgressing(isSure || this.isProgressing);
+    if (isSure !== this.#wasSure) this.#tell(this.#listeners, (this.#wasSure = isSure));
     if (this.#isOver) this.#end();
   }
 
@@ -169,9 +191,15 @@ export class HeldTerm implements Term {
     return !this.#isOver && this.#member.isHolder && this.#member.place.term === this.number;
   }
 
-  #tell(isSure: boolean): void {
-    for (const listener of this.#listeners) {
-      callListener(listener, isSure, (thrown) => surface(thrown, "a listener of a term failed"));
+  #setProgressing(value: boolean): void {
+    if (value === this.#wasProgressing) return;
+    this.#wasProgressing = value;
+    this.#tell(this.#progressListeners, value);
+  }
+
+  #tell(listeners: Iterable<(value: boolean) => void>, value: boolean): void {
+    for (const listener of listeners) {
+      callListener(listener, value, (thrown) => surface(thrown, "a listener of a term failed"));
     }
   }
 }

@@ -2,8 +2,10 @@
  * The host of services during one term: decides on the log, hears its clients and tells them, and ends the leases of those who
  * are silent.
  *
- * HS1. It answers only what a record has confirmed that was written after the question came. An unconfirmed host answers nothing but its `status`.
- * HS2. It decides that a lease has ended only while the log confirms it, and never for a silence in which it could hear nobody.
+ * HS1. It answers only what a record has confirmed that was written after the request came (L3). That alone makes an
+ *      answer safe, so it accepts requests while the log makes progress (L13), even if its leadership is not confirmed.
+ *      Without progress it answers nothing but its `status`, so that requests do not pile up in an outage.
+ * HS2. It counts a lease's silence only while it accepts and can receive requests. The lease ends by a record.
  * HS4. Among replicas, a worker that may have died gets no new task until it answers: after half a lease of silence, when its
  *      connections have closed, and after a root was replaced without having resigned. It keeps its tasks until its lease ends.
  * HS5. After a restart on a folder, the leases of the earlier process end at once. Other inherited workers are suspected.
@@ -18,7 +20,7 @@ import type { MemoryFacts } from "../../machines/state/memory-facts.js";
 import type { TaskRequest } from "../../machines/tasks/requests.js";
 import type { Decide, Decided } from "../log/decisions.js";
 import { BUSY_MS, MachineAlarms } from "../log/machine-alarms.js";
-import { isConfirmed, predecessorOf, type Term } from "../log/term.js";
+import { isConfirmed, isProgressing, onProgress, predecessorOf, type Term } from "../log/term.js";
 import { codeOf, surface } from "../base/mishaps.js";
 import { RELEASE } from "../base/release.js";
 import type { exits } from "../tree/node/caller/exits.js";
@@ -169,9 +171,9 @@ export class Host {
     this.#follow(estate.consequences);
     this.#pushes.begin(estate.watches);
     const excuse = (isBack: boolean): void => (isBack ? this.#leases.excuse(node.clock.now()) : undefined); // HS2
-    const surety = term.onSurety(excuse);
+    const progress = onProgress(term, excuse);
     this.#forget.push(
-      () => surety.unsubscribe(),
+      () => progress.unsubscribe(),
       node.on("transport.changed", ({ connected }) => excuse(connected)),
       node.on("child.exited", ({ boots }) => void this.#endBoots(boots, node.path).catch(unlessOver)),
       node.on("child.changed", ({ state, boot }) => {
@@ -261,7 +263,7 @@ export class Host {
 
   /** Call it before `close` when the root stops in order. */
   async finish(signal: AbortSignal): Promise<void> {
-    if (this.#isOpen && isConfirmed(this.#port.term)) await this.#feeder?.finish(signal);
+    if (this.#isOpen && isProgressing(this.#port.term)) await this.#feeder?.finish(signal);
   }
 
   /** What its own node held is given back: that is decided before the term is. */
@@ -277,9 +279,9 @@ export class Host {
   }
 
   readonly handlers: ServiceHandlers<typeof hostContract> = {
-    open: (opening, { caller }) => this.#ifSure(() => this.#open(opening, caller)),
+    open: (opening, { caller }) => this.#ifServing(() => this.#open(opening, caller)),
     renew: (renewal, { caller }) =>
-      this.#ifSure(async () => {
+      this.#ifServing(async () => {
         this.#heard(renewal);
         const wantedMs = this.#lengthFor(renewal.wantedMs);
         const renewed = await this.#port.term.decide(this.#decisions.renew({ ...renewal, wantedMs }, caller));
@@ -287,16 +289,16 @@ export class Host {
         return renewed;
       }),
     propose: (proposed, { caller }) =>
-      this.#ifSure(async () => {
+      this.#ifServing(async () => {
         this.#heard(proposed);
         const decided = proposed.proposals.map((each) => this.#propose(proposed, each, caller));
         const outcomes = await Promise.all(decided);
         const gone = outcomes.find((each) => each.status === "gone");
         return gone ?? { status: "decided", outcomes: outcomes as Outcome[] };
       }),
-    ask: (read, { caller }) => this.#ifSure(() => this.#read(read, caller)),
+    ask: (read, { caller }) => this.#ifServing(() => this.#read(read, caller)),
     status: () => this.#status(),
-    leave: ({ lease }, { caller }) => this.#ifSure(() => this.#end(this.#decisions.leave(lease, caller))),
+    leave: ({ lease }, { caller }) => this.#ifServing(() => this.#end(this.#decisions.leave(lease, caller))),
   };
 
   /** What supervisors and parents below tell. */
@@ -396,8 +398,8 @@ export class Host {
     for (const lease of leases) await this.#decide(this.#decisions.doubt(lease));
   }
 
-  async #ifSure<Answer>(answer: () => Promise<Answer>): Promise<Answer | Unsure> {
-    if (!this.#isOpen || !isConfirmed(this.#port.term)) return UNSURE; // HS1
+  async #ifServing<Answer>(answer: () => Promise<Answer>): Promise<Answer | Unsure> {
+    if (!this.#isOpen || !isProgressing(this.#port.term)) return UNSURE; // HS1
     try {
       return await answer();
     } catch (error) {
@@ -460,7 +462,7 @@ export class Host {
 
   /** Returns when to look again. */
   #endSilent(nowMs: number): number {
-    if (!isConfirmed(this.#port.term) || !this.#port.node.status.connected) return nowMs + DEAF_MS;
+    if (!isProgressing(this.#port.term) || !this.#port.node.status.connected) return nowMs + DEAF_MS;
     for (const lease of this.#leases.look(nowMs)) this.#expire(lease);
     this.#logSilence();
     if (this.#port.isAmongReplicas) this.#suspectOverdue(); // HS4

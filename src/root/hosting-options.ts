@@ -42,7 +42,7 @@ export interface HostingOptions {
   readonly schedules?: SchedulesOptions;
   /** Machines of your own, for `useMachine`. A machine that is taken out keeps its state in the log. @default [] */
   readonly machines?: readonly LogMachine<never, unknown, unknown>[];
-  /** Called with false when the log stops confirming this host, which then decides nothing, and with true when it goes on. @default nothing */
+  /** Called with false when the log stops confirming this host's leadership in time, and with true when it does again. @default nothing */
   readonly onSurety?: (isSure: boolean) => void;
 }
 

@@ -14,7 +14,7 @@ import type { FormerRoot } from "../tree/node/core/death-evidence.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { Log } from "../log/log.js";
 import { processOfLog } from "../log/memory-log.js";
-import { endRequested, isConfirmed, predecessorOf, type Term } from "../log/term.js";
+import { endRequested, isProgressing, onProgress, predecessorOf, type Term } from "../log/term.js";
 import { ignoring } from "../base/mishaps.js";
 import { callable, delay, flag, known, list, record, withMethods } from "../base/option-checks.js";
 import { exits } from "../tree/node/caller/exits.js";
@@ -53,6 +53,12 @@ const UNSURE_FAREWELL_MS = 400;
 
 /** Options of a root that hosts services. */
 export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtension, "extend">>;
+
+/** What only the root of an application has. */
+interface AppHooks extends Pick<HostPort, "whyFull" | "folderLock"> {
+  /** The log has stopped committing the root's writes, or commits them again. */
+  readonly progressChanged?: ((isProgressing: boolean) => void) | undefined;
+}
 
 /** The replica of an application that a root runs in. */
 export interface HostingReplica {
@@ -96,7 +102,7 @@ export function hostingIn(
   on: Log | Term,
   options: HostingOptions,
   source?: SettingsSource,
-  { whyFull, folderLock }: Pick<HostPort, "whyFull" | "folderLock"> = {},
+  { whyFull, folderLock, progressChanged = () => {} }: AppHooks = {},
 ): Hosting {
   known("options", options, HOSTING_OPTIONS);
   if (!("decide" in record("log", on))) withMethods("log", on, ["open"]);
@@ -129,13 +135,15 @@ export function hostingIn(
     });
     setOwnHost(node, host.handlers);
     const surety = term.onSurety(onSurety);
+    const progress = onProgress(term, progressChanged);
     node.onStop("host", async (stop) => {
       await releaseOwnLease(node, stop.signal);
       if (backlog !== undefined) await host.finish(stop.signal);
       surety.unsubscribe();
+      progress.unsubscribe();
       setOwnHost(node, null);
       host.close();
-      const isCutOff = replica !== null && term !== null && !isConfirmed(term);
+      const isCutOff = replica !== null && term !== null && !isProgressing(term);
       if (replica !== null) term?.resign({ to: replica.successor() });
       if (election === null) return;
       await (isCutOff ? atMost(node.clock, UNSURE_FAREWELL_MS, election.close()) : election.close());

@@ -8,6 +8,7 @@ import { Pool, type PoolConfig } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { backupLog, elect, type Log, memoryLog, restoreLog, type Term } from "../../src/index.js";
 import type { OpenLog } from "../../src/log/log.js";
+import { encodeRecord } from "../../src/log/record-codec.js";
 import { postgresLog, type PostgresLog, type PostgresLogOptions } from "../../src/postgres.js";
 import { isOutage, toStateError } from "../../src/base/postgres/errors.js";
 import { describeLog } from "../log/conformance.js";
@@ -308,4 +309,49 @@ it("reads nothing from a standby, which may lack records, until it is promoted",
   expect(reader).toMatchObject({ records: [], doubts: [], errors: [] });
   await eventually(() => admin.query("select pg_promote(false)"));
   await eventually(() => expect(reader.records).toEqual(["a"]));
+});
+
+describe("with slow commits", () => {
+  it("drops a standby's question that the append in flight answers, and writes one that nothing answers", async () => {
+    const leader = record(logIn("slow"));
+    await leader.append("first");
+    await admin.query(`
+      create function slow.hold() returns trigger language plpgsql as
+        $$ begin perform pg_advisory_xact_lock(7); return null; end $$;
+      create trigger hold after insert on slow.log_records execute function slow.hold()`);
+    const ignore = (): void => {};
+    let reads = 0;
+    const reader = { isHolder: false, record: () => void reads++, caughtUp: ignore, reset: ignore, failed: ignore };
+    const standby = logIn("slow").open("shop", reader);
+    await eventually(() => expect(reads).toBe(1));
+    const waiting = (count: number): Promise<void> =>
+      eventually(async () =>
+        expect((await admin.query("select from pg_locks where not granted")).rowCount).toBe(count),
+      );
+    const gate = poolWith({ max: 1 });
+    await gate.query("select pg_advisory_lock(7)");
+    leader.open.append(Buffer.from("second"));
+    await waiting(1);
+    standby.append(encodeRecord({ kind: "ask", by: "answered" }));
+    await waiting(2);
+    await gate.query("select pg_advisory_unlock(7)");
+    await eventually(() => expect(reads).toBeGreaterThan(1));
+    standby.append(encodeRecord({ kind: "ask", by: "open" }));
+    await eventually(() => expect(leader.records.at(-1)).toContain("open"));
+    expect(leader.records).toHaveLength(3);
+  });
+
+  it("waits for no disk to remove records", async () => {
+    const leader = record(logIn("removal", { pool: poolWith({ options: "-c synchronous_commit=on" }) }));
+    await leader.append("first", "second");
+    await admin.query(`
+      create table removal.seen (setting text);
+      create function removal.note() returns trigger language plpgsql as
+        $$ begin insert into removal.seen values (current_setting('synchronous_commit')); return null; end $$;
+      create trigger note after update on removal.logs execute function removal.note();
+      create trigger note after delete on removal.log_records execute function removal.note()`);
+    leader.open.truncate(2);
+    const settings = async (): Promise<unknown[]> => (await admin.query("select * from removal.seen")).rows;
+    await eventually(async () => expect(await settings()).toEqual([{ setting: "off" }, { setting: "off" }]));
+  });
 });

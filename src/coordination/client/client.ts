@@ -163,6 +163,7 @@ export class ServiceClient {
       const { answer, sentMs } = await this.#calls.untilAnswered(this.#calls.contract.open, () => opening, { signal });
       if (answer.status === "gone") continue;
       if (isTooOld(answer.release)) throw rootTooOld(`the ${this.#host.includes(".") ? "host" : "root"} ${this.#host}`);
+      this.#calls.grantedLeaseMs = answer.leaseMs;
       const notified = ({ service, content }: Told): void => this.#listeners.get(service)?.(content);
       const port = { node: this.node, calls: this.#calls, window: this.#window, signal, notified };
       this.#lease = new UsedLease(port, answer, sentMs);

@@ -4,6 +4,7 @@
  * They go up as requests, which a root that ends answers to the last: whoever ends below it gives back what he holds.
  * Any other host is called by its path.
  */
+import { renewalTimeoutMs } from "../../../machines/leases/held-lease.js";
 import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import { sleep } from "../../base/async/sleep.js";
 import { NotHostedError } from "../../base/errors.js";
@@ -32,6 +33,8 @@ export interface HostCallOptions {
   readonly isLast?: boolean;
   /** The longest pause between two attempts, in milliseconds. @default 1_000 */
   readonly pauseMaxMs?: number;
+  /** Whether the call renews the lease. @default false */
+  readonly isRenewal?: boolean;
 }
 
 /** How long one attempt may take, milliseconds. */
@@ -58,6 +61,8 @@ const HOPELESS: ReadonlySet<string> = new Set([
 
 export class HostCalls {
   readonly contract: ReturnType<typeof hostContractAt>;
+  /** The length of the latest lease that the host has opened, in milliseconds. A long one allows long attempts. */
+  grantedLeaseMs = 0;
   readonly #node: Endpoint;
   readonly #host: string;
   /** How long the slowest attempt took lately, answered or not, milliseconds. */
@@ -78,13 +83,14 @@ export class HostCalls {
   async untilAnswered<Input, Output>(
     operation: Callable<Input, Output>,
     input: () => Given<Input>,
-    { signal, urgent = false, isLast = false, pauseMaxMs = 1_000 }: HostCallOptions,
+    { signal, urgent = false, isLast = false, pauseMaxMs = 1_000, isRenewal = false }: HostCallOptions,
   ): Promise<Answered<Exclude<Output, Unsure>>> {
     let pauses = 0;
     for (let failures = 0; ; failures++) {
       signal.throwIfAborted();
       const sentMs = this.#node.clock.now();
-      const options = { idempotent: true, onOverload: "wait", signal, urgent, timeoutMs: this.#attemptMs } as const;
+      const timeoutMs = isRenewal ? renewalTimeoutMs(this.grantedLeaseMs, this.#attemptMs) : this.#attemptMs;
+      const options = { idempotent: true, onOverload: "wait", signal, urgent, timeoutMs } as const;
       const answer = await this.#ask(operation, input(), options).catch((error: unknown) => {
         signal.throwIfAborted();
         if (isLast && (codeOf(error) === "DRAINING" || this.#node.path === this.#host)) throw error;
@@ -114,7 +120,7 @@ export class HostCalls {
   }
 
   get #attemptMs(): number {
-    return Math.min(Math.max(ATTEMPT_MIN_MS, 2 * this.#slowestMs), ATTEMPT_MAX_MS);
+    return Math.min(Math.max(ATTEMPT_MIN_MS, 2 * this.#slowestMs), Math.max(ATTEMPT_MAX_MS, this.grantedLeaseMs / 2));
   }
 
   #took(ms: number): void {

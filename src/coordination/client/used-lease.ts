@@ -248,7 +248,7 @@ export class UsedLease {
     try {
       const { calls } = this.#port;
       const renewal = () => ({ lease: this.name, told: this.#told, seen: this.#seen, wantedMs: calls.leaseMs });
-      const options = { signal: this.#over.signal, urgent: true, pauseMaxMs: RENEWAL_PAUSE_MAX_MS };
+      const options = { signal: this.#over.signal, urgent: true, pauseMaxMs: RENEWAL_PAUSE_MAX_MS, isRenewal: true };
       const { answer, sentMs } = await calls.untilAnswered(calls.contract.renew, renewal, options);
       this.#answered(answer, sentMs);
       if (answer.status === "renewed") {

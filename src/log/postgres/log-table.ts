@@ -32,6 +32,9 @@ const PRUNE_BYTES = 16 * 1_048_576;
 const COMMIT_SYNCHRONOUSLY = `set_config('synchronous_commit',
   case current_setting('synchronous_commit') when 'remote_apply' then 'remote_apply' else 'on' end, true)`;
 
+/** For a statement that adds no record, so that it delays no append. A crash may undo it until the next append. */
+const COMMIT_AT_ONCE = "set_config('synchronous_commit', 'off', true)";
+
 /** A standby may lack committed records. There, `txid_current` fails the statement as a write does. */
 const REQUIRE_PRIMARY = "case when pg_is_in_recovery() then txid_current() end";
 
@@ -91,6 +94,12 @@ export class LogTable {
     return before as Position;
   }
 
+  /** Resolves when an append that another process has in flight has ended. */
+  async waitForAppend(): Promise<void> {
+    const s = this.#database.schema;
+    await this.#run(`select to_json(${COMMIT_AT_ONCE})::text as json from ${s}.logs where name = $1 for share`, []);
+  }
+
   /** Reads the records after a sequence, up to a bound in bytes. */
   async read(after: number): Promise<Page> {
     const rows = await this.#run<Head | StoredRecord>(READ, [after]);
@@ -103,7 +112,8 @@ export class LogTable {
     const s = this.#database.schema;
     await this.#run(
       `update ${s}.logs set first = $2 where name = $1 and first < $2
-         and exists (select from ${s}.log_records where log = $1 and sequence = $3 and stamp = $4)`,
+         and exists (select from ${s}.log_records where log = $1 and sequence = $3 and stamp = $4)
+       returning to_json(${COMMIT_AT_ONCE})::text as json`,
       [sequence, read.sequence, read.stamp],
     );
   }
@@ -112,7 +122,7 @@ export class LogTable {
   async prune(): Promise<boolean> {
     const s = this.#database.schema;
     const [hasMore] = await this.#run<boolean>(
-      `with head as (select first from ${s}.logs where name = $1),
+      `with head as (select first, ${COMMIT_AT_ONCE} from ${s}.logs where name = $1),
        batch as (
          select min(sequence) as low, max(sequence) as high
          from (select sequence, sum(length(record)) over (order by sequence) - length(record) as bytes_before

@@ -7,6 +7,8 @@
  * PL4. Truncated records are deleted in batches that take turns with appends, so a large log delays no heartbeat.
  * PL5. A standby reads only once for each of the leader's heartbeats while the log is quiet and the leader is heard by
  *      other means, which would also announce its resignation.
+ * PL6. An append locks the log's row until it has committed, so a standby's question (L5) would delay a slow leader and
+ *      cause more questions. A question therefore waits for the append in flight, and is dropped if that answers it.
  */
 import { sleep } from "../../base/async/sleep.js";
 import { toError, withCode } from "../../base/mishaps.js";
@@ -14,6 +16,7 @@ import { isOutage } from "../../base/postgres/errors.js";
 import { randomId } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";
 import type { LogReader, OpenLog } from "../log.js";
+import { decodeRecord } from "../record-codec.js";
 import type { LogTable, Page, Position } from "./log-table.js";
 
 export interface OpenPostgresLogOptions {
@@ -50,6 +53,7 @@ export class OpenPostgresLog implements OpenLog {
   readonly #options: OpenPostgresLogOptions;
   #position = START;
   #waiting: Uint8Array[] = [];
+  #question: Uint8Array | null = null;
   #truncateBefore = 0;
   #needsPruning = false;
   #isAppending = false;
@@ -71,7 +75,8 @@ export class OpenPostgresLog implements OpenLog {
 
   append(record: Uint8Array): void {
     if (this.#isClosed) return;
-    this.#waiting.push(record);
+    if (this.#options.reader.isHolder === false && isQuestion(record)) this.#question = record;
+    else this.#waiting.push(record);
     this.#busyMs = realClock.now();
     this.#wake();
   }
@@ -111,6 +116,7 @@ export class OpenPostgresLog implements OpenLog {
     if (this.#resetReason !== null) return this.#reset(this.#resetReason);
     if (this.#isBehind) return this.#read();
     if (this.#truncateBefore > 0) return this.#truncate();
+    if (this.#waiting.length === 0 && this.#question !== null) return this.#ask();
     if (this.#waiting.length === 0 && !this.#needsPruning) return this.#idle();
     if (this.#waiting.length > 0) await this.#append();
     if (this.#needsPruning) await this.#prune(); // PL4
@@ -135,6 +141,18 @@ export class OpenPostgresLog implements OpenLog {
         resolve();
       };
     });
+  }
+
+  async #ask(): Promise<void> {
+    this.#isAppending = true;
+    await this.#options.table.waitForAppend(); // PL6
+    this.#isAppending = false;
+    await this.#read();
+    if (this.#question === null || !this.#mayDeliver) return;
+    this.#waiting.unshift(this.#question);
+    await this.#append();
+    // This also drops a repetition that has come during the commit.
+    this.#question = null;
   }
 
   async #append(): Promise<void> {
@@ -204,6 +222,7 @@ export class OpenPostgresLog implements OpenLog {
   #deliver(record: Uint8Array, position: Position): void {
     if (!this.#mayDeliver) return;
     this.#position = position;
+    if (this.#question !== null && !isQuestion(record)) this.#question = null; // PL6
     this.#options.reader.record(record, position.sequence);
   }
 
@@ -217,6 +236,7 @@ export class OpenPostgresLog implements OpenLog {
   #reset(reason: string): void {
     this.#position = START;
     this.#waiting = [];
+    this.#question = null;
     this.#truncateBefore = 0;
     this.#isCaughtUp = false;
     this.#isBehind = true;
@@ -227,6 +247,7 @@ export class OpenPostgresLog implements OpenLog {
   async #failed(error: unknown): Promise<void> {
     if (this.#isClosed) return;
     this.#waiting = []; // PL3
+    this.#question = null;
     this.#isBehind = true;
     if (isOutage(error)) this.#noteOutage(error);
     else this.#options.reader.failed(toError(error));
@@ -242,4 +263,9 @@ export class OpenPostgresLog implements OpenLog {
     outage.isReported = true;
     this.#options.warn(error, `the log ${name} waits for PostgreSQL`);
   }
+}
+
+function isQuestion(bytes: Uint8Array): boolean {
+  const decoded = decodeRecord(bytes);
+  return decoded !== null && "record" in decoded && decoded.record.kind === "ask";
 }

@@ -75,6 +75,7 @@ export class Harm {
       () => this.#hold(place, forMs),
       () => this.#partition(place, forMs),
       () => this.#lose(),
+      () => this.#port.stage.note(this.#port.server.slowDown(4_000 + forMs)),
       ...(this.#port.stop === undefined
         ? []
         : [() => this.#deploy(place, forMs, index), () => this.#cutAndDeploy(forMs)]),
@@ -99,6 +100,7 @@ export class Harm {
     stage.note("all is well");
     this.#isOver = true;
     server.isCalm = true;
+    server.commitMs = 0;
     network.setFaults({});
     network.heal();
     for (const [index, { host, connection }] of this.#places.entries()) {

@@ -47,6 +47,7 @@ export class LogRun {
   readonly #server: SimulatedServer;
   readonly #truth: Truth;
   readonly #processes: Process[] = [];
+  readonly #hasSlowCommits: boolean;
   #broken: string | null = null;
   #decisions = 0;
   #names = 0;
@@ -59,6 +60,7 @@ export class LogRun {
   #hasLost = false;
 
   constructor(seed: number) {
+    this.#hasSlowCommits = seed % 2 === 1;
     this.#random = seededRandom(seed * 2 + 1);
     this.#network = new SimulatedNetwork({ clock: this.#clock, random: seededRandom(seed * 2) });
     this.#truth = new Truth(this);
@@ -87,6 +89,8 @@ export class LogRun {
     const canLose = this.#random() < 0.4;
     while (this.#clock.now() < faultsMs && this.#broken === null) {
       this.#harm(canLose);
+      if (this.#hasSlowCommits && this.#random() < 0.15)
+        this.#note(this.#server.slowDown(this.#random() * 30_000));
       await this.#watch(this.#random() * 8_000);
     }
     this.#restart(
@@ -97,6 +101,7 @@ export class LogRun {
     );
     const healedMs = this.#clock.now();
     this.#server.isCalm = true;
+    this.#server.commitMs = 0;
     for (const process of this.#processes) this.#heal(process);
     await this.#clock.runUntil(() => this.#check() || this.#sure.length === 1, { withinMs: RECOVERY_MS });
     const recoveryMs = this.#clock.now() - healedMs;

@@ -22,6 +22,7 @@ export function simulatedLog(server: SimulatedServer, host: SimulatedHost, conne
 
 /** Longest until a reader notices that its stream is another one: it misses its consumer's beats, then asks. */
 const NOTICE_MS = 4_000;
+const TURNAROUND_MS = 6;
 
 class OpenSimulatedLog implements OpenLog, StreamReader {
   readonly #server: SimulatedServer;
@@ -34,6 +35,8 @@ class OpenSimulatedLog implements OpenLog, StreamReader {
   #sentMs = 0;
   #readMs = 0;
   readonly #arriving: (() => void)[] = [];
+  /** The appends that wait for this writer's slow commit; null while none is in flight. */
+  #batch: (() => void)[] | null = null;
   /** Counts how often it began anew. */
   #round = 0;
   /** It gets nothing more before it begins anew. */
@@ -57,11 +60,26 @@ class OpenSimulatedLog implements OpenLog, StreamReader {
     const nowMs = clock.now();
     if (!this.#host.isAlive || nowMs < this.#connection.cutUntilMs) return;
     const stream = this.#stream;
+    if (this.#batch !== null) return void this.#batch.push(() => this.#server.add(stream, bytes));
+    if (this.#server.commitMs > 0) return this.#commit([() => this.#server.add(stream, bytes)]);
     if (this.#server.isCalm) return void clock.setTimeout(() => this.#server.add(stream, bytes), 1);
     if (random() < 0.003) return;
     this.#sentMs = Math.max(this.#sentMs, nowMs + delayOf(random(), random()));
     clock.setTimeout(() => this.#server.add(stream, bytes), this.#sentMs - nowMs);
     if (random() < 0.01) clock.setTimeout(() => this.#server.add(stream, bytes), random() * 25_000);
+  }
+
+  #commit(appends: readonly (() => void)[]): void {
+    const next: (() => void)[] = [];
+    this.#batch = next;
+    this.#server.commit(() => {
+      for (const append of appends) append();
+      // The writer reads its records first, and what it writes in response joins the next commit.
+      this.#server.clock.setTimeout(() => {
+        this.#batch = null;
+        if (next.length > 0 && this.#host.isAlive) this.#commit(next);
+      }, TURNAROUND_MS);
+    });
   }
 
   /** Of a stream that is not what was read, nothing is removed. */
@@ -101,7 +119,7 @@ class OpenSimulatedLog implements OpenLog, StreamReader {
     const round = this.#round;
     for (; this.#next <= this.#server.last; this.#next++) {
       const { bytes, sequence } = this.#server.at(this.#next);
-      const lateMs = random() < 0.97 ? 1 + random() * 3 : random() * 2_000;
+      const lateMs = random() < 0.97 || this.#server.commitMs > 0 ? 1 + random() * 3 : random() * 2_000;
       const atMs = clock.now() + lateMs;
       this.#readMs = this.#server.isCalm ? atMs : Math.max(this.#readMs, this.#connection.cutUntilMs, atMs);
       this.#arrive(round, () => this.#reader.record(bytes, sequence));

@@ -35,6 +35,9 @@ export class SimulatedServer {
   #losses = 0;
   /** No faults happen any more. */
   isCalm = false;
+  /** How long a commit takes, in milliseconds. */
+  commitMs = 0;
+  #lockedUntilMs = 0;
   #records: StoredRecord[] = [];
   #first = 1;
   /** Which was the first record when each was written: a backup has them all. */
@@ -74,6 +77,19 @@ export class SimulatedServer {
     this.#firsts.push(this.#first);
     this.#watch.added(bytes);
     for (const reader of this.readers) reader.added(record);
+  }
+
+  /** Slows the commits for a while, to either side of what a leader tolerates. Returns a line for the journal. */
+  slowDown(forMs: number): string {
+    this.commitMs = 500 + this.random() * 3_000;
+    this.clock.setTimeout(() => (this.commitMs = 0), forMs);
+    return `commits take ${Math.round(this.commitMs)} ms for ${Math.round(forMs)} ms`;
+  }
+
+  /** As on PostgreSQL, the writers of a log commit one after another. */
+  commit(committed: () => void): void {
+    this.#lockedUntilMs = Math.max(this.#lockedUntilMs, this.clock.now()) + this.commitMs;
+    this.clock.setTimeout(committed, this.#lockedUntilMs - this.clock.now());
   }
 
   /** A request, which takes its time. */

@@ -40,7 +40,7 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
         find: "const renewed = await this.#port.term.decide(this.#decisions.renew({ ...renewal, wantedMs }, caller));",
         replace: "const renewed = { status: 'renewed', notices: [], leaseMs: wantedMs };\n        await null;",
       },
-      { file: HOST, find: "if (!this.#isOpen || !isConfirmed(this.#port.term)) return UNSURE;", replace: "" },
+      { file: HOST, find: "if (!this.#isOpen || !isProgressing(this.#port.term)) return UNSURE;", replace: "" },
     ],
   },
   {

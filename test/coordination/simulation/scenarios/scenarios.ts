@@ -5,6 +5,7 @@ import { lateAnswer } from "./late-answer.js";
 import { restoredLog } from "./restored-log.js";
 import { returningHolder } from "./returning-holder.js";
 import { shortLivedRoots } from "./short-lived-roots.js";
+import { slowCommits } from "./slow-commits.js";
 import { stoppingRoot } from "./stopping-root.js";
 import { unusualLimits } from "./unusual-limits.js";
 
@@ -18,6 +19,7 @@ export const SCENARIOS = [
   stoppingRoot,
   returningHolder,
   restoredLog,
+  slowCommits,
 ] as const;
 
 export interface ScenarioResult {
