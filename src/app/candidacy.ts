@@ -10,6 +10,7 @@ import { StateManagerError } from "../base/errors.js";
 import { propertyOf } from "../base/mishaps.js";
 import type { Node } from "../tree/node/node.js";
 import type { Transport } from "../tree/transport/transport.js";
+import type { LagMonitor } from "./lag-monitor.js";
 import type { Lifecycle } from "./lifecycle.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { type Resignation, ResignationCheck } from "./resignation.js";
@@ -26,6 +27,8 @@ export interface CandidacyPort {
   readonly standby: Standby | null;
   /** Null on a storage that only one process can use. */
   readonly succession: Succession | null;
+  /** Null where `succession` is. */
+  readonly lag: LagMonitor | null;
   readonly votes: RootVotes | undefined;
   readonly life: Pick<Lifecycle, "hasStarted" | "isLeaving">;
 }
@@ -50,6 +53,7 @@ export class Candidacy {
 
   /** Runs until the signal aborts. @throws NodeNotStartedError when the log cannot be used */
   async run(signal: AbortSignal): Promise<void> {
+    void this.#port.lag?.run(this.#port.candidate, signal);
     while (!signal.aborted) {
       const mayStand = !this.#shouldRest() && this.#port.transport.connected; // AX1
       if (mayStand) await this.#stand(signal).catch((error) => this.#failed(error, signal));
@@ -79,7 +83,7 @@ export class Candidacy {
 
   /** Resolves when this replica should no longer be a candidate. */
   async #watch(signal: AbortSignal): Promise<void> {
-    const { candidate, votes } = this.#port;
+    const { candidate, votes, lag } = this.#port;
     let watched: ResignationCheck | undefined;
     for (;;) {
       await sleep(this.#options.clock, this.#tickMs, signal);
@@ -92,7 +96,18 @@ export class Candidacy {
       if (watched?.root !== root) watched = new ResignationCheck(root, votes, this.#options);
       const resignation = watched.check(isSure);
       if (resignation !== null) return this.#resign(resignation, root);
+      const faster = lag?.takeSuccessor() ?? null;
+      if (faster !== null) return this.#handOver(faster, root);
     }
+  }
+
+  /** A lagging root needs more time to stop than one that is cut off, but leases run out meanwhile. */
+  #handOver(successor: string, root: Node): void {
+    const { name: app, logger, failoverMs } = this.#options;
+    const reason = `${successor} is faster`;
+    logger.warn({ event: "app.resigned", app }, `this replica stops being the root, because ${reason}`);
+    this.#port.succession?.designate(successor);
+    void root.stop({ reason, timeoutMs: Math.ceil(failoverMs / 5) });
   }
 
   async #resign({ reason, successor }: Resignation, root: Node): Promise<void> {

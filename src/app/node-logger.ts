@@ -41,6 +41,8 @@ function levelOf(level: Level, fields: object, options: ResolvedAppOptions): Lev
   if (level !== "warn") return level;
   // The pool is empty while the last replica stops.
   if (event === "pool.short" && path === `${name}.${REPLICAS}`) return "info";
+  // A root that resigns does not wait long for its pool, which runs no user code.
+  if (event === "supervision.killed" && path === name && propertyOf(fields, "id") === REPLICAS) return "info";
   // The member waits for an election while it starts. A start that finds no root fails with the reason.
   return event === "parent.missing" && path === member ? "info" : level;
 }

@@ -14,10 +14,16 @@ import { childOptionsOf } from "./children.js";
 import { nodeLogger } from "./node-logger.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
 import { RootCandidate } from "./root-candidate.js";
+import { reportLeading, StorageReports } from "./root-reports.js";
 import type { AppStorage } from "./app-storage.js";
 import { timeoutsOf } from "./timeouts.js";
 
 type Parts = Pick<AppStorage, "transport" | "log" | "backlog" | "whyFull" | "folderLock">;
+
+interface LogListener {
+  readonly suretyChanged: (isSure: boolean) => void;
+  readonly progressChanged: (isProgressing: boolean) => void;
+}
 
 export function createMember(options: ResolvedAppOptions, { transport }: Parts): Node {
   return createNode(memberOptionsOf(options, subtreeTransport(transport, options.path, options.clock)));
@@ -32,18 +38,19 @@ export function createRoot(
   options: ResolvedAppOptions,
   { transport, log, backlog, whyFull, folderLock }: Parts,
   replica: HostingReplica | null = null,
-  onSurety?: (isSure: boolean) => void,
+  listener?: LogListener,
   settings?: SettingsSource,
 ): Node {
   const { root = {}, services = {} } = options.parts;
   const children = [pool(REPLICAS, { direct: true }), ...(root.children ?? [])];
   const { leaseMs } = timeoutsOf(options);
   const notify = (isSure: boolean): void => {
-    onSurety?.(isSure);
+    listener?.suretyChanged(isSure);
     services.onSurety?.(isSure);
   };
   const hostingOptions = { leaseMs, ...(backlog && { backlog }), ...services, onSurety: notify };
-  const hosted = hostingIn(replica, log, hostingOptions, settings, { whyFull, folderLock });
+  const hooks = { whyFull, folderLock, progressChanged: listener?.progressChanged };
+  const hosted = hostingIn(replica, log, hostingOptions, settings, hooks);
   return createNode({ ...sharedOptions(options), ...root, path: options.name, transport, children, ...hosted });
 }
 
@@ -54,23 +61,19 @@ export function createCandidate(
   prepare: (root: Node) => void,
   replica: HostingReplica | null,
   settings: SettingsSource,
+  stallMs: () => number,
 ): RootCandidate {
-  const { name: app, logger } = options;
+  const reports = new StorageReports(options, stallMs);
+  const suretyChanged = (isSure: boolean): void => reports.suretyChanged(isSure);
   return new RootCandidate({
-    create: (onSurety) => {
-      const root = createRoot(options, parts, replica, onSurety, settings);
+    create: (progressChanged) => {
+      const root = createRoot(options, parts, replica, { suretyChanged, progressChanged }, settings);
+      void root.ended.then(() => reports.rootEnded());
       prepare(root);
       return root;
     },
-    leading: ({ epoch }) => logger.info({ event: "app.leading", app, epoch }, `this replica is the root of ${app}`),
-    suretyChanged: (isSure) => {
-      if (isSure) logger.info({ event: "app.resumed", app }, "the storage confirms writes again");
-      else
-        logger.warn(
-          { event: "app.paused", app },
-          "the storage confirms no writes, so tasks, locks and the store wait; check that it runs, can be reached and has disk space",
-        );
-    },
+    leading: (root) => reportLeading(root, options),
+    suretyChanged: (isProgressing) => reports.progressChanged(isProgressing),
   });
 }
 

@@ -34,6 +34,7 @@ import { Candidacy } from "./candidacy.js";
 import { addChildren } from "./children.js";
 import type { Closers } from "./closers.js";
 import { declareSchedules } from "./declared-schedules.js";
+import { LagMonitor } from "./lag-monitor.js";
 import { Lifecycle, type LifecycleSteps } from "./lifecycle.js";
 import { createCandidate, createMember, memberOptionsOf } from "./nodes.js";
 import { type ResolvedAppOptions, workOptionsOf } from "./options.js";
@@ -58,6 +59,7 @@ export class Replica implements App {
   readonly #candidate: RootCandidate;
   readonly #standby: Standby | null;
   readonly #succession: Succession | null;
+  readonly #lag: LagMonitor | null;
   readonly #contact: RootContact;
   readonly #settings: ReplicaSettings;
   readonly #life: Lifecycle;
@@ -97,10 +99,12 @@ export class Replica implements App {
       ? new Succession(this.node, storage.transport, this.#standby, this.#life, options)
       : null;
     this.#succession = succession;
+    this.#lag = succession === null ? null : new LagMonitor(this.node, succession, options);
     const deaths = watchDeaths(this.node, storage, succession, options, this.#life.resigned);
     this.#settings = new ReplicaSettings(this.node, options, isShared);
     const prepareRoot = (root: Node): void => (deaths === null ? undefined : shareWithRoot(deaths, root));
-    this.#candidate = createCandidate(options, storage, prepareRoot, succession, this.#settings);
+    const stallMs = (): number => this.#lag?.stallMs ?? 0;
+    this.#candidate = createCandidate(options, storage, prepareRoot, succession, this.#settings, stallMs);
     this.ended = this.#life.ended.then((reason) => (this.#failure === null ? reason : "failed"));
   }
 
@@ -200,6 +204,7 @@ export class Replica implements App {
       transport: this.#storage.transport,
       standby: this.#standby,
       succession: this.#succession,
+      lag: this.#lag,
       votes: this.#storage.votes,
       life: this.#life,
     };

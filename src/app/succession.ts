@@ -8,6 +8,7 @@ import { sleep } from "../base/async/sleep.js";
 import { checkLog, type Election } from "../log/elect.js";
 import type { ReplicaLife } from "../tree/node/core/replica-life.js";
 import type { Node } from "../tree/node/node.js";
+import type { RequestOptions } from "../tree/node/options/calls.js";
 import { contract, operation } from "../tree/node/options/contract.js";
 import { lastToken } from "../tree/protocol/path.js";
 import { endSubject } from "../tree/protocol/subjects.js";
@@ -46,6 +47,9 @@ export class Succession implements HostingReplica {
   readonly id: string;
   readonly onRootEnd: HostingReplica["onRootEnd"];
   readonly #pool: string;
+  readonly #isLogPolled: boolean;
+  readonly #standby: Standby | null;
+  readonly #life: ReplicaLife;
   #election: Election | null = null;
   #successor = "";
 
@@ -56,20 +60,20 @@ export class Succession implements HostingReplica {
     life: ReplicaLife,
     { name, address, canBeRoot }: ResolvedAppOptions,
   ) {
-    const isLogPolled = address.kind === "postgres";
-    this.onRootEnd = isLogPolled ? (listener) => transport.subscribe(endSubject(transport, name), listener) : null;
+    this.#isLogPolled = address.kind === "postgres";
+    this.onRootEnd = this.#isLogPolled
+      ? (listener) => transport.subscribe(endSubject(transport, name), listener)
+      : null;
     const { clock } = member;
     const sinceMs = clock.now();
     const ageMs = (): number => (life.isLeaving ? OLDEST_MS : clock.now() - sinceMs);
     const candidateForMs = (): number | null => (this.#isCaughtUp ? ageMs() : null);
     this.#pool = `${name}.${REPLICAS}`;
+    this.#standby = standby;
+    this.#life = life;
     this.id = lastToken(member.path);
     member.serve(replicaContract, {
-      candidateForMs: () => {
-        if (isLogPolled && this.#election !== null) checkLog(this.#election); // a handover is near
-        if (this.#isCaughtUp) standby?.prepareForHandover();
-        return candidateForMs();
-      },
+      candidateForMs: () => (this.expectHandover() ? ageMs() : null),
       caughtUpCandidateForMs: async (_, { signal }) => {
         if (!canBeRoot) return null;
         standby?.prepareForHandover();
@@ -89,6 +93,11 @@ export class Succession implements HostingReplica {
     return this.#election !== null && this.#election.leader !== null;
   }
 
+  /** Whether this replica is a candidate that stays, and has read the log or would on request. */
+  get canTakeOver(): boolean {
+    return !this.#life.isLeaving && (this.#isCaughtUp || this.#standby?.isResting === true);
+  }
+
   pathOf(id: string): string {
     return `${this.#pool}.${id}`;
   }
@@ -106,9 +115,31 @@ export class Succession implements HostingReplica {
     return this.#successor;
   }
 
+  /** Makes a standby follow the log closely for a while. Returns whether it has read the log. */
+  expectHandover(): boolean {
+    if (this.#isLogPolled) this.checkLog();
+    if (this.#isCaughtUp) this.#standby?.prepareForHandover();
+    return this.#isCaughtUp;
+  }
+
+  /** Has a resting replica read the log. Resolves with whether it is ready. Never rejects. */
+  async wake(path: string, root: Node, options: RequestOptions): Promise<boolean> {
+    try {
+      const forMs = await root.call(path, replicaContract.caughtUpCandidateForMs, null, options);
+      return forMs !== null && forMs !== OLDEST_MS;
+    } catch {
+      return false;
+    }
+  }
+
+  /** Names the replica that leads when this root has stopped. */
+  designate(path: string): void {
+    this.#successor = lastToken(path);
+  }
+
   /** Call it instead of `choose` for a root that was voted out. Never rejects. */
   async yieldTo(successor: string, root: Node): Promise<void> {
-    this.#successor = lastToken(successor);
+    this.designate(successor);
     using answers = deadlineOf({ timeoutMs: STAND_BACK_MS }, { clock: root.clock, what: "the minority's answers" });
     const soon = { signal: answers.signal, urgent: true };
     const others = replicaLinksOf(root).filter(({ path }) => path !== successor);

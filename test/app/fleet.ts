@@ -123,6 +123,11 @@ export class Fleet {
     return { app, host };
   }
 
+  /** Sets how long each commit of the log takes. */
+  setCommitMs(commitMs: number): void {
+    this.#server.commitMs = commitMs;
+  }
+
   async startSpare(): Promise<Process> {
     const spare = await this.start();
     this.spares.add(spare.host);

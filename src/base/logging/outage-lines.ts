@@ -25,7 +25,12 @@ const RETRY_EVENTS: ReadonlySet<string> = new Set([
 ]);
 const RESTART_EVENTS: ReadonlySet<string> = new Set(["actors.storageRestarted", "workflows.stateRestarted"]);
 /** These have other causes too, so they begin no outage, except for a shard whose storage has failed. */
-const CONSEQUENCES: ReadonlySet<string> = new Set(["actors.shardLost", "actors.hostLost", "node.fenced"]);
+const CONSEQUENCES: ReadonlySet<string> = new Set([
+  "actors.shardLost",
+  "actors.hostLost",
+  "node.fenced",
+  "app.rootReplaced",
+]);
 const OUTAGE_CODES: ReadonlySet<string> = new Set(["LOG_UNAVAILABLE", "STATE_UNAVAILABLE", "TRANSPORT_UNAVAILABLE"]);
 /** PostgreSQL's codes, except those for a lost connection and a restart: a wrong password, a full disk. */
 const REJECTION_CODE = /^(?!08|57)\d[\dA-Z]{4}$/;

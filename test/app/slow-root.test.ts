@@ -1,0 +1,95 @@
+/** A root whose storage or event loop is slow, and what the log says about it. In virtual time. */
+import { describe, expect, it } from "vitest";
+import { Fleet, type Process, runTasks } from "./fleet.js";
+
+async function startWithLocks(seed = 1) {
+  const fleet = new Fleet(seed);
+  const three = await fleet.startThree();
+  const locks = await fleet.within(5_000, Promise.all(three.map(({ app, host }) => app.locks.acquire(host.name))));
+  return { fleet, three, held: (): number => locks.filter(({ isHeld }) => isHeld).length };
+}
+
+function appWarnings({ log }: Fleet): string[] {
+  return log.warnings.flatMap(({ event = "" }) => (event.startsWith("app.") ? [event] : []));
+}
+
+/** Blocks the event loops of the chosen replicas for 300 ms at a time. */
+async function lag(fleet: Fleet, forMs: number, isBusy: (process: Process) => boolean): Promise<void> {
+  for (let ms = 0; ms < forMs; ms += 302) {
+    for (const { host } of fleet.processes.filter(isBusy)) host.pause(300);
+    await fleet.world.run(302);
+  }
+}
+
+describe("commits of 1.9 s", () => {
+  it.each([1, 2, 3])("keep the root and every lease, and let tasks run (seed %i)", async (seed) => {
+    const { fleet, three, held } = await startWithLocks(seed);
+    fleet.setCommitMs(1_900);
+    await fleet.world.run(30_000);
+    await fleet.within(30_000, runTasks(three[1]));
+    expect([held(), fleet.roots.length, appWarnings(fleet)]).toEqual([3, 1, ["app.storageSlow"]]);
+  });
+
+  it("give no answer without its record", async () => {
+    const { fleet, three } = await startWithLocks();
+    fleet.setCommitMs(1_900);
+    const waits: Promise<number>[] = [];
+    for (let reads = 0; reads < 30; reads++) {
+      const sentMs = fleet.world.clock.now();
+      waits.push(three[1].app.store.get("key").then(() => fleet.world.clock.now() - sentMs));
+      await fleet.world.run(300);
+    }
+    expect(Math.min(...(await fleet.within(4_000, Promise.all(waits))))).toBeGreaterThanOrEqual(1_900);
+  });
+});
+
+describe("a lagging root", () => {
+  it("warns once, and resigns to the fast standby, even if that one rests", async () => {
+    const { fleet, held } = await startWithLocks();
+    const spare = await fleet.startSpare();
+    await lag(fleet, 25_000, ({ host }) => host !== spare.host);
+    expect([spare.app.isRoot, fleet.roots.length, held()]).toEqual([true, 2, 3]);
+    expect(appWarnings(fleet)).toEqual(["app.rootLagging", "app.resigned"]);
+  });
+
+  it("stays for five minutes while all candidates are equally busy", async () => {
+    const { fleet, held } = await startWithLocks();
+    const web = await fleet.start(false);
+    await lag(fleet, 300_000, ({ host }) => host !== web.host);
+    expect([fleet.roots.length, held(), appWarnings(fleet)]).toEqual([1, 3, ["app.rootLagging"]]);
+  });
+
+  it("moves once if the lag follows the role", async () => {
+    const { fleet, held } = await startWithLocks();
+    await lag(fleet, 120_000, ({ app }) => app.isRoot);
+    expect([fleet.roots.length, held()]).toEqual([2, 3]);
+  });
+});
+
+describe("the log", () => {
+  it("names a crashed root once", async () => {
+    const { fleet, three } = await startWithLocks();
+    three[0].host.kill();
+    await fleet.world.run(20_000);
+    expect(appWarnings(fleet)).toEqual(["app.rootReplaced"]);
+    expect(fleet.log.warnings).toContainEqual(expect.objectContaining({ former: three[0].app.node.path }));
+  });
+
+  it.each([
+    [3_200, []],
+    [8_000, ["app.rootReplaced"]],
+  ])("does not blame the storage for a root's stall of %i ms", async (stallMs, expected) => {
+    const { fleet, three } = await startWithLocks();
+    three[0].host.pause(stallMs);
+    await fleet.world.run(20_000);
+    expect(appWarnings(fleet)).toEqual(expected);
+  });
+
+  it("blames the storage for an outage that outlasts a stall", async () => {
+    const { fleet, three } = await startWithLocks();
+    for (const { host } of three) fleet.withoutLog.add(host);
+    three[0].host.pause(3_200);
+    await fleet.world.run(9_000);
+    expect(appWarnings(fleet)).toEqual(["app.paused"]);
+  });
+});
