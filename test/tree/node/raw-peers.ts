@@ -22,6 +22,7 @@ const OPTIONAL: Readonly<Record<string, readonly unknown[]>> = {
   "1.1": [new Uint8Array(), 0, false, false],
   "2.0": NO_ORIGIN,
   "2.2": NO_DETAILS,
+  "7.0": [0, 0],
   "7.4": NO_ORIGIN,
   "8.0": [...NO_DETAILS, false],
   "9.0": [false, false],
