@@ -1,4 +1,5 @@
 /** Connects user code to the standard input and output of an `executable`, as an Erlang port does. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { guardedController } from "../../base/guarded-signal.js";
 import { type Logger, loggerFrom } from "../../base/logging/logger.js";
 import { codeOf, propertyOf, textOf, withCode } from "../../base/mishaps.js";
@@ -21,12 +22,20 @@ export async function attachTo(
   const { name } = program.info;
   const ended = guardedController(`the attach of ${node.path}`);
   void program.exited.then(({ reason }) => ended.abort(new Error(redactSecrets(`${name} has ended: ${reason}`))));
+  void endOutputAfterCalls(program, node);
   try {
     return await attach({ ...(program.streams as ProgramStreams), node, signal: ended.signal });
   } catch (cause) {
     const message = program.withStderr(`cannot attach to ${name}: ${textOf(cause)}`);
     throw withCode(new Error(redactSecrets(message), { cause }), codeOf(cause));
   }
+}
+
+/** The node's end fails the calls in flight. A node that drains may wait for them instead, so the wait is bounded. */
+async function endOutputAfterCalls(program: Program, node: Node): Promise<void> {
+  await program.exited;
+  await Promise.race([node.ended, sleep(EXIT_WAIT_MAX_MS, undefined, { ref: false })]);
+  program.streams?.stdout.end();
 }
 
 /** Lets the calls in flight finish, closes the program's input, and signals the program if it does not exit. */

@@ -5,10 +5,11 @@ import { closeSync, existsSync, statSync } from "node:fs";
 import type { Socket } from "node:net";
 import { constants } from "node:os";
 import { basename, dirname } from "node:path";
-import { finished } from "node:stream/promises";
+import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { codeOf, textOf, withCode } from "../../base/mishaps.js";
 import { redactSecrets } from "../../base/secrets.js";
+import { AttachedOutput } from "./attached-output.js";
 import { EXIT_DEPENDENCY_DOWN } from "./child-channel.js";
 import { invocationOf } from "./invocation.js";
 import { openOutputPipes, type OutputPipe } from "./output-pipes.js";
@@ -31,7 +32,8 @@ export interface Command {
 
 export interface ProgramStreams {
   readonly stdin: Socket;
-  readonly stdout: Socket;
+  /** It stays open after a crash, until its `end` is called. */
+  readonly stdout: Duplex;
 }
 
 /** How long output may take to be copied after the exit, in milliseconds. */
@@ -51,6 +53,7 @@ export class Program implements Spawned {
   readonly streams: ProgramStreams | null;
   readonly #stop: StopMethod;
   readonly #group: ProcessGroup;
+  readonly #attached: AttachedOutput | null;
   readonly #stdout: ProgramOutput | null;
   readonly #stderr: ProgramOutput;
   readonly #ending = new AbortController();
@@ -86,10 +89,10 @@ export class Program implements Spawned {
     this.#stop = command.stop;
     this.#group = new ProcessGroup(child, command.isKilledWhenOrphaned ? "KILL" : firstStepOf(command.stop));
     const output = stdout?.reader ?? (child.stdout as Socket);
-    this.streams = command.isAttached ? { stdin: child.stdin as Socket, stdout: output } : null;
+    this.#attached = command.isAttached ? new AttachedOutput(output, child) : null;
+    this.streams = this.#attached && { stdin: child.stdin as Socket, stdout: this.#attached.stream };
     // The program's exit reports a broken pipe.
     this.streams?.stdin.on("error", () => {});
-    this.streams?.stdout.on("error", () => {});
     this.#stdout = command.isAttached ? null : new ProgramOutput(output, process.stdout);
     this.#stderr = new ProgramOutput(stderr?.reader ?? (child.stderr as Socket), process.stderr);
     this.info = {
@@ -156,13 +159,10 @@ export class Program implements Spawned {
 
   async #untilGone(child: ChildProcess): Promise<ChildExit> {
     await this.#group.gone;
-    const outputs = this.#copied;
-    // A program may answer a call just before it exits.
-    const answered = this.streams && finished(this.streams.stdout.resume(), { writable: false }).catch(() => {});
-    const closed = Promise.all([answered, ...outputs.map((output) => output.readToEnd())]);
+    const outputs = this.#attached === null ? this.#copied : [this.#attached, this.#stderr];
+    const closed = Promise.all(outputs.map((output) => output.readToEnd()));
     await Promise.race([closed, sleep(LAST_OUTPUT_MS, undefined, { ref: false })]);
     for (const output of outputs) output.release();
-    this.streams?.stdout.unref();
     return this.#exitOf(child);
   }
 

@@ -1,6 +1,8 @@
 import { once } from "node:events";
 import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { codeOf } from "../../../src/base/mishaps.js";
 import { contract, createNode, executable, memoryTransport, operation } from "../../../src/index.js";
 import type { AttachContext, ExecutableOptions, OwnedChildSpec } from "../../../src/index.js";
 import { recorder } from "../../app/shop.js";
@@ -50,6 +52,27 @@ test("a program that dies fails its calls, and its successor is attached", async
 test("an answer just before the exit reaches its caller", async () => {
   const { run } = await supervise();
   expect(await run("echo bye; exit 3")).toBe("bye");
+});
+
+test.each([
+  ["kill -9 $$", "EXECUTOR_LOST"],
+  ["exit 3", "EXECUTOR_LOST"],
+  ["exit 0", "text"],
+  ["exec >&-", "text"],
+])("a call that reads to the end of the output, after %s, gives %s", async (end, expected) => {
+  let output: Promise<string> | undefined;
+  const attach = (context: AttachContext) => {
+    const client = speak(context);
+    client.run.mockImplementation((command) => {
+      context.stdin.write(`${command}\n`);
+      output = text(context.stdout);
+      return output;
+    });
+    return client;
+  };
+  const { run } = await supervise({ attach });
+  expect(await run(`printf text; ${end}`).catch(codeOf)).toBe(expected);
+  expect(await output).toBe("text");
 });
 
 test("a write to a closed input does not crash the supervisor", async () => {
