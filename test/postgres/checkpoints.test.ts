@@ -46,6 +46,19 @@ function longName(): string {
   ).join("");
 }
 
+it("a burst of checkpoints does not hold up another task's", async () => {
+  await using app = await start("burst");
+  await using busy = await claimNew(app, "busy");
+  await using other = await claimNew(app, "other");
+  await Promise.all([busy, other].map(({ checkpoint }) => checkpoint("first", () => 0)));
+  let stored = 0;
+  const burst = Array.from({ length: 1_000 }, (_, row) => busy.checkpoint(`${row}`, () => row).then(() => stored++));
+  await other.checkpoint("second", () => 0);
+  expect(stored).toBeLessThan(900);
+  await Promise.all(burst);
+  expect((await app.tasks.explain("busy")).checkpoints).toHaveLength(1_001);
+});
+
 describe.for(Object.entries(STORAGES))("on %s", ([name, options]) => {
   async function countStored(app: App): Promise<number> {
     if ("schema" in options)

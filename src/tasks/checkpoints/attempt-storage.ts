@@ -6,8 +6,9 @@
  */
 import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import { unlessAborted } from "../../base/async/abort.js";
+import { SerialQueue } from "../../base/async/serial-queue.js";
 import { atMost, sleep } from "../../base/async/sleep.js";
-import type { TaskRevokedError } from "../../base/errors.js";
+import { type TaskRevokedError, WrongStateError } from "../../base/errors.js";
 import type { Clock } from "../../base/time/clock.js";
 import type { CheckpointOwner, CheckpointStorage, Retry } from "./storage.js";
 
@@ -15,6 +16,8 @@ const RETRY_MIN_MS = 50;
 const RETRY_MAX_MS = 500;
 /** How long the end of an attempt waits for its writes, and for the removal. */
 const END_WAIT_MS = 2_000;
+/** Further writes of an attempt wait here, so that they do not queue up in front of the node's other work. */
+const WRITES_IN_FLIGHT_MAX = 64;
 
 export interface AttemptStoragePort {
   readonly clock: Clock;
@@ -30,6 +33,7 @@ export interface AttemptStoragePort {
 export class AttemptStorage {
   readonly #port: AttemptStoragePort;
   readonly #writes = new Set<Promise<unknown>>();
+  readonly #lanes = new SerialQueue();
   readonly #revoked = new AbortController();
   #storage: CheckpointStorage | null = null;
   #advance: Promise<void> | null = null;
@@ -59,7 +63,11 @@ export class AttemptStorage {
     const storage = this.#storage as CheckpointStorage;
     this.#writeCount += 1;
     const checkpoint = { name, value, writeId: `${token}.${this.#writeCount}` };
-    const writing = storage.add(owner, checkpoint, this.#retryOn(storage, nodeEnded)); // CKP3
+    const add = (): Promise<Uint8Array> => {
+      if (this.#hasTaskEnded || nodeEnded.aborted) throw new WrongStateError(`task ${owner.id} or its node has ended`);
+      return storage.add(owner, checkpoint, this.#retryOn(storage, nodeEnded)); // CKP3
+    };
+    const writing = this.#lanes.run(add, String(this.#writeCount % WRITES_IN_FLIGHT_MAX));
     const forget = (): void => void this.#writes.delete(writing);
     this.#writes.add(writing);
     writing.then(forget, forget);
