@@ -105,7 +105,12 @@ function completeJson(copy: Error): void {
 
 function plainFields(error: Error): object {
   const names = [...STANDARD_FIELDS, ...Object.keys(error)];
-  return Object.fromEntries(names.map((name) => [name, propertyOf(error, name)]));
+  return Object.fromEntries(names.map((name) => [name, withoutBigInt(propertyOf(error, name))]));
+}
+
+/** `JSON.stringify` throws at a bigint, which would cost the whole line. */
+function withoutBigInt(value: unknown): unknown {
+  return typeof value === "bigint" ? String(value) : value;
 }
 
 /** Many clients report a failure as a plain object. Of such a cause, only the message and the code are kept. */

@@ -77,3 +77,11 @@ test("winston gets the message, and an error's stack and cause, with the manual'
       },
     });
 });
+
+test("a JSON logger gets an error that has a bigint", async () => {
+  const lines: Line[] = [];
+  const error = (fields: object): void => void lines.push(JSON.parse(JSON.stringify(fields)) as Line);
+  const commands = { echo: () => {}, pay: () => Promise.reject(Object.assign(new Error("expired"), { order: 7n })) };
+  await runShop({ logger: { debug() {}, info() {}, warn() {}, error }, commands });
+  expect(failureIn(lines)).toMatchObject({ err: { message: "expired", order: "7" } });
+});
