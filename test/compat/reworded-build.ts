@@ -13,6 +13,7 @@ const REWORDINGS: readonly (readonly [pattern: RegExp, replacement: string])[] =
     'const $1 = $2; const NEW_$1 = " (reworded) "; export { NEW_$1 as $1 };',
   ],
   [/"REQUEST_REFUSED", `.*`/g, '"REQUEST_REFUSED", message'],
+  [/message = `there is no child /g, "message = `unknown: "],
   [/\} has never answered:/g, "} is mute:"],
   [/\} to run it anyway`/g, "} if you must`"],
   [/= "call retryUndo\(\)"/g, '= "repeat the undo"'],

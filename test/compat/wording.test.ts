@@ -2,6 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import type { NodeFactory } from "fractal-tree";
 import { afterAll, describe, expect, it, vi } from "vitest";
 import { setup } from "xstate";
 import type { rewordSilence } from "../../src/cli/storage.js";
@@ -10,6 +11,7 @@ import type { Node } from "../../src/index.js";
 import type { RunningWorkstream } from "../../src/services.js";
 import type { isGivenUpError } from "../../src/workflows/held/owners.js";
 import { eventually } from "../support/eventually.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
 import { forever, logbook, World } from "../tree/node/kit.js";
 import { settling } from "../workflows/kit.js";
 import { filesIn, folderWith } from "../workstreams/kit.js";
@@ -187,4 +189,17 @@ describe("with reworded messages", () => {
     await Promise.allSettled([flows.result("r"), flows.result(id)]);
     await expect(flows.rerun(id)).rejects.toSatisfy(reworded.isGivenUpError);
   });
+});
+
+it("a singleton's alias is resolved with reworded messages", async () => {
+  await using postgres = await startPostgres(await findPostgres());
+  const options = { name: "shop", storage: postgres.connectionString, logger: "silent" } as const;
+  const start: NodeFactory = ({ path, transport }) =>
+    current.createNode({ path, transport, commands: { ping: () => 1 } });
+  await using root = await reworded.startApp(options);
+  await using _ = await current.startApp({ ...options, children: [{ id: "feed", singleton: true, start }] });
+  await using web = await current.startApp(options);
+  expect(root.isRoot).toBe(true);
+  expect(await web.node.call("shop.feed", "ping")).toBe(1);
+  await expect(web.node.call("shop.fead", "ping")).rejects.toMatchObject({ code: "UNKNOWN_CHILD", details: undefined });
 });

@@ -12,7 +12,7 @@ import {
   type Origin,
   STATUSES,
 } from "../protocol/messages.js";
-import { detached, type Payload, payloadBytes, UNDEFINED_PAYLOAD } from "../protocol/payload.js";
+import { detached, encodeKept, type Payload, payloadBytes, UNDEFINED_PAYLOAD } from "../protocol/payload.js";
 
 /** What a call says to its executor, as the message has it that brought it. */
 export interface Call {
@@ -162,9 +162,18 @@ export function refused(code: CommandErrorCode, message: string): Outcome {
   return uncompleted("notStarted", code, message);
 }
 
-/** Aliases of singletons recognize the missing node by this message, which every release sends. */
+/** Aliases of singletons read the missing id from the details. Those of 0.5.0 compare the message instead. */
 export function noChild(id: string, why = ""): Outcome {
-  return refused("UNKNOWN_CHILD", `there is no child ${id}${why === "" ? "" : `: ${why}`}`);
+  const message = `there is no child ${id}${why === "" ? "" : `: ${why}`}`;
+  return { ...refused("UNKNOWN_CHILD", message), details: encodeKept(sendableText(id), "details") };
+}
+
+/** Whether the call was rejected because a node on its way has no child with this id. */
+export function isMissing({ code, message, details }: Outcome, id: string): boolean {
+  if (code !== "UNKNOWN_CHILD") return false;
+  // A node of 0.5.0 names the child only in its message.
+  if (details.length === 0) return message === `there is no child ${id}`;
+  return Buffer.compare(details, noChild(id).details) === 0;
 }
 
 /** That a call was not started this time says nothing of another executor that was lost with it. */

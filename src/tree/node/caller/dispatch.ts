@@ -305,7 +305,8 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
       commandId: this.content.key ?? this.id,
       handlerCode: code === "EXECUTOR_LOST" ? "" : handlerCode,
       retryable,
-      details: this.#decodeDetails(details),
+      // The id of a missing child is for routing; `details` is what a handler tells.
+      details: code === "UNKNOWN_CHILD" ? undefined : this.#decodeDetails(details),
     });
   }
 

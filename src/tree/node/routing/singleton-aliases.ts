@@ -9,7 +9,7 @@
  */
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
 import { CANCELLED_UNSENT, type OutgoingCall } from "../../calls/call-entry.js";
-import { type CallSink, copyOutcome, noChild, type Outcome, refused } from "../../calls/call.js";
+import { type CallSink, copyOutcome, isMissing, type Outcome, refused } from "../../calls/call.js";
 import { CLIENTS_ID } from "../../protocol/client-path.js";
 import { TICKET_REQUEST } from "../../protocol/direct.js";
 import { lastToken, pathBelow, rootOf, splitTarget } from "../../protocol/path.js";
@@ -270,10 +270,6 @@ export class SingletonAliases implements Way {
 
 function wouldOvertake({ destination, inFlight }: Alias, leader: string): boolean {
   return inFlight.size > 0 && destination !== leader;
-}
-
-function isMissing({ code, message }: Outcome, id: string): boolean {
-  return code === "UNKNOWN_CHILD" && message.split(": ")[0] === noChild(id).message;
 }
 
 /** Whether the call has not started because the singleton or its replica is away. An unknown node below it is no miss. */
