@@ -27,14 +27,23 @@ export function pgClientsOf(pool: SqlPool): readonly PgClient[] {
   return Array.isArray(clients) ? clients.flatMap((client) => pgClientOf(client) ?? []) : [];
 }
 
-/** Reports each client that starts to log in. The pool has no event for that, so this wraps the method that does it. */
-export function onLogin(pool: SqlPool, listener: (client: PgClient) => void): void {
+/** The request that has last joined the pool's queue. */
+export function newestWaiterOf(pool: SqlPool): unknown {
+  const waiters = propertyOf(pool, "_pendingQueue");
+  return Array.isArray(waiters) ? waiters.at(-1) : undefined;
+}
+
+/**
+ * Reports each client that starts to log in, and the request that waits for it. The pool has no event for that, so this
+ * wraps the method that does it.
+ */
+export function onLogin(pool: SqlPool, listener: (client: PgClient, waiter: unknown) => void): void {
   const original = propertyOf(pool, "newClient");
   if (typeof original !== "function") return;
   const newClient = (...args: unknown[]): void => {
     original.apply(pool, args);
     const client = pgClientsOf(pool).at(-1);
-    if (client !== undefined) listener(client);
+    if (client !== undefined) listener(client, args[0]);
   };
   Reflect.defineProperty(pool, "newClient", { value: newClient, configurable: true, writable: true });
 }

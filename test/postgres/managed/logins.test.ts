@@ -64,6 +64,20 @@ it("ends an unanswered login that fills a user's pool, unless only the user wait
   expect(needed.options).toEqual(settings);
 });
 
+it("makes room in a pool that is full of silent logins, but spares the oldest and the user's", async () => {
+  const { poolOf, proxy } = await managedServer();
+  const pool = poolOf({ max: 3 });
+  proxy.pause();
+  const [oldest, newest] = [connect(pool), connect(pool)];
+  await expect.poll(() => pool.totalCount).toBe(2);
+  const users = pool.query("select");
+  const [queued, last] = [connect(pool), connect(pool)];
+  await expect(newest).rejects.toThrow("timeout of 2000 ms");
+  await expect(queued).rejects.toThrow("timeout of 2000 ms");
+  proxy.resume();
+  expect(await Promise.all([oldest, users, last])).toMatchObject(["connected", { rowCount: 1 }, "connected"]);
+});
+
 it("fails liveness after a rotation, but not beside a live actor, with a password function, or in an outage", async () => {
   const { url, poolOf, postgres, sql, endSessions } = await managedServer();
   const fixed = await start(url);
