@@ -20,6 +20,16 @@ it("excuses only the one warning that a program provokes", () => {
   expect(unexpectedStderr("model-based-test", drill + other + FAILURE)).toBe(other + FAILURE);
 });
 
+const REPLACED = "(node:7) [app.rootReplaced] FractalTreeWarning: this replica has replaced the root on shop.a\n";
+
+it("excuses a replaced root in the example that kills one", () => {
+  expect(unexpectedStderr("singleton", REPLACED + FAILURE)).toBe("");
+});
+
+it("excuses a replaced root in no other example", () => {
+  expect(unexpectedStderr("stock", REPLACED)).toBe(REPLACED);
+});
+
 const warning = (fields: object) => Object.assign(new Error("text"), { name: "FractalTreeWarning" }, fields);
 
 it("excuses the log events of a node without a logger", () => {

@@ -11,6 +11,7 @@ const PROVOKED: Readonly<Record<string, readonly [event: string, text: RegExp]>>
   // In release 13405a03, it closes the transport without stopping its root.
   "order-service/service": ["transport.closed", /^the transport was closed under a running node; stop nodes first$/],
   "repository-review --processes": ["supervision.restarting", /^child \w+ restarting: SIGKILL$/],
+  singleton: ["app.rootReplaced", /^this replica has replaced the root on /],
   supervisor: ["supervision.restarting", /^child orders restarting: exit code 1$/],
 };
 
@@ -20,10 +21,10 @@ const NODES_HINT = /^\(Use `node --trace-warnings.*\n/gm;
 
 /** Returns an example's stderr without the warnings about the failures that the example causes. */
 export function unexpectedStderr(example: string, stderr: string): string {
-  if (CAUSING_FAILURES.test(example)) return stderr.replaceAll(FAILURE, "").replaceAll(NODES_HINT, "");
+  const rest = CAUSING_FAILURES.test(example) ? stderr.replaceAll(FAILURE, "").replaceAll(NODES_HINT, "") : stderr;
   const provoked = PROVOKED[example];
-  if (provoked === undefined) return stderr;
-  return stderr
+  if (provoked === undefined) return rest;
+  return rest
     .replaceAll(WARNING, (line, event: string, text: string) =>
       event === provoked[0] && provoked[1].test(text) ? "" : line,
     )
