@@ -34,6 +34,8 @@ function levelOf(level: Level, fields: object, options: ResolvedAppOptions): Lev
   if (isChild && CHILD_STEPS.has(event) && level === "info") return "debug";
   if (OUTAGE_STEPS.has(event) && path !== member) return "debug";
   if (path === member && hasSkippedHandover(options) && isHandoverTimeout(fields)) return "debug";
+  // A slow root may end before it has read its own resignation back. A successor warns if that record is missing.
+  if (path === name && propertyOf(fields, "what") === "the hook host" && isTimeout(fields)) return "debug";
   // A candidate for the root also ends when it is not needed as a standby. A root has logged `node.stopping` before.
   if (event === "node.ended" && path === name && level === "info") return "debug";
   const isStep = SUPERVISOR_STEPS.has(event) && propertyOf(fields, "state") !== "suspect";
@@ -48,5 +50,9 @@ function levelOf(level: Level, fields: object, options: ResolvedAppOptions): Lev
 }
 
 function isHandoverTimeout(fields: object): boolean {
-  return HANDOVER_HOOKS.has(propertyOf(fields, "what")) && codeOf(propertyOf(fields, "err")) === "WAIT_TIMED_OUT";
+  return HANDOVER_HOOKS.has(propertyOf(fields, "what")) && isTimeout(fields);
+}
+
+function isTimeout(fields: object): boolean {
+  return codeOf(propertyOf(fields, "err")) === "WAIT_TIMED_OUT";
 }

@@ -38,7 +38,7 @@ import {
   type Asked,
   type Gone,
   type hostContract,
-  type HostStatus,
+  type SentHostStatus,
   type Opened,
   type Opening,
   type Outcome,
@@ -307,13 +307,15 @@ export class Host {
     dead: ({ boot }, { caller }) => this.#doubt(boot, caller),
   };
 
-  #status(): HostStatus {
+  #status(): SentHostStatus {
     const { node, settings } = this.#port;
     const leaseMs = this.#leaseMs;
     const { log, holder, number: term, index, isSure } = this.#port.term;
     const own = { path: node.path, hostname: hostname(), pid: process.pid };
     const isTakingOver = !isSure && isConfirmed(this.#port.term);
-    const status = { ...own, log, holder, term, index, isSure, leaseMs, ...(isTakingOver && { isTakingOver }) };
+    const isSlow = !isSure && !isTakingOver && isProgressing(this.#port.term);
+    const flags = { isSure, ...(isTakingOver && { isTakingOver }), ...(isSlow && { isSlow }) };
+    const status = { ...own, log, holder, term, index, ...flags, leaseMs };
     return settings === undefined ? status : { ...status, recordsSettings: true };
   }
 

@@ -54,7 +54,7 @@ const UNSURE_FAREWELL_MS = 400;
 /** Options of a root that hosts services. */
 export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtension, "extend">>;
 
-/** What only the root of an application has. */
+/** What only the roots of `startApp` and `serve` have. */
 interface AppHooks extends Pick<HostPort, "whyFull" | "folderLock"> {
   /** The log has stopped committing the root's writes, or commits them again. */
   readonly progressChanged?: ((isProgressing: boolean) => void) | undefined;

@@ -1,5 +1,6 @@
 /** A root whose storage or event loop is slow, and what the log says about it. In virtual time. */
 import { describe, expect, it } from "vitest";
+import { findings } from "../support/findings.js";
 import { Fleet, type Process, runTasks } from "./fleet.js";
 
 async function startWithLocks(seed = 1) {
@@ -30,6 +31,17 @@ describe("commits of 1.9 s", () => {
     expect([held(), fleet.roots.length, appWarnings(fleet)]).toEqual([3, 1, ["app.storageSlow"]]);
   });
 
+  it("are no outage to doctor and the dashboard", async () => {
+    const { fleet, three } = await startWithLocks();
+    fleet.setCommitMs(1_900);
+    const found = new Set<string>();
+    for (let checks = 0; checks < 30; checks++) {
+      for (const finding of await fleet.within(1_000, findings(three[1].app.node, "writes"))) found.add(finding.found);
+      await fleet.world.run(300);
+    }
+    expect([...found]).toEqual([expect.stringContaining("writes are slow")]);
+  });
+
   it("give no answer without its record", async () => {
     const { fleet, three } = await startWithLocks();
     fleet.setCommitMs(1_900);
@@ -50,6 +62,14 @@ describe("a lagging root", () => {
     await lag(fleet, 25_000, ({ host }) => host !== spare.host);
     expect([spare.app.isRoot, fleet.roots.length, held()]).toEqual([true, 2, 3]);
     expect(appWarnings(fleet)).toEqual(["app.rootLagging", "app.resigned"]);
+  });
+
+  it("blames no user code if its resignation commits late", async () => {
+    const { fleet, three } = await startWithLocks();
+    fleet.setCommitMs(1_200);
+    await lag(fleet, 25_000, ({ host }) => host === three[0].host);
+    expect(fleet.roots).toHaveLength(2);
+    expect(fleet.log.warnings.filter(({ event }) => event === "user.failed")).toEqual([]);
   });
 
   it("stays for five minutes while all candidates are equally busy", async () => {

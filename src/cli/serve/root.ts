@@ -13,7 +13,7 @@ import {
 } from "../../index.js";
 import { list } from "../../base/option-checks.js";
 import { assertToken } from "../../tree/protocol/path.js";
-import { hosting, type HostingOptions } from "../../services.js";
+import { hostingIn } from "../../root/hosting.js";
 import { workflows, type WorkflowsOptions } from "../../workflows.js";
 import { resolveOptions } from "../../workflows/orchestration/options.js";
 import type { ServeConfig } from "./config.js";
@@ -38,11 +38,12 @@ export function checkRoot(config: ServeConfig, path: string): void {
 function rootNode(
   { node, pools, services }: ServeConfig,
   { log, ...parts }: NodeParts,
-  more: HostingOptions = {},
+  progressChanged?: (isProgressing: boolean) => void,
 ): Node {
   const declared = Object.entries(pools).map(([id, options]) => pool(id, options ?? {}));
   const children = [...list("node.children", node.children ?? []), ...declared];
-  return createNode({ ...node, children, ...parts, ...hosting(log, { ...services, ...more }) });
+  const hosted = hostingIn(null, log, services, undefined, { progressChanged });
+  return createNode({ ...node, children, ...parts, ...hosted });
 }
 
 export class Root {
@@ -54,7 +55,7 @@ export class Root {
     const { logger, path } = parts;
     this.#parts = parts;
     this.#candidate = new RootCandidate({
-      create: (onSurety) => rootNode(config, parts, { onSurety }),
+      create: (progressChanged) => rootNode(config, parts, progressChanged),
       standing: () =>
         logger.info({ event: "serve.standing", path }, `standing by until this process is elected leader of ${path}`),
       leading: (node) => {

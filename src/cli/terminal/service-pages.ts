@@ -39,8 +39,8 @@ function host(visit: Visit): Page {
       HOLDER: ({ hostname, pid }) => `${hostname}, pid ${pid}`,
       TERM: ({ term }) => term,
       POSITION: ({ index }) => index,
-      STATE: ({ isSure, isTakingOver = false }) =>
-        isSure || isTakingOver ? "holds the log" : "cannot reach the log: the services wait",
+      STATE: ({ isSure, isTakingOver = false, isSlow = false }) =>
+        isSure || isTakingOver || isSlow ? "holds the log" : "cannot reach the log: the services wait",
     },
   });
 }

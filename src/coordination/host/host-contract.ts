@@ -100,7 +100,7 @@ export interface HostStatus {
   readonly term: number;
   /** How many records of the log have counted. */
   readonly index: number;
-  /** Whether no other process can hold the log now. While it is false, the services answer nobody. */
+  /** Whether no other process can hold the log now. It is false while the log is slow or down. */
   readonly isSure: boolean;
   /** True while the root serves although `isSure` is false, because the root that it replaced may not know that yet. */
   readonly isTakingOver?: boolean;
@@ -108,6 +108,12 @@ export interface HostStatus {
   readonly leaseMs: number;
   /** True for a root of `startApp` that records the settings of its application. */
   readonly recordsSettings?: true;
+}
+
+/** The status as the root sends it, with a field for the operators' tools. */
+export interface SentHostStatus extends HostStatus {
+  /** True while the root serves although the log commits too slowly to confirm its leadership. */
+  readonly isSlow?: boolean;
 }
 
 const OPERATIONS = {
@@ -119,7 +125,7 @@ const OPERATIONS = {
   /** Asks what changes nothing, without a lease. */
   ask: operation<Read, ReadAnswer | Unsure>(),
   /** Answered from memory, also by a host that is not sure. */
-  status: operation<null, HostStatus>(),
+  status: operation<null, SentHostStatus>(),
   /** Gives the lease back with all that is held by it. */
   leave: operation<{ readonly lease: string }, Gone | Unsure>(),
 };

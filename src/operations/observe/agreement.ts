@@ -2,6 +2,7 @@
 import { barriers } from "../../coordination/barriers/barriers.js";
 import { hostStatus } from "../../coordination/client/host-status.js";
 import { type Elections, elections } from "../../coordination/elections/elections.js";
+import type { SentHostStatus } from "../../coordination/host/host-contract.js";
 import { locks } from "../../coordination/locks/locks.js";
 import { described, type Window, windowOf } from "./lists.js";
 import { type Checked, param, WINDOW } from "./params.js";
@@ -13,7 +14,7 @@ const NAMED = { prefix: param.optional(param.text, ""), ...WINDOW };
 const LOCKS_MAX = 1_000;
 
 export const AGREEMENT_READINGS = {
-  host: reading({}, ({ endpoint }) => hostStatus(endpoint)),
+  host: reading({}, ({ endpoint }): Promise<SentHostStatus> => hostStatus(endpoint)),
 
   /** With `node`, those that this node holds or waits for. */
   locks: reading({ node: param.optional(param.path), ...NAMED }, async ({ endpoint }, { node, prefix, ...range }) => {

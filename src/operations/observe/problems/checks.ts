@@ -34,6 +34,20 @@ const CHECKS = {
   handlers: { part: "handlers", screen: "tree", isEssential: false, run: checkHandlers },
 } satisfies Record<string, Check>;
 
+const NO_WRITES: Problem = {
+  state: "blocked",
+  text: "The storage confirms no writes",
+  remedy: "check that the storage runs, is writable, and can be reached from the root",
+  link: ["agreement"],
+};
+
+const SLOW_WRITES: Problem = {
+  state: "slow",
+  text: "The root's writes are slow",
+  remedy: "check the storage's disk and replication, and the root's CPU",
+  link: ["agreement"],
+};
+
 export type CheckName = keyof typeof CHECKS;
 
 export const CHECK_NAMES = Object.keys(CHECKS) as readonly CheckName[];
@@ -67,13 +81,7 @@ function unchecked({ part, screen, isEssential }: Check, error: unknown): Proble
 }
 
 async function checkWrites(source: Source): Promise<readonly Report[]> {
-  const { isSure, isTakingOver = false } = await AGREEMENT_READINGS.host.read(source, {});
+  const { isSure, isTakingOver = false, isSlow = false } = await AGREEMENT_READINGS.host.read(source, {});
   if (isSure || isTakingOver) return [];
-  const problem: Problem = {
-    state: "blocked",
-    text: "The storage confirms no writes",
-    remedy: "check that the storage runs, is writable, and can be reached from the root",
-    link: ["agreement"],
-  };
-  return [{ check: "writes", problems: [problem] }];
+  return [{ check: "writes", problems: [isSlow ? SLOW_WRITES : NO_WRITES] }];
 }

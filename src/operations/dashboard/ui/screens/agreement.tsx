@@ -21,7 +21,7 @@ export function AgreementScreen({ query: { q: prefix = "" } }: Route) {
       <Hosted live={live}>
         {(host) => (
           <>
-            {!host.isSure && host.isTakingOver !== true && (
+            {!isServing(host) && (
               <Notice tone="bad">
                 The host cannot confirm that it holds the log {host.log}. The services do not answer until it can, or
                 another root takes over. Check the servers that keep the log.
@@ -46,8 +46,13 @@ export function AgreementScreen({ query: { q: prefix = "" } }: Route) {
   );
 }
 
-function Holder({ host: { isSure, isTakingOver = false, path, hostname, pid } }: { host: Read<"host"> }) {
-  const holdsLog = isSure || isTakingOver;
+function isServing({ isSure, isTakingOver = false, isSlow = false }: Read<"host">): boolean {
+  return isSure || isTakingOver || isSlow;
+}
+
+function Holder({ host }: { host: Read<"host"> }) {
+  const { path, hostname, pid } = host;
+  const holdsLog = isServing(host);
   return (
     <>
       <Badge tone={holdsLog ? "good" : "bad"}>{holdsLog ? "Holds the log" : "Not confirmed"}</Badge>
