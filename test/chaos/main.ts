@@ -1,4 +1,4 @@
-/** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app [--hosts [SETUP]]] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
+/** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app [--cloud | --hosts [SETUP]]] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
 import { inspect, parseArgs } from "node:util";
 import { whyNoHosts } from "../support/hosts.js";
 import { compilePrograms } from "../support/programs.js";
@@ -13,7 +13,7 @@ import { explain, toReport, toText } from "./report.js";
 import { runChaos } from "./run.js";
 import { UsageError } from "./usage-error.js";
 
-const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app [--hosts [SETUP]]] [--minutes N] [--seed N] [--fast] [--keep] [--json]
+const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app [--cloud | --hosts [SETUP]]] [--minutes N] [--seed N] [--fast] [--keep] [--json]
 
   --agreement   counts under locks, in a file and in PostgreSQL, instead of a tree under load
   --raft        the same with three processes that keep the log by Raft, instead of JetStream
@@ -22,6 +22,7 @@ const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --depl
   --direct      with --deploys: the pool is a direct pool, and its root is killed twice meanwhile
   --actors      durable actors on four hosts, in postgres (the default) or jetstream; accounts for every event and timer
   --app         replicas of startApp under faults and an operator; judges the application's promises
+  --cloud       with --app: the faults of a managed database and small pods (default: every fifth seed)
   --hosts       with --app: drops packets between network namespaces, on postgres, nats or jetstream (default: the seed chooses)
   --faults A,B  with --app: only these kinds of fault, each at least once
   --seeds N     with --app: so many seeds in a row, counting up from --seed
@@ -102,6 +103,7 @@ function parse(args: readonly string[]) {
         actors: { type: "boolean" },
         agreement: { type: "boolean" },
         app: { type: "boolean" },
+        cloud: { type: "boolean" },
         hosts: { type: "boolean" },
         faults: { type: "string" },
         seeds: { type: "string" },
@@ -127,18 +129,21 @@ function parse(args: readonly string[]) {
       json = false,
     } = values;
     if (values.direct === true && values.deploys === undefined) throw new UsageError("--direct needs --deploys");
-    const { seeds, storage, library, judge: journals } = values;
+    const { seeds, storage, library, cloud: isCloud, judge: journals } = values;
     const hosts = values.hosts === true ? setUp(positionals) : undefined;
     const faults = values.faults?.split(",");
     if (hosts !== undefined && storage !== undefined) throw new UsageError("--hosts cannot be combined with --storage");
-    if (values.app !== true && (hosts ?? faults ?? seeds ?? storage ?? library ?? journals) !== undefined)
-      throw new UsageError("--hosts, --faults, --seeds, --storage, --library and --judge need --app");
+    if (isCloud === true && (hosts ?? storage) !== undefined)
+      throw new UsageError("--cloud cannot be combined with --hosts or --storage");
+    if (values.app !== true && (isCloud ?? hosts ?? faults ?? seeds ?? storage ?? library ?? journals) !== undefined)
+      throw new UsageError("--cloud, --hosts, --faults, --seeds, --storage, --library and --judge need --app");
     const app = {
       seeds: positive("--seeds", seeds ?? "1"),
       storage: storageKind(storage),
       library,
       journals,
       hosts,
+      isCloud,
       faults,
     };
     const pace: Pace = fast ? "fast" : "default";

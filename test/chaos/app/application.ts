@@ -4,11 +4,11 @@ import * as library from "fractal-tree/app";
 import { actorKind, type App, type AppOptions, operation, sendToActor, task } from "fractal-tree/app";
 import type { RunningTask } from "fractal-tree/services";
 import { resultOf, sequential, type StepContext } from "fractal-tree/workflows";
-import { assign, enqueueActions, setup } from "xstate";
+import { assign, createMachine, enqueueActions, fromCallback, fromPromise, setup } from "xstate";
 import type { ProcessJournal } from "../process-journal.js";
 import { surveyHandler } from "./checkpoint-load.js";
 import { Executions } from "./executions.js";
-import type { AppPlan, Release } from "./plan.js";
+import { type AppPlan, measuresWaits, type Release } from "./plan.js";
 import { checkout, dispatch, hold, payment, type Purchase, release, shipping, type WorkInput } from "./purchase.js";
 import { type AppEvent, RECEIPT_SLOTS, receiptOf, STEPS } from "./records.js";
 import { declareSingleton } from "./singleton.js";
@@ -79,6 +79,27 @@ export const echo = task("echo", operation<boolean, boolean>());
 /** Enough for all that pile up during an outage. */
 const ECHO_SLOTS = 50;
 
+/** A run with `--cloud` times these. A subscriber's invocation never ends, so each crash of its host interrupts it. */
+export const subscriber = actorKind(
+  "subscriber",
+  setup({
+    types: { context: {} as { count: number }, events: {} as { type: "count" } },
+    actors: { listen: fromCallback(() => {}) },
+  }).createMachine({
+    context: { count: 0 },
+    invoke: { src: "listen" },
+    on: { count: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
+  }),
+);
+export const lookup = actorKind(
+  "lookup",
+  createMachine({
+    initial: "looking",
+    states: { looking: { invoke: { src: fromPromise(() => Promise.resolve()), onDone: "found" } }, found: {} },
+  }),
+);
+export const ping = { name: "ping", steps: sequential("pong") };
+
 export const order = {
   name: "order",
   steps: sequential(...STEPS),
@@ -101,9 +122,9 @@ export function hostedBy(host: Host, { valueBytesMax, everyMs }: Release): Parti
   if (CAN_ENQUEUE) journal.write({ type: "enqueues" });
   return {
     ...declareSingleton(journal),
-    actors: [account, ledger, purchase, ...(plan.hosts === undefined ? [] : [sensor])],
+    actors: [account, ledger, purchase, ...(plan.hosts === undefined ? [] : [sensor]), ...(plan.isCloud === true ? [subscriber, lookup] : [])],
     tasks: handlersOf(host, executions),
-    workflows: { definitions: [order, shipping, checkout], executors: executorsOf(host, executions) },
+    workflows: { definitions: [order, shipping, checkout, ping], executors: executorsOf(host, executions) },
     schedules: { [TICK]: { everyMs, task: { type: TICK } } },
     parts: {
       services: { tasks: { ...plan.tasks, valueBytesMax } },
@@ -122,7 +143,7 @@ function handlersOf(host: Host, executions: Executions): NonNullable<AppOptions[
     ...Object.fromEntries([...TASK_TYPES, TICK].map((type) => [type, handle])),
     ...surveyHandler(host.journal),
     ...receipt.handler(handle, { slots: RECEIPT_SLOTS }),
-    ...(host.plan.hosts !== undefined && echo.handler(({ input }) => input, { slots: ECHO_SLOTS })),
+    ...(measuresWaits(host.plan) && echo.handler(({ input }) => input, { slots: ECHO_SLOTS })),
     ...payment.handler(async (running) => {
       const execution = await handle(running);
       observe(host, running.input.work, host.app().tasks.result(running.id, { timeoutMs: OBSERVE_MS }));
@@ -142,6 +163,7 @@ function executorsOf(host: Host, executions: Executions) {
   };
   return {
     ...Object.fromEntries(STEPS.map((step) => [step, execute])),
+    pong: () => null,
     convert: ({ input, runId: id, step: { timeoutMs = Infinity }, attempt, signal }: StepContext) => {
       const { work, behaviour } = input as WorkInput;
       return executions.run({ work, id, step: "convert", attempt, timeoutMs }, behaviour, signal);

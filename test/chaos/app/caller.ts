@@ -5,15 +5,15 @@ import { type App, connectApp, type ConnectedApp } from "fractal-tree/app";
 import { Client } from "pg";
 import type { ProcessJournal } from "../process-journal.js";
 import { account, ACTORS, type Host } from "./application.js";
-import { type AppPlan, pick, type Random } from "./plan.js";
+import { type AppPlan, measuresWaits, pick, type Random } from "./plan.js";
 import type { Purchase } from "./purchase.js";
 import type { AppEvent } from "./records.js";
 
 const REPEAT_MS = 250;
 /** The share of writes on PostgreSQL that go through `connectApp`. */
 const CONNECTED = 0.3;
-/** On test hosts, up to seven processes share the machine and waits are measured, so calls are this much rarer. */
-const SLOWDOWN_ON_HOSTS = 5;
+/** Where waits are measured, up to seven processes share the machine, so calls are this much rarer. */
+const MEASURING_SLOWDOWN = 5;
 /** The codes with which a fault may reject a call. */
 const TRANSIENT: ReadonlySet<string> = new Set([
   "ACTOR_KIND_UNKNOWN",
@@ -64,15 +64,15 @@ export class Caller {
   }
 
   /**
-   * Starts `call` again and again. All replicas together do so about every `meanMs`. On test hosts each call waits for the
-   * one before it, because the calls that pile up during a long cut would delay the return of service.
+   * Starts `call` again and again. All replicas together do so about every `meanMs`. Where waits are measured, each call
+   * follows the last, because the calls that pile up during a long cut would delay the return of service.
    */
   async every(meanMs: number, call: () => Promise<unknown>): Promise<void> {
-    const slowdown = this.plan.hosts === undefined ? 1 : SLOWDOWN_ON_HOSTS;
+    const slowdown = measuresWaits(this.plan) ? MEASURING_SLOWDOWN : 1;
     const pause = (): Promise<void> => sleep(2 * this.random() * meanMs * slowdown * this.plan.roles.length);
     for (await pause(); this.#isRunning; await pause()) {
       const tracked = this.track(call());
-      if (this.plan.hosts !== undefined) await tracked;
+      if (measuresWaits(this.plan)) await tracked;
     }
   }
 

@@ -8,7 +8,7 @@ import { PATIENCE_MS } from "../../support/patience.js";
 import { within } from "../../support/within.js";
 import { type ProcessJournal, readJournals } from "../process-journal.js";
 import { type Network, REPLICA_HOSTS } from "./network.js";
-import { between, pick, type Random, type Release, RELEASES, type Role } from "./plan.js";
+import { between, measuresWaits, pick, type Random, type Release, RELEASES, type Role } from "./plan.js";
 import { type AppEvent, recordsOf } from "./records.js";
 import type { Answer, Command, ReplicaSettings } from "./replica.js";
 
@@ -177,7 +177,7 @@ export class Fleet implements Disposable {
     const settings: ReplicaSettings = { id, plan, release, seed: between(random, 1, 1e9), ...address, nats, folder };
     journal.write({ type: "spawned", replica: id, release });
     const program = [process.execPath, join(programs, "test/chaos/app/replica.js"), JSON.stringify(settings)];
-    const isApart = network !== null || (plan.storage === "postgres" && this.#count % CONTAINER_EVERY === 0);
+    const isApart = measuresWaits(plan) || (plan.storage === "postgres" && this.#count % CONTAINER_EVERY === 0);
     const [command = "", ...args] = isApart ? underHostName(id, program) : program;
     const options: SpawnOptions = { stdio: ["ignore", "inherit", "inherit", "ipc"] };
     const child =

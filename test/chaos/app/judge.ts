@@ -10,6 +10,7 @@ import { checkpoints } from "./rules/checkpoints.js";
 import { dueWorkStarts } from "./rules/due-work-starts.js";
 import { firstWriterKeepsId } from "./rules/first-writer.js";
 import { nothingGivenUpRuns } from "./rules/given-up.js";
+import { healthyReplicasServe } from "./rules/healthy-replicas-serve.js";
 import { hungHandlers } from "./rules/hung-handlers.js";
 import { inTimeCounts } from "./rules/in-time-counts.js";
 import { keyKeepsOrder } from "./rules/key-keeps-order.js";
@@ -20,6 +21,7 @@ import { nothingLost } from "./rules/nothing-lost.js";
 import { repeatedForAReason } from "./rules/repeated-for-a-reason.js";
 import { rooms } from "./rules/rooms.js";
 import { singleton } from "./rules/singleton.js";
+import { type ServiceFigures, serviceFiguresOf } from "./service-figures.js";
 
 /** In the order of the promises' numbers. */
 const RULES: readonly (readonly [title: string, rule: Rule])[] = [
@@ -39,7 +41,10 @@ const RULES: readonly (readonly [title: string, rule: Rule])[] = [
   ["A task resumes from its checkpoints", checkpoints],
 ];
 
-const RULES_ON_HOSTS: typeof RULES = [...RULES, ["A majority serves", majorityServes]];
+function rulesOf({ hosts, isCloud = false }: AppPlan): typeof RULES {
+  if (hosts !== undefined) return [...RULES, ["A majority serves", majorityServes]];
+  return isCloud ? [...RULES, ["The healthy replicas serve", healthyReplicasServe]] : RULES;
+}
 
 export interface Verdict {
   readonly promise: number;
@@ -58,12 +63,13 @@ export interface Judgement {
   readonly calmMs: number;
   readonly verdicts: readonly Verdict[];
   readonly cuts: readonly CutFigures[];
+  readonly service: readonly ServiceFigures[];
 }
 
 export function judge(records: readonly AppRecord[]): Judgement {
   const history = new History(records);
   const startedMs = records[0]?.atMs ?? 0;
-  const rules = history.plan.hosts === undefined ? RULES : RULES_ON_HOSTS;
+  const rules = rulesOf(history.plan);
   return {
     plan: history.plan,
     faults: history.of("fault").map(({ what }) => what),
@@ -71,6 +77,7 @@ export function judge(records: readonly AppRecord[]): Judgement {
     lengthMs: (records.at(-1)?.atMs ?? 0) - startedMs,
     calmMs: history.calm.totalMs,
     cuts: figuresOf(history),
+    service: serviceFiguresOf(history),
     verdicts: rules.map(([title, rule], place) => ({ promise: place + 1, title, ...summarize([...rule(history)]) })),
   };
 }

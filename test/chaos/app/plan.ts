@@ -16,6 +16,12 @@ export interface AppPlan {
   readonly storage: StorageKind | "jetstream";
   /** Present if each replica and server has a host of its own. */
   readonly hosts?: SetUp;
+  /** Whether the faults are those of a managed database and small pods. */
+  readonly isCloud?: boolean;
+  /** Whether the replicas get a `pg.Pool` instead of a URL. */
+  readonly hasOwnPool?: boolean;
+  /** Whether the database's user acts as another role, by `SET ROLE`. */
+  readonly setsRole?: boolean;
   readonly roles: readonly Role[];
   readonly failoverMs: number;
   readonly slots: number;
@@ -72,18 +78,36 @@ export interface PlanOptions {
   readonly storage: StorageKind | null;
   /** Runs on test hosts. With "any", consecutive seeds take the set-ups in turn. */
   readonly hosts?: SetUp | "any" | undefined;
+  /** Without it, every fifth seed on PostgreSQL has the faults of the cloud, unless `faults` names some. */
+  readonly isCloud?: boolean | undefined;
+  /** Only these kinds of fault come, each at least once. */
+  readonly faults?: readonly string[] | undefined;
 }
 
 export function planOf(options: PlanOptions, random: Random): AppPlan {
   const plan = planOnOneHost(options, random);
-  if (options.hosts === undefined) return plan;
-  const hosts = options.hosts === "any" ? (SET_UPS[options.seed % SET_UPS.length] as SetUp) : options.hosts;
+  const { seed, pace, faults } = options;
+  if (options.hosts !== undefined) {
+    const hosts = options.hosts === "any" ? (SET_UPS[seed % SET_UPS.length] as SetUp) : options.hosts;
+    return { ...forMeasuring(plan, pace), hosts, storage: hosts === "jetstream" ? "jetstream" : "postgres" };
+  }
+  // These choices draw no random number, so a seed keeps its replicas and its bounds.
+  const access = { hasOwnPool: [1, 2].includes(seed % 4), setsRole: seed % 3 === 0 };
+  const isCloud = options.isCloud ?? (plan.storage === "postgres" && faults === undefined && seed % 5 === 0);
+  if (isCloud) return { ...forMeasuring(plan, "default"), ...access, isCloud, storage: "postgres" };
+  return plan.storage === "postgres" ? { ...plan, ...access } : plan;
+}
+
+/** Whether the run measures how long its replicas wait for service. */
+export function measuresWaits({ hosts, isCloud = false }: AppPlan): boolean {
+  return hosts !== undefined || isCloud;
+}
+
+function forMeasuring(plan: AppPlan, pace: Pace): AppPlan {
   return {
     ...plan,
-    hosts,
-    storage: hosts === "jetstream" ? "jetstream" : "postgres",
     roles: ["worker", "worker", "worker"],
-    failoverMs: Math.max(...FAILOVERS_MS[options.pace]),
+    failoverMs: Math.max(...FAILOVERS_MS[pace]),
     // A full queue or a tiny window would hold back the calls that show whether a replica serves.
     tasks: { ...plan.tasks, tasksMax: 100_000 },
     backlog: { ...plan.backlog, windowSize: 1_000 },

@@ -17,6 +17,10 @@ export const EXPLAIN_AGAIN_MS = 3_000;
 /** How often a replica on a test host records its health. */
 export const HEALTH_MS = 500;
 
+/** What the replicas of a run with `--cloud` call and time. */
+export const SERVICES = ["store", "task", "actors", "invocation", "run"] as const;
+export type Service = (typeof SERVICES)[number];
+
 /** The slots that each worker has for the tasks that accounts enqueue. */
 export const RECEIPT_SLOTS = 2;
 
@@ -217,6 +221,12 @@ type NetworkEvent =
   /** The replica has lost a lock that no other replica asks for. */
   | { readonly type: "lockLost" };
 
+type CloudEvent =
+  /** The replicas `healthy` must serve from now until `observed`. */
+  | { readonly type: "observing"; readonly healthy: readonly string[] }
+  | { readonly type: "observed" }
+  | { readonly type: "timed"; readonly service: Service; readonly calledMs: number; readonly error: string | null };
+
 export type AppEvent =
   | DriverEvent
   | CallerEvent
@@ -225,7 +235,8 @@ export type AppEvent =
   | RoomEvent
   | SurveyEvent
   | SingletonEvent
-  | NetworkEvent;
+  | NetworkEvent
+  | CloudEvent;
 export type AppRecord = Journaled<AppEvent>;
 export type RecordOf<Type extends AppEvent["type"]> = AppRecord & { readonly type: Type };
 

@@ -6,11 +6,13 @@ import { ProcessJournal, readJournals } from "../process-journal.js";
 import { account, ACTORS, type Host, hostedBy, ledger } from "./application.js";
 import { Caller } from "./caller.js";
 import { startCheckpointLoad, wakeRemaining } from "./checkpoint-load.js";
+import { startCloudLoad, untilAllServe } from "./cloud-load.js";
 import { startHungLoad } from "./hung-load.js";
 import { startLiveLoad } from "./live-load.js";
 import { beat, probe, startLoad } from "./load.js";
 import { lookAtSettings, operate } from "./operator.js";
 import type { AppPlan, Release } from "./plan.js";
+import { Pod } from "./pod.js";
 import { startPurchaseLoad } from "./purchase-load.js";
 import { purchaseKind } from "./purchase.js";
 import type { Action, AppEvent } from "./records.js";
@@ -46,6 +48,9 @@ export interface Answer {
 /** How long a deploy waits for the replica's own calls. It is short, so that a stop meets running work. */
 const DRAIN_MS = 200;
 const LOOK_MS = 2_500;
+/** How long an iteration of the event loop takes in an overloaded pod, and in a busy one. */
+const LAG_MS = 300;
+const SLIGHT_LAG_MS = 100;
 
 process.on("disconnect", () => process.exit());
 
@@ -60,9 +65,10 @@ function log(fields: object, message: string): void {
   journal.write({ type: "logged", event, message, ...(err?.code !== undefined && { code: err.code }) });
 }
 
+const pod = new Pod();
 const app: App = await startApp({
   name: "shop",
-  storage,
+  storage: plan.hasOwnPool === true ? pod.poolFor(storage) : storage,
   ...(listenUrl !== undefined && { listenUrl }),
   nats,
   failoverMs: plan.failoverMs,
@@ -88,12 +94,23 @@ const COMMANDS = {
     if ("wake" in app.tasks) startCheckpointLoad(caller);
     startRoomLoad(caller, id);
     if (plan.hosts !== undefined) startServiceLoad(caller, id);
+    if (plan.isCloud === true) startCloudLoad(caller, id);
     void caller.every(LOOK_MS, () => lookAtSettings(caller));
   },
   stopLoad: () => caller.stop(),
   probe: async () => {
     await probe(caller);
     if (plan.hosts !== undefined) await untilServing(caller, id);
+    if (plan.isCloud === true) await untilAllServe(caller);
+  },
+  lag: () => pod.lag(LAG_MS),
+  lagSlightly: () => pod.lag(SLIGHT_LAG_MS),
+  stopLag: () => pod.stopLag(),
+  withholdPassword: () => {
+    pod.hasPassword = false;
+  },
+  providePassword: () => {
+    pod.hasPassword = true;
   },
   startProgram: async () => {
     const { executable } = await import("fractal-tree");

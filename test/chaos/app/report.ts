@@ -4,16 +4,18 @@ import type { CutFigures } from "./cuts.js";
 import type { Violation } from "./finding.js";
 import type { Judgement, Verdict } from "./judge.js";
 import type { AppRecord } from "./records.js";
+import type { ServiceFigures } from "./service-figures.js";
 
 /** How many violations of each situation are shown. */
 const SHOWN_MAX = 2;
 
-export function toText({ plan, faults, startedMs, lengthMs, calmMs, verdicts, cuts }: Judgement): string {
+export function toText({ plan, faults, startedMs, lengthMs, calmMs, verdicts, cuts, service }: Judgement): string {
   return [
     `seed ${plan.seed}: ${JSON.stringify(plan)}`,
     `${seconds(lengthMs)} s, of which ${seconds(calmMs)} s were calm; faults: ${faults.join(", ")}`,
     ...verdicts.map(summaryOf),
     ...cuts.map(describeCut),
+    ...service.map(describeService),
     ...verdicts.flatMap(({ promise, violations }) =>
       [...groupBy(violations, ({ situation }) => situation).values()].flatMap((group) =>
         group.slice(0, SHOWN_MAX).map((violation) => describe(promise, violation, group.length, startedMs)),
@@ -36,6 +38,23 @@ function describeCut({ what, count, waitMs, moveMs, locksLost, lagMs }: CutFigur
     `timers late by up to ${seconds(lagMs ?? 0)} s`,
   ];
   return `${count} × ${what}: ${figures.join(", ")}`;
+}
+
+function describeService(figures: ServiceFigures): string {
+  const { what, lengthMs, waitsMs, taskMs, usualTaskMs, rootChanges, locksLost, singletonsLost } = figures;
+  const waits = Object.entries(waitsMs).map(([service, waitMs]) => `${service} ${seconds(waitMs)}`);
+  const parts = [
+    `longest wait ${seconds(Math.max(...Object.values(waitsMs)))} s (${waits.join(", ")})`,
+    `${rootChanges} changes of the root`,
+    `${locksLost} locks and ${singletonsLost} singletons lost`,
+  ];
+  if (what === "laggingRoot" && taskMs !== null) {
+    const ratio = usualTaskMs === null ? "no calm time to compare" : `${(taskMs / usualTaskMs).toFixed(1)} × the usual`;
+    parts.push(`median task after three failoverMs ${seconds(taskMs)} s (${ratio})`);
+  }
+  if (what === "silentFailover") parts.push(`all back ${seconds(figures.behindStoreMs)} s after the store`);
+  if (what === "crashLoop") parts.push(`slowest invocation afterwards ${seconds(figures.invocationMs)} s`);
+  return `${what}, observed for ${seconds(lengthMs)} s: ${parts.join(", ")}`;
 }
 
 function describe(promise: number, { situation, what, records }: Violation, count: number, startedMs: number): string {

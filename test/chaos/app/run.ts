@@ -14,13 +14,14 @@ import { ProcessJournal, readJournals } from "../process-journal.js";
 import { sharedNowMs } from "../records.js";
 import { UsageError } from "../usage-error.js";
 import { CALM_MS } from "./calm.js";
+import { cloudFaultsOf } from "./cloud-faults.js";
 import { falseEvidenceFaults } from "./false-evidence.js";
 import { type Faults, faultsOf, type Target } from "./faults.js";
 import { Fleet } from "./fleet.js";
 import { unfinishedIn } from "./judge.js";
 import { networkFaultsOf } from "./network-faults.js";
 import { Network } from "./network.js";
-import { between, pick, planOf, type PlanOptions, shuffled } from "./plan.js";
+import { between, measuresWaits, pick, planOf, type PlanOptions, shuffled } from "./plan.js";
 import { type Action, type AppEvent, recordsOf, type Stored } from "./records.js";
 import { Database, Folder } from "./storage.js";
 
@@ -29,8 +30,6 @@ export interface AppChaosOptions extends PlanOptions {
   readonly programs: string;
   /** How long new faults begin, in milliseconds. */
   readonly forMs: number;
-  /** Only these kinds of fault come, each at least once. */
-  readonly faults?: readonly string[] | undefined;
   readonly tell: (line: string) => void;
 }
 
@@ -41,7 +40,7 @@ interface World extends Target, Pick<AppChaosOptions, "forMs" | "tell"> {
   readonly faultsMin: number;
 }
 
-/** From this length on, a run on test hosts has every kind of fault. */
+/** From this length on, a run that measures waits has every kind of fault. */
 const EVERY_FAULT_MS = 10 * 60_000;
 /** The share of faults after which the application gets time to work undisturbed. The others pile up. */
 const RESTED = 0.5;
@@ -66,7 +65,7 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
   tell(JSON.stringify(plan));
   await using network = plan.hosts === undefined ? null : await Network.start(plan.hosts);
   await using storage = await {
-    postgres: () => Database.start(folder, network),
+    postgres: () => Database.start(folder, network, plan),
     folder: () => new Folder(programs, folder, random),
     jetstream: () => null,
   }[plan.storage]();
@@ -74,15 +73,15 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
     programs,
     plan,
     addressFor: (replica) =>
-      storage instanceof Database && network === null ? storage.addressFor(replica) : (storage?.address ?? "jetstream"),
+      storage instanceof Database && !measuresWaits(plan) ? storage.addressFor(replica) : (storage?.address ?? "jetstream"),
     network,
     folder,
     random,
     journal,
   });
   const target = { plan, fleet, storage, random, journal };
-  const faults = chosen(possibleFaults(target, network), options.faults);
-  const needsAll = options.faults !== undefined || (network !== null && forMs >= EVERY_FAULT_MS);
+  const faults = chosen(possibleFaults(target, network, forMs), options.faults);
+  const needsAll = options.faults !== undefined || (measuresWaits(plan) && forMs >= EVERY_FAULT_MS);
   const world = { ...target, forMs, tell, folder, faults, faultsMin: needsAll ? Object.keys(faults).length : 1 };
   try {
     await work(world);
@@ -95,9 +94,10 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
   return folder;
 }
 
-function possibleFaults(target: Target, network: Network | null): Faults {
+function possibleFaults(target: Target, network: Network | null, forMs: number): Faults {
   if (network !== null) return networkFaultsOf({ ...target, network });
   const { storage, plan } = target;
+  if (storage instanceof Database && storage.managed !== null) return cloudFaultsOf(target, storage.managed, forMs);
   const hasWitness = storage instanceof Database && plan.roles.length > 1;
   return { ...faultsOf(target), ...(hasWitness && falseEvidenceFaults(target, storage)) };
 }
@@ -114,7 +114,7 @@ async function work(world: World): Promise<void> {
   await fleet.fill();
   await fleet.askAny("createActors");
   await fleet.startLoad();
-  if (world.plan.hosts !== undefined) await fleet.askAll("probe");
+  if (measuresWaits(world.plan)) await fleet.askAll("probe");
   const over = new AbortController();
   const operating = operate(world, over.signal);
   await injectFaults(world).finally(() => over.abort());
@@ -128,7 +128,8 @@ async function injectFaults(world: World): Promise<void> {
   const startedMs = performance.now();
   const elapsedMs = (): number => performance.now() - startedMs;
   let backupAtMs = (0.2 + 0.8 * random()) * forMs;
-  await sleep(plan.failoverMs);
+  // The first calm time shows how long a task usually takes.
+  await sleep((plan.isCloud === true ? 2 : 1) * plan.failoverMs);
   let next: typeof faults = [];
   for (let count = 0; count < world.faultsMin || elapsedMs() < forMs; count++) {
     // Each kind of fault comes once before any comes again.
@@ -140,8 +141,8 @@ async function injectFaults(world: World): Promise<void> {
     journal.write({ type: "recovered", what });
     const rests = random() < RESTED;
     const isBackupDue = elapsedMs() >= backupAtMs;
-    // A network fault begins only when all replicas serve, so that the wait for service is its own.
-    if (rests || isBackupDue || plan.hosts !== undefined)
+    // A measured fault begins only when all replicas serve, so that the wait for service is its own.
+    if (rests || isBackupDue || measuresWaits(plan))
       await restartIfStalled(world, () => fleet.askAll("probe", RESUME_MS));
     const pause = sleep(rests ? plan.failoverMs + CALM_MS + 1_000 : random() * plan.failoverMs);
     if (isBackupDue) await backUp(world);

@@ -67,7 +67,7 @@ async function recordHealth(caller: Caller): Promise<void> {
   }
 }
 
-async function keepLock(caller: Caller, replica: string): Promise<void> {
+export async function keepLock(caller: Caller, replica: string): Promise<void> {
   while (caller.isRunning) {
     const lock = await caller.repeat(() => caller.app.locks.acquire(`own-${replica}`));
     while (caller.isRunning && lock.isHeld) await sleep(HEALTH_MS);

@@ -9,8 +9,9 @@ import { findPostgres, type Postgres, startPostgres } from "../../support/postgr
 import { MovableAddress, queryOnce, startReplica } from "../../support/postgres-replica.js";
 import { postgresOn } from "../../support/servers-on-hosts.js";
 import { COMMITS_TABLE, EFFECTS_TABLE } from "./application.js";
+import { ManagedDatabase } from "./managed-database.js";
 import { DATABASE_HOST, type Network } from "./network.js";
-import { between, pick, type Random } from "./plan.js";
+import { type AppPlan, between, pick, type Random } from "./plan.js";
 
 const run = promisify(execFile);
 
@@ -27,10 +28,14 @@ export interface Storage extends AsyncDisposable {
 
 /** The replicas' role is no superuser, because connection limits do not apply to those. */
 const ROLE = "shop";
+/** The role that `ROLE` takes in some runs. */
+const OWNER = "shop_owner";
 const SESSIONS = `select pg_terminate_backend(pid) from pg_stat_activity where usename = '${ROLE}'`;
 
 export class Database implements Storage {
   readonly backupMethod = "pg_dump";
+  /** Only in a run with `--cloud`. */
+  managed: ManagedDatabase | null = null;
   readonly #programs: string;
   readonly #dump: string;
   readonly #address = new MovableAddress();
@@ -39,12 +44,15 @@ export class Database implements Storage {
   #primary: Postgres;
   #former: Postgres | null = null;
 
-  static async start(folder: string, network: Network | null): Promise<Database> {
+  static async start(folder: string, network: Network | null, plan: AppPlan): Promise<Database> {
     const programs = await findPostgres();
     const server = await (network === null ? startPostgres(programs) : postgresOn(network.hosts, DATABASE_HOST));
     const database = new Database(programs, server, folder);
-    await database.#query(`create role ${ROLE} login; grant all on database postgres to ${ROLE}`);
-    await database.#query(`${EFFECTS_TABLE}; ${COMMITS_TABLE}; grant all on effects, commits to ${ROLE}`);
+    await database.#query(`create role ${OWNER}; grant all on database postgres to ${OWNER}`);
+    await database.#query(`create role ${ROLE} login in role ${OWNER}`);
+    await database.#query(`${EFFECTS_TABLE}; ${COMMITS_TABLE}; grant all on effects, commits to ${OWNER}`);
+    if (plan.setsRole === true) await database.#query(`alter role ${ROLE} set role ${OWNER}`);
+    if (plan.isCloud === true) database.managed = await ManagedDatabase.start(server, ROLE);
     return database;
   }
 
@@ -57,7 +65,7 @@ export class Database implements Storage {
   }
 
   get address(): string {
-    return this.#url.replace("//test@", `//${ROLE}@`);
+    return this.managed?.url ?? this.#url.replace("//test@", `//${ROLE}@`);
   }
 
   /** Gives a replica an address and a session name of its own, for `lockOut`. */
@@ -131,6 +139,7 @@ export class Database implements Storage {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.managed?.[Symbol.asyncDispose]();
     await Promise.all([this.#primary[Symbol.asyncDispose](), this.#former?.[Symbol.asyncDispose]()]);
     for (const address of [this.#address, ...this.#ownAddresses.values()]) address[Symbol.dispose]();
     await rm(this.#dump, { force: true });
