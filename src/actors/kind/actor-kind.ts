@@ -92,7 +92,8 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
    * How long running promises may go on when their host stops gracefully or their shard moves, in milliseconds. The host
    * applies events meanwhile. A node's stop gives them at most half of its time.
    *
-   * New promises wait during that time, and start on the next host.
+   * During a stop, new promises wait for the next host. A move for balance first waits this long for a moment without
+   * promises, and holds new ones back only if none comes.
    *
    * @default 0
    */

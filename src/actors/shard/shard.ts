@@ -220,6 +220,15 @@ export class Shard {
     return { awake: this.#residents.size, pending, invocations, outbox: this.#outbox.size };
   }
 
+  /** Calls `close` when a move would disturb no invocation, or after a bounded wait. */
+  planMove(close: () => void): void {
+    this.#context.windDown.planMove(this.#context.kind.settings.finishTimeoutMs, close);
+  }
+
+  cancelMove(): void {
+    this.#context.windDown.cancelMove();
+  }
+
   /** Starts no more promises, and resolves when the running ones have ended or `finishTimeoutMs` has passed. */
   finishPromises(): Promise<void> {
     return this.#context.windDown.finish(this.#context.kind.settings.finishTimeoutMs);

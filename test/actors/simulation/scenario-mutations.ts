@@ -121,7 +121,7 @@ export const SCENARIO_BUGS: readonly Bug[] = [
     "no-time-to-finish",
     "finishTimeoutMs is ignored",
     `${SHARD}/invocations/wind-down.ts`,
-    "if (this.#promises === 0) return resolve();",
+    "if (this.#promises.size === 0) return resolve();",
     "return resolve();",
   ],
   [
@@ -142,7 +142,7 @@ export const SCENARIO_BUGS: readonly Bug[] = [
     "culprit-not-paused",
     "an invocation kills every later host",
     `${SHARD}/invocations/crash-marks.ts`,
-    "if (isCulprit(before, host))",
+    "if (!isTrusted && isCulprit(before, host))",
     "if (false)",
   ],
   [

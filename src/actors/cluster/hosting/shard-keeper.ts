@@ -12,6 +12,7 @@
  * AK6. A drained replica is never eligible, because it rejects calls. It claims a shard that would otherwise have no host.
  * AK7. A host that cannot use the storage reports no claim of a shard that it is closing. The release would wait for the
  *      storage, and the next owner's claim fences it.
+ * AK8. A shard that this host could keep moves only for balance, and so waits until it is quiet.
  */
 import {
   type HostEntry,
@@ -199,6 +200,10 @@ export class ShardKeeper {
     return !this.#isLeaving && this.#port.runtime.coordinator.state !== "FAILED" && this.#storage.isEligible;
   }
 
+  get #isEligible(): boolean {
+    return this.#canRunShards && !this.#port.runtime.work.isDraining && this.#wantsShards;
+  }
+
   #whyNotClaimed(shard: number): string {
     const setback = this.#setbacks.get(shard);
     if (setback?.end.cause === "failed") return `cannot open shard ${shard}: ${setback.end.reason}`;
@@ -209,8 +214,7 @@ export class ShardKeeper {
     const { runtime, store, version, leaseMs } = this.#port;
     const { boot, epoch } = runtime.core;
     const { identity, isVolatile, isCentral, shards } = store;
-    const isEligible = this.#canRunShards && !runtime.work.isDraining && this.#wantsShards;
-    const role = { isEligible, phase: this.#phase };
+    const role = { isEligible: this.#isEligible, phase: this.#phase };
     const claims = [...this.slots].flatMap(
       ([shard, { token, isClosing }]): ShardClaim[] =>
         token === null || (isClosing && this.#storage.isFailing) ? [] : [[shard, token]], // AK7
@@ -287,8 +291,12 @@ export class ShardKeeper {
       if (this.#placement[shard] === this.#path && rival === undefined && this.#mayClaim(shard)) this.#claim(shard); // AK1
     } else if (rival !== undefined && rival.token > (slot.token ?? Infinity)) {
       slot.abort(`${rival.host.path} has claimed the shard`);
-    } else if ((this.#placement[shard] ?? this.#path) !== this.#path) {
-      slot.close(); // AK3
+    } else if ((this.#placement[shard] ?? this.#path) === this.#path) {
+      slot.keep(); // AK3
+    } else if (this.#isEligible && !this.#tooNew.has(shard)) {
+      slot.closeWhenQuiet(); // AK8
+    } else {
+      slot.close();
     }
   }
 

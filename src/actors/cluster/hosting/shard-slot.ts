@@ -67,6 +67,16 @@ export class ShardSlot {
     this.open?.shard.confirm();
   }
 
+  /** Like `close`, but waits for a quiet moment. Until then, `keep` takes the decision back. */
+  closeWhenQuiet(): void {
+    if (this.open === null) this.#close();
+    else this.open.shard.planMove(() => this.#close());
+  }
+
+  keep(): void {
+    this.open?.shard.cancelMove();
+  }
+
   /** Commits what the shard has accepted, and releases it. */
   close(): void {
     const { open } = this;
@@ -91,6 +101,7 @@ export class ShardSlot {
 
   #giveUp(): void {
     this.isClosing = true;
+    this.#open?.shard.cancelMove();
     this.#unwanted.abort();
   }
 

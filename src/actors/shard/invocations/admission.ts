@@ -32,6 +32,7 @@ export class Admission implements Isolated, SlotHolder {
   readonly suspicion: Suspicion | null;
   readonly #context: ShardContext;
   readonly #port: AdmissionPort;
+  readonly #actorId: string;
   readonly #incarnation: string;
   /** Whether the invocation has run before, on a host that did not see it end. */
   readonly #isRestart: boolean;
@@ -44,10 +45,13 @@ export class Admission implements Isolated, SlotHolder {
     const { host } = context;
     this.#context = context;
     this.#port = port;
+    this.#actorId = record.id;
     this.#incarnation = record.incarnation;
     this.#isRestart = host.interruptionsMax !== Infinity && retryOf(record, port.serial)?.interruptions !== undefined;
     this.#isMarked = isMarkedBy(record, port.serial, host);
-    this.suspicion = this.#isRestart ? suspicionOf(interruptionsOf(record, port.serial, host), host) : null;
+    const crashes = this.#isRestart ? interruptionsOf(record, port.serial, host) : null;
+    this.suspicion = crashes === null || host.trusted.has(record, port.serial) ? null : suspicionOf(crashes, host);
+    if (crashes !== null && crashes.hosts.length > 0) context.windDown.probationStarted(this); // AW2
   }
 
   request(): void {
@@ -59,7 +63,9 @@ export class Admission implements Isolated, SlotHolder {
   }
 
   granted(): void {
-    if (this.#context.host.isolation.enter(this)) this.admit(null);
+    const { isolation } = this.#context.host;
+    if (this.suspicion !== null && isolation.isOpen) this.#warnOfIsolation();
+    if (isolation.enter(this)) this.admit(null);
     else this.#unmark();
   }
 
@@ -78,7 +84,8 @@ export class Admission implements Isolated, SlotHolder {
   /** With `keepsSlot`, call `releaseSlot` later. */
   release({ keepsSlot = false } = {}): void {
     const { host, windDown, clock } = this.#context;
-    if (this.#state === "started" && this.#port.isPromise) windDown.promiseEnded();
+    if (this.#state === "started" && this.#port.isPromise) windDown.promiseEnded(this);
+    windDown.probationEnded(this);
     this.#state = "released";
     this.#leaveGate?.();
     if (this.#healthy !== undefined) clock.clearTimeout(this.#healthy);
@@ -106,11 +113,24 @@ export class Admission implements Isolated, SlotHolder {
     if (this.#isTooLate) return this.release();
     const { host, windDown, clock } = this.#context;
     this.#state = "started";
-    if (this.#port.isPromise) windDown.promiseStarted();
-    if (this.#isRestart) this.#healthy = clock.setTimeout(() => this.#amend(() => null), HEALTHY_MS);
+    if (this.#port.isPromise) windDown.promiseStarted(this);
+    if (this.#isRestart) this.#healthy = clock.setTimeout(() => this.#clearMarks(), HEALTHY_MS);
     const start = (): void => runDetached(() => this.#port.start());
     if (host.gate === undefined) start();
     else host.gate.run(start);
+  }
+
+  #clearMarks(): void {
+    this.#amend(
+      () => null,
+      () => this.#context.windDown.probationEnded(this),
+    );
+  }
+
+  #warnOfIsolation(): void {
+    const { logger, kind } = this.#context;
+    const text = `several processes have died during invocations of ${kind.name}; to find the cause, these now run in turns, and new invocations wait`;
+    logger.warn({ event: "actors.isolating", kind: kind.name, id: this.#actorId }, text);
   }
 
   /** A crash must not count against an invocation that only waits. */

@@ -24,8 +24,9 @@ export function withRestartsMarked(context: ShardContext, record: ActorRecord): 
   for (const invocation of record.invocations.filter(({ serial }) => isInvoked(record, serial))) {
     if (handoffOf(record, invocation.serial) !== undefined) continue;
     const before = interruptionsOf(record, invocation.serial, host);
-    if (isCulprit(before, host)) return pausedFor(context, record, invocation, before);
-    if (suspicionOf(before, host) === null)
+    const isTrusted = host.trusted.has(record, invocation.serial);
+    if (!isTrusted && isCulprit(before, host)) return pausedFor(context, record, invocation, before);
+    if (isTrusted || suspicionOf(before, host) === null)
       next = withMarks(context, next, invocation.serial, marked(before, host, null));
   }
   return next;

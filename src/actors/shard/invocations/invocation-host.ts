@@ -5,6 +5,7 @@ import type { WorkGate } from "../../../tree/node/core/replica-life.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
 import { Isolation } from "./isolation.js";
 import { PromiseSlots } from "./promise-slots.js";
+import { TrustedInvocations } from "./trusted-invocations.js";
 
 /** The node of a host. */
 export interface HostLife {
@@ -19,6 +20,7 @@ export interface InvocationHost extends Marker {
   readonly life: HostLife;
   /** Shared by all kinds of the node. */
   readonly isolation: Isolation;
+  readonly trusted: TrustedInvocations;
   /** Null without `promisesMax`. */
   readonly slots: PromiseSlots | null;
   /** Holds invocations back while a replica starts. Other nodes have none. */
@@ -38,5 +40,6 @@ export function invocationHost({ settings }: ActorKind, clock: Clock, life: Host
   const isolation = isolations.get(life) ?? new Isolation(clock);
   isolations.set(life, isolation);
   const slots = promisesMax === Infinity ? null : new PromiseSlots(clock, promisesMax);
-  return { host: life.boot, interruptionsMax, isOnFolder: onFolder.has(life), life, isolation, slots };
+  const trusted = new TrustedInvocations();
+  return { host: life.boot, interruptionsMax, isOnFolder: onFolder.has(life), life, isolation, trusted, slots };
 }

@@ -117,8 +117,10 @@ export class Invocations {
 
   /** Stops the invocations that a later owner of this record would start again. */
   interrupt(record: ActorRecord | null): void {
-    for (const serial of this.#runs.keys()) {
-      if (record !== null && isActive(record, serial)) this.stop(serial, "ACTOR_MOVED");
+    for (const [serial, { started, admission }] of this.#runs) {
+      if (record === null || !isActive(record, serial)) continue;
+      if (started !== undefined && admission.suspicion === null) this.#context.host.trusted.add(record, serial);
+      this.stop(serial, "ACTOR_MOVED");
     }
   }
 

@@ -49,11 +49,11 @@ export class Isolation {
   /** Returns true if the invocation may start at once. Otherwise `admit` is called later. */
   enter(entrant: Isolated): boolean {
     const { suspicion } = entrant;
-    if (suspicion === null && this.#isOpen) {
+    if (suspicion === null && this.isOpen) {
       this.#track(entrant);
       return true;
     }
-    if (this.#isOpen) this.#gatheredMs = this.#clock.now() + GATHER_MS;
+    if (this.isOpen) this.#gatheredMs = this.#clock.now() + GATHER_MS;
     if (suspicion === null) this.#waiting.add(entrant);
     else this.#suspects.set(entrant, suspicion);
     this.#reviewSoon();
@@ -63,14 +63,15 @@ export class Isolation {
   leave(entrant: Isolated): void {
     this.#running.delete(entrant);
     this.#survivors.delete(entrant);
-    if (this.#isOpen) return;
+    if (this.isOpen) return;
     this.#waiting.delete(entrant);
     this.#suspects.delete(entrant);
     this.#turn?.members.delete(entrant);
     this.#reviewSoon();
   }
 
-  get #isOpen(): boolean {
+  /** Whether no suspect runs or waits, so that ordinary invocations start at once. */
+  get isOpen(): boolean {
     return this.#turn === null && this.#suspects.size === 0 && this.#waiting.size === 0;
   }
 
