@@ -4,7 +4,7 @@ import { createMachine, fromCallback, fromPromise } from "xstate";
 import { actorKind, actors, attemptOf } from "../../../src/actors.js";
 import { nodeOf } from "../../../src/index.js";
 import { recorder } from "../../app/shop.js";
-import { Cluster, range } from "./kit.js";
+import { Cluster, range, SHARDS } from "./kit.js";
 
 const FINISH_MS = 30_000;
 /** Enough for several actors in each shard. */
@@ -89,7 +89,7 @@ function feeds() {
   };
   const handle = actors(cluster.root).of(kind);
   const isolations = (): unknown[] => log.warnings.filter(({ event }) => event === "actors.isolating");
-  return { cluster, world, hostOf, killed, start, handle, isolations };
+  return { cluster, world, hostOf, killed, start, handle, log, isolations };
 }
 
 describe("a crash loop", () => {
@@ -119,6 +119,7 @@ describe("a crash loop", () => {
   it("ends if an invocation causes it, although its shard would move back before each crash", async () => {
     const { cluster, world, killed, start, handle, isolations } = feeds();
     for (const name of ["a", "b"]) await start(name);
+    await world.run(5_000);
     await cluster.settle(handle.create("poison"));
     let crashes = 0;
     while (crashes < 10 && (await world.until(() => killed.length > 0, { withinMs: 90_000 }))) {
@@ -130,4 +131,19 @@ describe("a crash loop", () => {
     expect(crashes).toBe(6);
     expect(isolations()).toContainEqual(expect.objectContaining({ kind: "feed", id: "poison" }));
   });
+});
+
+it.for([
+  ["is no news just after two hosts have started", 1_000, []],
+  ["is a warning later", 60_000, ["actors.shardLost"]],
+] as const)("a claim that another one overtakes %s", async ([, afterMs, expected]) => {
+  const { cluster, world, start, log } = feeds();
+  for (const name of ["a", "b"]) await start(name);
+  await world.run(afterMs);
+  const store = await cluster.state.open("feed");
+  const late = await store.claim(SHARDS - 1, { signal: new AbortController().signal });
+  await late.release();
+  await world.run(2_000);
+  expect(log.warnings.map(({ event }) => event)).toEqual(expected);
+  expect(cluster.shares("a", "b")).toEqual([4, 4]);
 });

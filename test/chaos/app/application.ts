@@ -122,7 +122,13 @@ export function hostedBy(host: Host, { valueBytesMax, everyMs }: Release): Parti
   if (CAN_ENQUEUE) journal.write({ type: "enqueues" });
   return {
     ...declareSingleton(journal),
-    actors: [account, ledger, purchase, ...(plan.hosts === undefined ? [] : [sensor]), ...(plan.isCloud === true ? [subscriber, lookup] : [])],
+    actors: [
+      account,
+      ledger,
+      purchase,
+      ...(plan.hosts === undefined ? [] : [sensor]),
+      ...(plan.isCloud === true ? [subscriber, lookup] : []),
+    ],
     tasks: handlersOf(host, executions),
     workflows: { definitions: [order, shipping, checkout, ping], executors: executorsOf(host, executions) },
     schedules: { [TICK]: { everyMs, task: { type: TICK } } },

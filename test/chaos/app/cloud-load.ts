@@ -25,7 +25,9 @@ const CALLS: Readonly<Record<Service, (caller: Caller) => Promise<unknown>>> = {
     await app.tasks.result(id, WAIT);
   },
   actors: ({ app }) =>
-    Promise.all(SUBSCRIBERS.map((id) => app.actors.of(subscriber).send(id, { type: "count" }, { ...WAIT, create: {} }))),
+    Promise.all(
+      SUBSCRIBERS.map((id) => app.actors.of(subscriber).send(id, { type: "count" }, { ...WAIT, create: {} })),
+    ),
   invocation: async (caller) => {
     const lookups = caller.app.actors.of(lookup);
     const id = caller.nextId("lookup");

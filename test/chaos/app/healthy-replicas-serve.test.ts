@@ -29,7 +29,8 @@ function failsFor(forMs: number): Duration {
   return (sinceMs) => (sinceMs < forMs ? null : USUAL_MS);
 }
 
-const logged = (event: string, replica = "r1"): AppRecord => at(15_000, { type: "logged", event, message: "" }, replica);
+const logged = (event: string, replica = "r1"): AppRecord =>
+  at(15_000, { type: "logged", event, message: "" }, replica);
 const wrote = (atMs: number, token: number): AppRecord => at(atMs, { type: "singletonWrote", generation: 1, token });
 
 function problemsIn(records: readonly AppRecord[]): string[] | undefined {
@@ -42,7 +43,11 @@ it.for<[string, AppRecord[], AppRecord[]]>([
     during("rejectedLogins", { actors: failsFor(8_000) }),
     during("rejectedLogins", { actors: failsFor(10_000) }),
   ],
-  ["no service in time: task", during("slowCommits", { task: () => 8_000 }), during("slowCommits", { task: () => 10_000 })],
+  [
+    "no service in time: task",
+    during("slowCommits", { task: () => 8_000 }),
+    during("slowCommits", { task: () => 10_000 }),
+  ],
   [
     "tasks stayed slow",
     during("laggingRoot", { task: (sinceMs) => (sinceMs < 9_000 ? 5_000 : 400) }),

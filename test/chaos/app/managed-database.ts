@@ -81,7 +81,9 @@ export class ManagedDatabase implements AsyncDisposable {
     const args = ["-h", "127.0.0.1", "-p", `${link.port}`, "-U", "test", "-D", folder, "--synchronous", "--no-loop"];
     const receiver = spawn(join(await findPostgres(), "pg_receivewal"), args, { stdio: "ignore" });
     try {
-      while ((await queryOnce(this.#server, "select from pg_stat_replication where state = 'streaming'")).length === 0) {
+      while (
+        (await queryOnce(this.#server, "select from pg_stat_replication where state = 'streaming'")).length === 0
+      ) {
         if (receiver.exitCode !== null) throw new Error("the synchronous standby did not start");
         await sleep(POLL_MS);
       }

@@ -73,7 +73,9 @@ export async function runAppChaos(options: AppChaosOptions): Promise<string> {
     programs,
     plan,
     addressFor: (replica) =>
-      storage instanceof Database && !measuresWaits(plan) ? storage.addressFor(replica) : (storage?.address ?? "jetstream"),
+      storage instanceof Database && !measuresWaits(plan)
+        ? storage.addressFor(replica)
+        : (storage?.address ?? "jetstream"),
     network,
     folder,
     random,

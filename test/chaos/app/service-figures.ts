@@ -42,7 +42,8 @@ function measure(history: History, start: RecordOf<"observing">, endMs: number):
   const span: Span = [start.atMs, endMs];
   const isDuring = ({ atMs }: AppRecord): boolean => includes(span, atMs);
   const isHealthy = ({ process }: AppRecord): boolean => start.healthy.includes(process);
-  const logged = (name: string): AppRecord[] => history.of("logged").filter((each) => each.event === name && isDuring(each));
+  const logged = (name: string): AppRecord[] =>
+    history.of("logged").filter((each) => each.event === name && isDuring(each));
   const callsOf = (service: Service): Call[] => history.of("timed").filter((call) => call.service === service);
   const waitOf = (service: Service): Span =>
     longest(start.healthy.flatMap((replica) => waitsIn(span, callsOf(service), replica)));

@@ -318,12 +318,14 @@ export class ShardKeeper {
 
   #claim(shard: number): void {
     const { runtime, store } = this.#port;
+    let openedAtMs = -Infinity;
     const slot = new ShardSlot(shard, {
       store,
       clock: runtime.core.options.clock,
       start: (claim) => this.#port.start(claim),
       letsPromisesFinish: () => this.#port.letsPromisesFinish(),
       opened: (claim) => {
+        openedAtMs = runtime.core.now();
         this.#storage.opened(claim);
         this.refresh();
       },
@@ -334,18 +336,18 @@ export class ShardKeeper {
     });
     this.#storage.claiming(shard);
     this.slots.set(shard, slot);
-    void slot.ended.then((end) => this.#ended(shard, end));
+    void slot.ended.then((end) => this.#ended(shard, end, openedAtMs));
   }
 
-  #ended(shard: number, end: ShardEnd): void {
+  #ended(shard: number, end: ShardEnd, openedAtMs: number): void {
     this.slots.delete(shard);
     this.#hasLostShard ||= end.cause !== "closed";
-    if (end.cause === "fenced" || end.cause === "failed") this.#noteSetback(shard, end);
+    if (end.cause === "fenced" || end.cause === "failed") this.#noteSetback(shard, end, openedAtMs);
     else this.#setbacks.delete(shard);
     this.refresh();
   }
 
-  #noteSetback(shard: number, end: ShardEnd): void {
+  #noteSetback(shard: number, end: ShardEnd, openedAtMs: number): void {
     const { core } = this.#port.runtime;
     const { kind } = this.#port.store;
     const atMs = core.now();
@@ -356,7 +358,10 @@ export class ShardKeeper {
     const fields = { event: "actors.shardLost", path: core.path, kind, shard, cause: end.cause };
     const text = `shard ${shard} of ${kind} has stopped: ${end.reason}`;
     const isReported = atMs - (this.#warnedAtMs.get(end.cause) ?? -Infinity) < this.#port.leaseMs;
-    if (isRepeated || isReported) return core.log.debug(fields, text);
+    // A claim in flight is in no report yet, so hosts that start together may both claim a shard.
+    const isNew = atMs - openedAtMs < this.#port.leaseMs;
+    const hasLostRace = end.cause === "fenced" && isNew && this.membership.others.length > 0;
+    if (isRepeated || isReported || hasLostRace) return core.log.debug(fields, text);
     this.#warnedAtMs.set(end.cause, atMs);
     core.log.warn(fields, text);
   }
