@@ -128,7 +128,8 @@ describe("a crash loop", () => {
       await start(killed.pop() as string);
     }
     expect(await cluster.settle(handle.get("poison"))).toMatchObject({ status: "paused" });
-    expect(crashes).toBe(6);
+    // Three crashes make it a suspect, and its fourth turn is the first that lasts 30 seconds.
+    expect(crashes).toBe(7);
     expect(isolations()).toContainEqual(expect.objectContaining({ kind: "feed", id: "poison" }));
   });
 });
