@@ -74,6 +74,11 @@ it.for<[string, AppRecord[], AppRecord[]]>([
     during("silentFailover", { store: failsFor(2_000), run: failsFor(8_000) }),
   ],
   [
+    "a service returned long after the store",
+    during("silentFailover", { store: failsFor(5_000), run: (sinceMs) => (sinceMs === 0 ? 6_000 : USUAL_MS) }),
+    during("silentFailover", { store: failsFor(5_000), run: (sinceMs) => (sinceMs === 0 ? 30_000 : USUAL_MS) }),
+  ],
+  [
     "invocations were held up",
     during("crashLoop", { invocation: failsFor(5_000) }, logged("actors.isolating", "r2")),
     during("crashLoop", { invocation: () => 5_000 }),

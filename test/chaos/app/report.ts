@@ -45,6 +45,7 @@ function describeService(figures: ServiceFigures): string {
   const waits = Object.entries(waitsMs).map(([service, waitMs]) => `${service} ${seconds(waitMs)}`);
   const parts = [
     `longest wait ${seconds(Math.max(...Object.values(waitsMs)))} s (${waits.join(", ")})`,
+    `${figures.failedCalls} failed calls`,
     `${rootChanges} changes of the root`,
     `${locksLost} locks and ${singletonsLost} singletons lost`,
   ];

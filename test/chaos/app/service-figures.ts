@@ -1,5 +1,5 @@
 /** Measures how the healthy replicas served during each fault of a run with `--cloud`. */
-import { lengthOf, type Span } from "./calm.js";
+import { lengthOf, overlaps, type Span } from "./calm.js";
 import type { History } from "./history.js";
 import { type AppRecord, type RecordOf, type Service, SERVICES } from "./records.js";
 
@@ -13,8 +13,9 @@ export interface ServiceFigures {
   readonly lengthMs: number;
   /** The longest time from a call of a healthy replica until that call, or a later one, had succeeded. */
   readonly waitsMs: Readonly<Record<Service, number>>;
-  /** How much later than the store's the longest wait of actors, tasks or runs has ended. */
+  /** How long after the store's return all services had returned, and all calls from before it had ended. */
   readonly behindStoreMs: number;
+  readonly failedCalls: number;
   /** The median task of the aftermath, and that of the run's calm times. Null without such tasks. */
   readonly taskMs: number | null;
   readonly usualTaskMs: number | null;
@@ -53,13 +54,17 @@ function measure(history: History, start: RecordOf<"observing">, endMs: number):
       .filter((call) => isHealthy(call) && includes(aftermath, call.calledMs))
       .map(durationOf);
   const usualTasks = callsOf("task").filter(({ calledMs, atMs }) => history.calm.covers([calledMs, atMs]));
-  const slowest = longest(SERVICES.map(waitOf));
+  const calls = history.of("timed").filter((call) => isHealthy(call) && overlaps(span, [call.calledMs, call.atMs]));
+  const [, storeBackMs] = waitOf("store");
+  const [, allBackMs] = longest(SERVICES.map(waitOf));
+  const heldUntilMs = calls.filter(({ calledMs }) => calledMs < storeBackMs).map(({ atMs }) => atMs);
   return {
     what: history.of("fault").findLast(({ atMs }) => atMs <= start.atMs)?.what ?? "",
     start,
     lengthMs: lengthOf(span),
     waitsMs: Object.fromEntries(SERVICES.map((each) => [each, lengthOf(waitOf(each))])) as Record<Service, number>,
-    behindStoreMs: Math.max(0, slowest[1] - waitOf("store")[1]),
+    behindStoreMs: Math.max(storeBackMs, allBackMs, ...heldUntilMs) - storeBackMs,
+    failedCalls: calls.filter(({ error }) => error !== null).length,
     taskMs: median(lateDurationsOf("task")),
     usualTaskMs: median(usualTasks.map(durationOf)),
     invocationMs: Math.max(0, ...lateDurationsOf("invocation")),
