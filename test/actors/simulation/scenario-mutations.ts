@@ -106,8 +106,8 @@ export const SCENARIO_BUGS: readonly Bug[] = [
     "stop-is-failure",
     "a call that an orderly stop rejects fails its invocation",
     `${SHARD}/invocations/invocations.ts`,
-    "life.isOver || (life.isLeaving &&",
-    "false && (life.isLeaving &&",
+    "if (this.#isDueToStop(report))",
+    "if (false)",
     { file: `${CLUSTER}/hosting/kind-host.ts`, find: "open?.shard.stopInvocations()", replace: "void open" },
   ],
   [
