@@ -114,8 +114,8 @@ export const SCENARIO_BUGS: readonly Bug[] = [
     "move-is-cancel",
     "a move aborts a promise as if its state was left",
     `${SHARD}/invocations/invocations.ts`,
-    'isActive(record, serial)) this.stop(serial, "ACTOR_MOVED")',
-    'isActive(record, serial)) this.stop(serial, "STATE_EXITED")',
+    'trusted.add(record, serial);\n      this.stop(serial, "ACTOR_MOVED")',
+    'trusted.add(record, serial);\n      this.stop(serial, "STATE_EXITED")',
   ],
   [
     "no-time-to-finish",
