@@ -73,8 +73,9 @@ export class HeldLease {
 }
 
 /**
- * How long one attempt to renew a lease may take, given the timeout of other calls. In a slow log, an answer takes two
- * commits of up to a fifth of the lease each. An attempt either waits for both, or leaves its repetition the time to.
+ * How long one attempt to renew a lease may take before it is repeated, given the timeout of other calls. In a slow log, an
+ * answer takes two commits of up to a fifth of the lease each. An attempt either waits for both, or leaves its repetition
+ * the time to.
  */
 export function renewalTimeoutMs(leaseMs: number, usualMs: number): number {
   return usualMs <= leaseMs / 5 ? leaseMs / 5 : Math.max(usualMs, 0.45 * leaseMs);

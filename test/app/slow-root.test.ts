@@ -1,5 +1,7 @@
 /** A root whose storage or event loop is slow, and what the log says about it. In virtual time. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { sleep } from "../../src/base/async/sleep.js";
+import { HeldTerm } from "../../src/log/term.js";
 import { findings } from "../support/findings.js";
 import { Fleet, type Process, runTasks } from "./fleet.js";
 
@@ -20,6 +22,15 @@ async function lag(fleet: Fleet, forMs: number, isBusy: (process: Process) => bo
     for (const { host } of fleet.processes.filter(isBusy)) host.pause(300);
     await fleet.world.run(302);
   }
+}
+
+/** A real root needs many iterations of its event loop for one answer, and a simulated one does not. */
+function delayAnswers({ world }: Fleet, delayMs: number): void {
+  const decide = Reflect.get(HeldTerm.prototype, "decide");
+  const spy = vi.spyOn(HeldTerm.prototype, "decide").mockImplementation(function (this: HeldTerm, decision) {
+    return decide.call(this, decision).finally(() => sleep(world.clock, delayMs, new AbortController().signal));
+  });
+  onTestFinished(() => spy.mockRestore());
 }
 
 describe("commits of 1.9 s", () => {
@@ -62,6 +73,13 @@ describe("a lagging root", () => {
     await lag(fleet, 25_000, ({ host }) => host !== spare.host);
     expect([spare.app.isRoot, fleet.roots.length, held()]).toEqual([true, 2, 3]);
     expect(appWarnings(fleet)).toEqual(["app.rootLagging", "app.resigned"]);
+  });
+
+  it.each([1, 2, 3])("costs no lease if its answers suddenly take five seconds (seed %i)", async (seed) => {
+    const { fleet, held } = await startWithLocks(seed);
+    delayAnswers(fleet, 5_000);
+    await fleet.world.run(30_000);
+    expect([held(), fleet.roots.length]).toEqual([3, 1]);
   });
 
   it("blames no user code if its resignation commits late", async () => {

@@ -25,7 +25,7 @@ export interface Answered<Answer> {
   readonly isRepeated: boolean;
 }
 
-export interface HostCallOptions {
+export interface HostCallOptions<Answer> {
   /** Ends the attempts; the call then rejects with the signal's reason. */
   readonly signal: AbortSignal;
   readonly urgent?: boolean;
@@ -33,8 +33,8 @@ export interface HostCallOptions {
   readonly isLast?: boolean;
   /** The longest pause between two attempts, in milliseconds. @default 1_000 */
   readonly pauseMaxMs?: number;
-  /** Whether the call renews the lease. @default false */
-  readonly isRenewal?: boolean;
+  /** Marks a renewal of the lease. It receives the answers to overdue attempts, until the signal aborts. */
+  readonly onLateRenewal?: (answer: Answer, sentMs: number) => void;
 }
 
 /** How long one attempt may take, milliseconds. */
@@ -83,15 +83,23 @@ export class HostCalls {
   async untilAnswered<Input, Output>(
     operation: Callable<Input, Output>,
     input: () => Given<Input>,
-    { signal, urgent = false, isLast = false, pauseMaxMs = 1_000, isRenewal = false }: HostCallOptions,
+    {
+      signal,
+      urgent = false,
+      isLast = false,
+      pauseMaxMs = 1_000,
+      onLateRenewal,
+    }: HostCallOptions<Exclude<Output, Unsure>>,
   ): Promise<Answered<Exclude<Output, Unsure>>> {
     let pauses = 0;
     for (let failures = 0; ; failures++) {
       signal.throwIfAborted();
       const sentMs = this.#node.clock.now();
-      const timeoutMs = isRenewal ? renewalTimeoutMs(this.grantedLeaseMs, this.#attemptMs) : this.#attemptMs;
+      const timeoutMs = onLateRenewal ? Math.max(this.grantedLeaseMs, this.#attemptMs) : this.#attemptMs;
       const options = { idempotent: true, onOverload: "wait", signal, urgent, timeoutMs } as const;
-      const answer = await this.#ask(operation, input(), options).catch((error: unknown) => {
+      const asking = this.#ask(operation, input(), options);
+      const attempt = onLateRenewal ? this.#untilOverdue(asking, (late) => onLateRenewal(late, sentMs)) : asking;
+      const answer = await attempt.catch((error: unknown) => {
         signal.throwIfAborted();
         if (isLast && (codeOf(error) === "DRAINING" || this.#node.path === this.#host)) throw error;
         return this.#unlessHopeless(error);
@@ -102,6 +110,25 @@ export class HostCalls {
       const hasNewSession = await this.#pause(exponentialDelayMs(20, pauseMaxMs, pauses), signal);
       pauses = hasNewSession ? 0 : pauses + 1;
     }
+  }
+
+  /** An overdue renewal may be lost, so it is repeated. But a lagging root answers it before the repetition. */
+  #untilOverdue<Output>(
+    renewal: Promise<Output>,
+    onLate: (answer: Exclude<Output, Unsure>) => void,
+  ): Promise<Output | Unsure> {
+    const { clock } = this.#node;
+    const passOn = (answer: Output): void => {
+      if (!isUnsure(answer)) onLate(answer as Exclude<Output, Unsure>);
+    };
+    return new Promise((resolve, reject) => {
+      const repeat = (): void => {
+        resolve({ status: "unsure" });
+        void renewal.then(passOn, () => {});
+      };
+      const timer = clock.setTimeout(repeat, renewalTimeoutMs(this.grantedLeaseMs, this.#attemptMs));
+      void renewal.then(resolve, reject).finally(() => clock.clearTimeout(timer));
+    });
   }
 
   /**

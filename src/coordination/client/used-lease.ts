@@ -16,7 +16,7 @@ import { lastCallOf } from "../../tree/node/core/hooks.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import { Alarm } from "../../base/time/alarm.js";
-import type { Asked, Gone, Opened, Outcome, Proposal } from "../host/host-contract.js";
+import type { Asked, Gone, Opened, Outcome, Proposal, Renewed } from "../host/host-contract.js";
 import type { FlowWindow } from "./flow-window.js";
 import type { HostCalls } from "./host-calls.js";
 import { Proposals, type ProposeOptions, type Sent } from "./proposals.js";
@@ -245,21 +245,29 @@ export class UsedLease {
 
   async #renew(): Promise<void> {
     this.#isRenewing = true;
+    const attempts = new AbortController();
+    const forgetLease = onAbort(this.#over.signal, () => attempts.abort(this.#over.signal.reason));
     try {
       const { calls } = this.#port;
       const renewal = () => ({ lease: this.name, told: this.#told, seen: this.#seen, wantedMs: calls.leaseMs });
-      const options = { signal: this.#over.signal, urgent: true, pauseMaxMs: RENEWAL_PAUSE_MAX_MS, isRenewal: true };
+      const onLateRenewal = this.#renewed.bind(this);
+      const options = { signal: attempts.signal, urgent: true, pauseMaxMs: RENEWAL_PAUSE_MAX_MS, onLateRenewal };
       const { answer, sentMs } = await calls.untilAnswered(calls.contract.renew, renewal, options);
-      this.#answered(answer, sentMs);
-      if (answer.status === "renewed") {
-        this.#held.lengthened(answer.leaseMs);
-        this.tell(answer.notices);
-      }
+      this.#renewed(answer, sentMs);
     } catch (error) {
       if (!this.#over.signal.aborted) this.end(`it could not be renewed: ${String(error)}`);
     }
+    forgetLease();
+    attempts.abort();
     this.#isRenewing = false;
     if (this.#state !== "lost") this.#alarm.coverUntil(this.#held.renewAtMs);
+  }
+
+  #renewed(answer: Renewed | Gone, sentMs: number): void {
+    this.#answered(answer, sentMs);
+    if (answer.status !== "renewed") return;
+    this.#held.lengthened(answer.leaseMs);
+    this.tell(answer.notices);
   }
 
   #look(nowMs: number, why = "its host has not answered for a whole lease"): void {
