@@ -106,5 +106,5 @@ it.each([
 
 it("rejects a server that it cannot close", async () => {
   await using app = await startApp({ name: "shop", storage: "memory" });
-  expect(() => stopOnSignals(app, { server: { close() {} } as never })).toThrow(/^server must be/);
+  expect(() => stopOnSignals(app, { server: { close() {} } })).toThrow(/^server must be/);
 });

@@ -89,8 +89,7 @@ export class LogRun {
     const canLose = this.#random() < 0.4;
     while (this.#clock.now() < faultsMs && this.#broken === null) {
       this.#harm(canLose);
-      if (this.#hasSlowCommits && this.#random() < 0.15)
-        this.#note(this.#server.slowDown(this.#random() * 30_000));
+      if (this.#hasSlowCommits && this.#random() < 0.15) this.#note(this.#server.slowDown(this.#random() * 30_000));
       await this.#watch(this.#random() * 8_000);
     }
     this.#restart(
