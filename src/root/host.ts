@@ -336,12 +336,12 @@ export class Host {
   }
 
   #propose(proposed: Proposed, proposal: Proposal, caller: string | null): Promise<Outcome | Gone> {
-    const [, service, bytes] = proposal;
+    const [number, service, bytes] = proposal;
     if (service !== "tasks" || this.#feeder === null)
       return this.#decide(this.#guarded(this.#decisions.propose(proposed, proposal, caller)));
     const request = decodePayload(bytes, "request") as TaskRequest;
     const propose = this.#guarded(this.#decisions.propose(proposed, proposal, caller, request));
-    return this.#feeder.withRows(request, proposed.lease, (withRows) => this.#decide(withRows(propose)));
+    return this.#feeder.withRows(request, proposed.lease, (withRows) => this.#decide(withRows(propose)), number);
   }
 
   /** Lets the machines know when the root's memory is full. */

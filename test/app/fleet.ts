@@ -5,6 +5,7 @@ import { resolveAppOptions } from "../../src/app/options.js";
 import { Replica } from "../../src/app/replica.js";
 import type { RootVotes } from "../../src/app/root-votes.js";
 import { memoryActors } from "../../src/actors/state/memory.js";
+import type { TaskBacklog } from "../../src/tasks/backlog/table.js";
 import { sleep } from "../../src/base/async/sleep.js";
 import type { Log } from "../../src/log/log.js";
 import { type SimulatedHost, SimulatedWorld } from "../../src/testing/index.js";
@@ -62,6 +63,8 @@ export class Fleet {
   readonly evidence = new Map<SimulatedHost, Suspect["evidence"]>();
   lookups = 0;
   isStorageDown = false;
+  /** For the replicas that start later. */
+  backlog: TaskBacklog | undefined;
   readonly #server: SimulatedServer;
   readonly actors = memoryActors({ shards: 8 });
 
@@ -106,6 +109,7 @@ export class Fleet {
       log: { ...(readMs === 0 ? log : slowToRead(log, host, readMs)), recordBytesMax: 1_048_576 },
       actors: this.actors,
       workflows: undefined,
+      ...(this.backlog && { backlog: this.backlog }),
       standbys: {
         get isSpare(): boolean {
           return spares.has(host);

@@ -38,12 +38,13 @@ export function lookupOf(board: Board, request: TaskRequest, lease: string, isBe
     heads: [],
     needsInbox: false,
     needsCounts: false,
+    needsFlush: isBehind || isOutboxFull(board),
     followsInbox,
     serialKeys,
   };
   const ownIds = `${Number(lease).toString(36)}.`;
   for (const each of requests) addNeeds(board, each, ownIds, lookup);
-  const mustWait = followsInbox || ((isBehind || isOutboxFull(board)) && creations.length > 0);
+  const mustWait = followsInbox || (lookup.needsFlush && creations.length > 0);
   return mustWait || lookup.needsInbox || lookup.ids.length + lookup.keys.length > 0 ? lookup : null;
 }
 

@@ -227,6 +227,8 @@ export interface Lookup {
   needsInbox: boolean;
   /** The answer counts the ended tasks. */
   needsCounts: boolean;
+  /** The table is far behind, so the request waits for a write. */
+  readonly needsFlush: boolean;
   /** The request creates a task of a sequence, which comes after all that were committed before it (TK14). */
   followsInbox: boolean;
   /** The keys of those tasks' limits of 1. */

@@ -9,6 +9,8 @@ export interface GroupCommitOptions<Item, Outcome> {
   readonly shareOf: (item: Item) => number;
   /** One outcome for each. */
   readonly write: (items: readonly Item[]) => Promise<readonly Outcome[]>;
+  /** Delays each transaction, which then also takes the writes that have arrived meanwhile. It needs `lanes: 1`. */
+  readonly inTurn?: (transact: () => Promise<void>) => Promise<void>;
 }
 
 interface Waiting<Item, Outcome> extends Settlers<Outcome> {
@@ -31,16 +33,22 @@ export class GroupCommit<Item, Outcome> {
   }
 
   #flush(): void {
-    const { lanes, shareOf } = this.#options;
+    const { lanes, inTurn } = this.#options;
     while (this.#busy < lanes && this.#waiting.length > 0) {
-      let share = 0;
-      const beyond = this.#waiting.findIndex(({ item }, place) => (share += shareOf(item)) > 1 && place > 0);
-      void this.#write(this.#waiting.splice(0, beyond < 0 ? Infinity : beyond));
+      this.#busy += 1;
+      void (inTurn === undefined ? this.#write() : inTurn(() => this.#write()));
     }
   }
 
-  async #write(group: readonly Waiting<Item, Outcome>[]): Promise<void> {
-    this.#busy += 1;
+  #takeGroup(): readonly Waiting<Item, Outcome>[] {
+    const { shareOf } = this.#options;
+    let share = 0;
+    const beyond = this.#waiting.findIndex(({ item }, place) => (share += shareOf(item)) > 1 && place > 0);
+    return this.#waiting.splice(0, beyond < 0 ? Infinity : beyond);
+  }
+
+  async #write(): Promise<void> {
+    const group = this.#takeGroup();
     try {
       const outcomes = await this.#options.write(group.map(({ item }) => item));
       for (const [place, outcome] of outcomes.entries()) group[place]?.resolve(outcome);

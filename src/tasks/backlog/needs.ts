@@ -16,9 +16,11 @@ export interface Need {
   readonly isOverview: boolean;
   /** The feeder has left rows in the inbox that were committed before the request. */
   readonly skipsImport?: boolean;
+  /** The number of an inbox row that must be read first, if there is one. */
+  readonly lastInInbox?: number | null;
   /** Returns what it needs now. */
   lookUp(): Lookup | null;
-  use(loaded: LoadedRows): void;
+  readonly use: (loaded: LoadedRows) => void;
 }
 
 /** How many ids and keys one read looks for, unless a single request has more. */
@@ -32,7 +34,7 @@ export function shareOf({ first: { ids, keys, pages, endedPages, heads, needsCou
 
 export function mergedLookup(
   needs: readonly Need[],
-): Omit<Lookup, "list" | "needsInbox" | "followsInbox" | "serialKeys"> {
+): Omit<Lookup, "list" | "needsInbox" | "needsFlush" | "followsInbox" | "serialKeys"> {
   const lookups = needs.flatMap((need) => need.lookUp() ?? []);
   const heads = new Map(lookups.flatMap((each) => each.heads).map((read) => [read.lane, read]));
   return {

@@ -35,6 +35,8 @@ export interface TableWriterPort {
 const RECORD_LIMITS: RecordLimits = { cachedMax: 2_000, cachedBytesMax: 8_388_608, batchMax: 2_000 };
 /** So that the decision fits into a record of the log (TK7). */
 const EVICTED_MAX = 200;
+/** A request would rather not wait for a write that takes longer. */
+export const SLOW_WRITE_MS = 250;
 const NO_CHANGE = { rows: [], receipts: [], records: [], absent: [], deleted: [] } as const;
 
 export class TableWriter {
@@ -54,6 +56,8 @@ export class TableWriter {
   #draining: "ended" | "all" | null = null;
   /** The tasks that earlier terms have deleted. Null once the inbox was searched for duplicates. */
   #deletedEarlier: Promise<readonly Tombstone[]> | null = null;
+  /** Whether the latest write has taken longer than `SLOW_WRITE_MS`. */
+  #isSlow = false;
 
   constructor(port: TableWriterPort) {
     const { clock, table, machine, recordLimits = RECORD_LIMITS } = port;
@@ -87,6 +91,16 @@ export class TableWriter {
     if (!mayDefer) this.tracker.stopDeferring();
     if (this.#isPending()) await this.#writeOnce();
     while (this.tracker.isBehind) await this.#writeOnce();
+  }
+
+  /** For a read that can pass over the rows with receipts, and finds new rows in the outbox. */
+  flushUnlessSlow(options?: { readonly mayDefer: boolean }): Promise<void> {
+    return this.#isSlow ? this.verify() : this.flush(options);
+  }
+
+  /** Writes only if it is unknown whether the table fits the log, as at the start of a term and after a failure. */
+  async verify(): Promise<void> {
+    if (this.#position === null) await this.#writeOnce();
   }
 
   /** As `flush`. Afterwards the table also has the record of each ended task in memory, or of each task there. */
@@ -127,7 +141,8 @@ export class TableWriter {
   }
 
   async #writeOnce(): Promise<void> {
-    const { machine } = this.#port;
+    const { machine, clock } = this.#port;
+    const beganMs = clock.now();
     do {
       const known = this.#position;
       this.#position = null;
@@ -141,6 +156,7 @@ export class TableWriter {
         this.tracker.putBack(batch);
       }
     } while (this.#position === null);
+    this.#isSlow = clock.now() - beganMs > SLOW_WRITE_MS;
   }
 
   async #readPosition(): Promise<Position> {

@@ -67,8 +67,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "lookup-races",
     bug: "rows are read for a request while the feeder moves them",
     file: FEEDER,
-    find: "this.#inTurn(() => this.#serve(needs))",
-    replace: "new SerialQueue().run(() => this.#serve(needs))",
+    find: "this.#inTurn(serve)",
+    replace: "new SerialQueue().run(serve)",
   },
   {
     name: "overtakes-backlog",
