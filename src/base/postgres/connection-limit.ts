@@ -1,4 +1,9 @@
-/** Bounds how many connections of a pool the library's own work uses, so that one stays free for heartbeats. */
+/**
+ * Bounds how many connections of a pool the library's own work uses, so that one stays free for heartbeats.
+ *
+ * A free connection goes to the user that holds the fewest. Otherwise, while commits are slow, each of the backlog's
+ * reads would wait behind all the commits of actors and workflows.
+ */
 import type { Settlers } from "../async/settlers.js";
 import { propertyOf } from "../mishaps.js";
 import type { SqlPool } from "./session.js";
@@ -22,7 +27,9 @@ export function sizeOf(pool: SqlPool): number {
 
 export class ConnectionLimit {
   readonly max: number;
-  readonly #waiters = new Set<Settlers>();
+  /** By user, in the order of their turns. */
+  readonly #waiters = new Map<object, Set<Settlers>>();
+  readonly #held = new WeakMap<object, number>();
   readonly #stalled = new Set<object>();
   #taken = 0;
   #reserved = 0;
@@ -32,13 +39,15 @@ export class ConnectionLimit {
   }
 
   /** Resolves when the caller may check out a connection. Call `release` afterwards. */
-  async acquire(): Promise<void> {
-    if (this.#taken < this.#capacity) this.#taken += 1;
-    else await new Promise<void>((resolve, reject) => this.#waiters.add({ resolve, reject }));
+  async acquire(user: object = this): Promise<void> {
+    if (this.#taken < this.#capacity) return this.#count(user, 1);
+    const waiters = this.#waiters.get(user) ?? new Set();
+    this.#waiters.set(user, waiters);
+    await new Promise<void>((resolve, reject) => waiters.add({ resolve, reject }));
   }
 
-  release(): void {
-    this.#taken -= 1;
+  release(user: object = this): void {
+    this.#count(user, -1);
     this.#admit();
   }
 
@@ -63,12 +72,26 @@ export class ConnectionLimit {
   }
 
   #admit(): void {
-    for (const waiter of this.#waiters) {
-      if (this.#taken >= this.#capacity) return;
-      this.#waiters.delete(waiter);
-      this.#taken += 1;
+    while (this.#taken < this.#capacity && this.#waiters.size > 0) {
+      const [user, waiters] = [...this.#waiters].reduce((least, each) =>
+        this.#heldBy(each[0]) < this.#heldBy(least[0]) ? each : least,
+      );
+      const waiter = waiters.values().next().value as Settlers;
+      waiters.delete(waiter);
+      this.#waiters.delete(user);
+      if (waiters.size > 0) this.#waiters.set(user, waiters);
+      this.#count(user, 1);
       waiter.resolve();
     }
+  }
+
+  #heldBy(user: object): number {
+    return this.#held.get(user) ?? 0;
+  }
+
+  #count(user: object, change: 1 | -1): void {
+    this.#taken += change;
+    this.#held.set(user, this.#heldBy(user) + change);
   }
 
   get #capacity(): number {
@@ -77,7 +100,9 @@ export class ConnectionLimit {
 
   /** Fails all waiting callers, so that an outage costs them one connect timeout and not one each. */
   rejectWaiting(error: unknown): void {
-    for (const waiter of this.#waiters) waiter.reject(error);
+    for (const waiters of this.#waiters.values()) {
+      for (const waiter of waiters) waiter.reject(error);
+    }
     this.#waiters.clear();
   }
 }

@@ -333,13 +333,13 @@ export class Database {
   }
 
   async #limited<Result>(work: Work<Result>, signal?: AbortSignal): Promise<Result> {
-    await this.#limit.acquire();
+    await this.#limit.acquire(this);
     try {
       signal?.throwIfAborted();
       if (this.#limit.isStalled) throw commitsStalled(); // PG5
       return await this.#connected("work", work, signal);
     } finally {
-      this.#limit.release();
+      this.#limit.release(this);
     }
   }
 
