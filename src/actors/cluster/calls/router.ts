@@ -97,6 +97,8 @@ export class Router {
   #isLookingUp = false;
   #lookedUpAtMs = -Infinity;
   #hasLookupFailed = false;
+  /** The slowest recent answer. Under slow commits, a shorter attempt would only time out and repeat its commit. */
+  #slowest = { tookMs: 0, atMs: -Infinity };
 
   constructor(kind: string, runtime: NodeRuntime, ended: AbortSignal) {
     this.kind = kind;
@@ -220,13 +222,34 @@ export class Router {
         const answer = this.local.answer(operation, input, { signal: signal ?? this.ended, remainingMs: forever });
         return (signal === undefined ? answer : unlessAborted(answer, signal)) as Promise<Reply<Value>>;
       }
-      const timeoutMs = holdMs + exponentialDelayMs(ATTEMPT_MIN_MS, ATTEMPT_MAX_MS, route.timeouts);
+      const timeoutMs = holdMs + exponentialDelayMs(this.#firstAttemptMs, ATTEMPT_MAX_MS, route.timeouts);
       const options = signal === undefined ? { timeoutMs } : { timeoutMs, signal };
       const [name, sent] = toEnvelope(operation, input);
-      return inBackground(core, () => caller.call(path, actorOperation(this.kind, name), sent, options));
+      const reply = inBackground<Reply<Value>>(core, () =>
+        caller.call(path, actorOperation(this.kind, name), sent, options),
+      );
+      if (holdMs === 0) this.#measure(reply);
+      return reply;
     } catch (error) {
       return Promise.reject(toError(error));
     }
+  }
+
+  get #slowestMs(): number {
+    return this.clock.now() - this.#slowest.atMs < ATTEMPT_MAX_MS ? this.#slowest.tookMs : 0;
+  }
+
+  get #firstAttemptMs(): number {
+    return Math.min(Math.max(ATTEMPT_MIN_MS, Math.ceil(2 * this.#slowestMs)), ATTEMPT_MAX_MS);
+  }
+
+  #measure(reply: Promise<unknown>): void {
+    const sentMs = this.clock.now();
+    const answered = (): void => {
+      const atMs = this.clock.now();
+      if (atMs - sentMs > this.#slowestMs) this.#slowest = { tookMs: atMs - sentMs, atMs };
+    };
+    reply.then(answered, () => {});
   }
 
   /** Resolves with null if the route leads to another host before the call is answered (AR4). */
