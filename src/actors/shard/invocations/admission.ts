@@ -51,7 +51,7 @@ export class Admission implements Isolated, SlotHolder {
     this.#isMarked = isMarkedBy(record, port.serial, host);
     const crashes = this.#isRestart ? interruptionsOf(record, port.serial, host) : null;
     this.suspicion = crashes === null || host.trusted.has(record, port.serial) ? null : suspicionOf(crashes, host);
-    if (crashes !== null && crashes.hosts.length > 0) context.windDown.probationStarted(this); // AW2
+    if (crashes !== null && crashes.hosts.length > 0) context.windDown.probationStarted(this); // AWD2
   }
 
   request(): void {

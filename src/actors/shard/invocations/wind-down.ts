@@ -2,8 +2,8 @@
  * The end of one shard's invocations: first no promise starts and the running ones may finish, then nothing starts.
  * A move for balance is not urgent, so it first waits for a quiet moment, while invocations start as usual.
  *
- * AW1. Each promise gets `finishTimeoutMs`. A move holds new promises back only if that time had no quiet moment.
- * AW2. An invocation that a crash has marked is on probation until it ends or has run for `HEALTHY_MS`, and keeps its
+ * AWD1. Each promise gets `finishTimeoutMs`. A move holds new promises back only if that time had no quiet moment.
+ * AWD2. An invocation that a crash has marked is on probation until it ends or has run for `HEALTHY_MS`, and keeps its
  *      shard here. So a pod in a crash loop cannot mark it again, and one that does kill its process kills this one too.
  */
 import { HEALTHY_MS } from "../../../../machines/actors/progress.js";
@@ -96,8 +96,8 @@ export class WindDown {
   #reviewMove(): void {
     const move = this.#move;
     if (move === null) return;
-    if (move.waitsFor.has("promises") && this.#promises.size > 0) return; // AW1
-    if (move.waitsFor.has("probation") && this.#onProbation.size > 0) return; // AW2
+    if (move.waitsFor.has("promises") && this.#promises.size > 0) return; // AWD1
+    if (move.waitsFor.has("probation") && this.#onProbation.size > 0) return; // AWD2
     for (const run of move.earlier) this.#promises.delete(run);
     void this.finish(move.finishTimeoutMs).then(move.close);
   }
