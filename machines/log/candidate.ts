@@ -11,6 +11,9 @@
  * L12. A last choice claims later than any other candidate would, unless it is the named heir.
  * L13. A holder makes progress while its records come back less than `silenceMs` apart, however old they are by then.
  *      That tells a slow log from one that is down. It proves nothing about other candidates, so no answer rests on it.
+ * L14. In a slow log, every record holds up the holder's next one, so questions would cause the silence that causes more
+ *      questions. The silence therefore counts from a question that closely follows a record, and from the holder's first
+ *      repetition of one. Further repetitions do not count: a holder that cannot read must be replaced.
  */
 import { type CandidacyEvent, type CandidacyState, candidacyTable } from "./candidacy.js";
 import { Holding, type Sent } from "./holding.js";
@@ -105,6 +108,8 @@ export class Candidate<Content> {
   #waitMs: number | null = null;
   /** The place whose last record is of a writer that is certainly not sure any more. */
   #deserted: Place | null = null;
+  /** The latest place at which the holder has repeated a record. */
+  #repeated: Place | null = null;
   /** The present holder's own `silenceMs` while it is suspected, and else null. */
   #suspectSilenceMs: number | null = null;
   /** Until when a holder that was replaced on a suspicion may be sure. */
@@ -210,6 +215,7 @@ export class Candidate<Content> {
   read(record: LogRecord, nowMs: number, lagMs = 0): Reading<Content> {
     if (record.kind === "ask") return this.#readAsk(record, nowMs);
     const verdict = weigh(this.#place, record);
+    if (verdict === "void" && record.by === this.#place.holder) this.#readRepetition(nowMs);
     if (verdict !== "counts") return verdict === "odd" ? ODD : VOID;
     this.#place = follow(this.#place, record);
     this.#heardMs = nowMs;
@@ -325,6 +331,8 @@ export class Candidate<Content> {
   }
 
   #readAsk({ by }: AskRecord, nowMs: number): Reading<Content> {
+    const isStale = nowMs - this.#heardMs < (2 / 3) * this.#options.silenceMs;
+    if (isStale) this.#heardMs = nowMs; // L14
     if (by !== this.#options.id) this.#holding?.asked(); // L5
     else if (this.#state === "asking") {
       this.#move("ask.returned");
@@ -332,6 +340,12 @@ export class Candidate<Content> {
       this.#waitMs = null;
     }
     return VOID;
+  }
+
+  #readRepetition(nowMs: number): void {
+    if (this.#state !== "following" || this.#repeated === this.#place) return;
+    this.#repeated = this.#place;
+    this.#heardMs = nowMs; // L14
   }
 
   #readLead(record: LeadRecord, nowMs: number): Reading<Content> {

@@ -1,6 +1,7 @@
 /** Services under all faults, in virtual time. `npm run simulate -- --agreement --seeds 1000` runs more, `--agreement --seed N` tells what happened. */
 import { expect, it } from "vitest";
 import { runScenario, SCENARIOS } from "./scenarios/scenarios.js";
+import { slowCommits } from "./scenarios/slow-commits.js";
 import { ServicesRun } from "./services-run.js";
 
 const SEEDS = 6;
@@ -23,6 +24,10 @@ it.each(Array.from({ length: 3 * SCENARIOS.length }, (_, place) => place + 1))(
     expect((await runScenario(seed, seed)).broken).toBeNull();
   },
 );
+
+it.each([1295, 1495])("keeps a lease when slow commits make the standbys doubt the root, seed %i", async (seed) => {
+  expect((await slowCommits(seed)).broken).toBeNull();
+});
 
 it("says the same of a seed each time", async () => {
   expect(await new ServicesRun(7).run()).toEqual(await new ServicesRun(7).run());
