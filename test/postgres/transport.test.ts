@@ -155,8 +155,10 @@ describe("a user's pool", () => {
     expect((await clients.at(-1)?.query("show idle_session_timeout"))?.rows).toEqual([{ idle_session_timeout: "30s" }]);
     const [limit, granted] = [limitOf(pool), [] as number[]];
     for (const id of [1, 2]) void limit.acquire().then(() => granted.push(id));
-    await transport.close();
+    await clients.at(-1)?.query("select 1");
     expect(granted).toEqual([1]);
+    await transport.close();
+    await expect.poll(() => granted).toEqual([1, 2]);
     await expect.poll(() => pool.totalCount).toBe(0);
   });
 
