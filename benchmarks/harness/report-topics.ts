@@ -46,6 +46,7 @@ export const TOPICS: readonly Topic[] = [
             ...bothWays("Graphile Worker"),
           }),
           ofStartApp("The same with ids", "tasks in bulk with ids"),
+          ofStartApp("Checkpoints in one task", "checkpoints in one task", { DBOS: "DBOS" }),
           ...[
             ["CPU for a task, one at a time", "one task at a time"],
             ["CPU for a task of 50 ms, 10 slots each", "50 ms tasks in 10 slots"],
