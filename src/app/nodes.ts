@@ -25,6 +25,11 @@ interface LogListener {
   readonly progressChanged: (isProgressing: boolean) => void;
 }
 
+interface ReplicaFacts {
+  readonly stallMs: () => number;
+  readonly hasJoined: () => boolean;
+}
+
 export function createMember(options: ResolvedAppOptions, { transport }: Parts): Node {
   return createNode(memberOptionsOf(options, subtreeTransport(transport, options.path, options.clock)));
 }
@@ -61,7 +66,7 @@ export function createCandidate(
   prepare: (root: Node) => void,
   replica: HostingReplica | null,
   settings: SettingsSource,
-  stallMs: () => number,
+  { stallMs, hasJoined }: ReplicaFacts,
 ): RootCandidate {
   const reports = new StorageReports(options, stallMs);
   const suretyChanged = (isSure: boolean): void => reports.suretyChanged(isSure);
@@ -72,7 +77,7 @@ export function createCandidate(
       prepare(root);
       return root;
     },
-    leading: (root) => reportLeading(root, options),
+    leading: (root) => reportLeading(root, options, hasJoined()),
     suretyChanged: (isProgressing) => reports.progressChanged(isProgressing),
   });
 }

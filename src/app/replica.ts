@@ -104,7 +104,11 @@ export class Replica implements App {
     this.#settings = new ReplicaSettings(this.node, options, isShared);
     const prepareRoot = (root: Node): void => (deaths === null ? undefined : shareWithRoot(deaths, root));
     const stallMs = (): number => this.#lag?.stallMs ?? 0;
-    this.#candidate = createCandidate(options, storage, prepareRoot, succession, this.#settings, stallMs);
+    const hasJoined = (): boolean => this.#life.phase !== "joining";
+    this.#candidate = createCandidate(options, storage, prepareRoot, succession, this.#settings, {
+      stallMs,
+      hasJoined,
+    });
     this.ended = this.#life.ended.then((reason) => (this.#failure === null ? reason : "failed"));
   }
 

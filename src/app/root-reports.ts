@@ -13,10 +13,12 @@ import { timeoutsOf } from "./timeouts.js";
 /** Slow commits are reported again after this many times `failoverMs` without one. */
 const QUIET_FAILOVERS = 6;
 
-export function reportLeading(root: Node, { name: app, logger, failoverMs }: ResolvedAppOptions): void {
+/** A replica that has never joined a root blames none: a restored backup also has a root that did not resign. */
+export function reportLeading(root: Node, options: ResolvedAppOptions, hasJoined: boolean): void {
+  const { name: app, logger, failoverMs } = options;
   logger.info({ event: "app.leading", app, epoch: root.epoch }, `this replica is the root of ${app}`);
   const former = formerRootOf(runtimeOf(root).core, failoverMs)?.path;
-  if (former === undefined) return;
+  if (former === undefined || !hasJoined) return;
   logger.warn(
     { event: "app.rootReplaced", app, former },
     `this replica has replaced the root on ${former}, which crashed, stalled or was cut off; check that replica's log`,
