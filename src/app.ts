@@ -75,4 +75,4 @@ export type { CallLiveInput } from "./actors/live/call-live.js";
 export type { LiveKind, LiveKindOptions } from "./actors/live/live-kind.js";
 export type { App } from "./app/api.js";
 export type { ConnectAppOptions, ConnectedApp } from "./app/connect/api.js";
-export type { AppOptions } from "./app/options.js";
+export type { AppOptions } from "./app/options/options.js";

@@ -12,7 +12,7 @@ import { assertToken } from "../tree/protocol/path.js";
 import type { App } from "./api.js";
 import { beforeExit } from "./before-exit.js";
 import { type AppGetter, CLOSING } from "./app-getter.js";
-import type { AppOptions } from "./options.js";
+import type { AppOptions } from "./options/options.js";
 import { startApp } from "./start-app.js";
 
 const REGISTRY = Symbol.for("fractal-tree.sharedApps");

@@ -2,12 +2,12 @@
 import { deadlineOf } from "../base/async/deadline.js";
 import { textOf, toError } from "../base/mishaps.js";
 import type { App } from "./api.js";
-import { checkParts } from "./check-parts.js";
-import { missingCriticalChild } from "./children.js";
+import { checkParts } from "./replica/check-parts.js";
+import { missingCriticalChild } from "./replica/children.js";
 import { Closers } from "./closers.js";
-import { type AppOptions, resolveAppOptions, type ResolvedAppOptions } from "./options.js";
-import { Replica } from "./replica.js";
-import { openStorage } from "./storage.js";
+import { type AppOptions, resolveAppOptions, type ResolvedAppOptions } from "./options/options.js";
+import { Replica } from "./replica/replica.js";
+import { openStorage } from "./storage/storage.js";
 
 /** A replica whose start has failed has no work to finish. */
 const ABANDON_MS = 2_000;

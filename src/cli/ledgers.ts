@@ -2,7 +2,7 @@
 import { HISTORY_LEDGER } from "../actors/state/postgres/history-schema.js";
 import { INBOX_LEDGER } from "../actors/state/postgres/inbox-schema.js";
 import { LEDGER as ACTOR_LEDGER } from "../actors/state/postgres/schema.js";
-import { APP_LEDGER } from "../app/app-schema.js";
+import { APP_LEDGER } from "../app/storage/app-schema.js";
 import { LOG_LEDGER } from "../log/postgres/schema.js";
 import type { Ledger } from "../base/postgres/migrations.js";
 import { BACKLOG_LEDGER } from "../tasks/backlog/postgres-schema.js";

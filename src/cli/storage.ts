@@ -1,7 +1,7 @@
 /** How a command finds an application of `startApp` in PostgreSQL: the flags `--storage` and `--schema`. */
 import { existsSync } from "node:fs";
-import { describeOtherEnvironment } from "../app/app-schema.js";
-import { type NamedStorage, parseStorage, pathOfFileUrl } from "../app/storage-text.js";
+import { describeOtherEnvironment } from "../app/storage/app-schema.js";
+import { type NamedStorage, parseStorage, pathOfFileUrl } from "../app/options/storage-text.js";
 import { InvalidOptionError, StateManagerError, WaitTimeoutError } from "../base/errors.js";
 import { propertyOf } from "../base/mishaps.js";
 import { folderPathOf } from "../log/folder-path.js";

@@ -1,7 +1,7 @@
 /** A replica's children while the server that carries the tree's messages is away. */
 import { assign, createMachine } from "xstate";
 import { expect, it } from "vitest";
-import type { AppOptions } from "../../src/app/options.js";
+import type { AppOptions } from "../../src/app/options/options.js";
 import { startApp } from "../../src/app/start-app.js";
 import { childProcess, machineAt } from "../../src/index.js";
 import { eventually } from "../support/eventually.js";

@@ -2,8 +2,8 @@
 import { beforeEach, expect, it } from "vitest";
 import { type App, type AppOptions, operation, task } from "../../src/app.js";
 import { Closers } from "../../src/app/closers.js";
-import { resolveAppOptions } from "../../src/app/options.js";
-import { Replica } from "../../src/app/replica.js";
+import { resolveAppOptions } from "../../src/app/options/options.js";
+import { Replica } from "../../src/app/replica/replica.js";
 import { sleep } from "../../src/base/async/sleep.js";
 import type { Log } from "../../src/log/log.js";
 import { memoryLog } from "../../src/log/memory-log.js";

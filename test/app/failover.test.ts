@@ -1,6 +1,6 @@
 /** Replicas that are killed, stall or stop, in virtual time. */
 import { expect, it } from "vitest";
-import { resolveAppOptions } from "../../src/app/options.js";
+import { resolveAppOptions } from "../../src/app/options/options.js";
 import type { SimulatedHost } from "../../src/testing/index.js";
 import { Fleet, IDS, type Process, runTasks, sendEvents } from "./fleet.js";
 import { counter, double } from "./shop.js";

@@ -1,9 +1,9 @@
 /** Replicas in simulated processes, with the default timeouts. The storage sees a killed process's connections close. */
 import { assert } from "vitest";
 import { Closers } from "../../src/app/closers.js";
-import { resolveAppOptions } from "../../src/app/options.js";
-import { Replica } from "../../src/app/replica.js";
-import type { RootVotes } from "../../src/app/root-votes.js";
+import { resolveAppOptions } from "../../src/app/options/options.js";
+import { Replica } from "../../src/app/replica/replica.js";
+import type { RootVotes } from "../../src/app/succession/root-votes.js";
 import { memoryActors } from "../../src/actors/state/memory.js";
 import type { TaskBacklog } from "../../src/tasks/backlog/table.js";
 import { sleep } from "../../src/base/async/sleep.js";

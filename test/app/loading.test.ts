@@ -4,7 +4,7 @@ import { loadedBy } from "../support/built-modules.js";
 
 it("fractal-tree/app loads the code of a storage or a server only when a set-up uses it", () => {
   const loaded = loadedBy("dist/src/app.js");
-  expect(loaded).toContain("src/app/replica.ts");
+  expect(loaded).toContain("src/app/replica/replica.ts");
   const optional = /^pg$|nats|jet-stream|\/raft\/|\/dashboard\/|\/gateway\/|postgres\/database|log-actors/;
   expect(loaded.filter((file) => optional.test(file))).toEqual([]);
 });

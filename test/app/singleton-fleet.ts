@@ -1,8 +1,8 @@
 /** Replicas in simulated processes, which declare the singleton `feed` and record its runs. */
 import type { ActorState } from "../../src/actors/state/state.js";
 import { Closers } from "../../src/app/closers.js";
-import { resolveAppOptions } from "../../src/app/options.js";
-import { Replica } from "../../src/app/replica.js";
+import { resolveAppOptions } from "../../src/app/options/options.js";
+import { Replica } from "../../src/app/replica/replica.js";
 import { sleep } from "../../src/base/async/sleep.js";
 import { createNode, type Node, type StartContext } from "../../src/index.js";
 import { type SimulatedHost, SimulatedWorld } from "../../src/testing/index.js";

@@ -3,7 +3,7 @@ import { mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
-import { pathOfFileUrl } from "../../src/app/storage-text.js";
+import { pathOfFileUrl } from "../../src/app/options/storage-text.js";
 import { folderOf } from "../../src/cli/storage.js";
 import { scratchFolder } from "../tree/supervision/program-supervisor.js";
 import { needsPosix } from "../support/needs-posix.js";

@@ -1,9 +1,9 @@
 /** Which replicas count as dead by their closed connections. */
 import { Pool, type PoolConfig } from "pg";
 import { afterEach, beforeAll, expect, it } from "vitest";
-import { APP_LEDGER } from "../../src/app/app-schema.js";
-import { resolveAppOptions } from "../../src/app/options.js";
-import { Registration } from "../../src/app/registration.js";
+import { APP_LEDGER } from "../../src/app/storage/app-schema.js";
+import { resolveAppOptions } from "../../src/app/options/options.js";
+import { Registration } from "../../src/app/storage/registration.js";
 import { Database } from "../../src/base/postgres/database.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";

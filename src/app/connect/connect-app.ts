@@ -3,7 +3,7 @@ import { resolveLogger } from "../../base/logging/resolve-logger.js";
 import { knownOptions } from "../../base/option-checks.js";
 import { quotedSchema } from "../../base/postgres/schema-name.js";
 import { assertToken } from "../../tree/protocol/path.js";
-import { databaseAddressOf } from "../storage-address.js";
+import { databaseAddressOf } from "../options/storage-address.js";
 import type { ConnectAppOptions, ConnectedApp } from "./api.js";
 
 /**

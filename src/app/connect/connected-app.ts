@@ -6,7 +6,7 @@ import type { Address } from "../../base/postgres/connections.js";
 import { createPool } from "../../base/postgres/database.js";
 import { schemaInUrl } from "../../base/postgres/schema-name.js";
 import { SIGNAL_LEDGER } from "../../workflows/state/postgres-signals.js";
-import { urlOf } from "../storage-address.js";
+import { urlOf } from "../options/storage-address.js";
 import type { ConnectedApp } from "./api.js";
 import { connectedActors } from "./connected-actors.js";
 import { connectedTasks } from "./connected-tasks.js";

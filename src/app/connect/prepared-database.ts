@@ -8,7 +8,7 @@ import { type DatabaseIdentity, IDENTITY } from "../../base/postgres/identity.js
 import type { TransactionNeeds } from "../../base/postgres/joined-transaction.js";
 import { checkOldestReader, type Ledger } from "../../base/postgres/migrations.js";
 import type { SqlPool } from "../../base/postgres/session.js";
-import { APP_LEDGER, checkClaim, type RecordedClaim, type SchemaClaim } from "../app-schema.js";
+import { APP_LEDGER, checkClaim, type RecordedClaim, type SchemaClaim } from "../storage/app-schema.js";
 
 interface Catalog {
   readonly identity: DatabaseIdentity;

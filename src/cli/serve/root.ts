@@ -1,5 +1,5 @@
 /** The root that `serve` runs: its node, its health and its log lines. */
-import { RootCandidate } from "../../app/root-candidate.js";
+import { RootCandidate } from "../../app/succession/root-candidate.js";
 import {
   createNode,
   type Log,

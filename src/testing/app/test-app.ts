@@ -1,9 +1,9 @@
 /** `testApp`: the replica of `startApp` in memory, on a clock whose date the test moves. */
 import type { App } from "../../app/api.js";
-import type { AppOptions } from "../../app/options.js";
-import type { CommonAppOptions } from "../../app/common-options.js";
+import type { AppOptions } from "../../app/options/options.js";
+import type { CommonAppOptions } from "../../app/options/common-options.js";
 import { startReplica } from "../../app/start-app.js";
-import { openStorage } from "../../app/storage.js";
+import { openStorage } from "../../app/storage/storage.js";
 import { InvalidOptionError, NodeEndedError, WrongStateError } from "../../base/errors.js";
 import { duration, instant, record } from "../../base/option-checks.js";
 import type { UserWrite } from "../../workflows/state/state-manager.js";

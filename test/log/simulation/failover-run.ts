@@ -1,7 +1,7 @@
 /** One seed: replicas share a log and compete for a lock, while their storage gives true and false evidence of deaths. */
 import { Closers } from "../../../src/app/closers.js";
-import { resolveAppOptions } from "../../../src/app/options.js";
-import { Replica } from "../../../src/app/replica.js";
+import { resolveAppOptions } from "../../../src/app/options/options.js";
+import { Replica } from "../../../src/app/replica/replica.js";
 import { sleep } from "../../../src/base/async/sleep.js";
 import type { Log } from "../../../src/log/log.js";
 import type { Member } from "../../../src/log/member.js";

@@ -1,6 +1,6 @@
 /** Statements that get no answer, from a login that has taken another role. */
 import { expect, it, onTestFinished } from "vitest";
-import { APP_LEDGER } from "../../../src/app/app-schema.js";
+import { APP_LEDGER } from "../../../src/app/storage/app-schema.js";
 import { Database, type DatabaseOptions } from "../../../src/base/postgres/database.js";
 import { eventually } from "../../support/eventually.js";
 import { startPgBouncer } from "../../support/pgbouncer.js";

@@ -1,4 +1,4 @@
-/** What the layers below an application know about the life of the replica that a node is. `app/lifecycle.ts` leads it. */
+/** What the layers below an application know about the life of the replica that a node is. `app/replica/lifecycle.ts` leads it. */
 import type { NodeCore } from "./core.js";
 
 export const REPLICA_PHASES = ["joining", "starting", "serving", "draining", "stopping", "ended"] as const;

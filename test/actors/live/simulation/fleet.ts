@@ -2,9 +2,9 @@
 import { memoryActors } from "../../../../src/actors/state/memory.js";
 import type { LiveActorsOf } from "../../../../src/app.js";
 import { Closers } from "../../../../src/app/closers.js";
-import { resolveAppOptions, type ResolvedAppOptions } from "../../../../src/app/options.js";
-import { Replica } from "../../../../src/app/replica.js";
-import { timeoutsOf } from "../../../../src/app/timeouts.js";
+import { resolveAppOptions, type ResolvedAppOptions } from "../../../../src/app/options/options.js";
+import { Replica } from "../../../../src/app/replica/replica.js";
+import { timeoutsOf } from "../../../../src/app/options/timeouts.js";
 import type { Logger, Transport } from "../../../../src/index.js";
 import type { SimulatedHost } from "../../../../src/testing/world/simulated-host.js";
 import type { SimulatedWorld } from "../../../../src/testing/world/simulated-world.js";

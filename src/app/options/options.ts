@@ -1,0 +1,125 @@
+/** The options of `startApp`, and their validation. Each part validates the options that are passed on to it. */
+import { resolveLogger } from "../../base/logging/resolve-logger.js";
+import { checkKinds } from "../../actors/cluster/hosting/host.js";
+import { InvalidOptionError } from "../../base/errors.js";
+import type { Logger } from "../../tree/node/options/options.js";
+import { memberPath } from "../../tree/node/pools/member-path.js";
+import {
+  abortSignal,
+  atLeast,
+  callable,
+  delay,
+  DELAY_MAX_MS,
+  flag,
+  known,
+  knownOptions,
+  list,
+  record,
+} from "../../base/option-checks.js";
+import { assertToken } from "../../tree/protocol/path.js";
+import { BACKLOG_OPTIONS } from "../../tasks/backlog/backlog-options.js";
+import type { WorkOptions } from "../../tasks/task-options.js";
+import { realClock } from "../../base/time/real-clock.js";
+import type { NatsOptions } from "../../tree/transport/connect-nats.js";
+import type { CommonAppOptions } from "./common-options.js";
+import { type StorageAddress, storageAddressOf } from "./storage-address.js";
+
+/** The options of one replica. @typeParam Inputs Is inferred from the schedules' declared tasks and workflows. */
+export interface AppOptions<Inputs = Record<string, unknown>> extends CommonAppOptions<Inputs> {
+  /**
+   * The NATS servers that carry the replicas' messages. `"jetstream"` needs them; a folder and `"memory"` reject them.
+   * @default none: on PostgreSQL, messages go through the database
+   */
+  readonly nats?: string | Omit<NatsOptions, "tree"> | undefined;
+}
+
+type Defaulted = "canBeRoot" | "failoverMs" | "shutdownTimeoutMs" | "startTimeoutMs" | "clock" | "parts";
+
+export interface ResolvedAppOptions
+  extends Omit<AppOptions, Defaulted | "logger">, Required<Pick<AppOptions, Defaulted>> {
+  readonly logger: Logger;
+  readonly address: StorageAddress;
+  /** The path of `app.node`, which no other process has. */
+  readonly path: string;
+  /** Undefined if `failoverMs` is the default. */
+  readonly givenFailoverMs: number | undefined;
+}
+
+/** The id of the root's one pool. */
+export const REPLICAS = "replicas";
+
+const HOSTED = ["actors", "tasks", "workflows", "schedules", "children"];
+const STORAGE = ["storage", "nats", "schema", "autoMigrate", "listenUrl"];
+const TIMES = ["failoverMs", "shutdownTimeoutMs", "startTimeoutMs"];
+const OPTIONS = [
+  "name",
+  ...STORAGE,
+  ...HOSTED,
+  ...TIMES,
+  "canBeRoot",
+  "signal",
+  "logger",
+  "telemetry",
+  "clock",
+  "parts",
+];
+const FAILOVER_MIN_MS = 3_000;
+
+/** @throws InvalidOptionError, InvalidPathError */
+export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
+  knownOptions(options, OPTIONS);
+  assertToken("name", options.name);
+  const address = storageAddressOf(options);
+  const { canBeRoot = true, failoverMs = 10_000, shutdownTimeoutMs = 15_000 } = options;
+  const { clock = realClock, parts = {} } = options;
+  checkHosted(options);
+  known("parts", record("parts", parts), ["node", "root", "services", "backlog", "actors", "tasks", "jetStream"]);
+  for (const [part, given] of Object.entries(parts)) record(`parts.${part}`, given ?? {});
+  known("parts.backlog", parts.backlog ?? {}, BACKLOG_OPTIONS);
+  checkJetStream(parts.jetStream ?? {});
+  atLeast("failoverMs", delay("failoverMs", failoverMs), "three seconds", FAILOVER_MIN_MS);
+  // After a crash, the start waits for an election and for the leases of the dead replica.
+  const { startTimeoutMs = Math.min(Math.max(60_000, 2 * failoverMs), DELAY_MAX_MS) } = options;
+  if (options.signal !== undefined) abortSignal("signal", options.signal);
+  if (!flag("canBeRoot", canBeRoot) && (address.kind === "memory" || address.kind === "folder"))
+    throw new InvalidOptionError("canBeRoot", canBeRoot, "true with a storage that only one process can use");
+  return {
+    ...options,
+    address,
+    path: memberPath(`${options.name}.${REPLICAS}`),
+    canBeRoot,
+    failoverMs,
+    givenFailoverMs: options.failoverMs,
+    shutdownTimeoutMs: delay("shutdownTimeoutMs", shutdownTimeoutMs),
+    startTimeoutMs: delay("startTimeoutMs", startTimeoutMs),
+    clock,
+    logger: resolveLogger(options.logger),
+    parts,
+  };
+}
+
+export function workOptionsOf({
+  parts,
+}: ResolvedAppOptions): WorkOptions & Required<Pick<WorkOptions, "slots" | "finishOnStop">> {
+  const { slots = 10, finishOnStop = true } = parts.tasks ?? {};
+  return { ...parts.tasks, slots, finishOnStop };
+}
+
+function checkJetStream(part: { readonly replicas?: number }): void {
+  known("parts.jetStream", part, ["replicas"]);
+  if (part.replicas !== undefined && ![1, 2, 3, 4, 5].includes(part.replicas))
+    throw new InvalidOptionError("parts.jetStream.replicas", part.replicas, "a whole number from 1 to 5");
+}
+
+function checkHosted({ actors = [], tasks = {}, workflows = {}, schedules = {} }: AppOptions): void {
+  if (list("actors", actors).length > 0) checkKinds(actors);
+  for (const [type, handler] of Object.entries(record("tasks", tasks))) callable(`tasks.${type}`, handler);
+  list("workflows.definitions", record("workflows", workflows).definitions ?? []);
+  if ("state" in workflows)
+    throw new InvalidOptionError(
+      "workflows.state",
+      "a state",
+      "left out, because the option storage decides where runs are kept",
+    );
+  record("schedules", schedules);
+}

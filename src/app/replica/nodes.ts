@@ -1,0 +1,94 @@
+/** The two nodes of a replica: a candidate for the root, and a member of the root's one pool, which runs all user code. */
+import { runtimeOf } from "../../actors/cluster/directory-client.js";
+import { createNode } from "../../create-node.js";
+import type { OpenLink } from "../../tree/node/children/pool-entrance.js";
+import type { AllNodeOptions } from "../../tree/node/machine/children.js";
+import type { Node, NodeExtension } from "../../tree/node/node.js";
+import type { NodeOptions } from "../../tree/node/options/options.js";
+import { pool } from "../../tree/node/pool.js";
+import { subtreeTransport } from "../../tree/transport/subtree-transport.js";
+import type { Transport } from "../../tree/transport/transport.js";
+import { hostingIn, type HostingReplica } from "../../root/hosting.js";
+import type { SettingsSource } from "../../root/root-settings.js";
+import { childOptionsOf } from "./children.js";
+import { nodeLogger } from "./node-logger.js";
+import { REPLICAS, type ResolvedAppOptions } from "../options/options.js";
+import { RootCandidate } from "../succession/root-candidate.js";
+import { reportLeading, StorageReports } from "../succession/root-reports.js";
+import type { AppStorage } from "../storage/app-storage.js";
+import { timeoutsOf } from "../options/timeouts.js";
+
+type Parts = Pick<AppStorage, "transport" | "log" | "backlog" | "whyFull" | "folderLock">;
+
+interface LogListener {
+  readonly suretyChanged: (isSure: boolean) => void;
+  readonly progressChanged: (isProgressing: boolean) => void;
+}
+
+interface ReplicaFacts {
+  readonly stallMs: () => number;
+  readonly hasJoined: () => boolean;
+}
+
+export function createMember(options: ResolvedAppOptions, { transport }: Parts): Node {
+  return createNode(memberOptionsOf(options, subtreeTransport(transport, options.path, options.clock)));
+}
+
+export function memberOptionsOf(options: ResolvedAppOptions, transport: Transport): AllNodeOptions {
+  const { path, shutdownTimeoutMs, parts } = options;
+  return { ...sharedOptions(options), shutdownTimeoutMs, ...parts.node, ...childOptionsOf(options), path, transport };
+}
+
+export function createRoot(
+  options: ResolvedAppOptions,
+  { transport, log, backlog, whyFull, folderLock }: Parts,
+  replica: HostingReplica | null = null,
+  listener?: LogListener,
+  settings?: SettingsSource,
+): Node {
+  const { root = {}, services = {} } = options.parts;
+  const children = [pool(REPLICAS, { direct: true }), ...(root.children ?? [])];
+  const { leaseMs } = timeoutsOf(options);
+  const notify = (isSure: boolean): void => {
+    listener?.suretyChanged(isSure);
+    services.onSurety?.(isSure);
+  };
+  const hostingOptions = { leaseMs, ...(backlog && { backlog }), ...services, onSurety: notify };
+  const hooks = { whyFull, folderLock, progressChanged: listener?.progressChanged };
+  const hosted = hostingIn(replica, log, hostingOptions, settings, hooks);
+  return createNode({ ...sharedOptions(options), ...root, path: options.name, transport, children, ...hosted });
+}
+
+/** `prepare` gets each root before it starts. `replica` is null on a storage that only one process can use. */
+export function createCandidate(
+  options: ResolvedAppOptions,
+  parts: Parts,
+  prepare: (root: Node) => void,
+  replica: HostingReplica | null,
+  settings: SettingsSource,
+  { stallMs, hasJoined }: ReplicaFacts,
+): RootCandidate {
+  const reports = new StorageReports(options, stallMs);
+  const suretyChanged = (isSure: boolean): void => reports.suretyChanged(isSure);
+  return new RootCandidate({
+    create: (progressChanged) => {
+      const root = createRoot(options, parts, replica, { suretyChanged, progressChanged }, settings);
+      void root.ended.then(() => reports.rootEnded());
+      prepare(root);
+      return root;
+    },
+    leading: (root) => reportLeading(root, options, hasJoined()),
+    suretyChanged: (isProgressing) => reports.progressChanged(isProgressing),
+  });
+}
+
+/** Returns the replicas that have a session with the root's pool, including silent ones. */
+export function replicaLinksOf(root: Node): readonly OpenLink[] {
+  return runtimeOf(root).children.get(REPLICAS)?.pool?.memberLinks ?? [];
+}
+
+function sharedOptions(options: ResolvedAppOptions): Partial<NodeOptions> & NodeExtension {
+  const { clock, telemetry } = options;
+  const logger = nodeLogger(options);
+  return { ...timeoutsOf(options).node, logger, clock, ...(telemetry !== undefined && { telemetry }) };
+}

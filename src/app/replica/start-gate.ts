@@ -1,0 +1,67 @@
+/** Holds back one kind of users' work while a replica starts. `lifecycle.ts` decides when it opens. */
+import { runForStart, type StartObserver } from "../../base/start-observer.js";
+import { ownSlotsOf, withOwnSlots } from "../../tasks/own-slots.js";
+import type { WorkGate } from "../../tree/node/core/replica-life.js";
+
+export type Handlers<Argument> = Readonly<Record<string, (argument: Argument) => unknown>>;
+
+export class StartGate implements WorkGate {
+  readonly #listeners = new Set<() => void>();
+  readonly #waiting = new Set<() => void>();
+  readonly #observer: StartObserver;
+  readonly opened = new Promise<void>((resolve) => void this.onOpen(resolve));
+  #isOpen = false;
+
+  constructor(observer: StartObserver) {
+    this.#observer = observer;
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  onOpen(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Whether work has called `wait`, and still waits. */
+  get isAwaited(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  wait(resume: () => void): () => void {
+    this.#waiting.add(resume);
+    return () => void this.#waiting.delete(resume);
+  }
+
+  /** Work that runs during the start does so for a child, which then needs whatever that work waits for. */
+  run<Result>(work: () => Result): Result {
+    return runForStart(this.#observer, work);
+  }
+
+  /** Returns handlers that wait at the gate. */
+  hold<Argument>(handlers: Handlers<Argument>): Handlers<Argument> {
+    const held = Object.entries(handlers).map(([type, handler]) => {
+      const call = (argument: Argument): unknown => {
+        const run = (): unknown => this.run(() => handler(argument));
+        return this.#isOpen ? run() : this.opened.then(run);
+      };
+      return [type, withOwnSlots(call, ownSlotsOf(handler))] as const;
+    });
+    return Object.fromEntries(held);
+  }
+
+  open(): void {
+    this.#isOpen = true;
+    callOnce(this.#listeners);
+    callOnce(this.#waiting);
+  }
+}
+
+function callOnce(listeners: Set<() => void>): void {
+  for (const listener of listeners) {
+    listeners.delete(listener);
+    listener();
+  }
+}

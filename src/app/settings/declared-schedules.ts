@@ -1,0 +1,30 @@
+/** Declares an application's schedules, and reports stored ones that it no longer lists. */
+import { unlessAborted } from "../../base/async/abort.js";
+import type { Node } from "../../tree/node/node.js";
+import type { ScheduleOptions } from "../../schedules/schedule-options.js";
+import { declarationOf, schedules as schedulesOf } from "../../schedules/schedules.js";
+import type { ResolvedAppOptions } from "../options/options.js";
+import type { ReplicaSettings } from "./replica-settings.js";
+
+const LISTED_MAX = 10_000;
+const NAMED_MAX = 10;
+
+export async function declareSchedules(
+  node: Node,
+  settings: ReplicaSettings,
+  { name: app, schedules, logger }: ResolvedAppOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  if (schedules === undefined) return;
+  const prepare = ([name, options]: [string, ScheduleOptions]) => declarationOf(node, name, options, signal);
+  const declarations = await unlessAborted(Promise.all(Object.entries(schedules).map(prepare)), signal);
+  await Promise.all(declarations.map((declaration) => settings.declare(declaration, signal)));
+  const stored = await schedulesOf(node).list({ limit: LISTED_MAX, nextTimes: 1, signal });
+  const unlisted = stored.map(({ name }) => name).filter((name) => !Object.hasOwn(schedules, name));
+  if (unlisted.length === 0) return;
+  const names = unlisted.slice(0, NAMED_MAX);
+  logger.warn(
+    { event: "app.unlistedSchedules", app, names, count: unlisted.length },
+    `${app} does not list these schedules, but they still fire unless paused: ${names.join(", ")}; "fractal-tree schedule remove NAME" removes one`,
+  );
+}

@@ -1,0 +1,18 @@
+/** Connects an application to NATS. */
+import type { Transport } from "../../tree/transport/transport.js";
+import { isUnreachable } from "../../tree/transport/unreachable.js";
+import type { Closers } from "../closers.js";
+import type { ResolvedAppOptions } from "../options/options.js";
+import { transportErrorLogger } from "./transport-errors.js";
+import { untilReachable } from "./waiting.js";
+
+export async function openNats(options: ResolvedAppOptions, closers: Closers, signal: AbortSignal): Promise<Transport> {
+  const { name, nats = "" } = options;
+  const { connectNats } = await import("../../tree/transport/connect-nats.js");
+  const onError = transportErrorLogger(options);
+  const given = typeof nats === "string" ? { servers: nats } : nats;
+  // An application always waits, within the limits of its start.
+  const settings = { onError, ...given, tree: name, waitOnFirstConnect: false };
+  const connect = async (): Promise<Transport> => closers.add(await connectNats(settings));
+  return untilReachable(connect, isUnreachable, options, signal);
+}
