@@ -9,6 +9,7 @@ export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
   ["commands", async () => (await import("./commands/commands.js")).commands],
   ["consensus", async () => (await import("./consensus/consensus.js")).consensus],
   ["detection", async () => (await import("./detection/detection.js")).detection],
+  ["distance", async () => (await import("./distance/distance.js")).distance],
   ["fanout", async () => (await import("./fanout/fanout.js")).fanout],
   ["gateway", async () => (await import("./gateway/gateway.js")).gateway],
   ["heartbeats", async () => (await import("./heartbeats/heartbeats.js")).heartbeats],

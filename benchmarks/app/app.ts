@@ -18,7 +18,7 @@ import { startServer } from "./server.js";
 import { measureAlias, measureHandover, measureIdleSingletons, measureTakeover } from "./singletons.js";
 import { measureBareStart, measureStart } from "./start.js";
 import { measureSingleTask, measureStatements, measureTaskCost, UNBATCHED } from "./task-cost.js";
-import { measureBytes, measureRoundTrips } from "./traffic.js";
+import { measureBytes } from "./traffic.js";
 import { measureTransport } from "./transports.js";
 import { measureYear } from "./year.js";
 
@@ -74,7 +74,6 @@ const PARTS: Readonly<Record<string, Part>> = {
   single: measureSingleTask,
   statements: measureStatements,
   bytes: once((stage) => [3, 16].map((count) => guarded(`${count} replicas`, () => measureBytes(stage, count)))),
-  trips: sideBySide(measureRoundTrips),
   commit: sideBySide(measureCommit),
   commits: measureCommitCost,
   transports: once((stage) =>
@@ -171,7 +170,6 @@ export const app: Bench = {
     "startApp, no checkpoints, statements per task": NO_HIGHER,
     "startApp, no checkpoints, tasks in bulk": { ...NO_LOWER, limit: 0.97 },
     "16 replicas, 10 kB task, bytes from the database": { of: "ratio", is: "<=", limit: 1.3 },
-    "startApp, input of 2 kB, create to handler": atMost(4),
     "startApp, commit to handler, p50": atMost(40),
     "startApp, 20 commits a second, CPU per task": { of: "ratio", is: "<=", limit: 1.05 },
     "startApp, a million waiting tasks, heap": NO_HIGHER,
@@ -210,7 +208,6 @@ export const app: Bench = {
     "For CPU per task, Graphile Worker has no batching, which is its default, a concurrency equal to our slots, and a pool of 25. For 10 kB inputs, our replicas and pg-boss have the settings of tasks in bulk. All other rows use the defaults of startApp.",
     `The variant ${PREVIOUS} is release ${PREVIOUS_VERSION}, built from the repository's history and run by the same programs. The CPU time of the import counts from the start of the process. Commits come at random times, up to 500 ms after the last task, and the wait counts from sending COMMIT.`,
     "For the bytes from the database, the replicas take turns to create a task with 10 kB of random text every 50 ms, and all of them have its handler. A relay counts all that the server sends during 300 tasks, after a warm-up of 150.",
-    "For the round trips, the root, the creator and the worker are three replicas, and a relay delays each round trip to the database by 100 ms. The figure is the shortest of seven times from the call of create to the handler, in whole round trips.",
     "The transports are compared with 250 calls in flight in all, and a task's caller waits for its result. All replicas share the machine's cores, so more replicas add cost and no capacity.",
     "In the deploy, each of three replicas makes 25 events, 12.5 tasks and 1.25 workflow runs a second. The old replicas first warm up for 2 s, and the new ones do not. A wait lasts until the event's answer, the task's result or the run's end. The replicas, the starting one and the servers share the machine's cores, so loading a new process alone delays calls.",
     "A killed replica has a process namespace of its own, as in a container, unless it is killed beside a replica. The pooler is PgBouncer in transaction mode. After a kill, events have resumed when the slowest event is answered. New tasks have resumed when tasks complete again; one that was given to the dead replica waits for its lease, as an interrupted task does. Each kill is one sample, which depends on when the last heartbeat was. A stall lasts 5 s.",

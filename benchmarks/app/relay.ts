@@ -1,6 +1,6 @@
-/** A relay in front of the server's socket. It counts the traffic, and can make the database distant. */
+/** A relay in front of a server. It counts the traffic, and can make the server distant. */
 import { once } from "node:events";
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { type AddressInfo, connect, createServer, type NetConnectOpts, type Socket } from "node:net";
 import type { Postgres } from "../../test/support/postgres.js";
 
 /** The types of the messages that run a statement in PostgreSQL's protocol: Query and Execute. */
@@ -14,21 +14,38 @@ export class Relay implements AsyncDisposable {
   /** Only raise it, or later bytes would overtake earlier ones. */
   roundTripMs = 0;
   readonly #server = createServer((client) => this.#accept(client));
-  readonly #socketPath: string;
+  readonly #target: NetConnectOpts;
+  readonly #isPostgres: boolean;
 
-  private constructor({ folder }: Postgres) {
-    this.#socketPath = `${folder}/.s.PGSQL.5432`;
+  private constructor(target: NetConnectOpts, isPostgres: boolean) {
+    this.#target = target;
+    this.#isPostgres = isPostgres;
   }
 
-  static async start(postgres: Postgres): Promise<Relay> {
-    const relay = new Relay(postgres);
-    await once(relay.#server.listen(0, "127.0.0.1"), "listening");
-    return relay;
+  static start({ folder }: Postgres): Promise<Relay> {
+    return new Relay({ path: `${folder}/.s.PGSQL.5432` }, true).#listen();
+  }
+
+  static toNats(url: string): Promise<Relay> {
+    const { hostname, port } = new URL(url);
+    return new Relay({ host: hostname, port: Number(port), noDelay: true }, false).#listen();
   }
 
   get connectionString(): string {
-    const { port } = this.#server.address() as AddressInfo;
-    return `postgresql://test@127.0.0.1:${port}/postgres`;
+    return `postgresql://test@127.0.0.1:${this.#port}/postgres`;
+  }
+
+  get natsUrl(): string {
+    return `nats://127.0.0.1:${this.#port}`;
+  }
+
+  get #port(): number {
+    return (this.#server.address() as AddressInfo).port;
+  }
+
+  async #listen(): Promise<this> {
+    await once(this.#server.listen(0, "127.0.0.1"), "listening");
+    return this;
   }
 
   /** Resolves when the clients have closed their connections. */
@@ -37,11 +54,11 @@ export class Relay implements AsyncDisposable {
   }
 
   #accept(client: Socket): void {
-    const server = connect(this.#socketPath);
+    const server = connect(this.#target);
     this.connections += 1;
     this.#forward(client.setNoDelay(), server);
     this.#forward(server, client);
-    this.#countStatements(client);
+    if (this.#isPostgres) this.#countStatements(client);
     client.on("data", (bytes: Buffer) => (this.bytesToServer += bytes.length));
     server.on("data", (bytes: Buffer) => (this.bytesFromServer += bytes.length));
   }

@@ -5,7 +5,7 @@ import { actorIds, type Load, sendEvents, type Sent } from "../actors/load.js";
 import { ADD } from "../actors/order.js";
 import type { JobQueue } from "../peers/job-queues.js";
 import { runsFeeds } from "./feeds.js";
-import { chain, endless, type Execution, job, order, type ShopSettings, startShop, timed } from "./shop.js";
+import { chain, endless, type Execution, job, order, type ShopSettings, startShop } from "./shop.js";
 import { type Pauses, SteadyCalls } from "./steady-calls.js";
 import { runsJobs } from "./throughput.js";
 
@@ -59,12 +59,6 @@ export async function openReplica(settings: ShopSettings) {
     runWorkflows: (load: Load): Promise<Sent> => sendEvents(runChain, load),
     ...runsJobs(queueWith(() => ({}))),
     enqueueWithIds: runsJobs(queueWith(() => ({ id: randomUUID() }))).enqueue,
-    /** Returns the milliseconds from the call of `create` to the start of the handler in the replica with this id. */
-    timeStart: async (worker: string, inputBytes: number): Promise<number> => {
-      const calledMs = sharedNowMs();
-      const { result } = await app.tasks.create(timed, "x".repeat(inputBytes), { needs: [worker] });
-      return (await result) - calledMs;
-    },
     startEndlessTask: async (): Promise<void> => {
       await app.tasks.create(endless, null, { prefers: [settings.id] });
     },

@@ -28,8 +28,6 @@ export interface Execution {
 export const order = actorKind("order", orderMachine(xstate));
 export const job = task("job", operation<JobInput, void>());
 export const endless = task("endless", operation<null, void>());
-/** Its result is the time at which its handler started. */
-export const timed = task("timed", operation<string, number>());
 export const chain = { name: "chain", steps: sequential(...CHAIN) };
 
 export function startShop(settings: ShopSettings, onEndless: (execution: Execution) => void): Promise<App> {
@@ -40,7 +38,6 @@ export function startShop(settings: ShopSettings, onEndless: (execution: Executi
     actors: [order, ...others],
     tasks: {
       ...job.handler(({ input }) => (input.waitMs === undefined ? undefined : sleep(input.waitMs))),
-      ...timed.handler(() => sharedNowMs()),
       ...endless.handler(async ({ signal }) => {
         onEndless({ startedAtMs: sharedNowMs(), signal });
         await once(signal, "abort");

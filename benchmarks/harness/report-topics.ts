@@ -31,6 +31,11 @@ function bothWays(peer: string, variant = peer): Record<string, string> {
   return { [peer]: variant, [perJob(peer)]: perJob(variant) };
 }
 
+/** A row of `distance` on PostgreSQL alone, compared with these variants. */
+function ofDistance(label: string, row: string, ...variants: readonly string[]): Figure {
+  return [label, `PostgreSQL, ${row}`, Object.fromEntries(variants.map((variant) => [variant, `${variant}, ${row}`]))];
+}
+
 export const TOPICS: readonly Topic[] = [
   {
     title: "Applications",
@@ -67,7 +72,6 @@ export const TOPICS: readonly Topic[] = [
             "16 replicas, 10 kB task, bytes from the database",
             { "3 replicas": "3 replicas, 10 kB task, bytes from the database" },
           ],
-          ofStartApp("From `create` to the handler, with a 2 kB input", "input of 2 kB, create to handler"),
           ofStartApp("From a commit to the task's handler, p50", "commit to handler, p50"),
           ...["actor events", "tasks"].map((load): Figure => [
             `250 ${load} in flight, 2 replicas`,
@@ -196,6 +200,30 @@ export const TOPICS: readonly Topic[] = [
           }).map(([label, row]): Figure => [label, `many kept tasks, ${row}`, { "10,000": `few kept tasks, ${row}` }]),
           ["Heap with 500,000 retries, most of them copied", "many retries, heap", { "10,000": "few retries, heap" }],
           ["Longest wait of a second tenant's task behind that backlog", "second tenant, wait, worst"],
+        ],
+      },
+    ],
+  },
+  {
+    title: "A distant database",
+    benchmarks: [
+      {
+        name: "distance",
+        method: "A proxy delays the servers. Multiply the trips by your round-trip time.",
+        figures: [
+          ofDistance("Event to another replica", "event", "minimum"),
+          ofDistance("Ten workflow steps", "steps", "minimum", "DBOS"),
+          ofDistance("`store.put`", "put", "NATS", "minimum"),
+          ofDistance("`tasks.create`", "create", "NATS", "pg-boss", "Graphile Worker"),
+          ofDistance("The same, 20 a second", "steady-create", "NATS", "pg-boss"),
+          ofDistance("Until the handler, 10 kB", "handler-10kB", "pg-boss", "Graphile Worker"),
+          ofDistance("Until the result", "result", "NATS", "minimum"),
+          ofDistance("A restart", "start", "DBOS", "pg-boss", "Graphile Worker"),
+          [
+            "Each of 2 idle replicas",
+            "PostgreSQL, 2 idle, bytes each",
+            Object.fromEntries([4, 8, 16].map((count) => [`of ${count}`, `PostgreSQL, ${count} idle, bytes each`])),
+          ],
         ],
       },
     ],

@@ -25,12 +25,16 @@ export interface JobQueue {
   isEmpty(): Promise<boolean>;
 }
 
-interface Boss {
+export interface Boss {
   start(): Promise<unknown>;
   createQueue(name: string, options: object): Promise<void>;
   insert(name: string, jobs: readonly object[]): Promise<unknown>;
   send(name: string, data: object): Promise<unknown>;
-  work(name: string, options: object, handler: () => Promise<void>): Promise<unknown>;
+  work(
+    name: string,
+    options: object,
+    handler: (jobs: readonly { readonly data: JobInput }[]) => Promise<void>,
+  ): Promise<unknown>;
 }
 
 /** Workers take large batches, are woken by notifications, and do not pause while their batches are full. */
@@ -57,9 +61,9 @@ interface GraphileUtils {
   addJobs(jobs: readonly object[]): Promise<unknown>;
 }
 
-interface Graphile {
+export interface Graphile {
   readonly Logger: new (factory: () => () => void) => object;
-  run(options: object): Promise<unknown>;
+  run(options: object): Promise<Pick<GraphileUtils, "addJob">>;
   makeWorkerUtils(options: object): Promise<GraphileUtils>;
 }
 

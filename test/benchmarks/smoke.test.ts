@@ -17,7 +17,7 @@ const RATIO_UNITS: ReadonlySet<string> = new Set(["×", "%", "shares"]);
 const ALLOCATION_UNIT = "kB/event";
 
 /** These limit in absolute terms what no machine's speed changes, such as a pause, a size or the cost of an idle process. */
-const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app", "backlog", "gateway", "live"]);
+const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app", "backlog", "distance", "gateway", "live"]);
 
 /** A pause that a backoff sets. */
 const ABSOLUTE_CASES = /only child's return to the first answer$/;
