@@ -10,6 +10,7 @@ import type { Log } from "./log.js";
 import { type Leader, leaderOf } from "./leader.js";
 import { Member, type MemberOptions } from "./member.js";
 import { HeldTerm, type Term } from "./term.js";
+import type { LeaderHints } from "./leader-hints.js";
 
 export interface ElectOptions {
   /** What the candidates agree by: all of them use the same, such as `jetStreamLog(transport)`. */
@@ -66,6 +67,11 @@ const OPTIONS = ["log", "id", "signal", "drainTimeoutMs", "snapshotEvery", "deci
  * ```
  */
 export function elect(name: string, options: ElectOptions): Election {
+  return electWithHints(name, options, undefined);
+}
+
+/** As `elect`, for a candidate that knows more than its log says. */
+export function electWithHints(name: string, options: ElectOptions, hints: LeaderHints | undefined): Election {
   assertPath("name", name);
   known("options", options, OPTIONS);
   const { random = Math.random, clock = realClock } = options;
@@ -78,6 +84,7 @@ export function elect(name: string, options: ElectOptions): Election {
     name,
     id: `${id}:${randomId(random, 12)}`,
     candidate: id,
+    hints,
     clock: steadyClock(clock),
     random,
     snapshotEvery: positiveInteger("snapshotEvery", options.snapshotEvery ?? 1_000),

@@ -10,8 +10,8 @@ import type { Decide } from "./decisions.js";
 import { Erasure } from "./erasure.js";
 import { footprintsOf } from "./footprints.js";
 import { Holder, type HolderPort, type Outgoing } from "./holder.js";
-import { isLastChoice, leaderSuspicionOf } from "./leader-hints.js";
-import type { Author, Log, LogReader, OpenLog } from "./log.js";
+import type { HintedReader, LeaderHints } from "./leader-hints.js";
+import type { Author, Log, OpenLog } from "./log.js";
 import { type Content, decodeRecord, encodeRecord } from "./record-codec.js";
 import { Replica } from "./replica.js";
 import { SnapshotHistory } from "./snapshots.js";
@@ -27,6 +27,7 @@ export interface MemberOptions {
   readonly random: Random;
   readonly snapshotEvery: number;
   readonly decisionsMax: number;
+  readonly hints?: LeaderHints | undefined;
   /** Called after anything may have changed that can be asked for here. */
   readonly changed: () => void;
 }
@@ -44,7 +45,7 @@ export function candidateOf(holder: string): string {
 /** How long a resigned log is left to others where nobody can be silent, milliseconds. */
 const COURTESY_MS = 20;
 
-export class Member implements LogReader {
+export class Member implements HintedReader {
   readonly #options: MemberOptions;
   readonly #candidate: Candidate<Outgoing>;
   readonly #replica = new Replica();
@@ -84,6 +85,10 @@ export class Member implements LogReader {
   /** Where the log has arrived. */
   get place(): Place {
     return this.#candidate.place;
+  }
+
+  get hints(): LeaderHints | undefined {
+    return this.#options.hints;
   }
 
   get candidate(): string {
@@ -342,15 +347,15 @@ export class Member implements LogReader {
 
   #updateSuspicion(): void {
     const { holder } = this.place;
-    const suspicion = holder === "" || this.#holder !== null ? undefined : leaderSuspicionOf(this.#options.log);
-    this.#candidate.suspect(suspicion?.(candidateOf(holder)) ?? null);
+    const hints = holder === "" || this.#holder !== null ? undefined : this.hints;
+    this.#candidate.suspect(hints?.suspicionOf(candidateOf(holder)) ?? null);
   }
 
   /** Does what is due, and returns when to look again. */
   #wake(nowMs: number): number {
     const { clock, random, changed } = this.#options;
     const state = this.#candidate.state;
-    this.#candidate.setLastChoice(isLastChoice(this.#options.log));
+    this.#candidate.setLastChoice(this.hints?.isLastChoice() === true);
     const actions = this.#candidate.wake({ nowMs, wallMs: clock.wallNow(), random: random() });
     for (const action of actions) this.#act(action);
     if (this.#candidate.state !== state || state === "unsure") changed(); // L13

@@ -9,7 +9,7 @@ import { tasksMachine } from "../../machines/tasks/tasks.js";
 import { createWorkstreams } from "../../machines/workstreams/workstreams.js";
 import { atMost } from "../base/async/sleep.js";
 import { InvalidOptionError, WrongStateError } from "../base/errors.js";
-import { checkLog, elect, type Election, type ElectOptions } from "../log/elect.js";
+import { checkLog, type Election, type ElectOptions, electWithHints } from "../log/elect.js";
 import type { FormerRoot } from "../tree/node/core/death-evidence.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { Log } from "../log/log.js";
@@ -32,6 +32,7 @@ import { checkLimits, type HostingOptions } from "./hosting-options.js";
 import { releaseOwnLease, setOwnHost } from "../coordination/host/own-host.js";
 import { declareBy } from "../tasks/backlog/json-row.js";
 import { type DeclaredDefaults, type RootLimits, RootSettings, type SettingsSource } from "./root-settings.js";
+import type { LeaderHints } from "../log/leader-hints.js";
 
 const HOSTING_OPTIONS: readonly (keyof HostingOptions)[] = [
   "leaseMs",
@@ -56,6 +57,7 @@ export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtens
 
 /** What only the roots of `startApp` and `serve` have. */
 interface AppHooks extends Pick<HostPort, "whyFull" | "folderLock"> {
+  readonly hints?: LeaderHints | undefined;
   /** The log has stopped committing the root's writes, or commits them again. */
   readonly progressChanged?: ((isProgressing: boolean) => void) | undefined;
 }
@@ -102,7 +104,7 @@ export function hostingIn(
   on: Log | Term,
   options: HostingOptions,
   source?: SettingsSource,
-  { whyFull, folderLock, progressChanged = () => {} }: AppHooks = {},
+  { whyFull, folderLock, hints, progressChanged = () => {} }: AppHooks = {},
 ): Hosting {
   known("options", options, HOSTING_OPTIONS);
   if (!("decide" in record("log", on))) withMethods("log", on, ["open"]);
@@ -116,7 +118,7 @@ export function hostingIn(
   const ignoreBacklog = flag("ignoreBacklog", options.ignoreBacklog ?? false);
   let term: Term | null = null;
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
-    const election = "open" in on ? elect(node.path, { log: on, ...candidacyOf(node, replica) }) : null;
+    const election = "open" in on ? electWithHints(node.path, { log: on, ...candidacyOf(node, replica) }, hints) : null;
     term = election === null ? (on as Term) : await standBy(election, replica, signal);
     messageBytes = coreOf(node)?.maxBodyBytes() ?? 0;
     const host = new Host({

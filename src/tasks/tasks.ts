@@ -46,7 +46,6 @@ import { nullIfUnknown, RemoteBoard } from "./task-board.js";
 import { TaskCreator } from "./task-creator.js";
 import { Crew } from "./task-crew.js";
 import { checkInput, type DeclaredTask, isDeclared, specOf, typeOf } from "./task-definition.js";
-import { publisherOf } from "./declaration-publisher.js";
 import { deleteTask } from "./task-deleter.js";
 import {
   type BulkOptions,
@@ -73,6 +72,7 @@ import { wakeTask } from "./task-waker.js";
 import { TrailWitness, type Witness, type WitnessOptions, type WitnessSink } from "./task-witness.js";
 import type { TaskHandler, TaskWorker } from "./task-worker.js";
 import { WorkerGroup } from "./worker-group.js";
+import { coreOf } from "../tree/node/core/endpoint-core.js";
 
 export type { Task, Tasks };
 
@@ -91,17 +91,6 @@ export function tasks(node: Endpoint, options?: TasksClientOptions): Tasks {
   const service = serviceOf(node, options?.at === undefined ? undefined : { at: options.at });
   if (options?.backlog !== undefined) service.useBacklog(options.backlog);
   return service;
-}
-
-/** What an application adds to each call of `work` on its node. */
-export interface WorkDefaults {
-  readonly slots: number;
-  readonly finishOnStop: boolean;
-  wrap(handlers: Readonly<Record<string, TaskHandler>>): Readonly<Record<string, TaskHandler>>;
-}
-
-export function setWorkDefaults(node: Endpoint, defaults: WorkDefaults): void {
-  workDefaults.set(node, defaults);
 }
 
 /** Lists dead tasks that need an operator: those whose failure no actor or workflow step has taken. */
@@ -123,8 +112,6 @@ export function withdrawTask(node: Endpoint, withdrawal: Withdrawal): Promise<vo
 export function heldTasksOf(node: Endpoint): HeldTasks {
   return serviceOf(node).held;
 }
-
-const workDefaults = new WeakMap<Endpoint, WorkDefaults>();
 
 const UNFINISHED: readonly TaskState[] = ["delayed", "limited", "waiting", "running"];
 const REDRIVABLE: readonly TaskState[] = ["dead", "cancelled", "expired"];
@@ -156,12 +143,12 @@ class TasksOfNode implements Tasks {
     options: WorkOptions = {},
     wait?: HostWaitOptions,
   ): Promise<TaskWorker> {
-    const publish = publisherOf(this.#board.node);
-    if (publish === undefined) return await this.#work(handlers, options, wait);
+    const settings = coreOf(this.#board.node)?.replica?.work;
+    if (settings === undefined) return await this.#work(handlers, options, wait);
     for (const [type, handler] of Object.entries(record("handlers", handlers))) callable(`handlers.${type}`, handler);
     // The worker gets its id only afterwards, because another one may start meanwhile.
     return await this.#board.within(wait, async (signal) => {
-      await publish(handlers);
+      await settings.publish(handlers);
       return await this.#work(handlers, options, signal && { signal });
     });
   }
@@ -172,7 +159,7 @@ class TasksOfNode implements Tasks {
     wait?: HostWaitOptions,
   ): Promise<TaskWorker> {
     try {
-      const defaults = workDefaults.get(this.#board.node);
+      const defaults = coreOf(this.#board.node)?.replica?.work;
       const wish = toWorkerWish(handlers, options, this.#crew.freeId());
       const { slots = defaults?.slots ?? wish.slots, finishOnStop = !wish.isPulling && defaults?.finishOnStop } =
         options;

@@ -84,17 +84,14 @@ export function workflows(node: Endpoint, options?: WorkflowsOptions): Workflows
     );
   const service = new WorkflowsOfNode(node, options ?? {}, (present?.number ?? 0) + 1);
   services.set(node, service);
+  if (present === undefined)
+    coreOf(node)?.replica?.onRunRetention((retention) => services.get(node)?.setRetention(retention));
   return service;
 }
 
 /** The runs that the node's durable actors hold. Undefined while the node has no workflows. */
 export function heldRunsOf(node: Endpoint): HeldRuns | undefined {
   return services.get(node)?.held;
-}
-
-/** Replaces the retention of the node's workflows. Undefined means the default of their state. */
-export function setRetention(node: Endpoint, retention: Retention | undefined): void {
-  services.get(node)?.setRetention(retention);
 }
 
 const observing = new WeakMap<Endpoint, Workflows>();

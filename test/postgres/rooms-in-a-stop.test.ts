@@ -1,12 +1,12 @@
 /** Work that finishes during a replica's stop still reaches the rooms. */
 import { expect, it } from "vitest";
 import { createMachine, fromPromise } from "xstate";
-import { runtimeOf } from "../../src/actors/cluster/directory-client.js";
 import { actorKind, type App, operation, sendToRoom, startApp, task } from "../../src/app.js";
 import { quiet } from "../actors/live/kit.js";
 import { enter, idsIn, member, say } from "../actors/live/rooms-kit.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
+import { runtimeOf } from "../../src/tree/node/runtime-of.js";
 
 const report = task("report", operation<null, null>());
 const lobbyOf = (app: App) => app.live.of(member).room("lobby");

@@ -18,7 +18,7 @@ import { checkState } from "../state/check-state.js";
 import { ActorCalls } from "./calls/actor-calls.js";
 import { type KindClient, KindHandle } from "./actors-of.js";
 import type { ActorCheck, ActorCheckOptions, Actors, ActorsOf, ActorsOfOptions, KindInfo } from "./api.js";
-import { askDirectory, isTransient, runtimeOf } from "./directory-client.js";
+import { askDirectory, isTransient } from "./directory-client.js";
 import { type ActorHost, type ActorHostOptions, checkKinds, Hosts } from "./hosting/host.js";
 import { Router } from "./calls/router.js";
 import { subscribe } from "./streams/stream-reader.js";
@@ -26,6 +26,7 @@ import { sendChunks } from "./streams/task-chunks.js";
 import type { ChunkDelivery } from "../../tasks/chunk-sender.js";
 import { type ActorsInternals, INTERNALS } from "./subscription.js";
 import { Watches } from "./watches/watches.js";
+import { runtimeOf } from "../../tree/node/runtime-of.js";
 
 const byEndpoint = new WeakMap<Endpoint, Actors>();
 

@@ -1,11 +1,9 @@
 /** How the actors' code calls the tree, and the root's directory of actor hosts in particular. */
-import { InvalidOptionError, WrongStateError } from "../../base/errors.js";
+import { WrongStateError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
 import { tooOldMessage } from "../../base/release.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
-import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { directoryOf } from "../directory/host-directory.js";
-import type { Endpoint } from "../../tree/node/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { rootOf } from "../../tree/protocol/path.js";
 
@@ -26,13 +24,6 @@ const FINAL_CODES: ReadonlySet<string> = new Set([
 /** Whether a call that failed with this error may succeed later. */
 export function isTransient(error: unknown): boolean {
   return error instanceof Error && error.name === "CommandError" && !FINAL_CODES.has(codeOf(error));
-}
-
-/** @throws InvalidOptionError */
-export function runtimeOf(endpoint: Endpoint): NodeRuntime {
-  const owner = coreOf(endpoint)?.owner;
-  if (!owner) throw new InvalidOptionError("node", endpoint, "a running node or client of createNode or createClient");
-  return owner as NodeRuntime;
 }
 
 /** Makes a call that the node's stop does not wait for. Polls and renewals never end, and a user's call counts by itself. */

@@ -10,10 +10,11 @@ import { CallWindow } from "../../tree/calls/call-window.js";
 import type { NodeCore } from "../../tree/node/core/core.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
-import { inBackground, isTransient, runtimeOf } from "../cluster/directory-client.js";
+import { inBackground, isTransient } from "../cluster/directory-client.js";
 import type { LiveCallOptions } from "./api.js";
 import { Locator, RebuildingError } from "./locator.js";
 import { liveError } from "./messages.js";
+import { runtimeOf } from "../../tree/node/runtime-of.js";
 
 /** An attempt may take twice as long as the replica's slowest lately, within these bounds. */
 const ATTEMPT_MIN_MS = 2_000;

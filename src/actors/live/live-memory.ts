@@ -1,14 +1,6 @@
 /** Counts what a replica holds for live actors in the application's memory limit. All sizes are estimates of the heap. */
 import type { NodeCore } from "../../tree/node/core/core.js";
-
-export interface LiveMemory {
-  /** Negative bytes release memory. */
-  add(bytes: number): void;
-  /** Like `add`, for running actors, whose size is only a guess. */
-  addActorBytes(bytes: number): void;
-  /** Returns a reason if this share of the limit is in use, or else null. */
-  whyFull(shareMax?: number): string | null;
-}
+import type { LiveMemory } from "../../tree/node/core/replica-context.js";
 
 /** Starts and joins end at this share of the limit, so that the running actors can still send messages. */
 export const ADMISSION_SHARE = 0.9;
@@ -19,12 +11,6 @@ export const BACKLOG_MIN_BYTES = 1_048_576;
 /** A node outside an application has no limit. */
 const UNLIMITED: LiveMemory = { add: () => {}, addActorBytes: () => {}, whyFull: () => null };
 
-const byCore = new WeakMap<NodeCore, LiveMemory>();
-
-export function limitLiveMemory(core: NodeCore, memory: LiveMemory): void {
-  byCore.set(core, memory);
-}
-
 export function memoryOf(core: NodeCore): LiveMemory {
-  return byCore.get(core) ?? UNLIMITED;
+  return core.replica?.liveMemory ?? UNLIMITED;
 }

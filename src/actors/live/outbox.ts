@@ -5,11 +5,11 @@ import { setLimit } from "../../base/time/manual-clock.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { encodePayload } from "../../tree/protocol/payload.js";
 import { actors } from "../cluster/actors.js";
-import { runtimeOf } from "../cluster/directory-client.js";
 import { bindMessenger, type Messenger, type OutgoingMessage } from "../kind/messenger.js";
 import { checkEvent, checkId } from "../shard/checks.js";
 import { memoryOf } from "./live-memory.js";
 import { liveError } from "./messages.js";
+import { runtimeOf } from "../../tree/node/runtime-of.js";
 
 /** As long as a durable actor's message is tried by default. */
 const DELIVERY = { timeoutMs: 86_400_000 };

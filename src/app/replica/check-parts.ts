@@ -1,5 +1,4 @@
 /** Finds a wrong option of the parts before anything is written, with the parts' own checks and nodes that never start. */
-import { runtimeOf } from "../../actors/cluster/directory-client.js";
 import { resolveOptions as resolveHostOptions } from "../../actors/cluster/hosting/host.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { memoryLog } from "../../log/memory-log.js";
@@ -15,6 +14,7 @@ import { checkName } from "../../workflows/definition/json.js";
 import { resolveOptions as resolveWorkflowOptions } from "../../workflows/orchestration/options.js";
 import { createMember, createRoot } from "./nodes.js";
 import { type ResolvedAppOptions, workOptionsOf } from "../options/options.js";
+import { runtimeOf } from "../../tree/node/runtime-of.js";
 
 /** @throws InvalidOptionError, InvalidPathError, DependencyError */
 export async function checkParts(options: ResolvedAppOptions): Promise<void> {

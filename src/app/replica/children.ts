@@ -1,5 +1,4 @@
 /** The children of a replica: how they are supervised, and how the start waits for them. */
-import { runtimeOf } from "../../actors/cluster/directory-client.js";
 import { unlessAborted } from "../../base/async/abort.js";
 import { ChildExistsError, InvalidOptionError } from "../../base/errors.js";
 import { record } from "../../base/option-checks.js";
@@ -11,6 +10,7 @@ import { OF_REPLICA } from "../../tree/node/options/child-options.js";
 import type { NodeOptions } from "../../tree/node/options/options.js";
 import { resolveNodeOptions } from "../../tree/node/options/resolve-options.js";
 import type { ResolvedAppOptions } from "../options/options.js";
+import { runtimeOf } from "../../tree/node/runtime-of.js";
 
 type ChildOptions = Pick<MachineNodeOptions, "children" | "supervision"> & Pick<NodeOptions, "thresholds">;
 

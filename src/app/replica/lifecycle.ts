@@ -17,14 +17,8 @@
  * AZ6. A start can also depend on an invocation unnoticed, such as through another process. So if invocations wait when
  *      a start reaches its time limit, they run, and the time of each unfinished start counts from then.
  */
-import { runtimeOf } from "../../actors/cluster/directory-client.js";
 import { observeStarts, type StartObserver } from "../../base/start-observer.js";
-import {
-  REPLICA_PHASES,
-  type ReplicaLife,
-  type ReplicaPhase,
-  setReplicaLife,
-} from "../../tree/node/core/replica-life.js";
+import { REPLICA_PHASES, type ReplicaLife, type ReplicaPhase } from "../../tree/node/core/replica-life.js";
 import { addService } from "../../tree/node/core/services.js";
 import type { Node } from "../../tree/node/node.js";
 import { untilChildrenStarted } from "./children.js";
@@ -80,7 +74,6 @@ export class Lifecycle implements ReplicaLife {
     };
     this.invocations = new StartGate(this.#observer);
     this.handlers = new StartGate(this.#observer);
-    setReplicaLife(runtimeOf(member).core, this);
     addService(member, {
       refusingCommands: () => this.#enter("draining"),
       drain: async () => this.#enter("stopping"),

@@ -1,5 +1,4 @@
 /** The two nodes of a replica: a candidate for the root, and a member of the root's one pool, which runs all user code. */
-import { runtimeOf } from "../../actors/cluster/directory-client.js";
 import { createNode } from "../../create-node.js";
 import type { OpenLink } from "../../tree/node/children/pool-entrance.js";
 import type { AllNodeOptions } from "../../tree/node/machine/children.js";
@@ -17,15 +16,20 @@ import { RootCandidate } from "../succession/root-candidate.js";
 import { reportLeading, StorageReports } from "../succession/root-reports.js";
 import type { AppStorage } from "../storage/app-storage.js";
 import { timeoutsOf } from "../options/timeouts.js";
+import type { LeaderHints } from "../../log/leader-hints.js";
+import { runtimeOf } from "../../tree/node/runtime-of.js";
 
 type Parts = Pick<AppStorage, "transport" | "log" | "backlog" | "whyFull" | "folderLock">;
 
-interface LogListener {
+/** What a root and its replica tell each other about the log. */
+interface LogPort {
+  readonly hints: LeaderHints;
   readonly suretyChanged: (isSure: boolean) => void;
   readonly progressChanged: (isProgressing: boolean) => void;
 }
 
 interface ReplicaFacts {
+  readonly hints: LeaderHints;
   readonly stallMs: () => number;
   readonly hasJoined: () => boolean;
 }
@@ -43,18 +47,18 @@ export function createRoot(
   options: ResolvedAppOptions,
   { transport, log, backlog, whyFull, folderLock }: Parts,
   replica: HostingReplica | null = null,
-  listener?: LogListener,
+  port?: LogPort,
   settings?: SettingsSource,
 ): Node {
   const { root = {}, services = {} } = options.parts;
   const children = [pool(REPLICAS, { direct: true }), ...(root.children ?? [])];
   const { leaseMs } = timeoutsOf(options);
   const notify = (isSure: boolean): void => {
-    listener?.suretyChanged(isSure);
+    port?.suretyChanged(isSure);
     services.onSurety?.(isSure);
   };
   const hostingOptions = { leaseMs, ...(backlog && { backlog }), ...services, onSurety: notify };
-  const hooks = { whyFull, folderLock, progressChanged: listener?.progressChanged };
+  const hooks = { whyFull, folderLock, hints: port?.hints, progressChanged: port?.progressChanged };
   const hosted = hostingIn(replica, log, hostingOptions, settings, hooks);
   return createNode({ ...sharedOptions(options), ...root, path: options.name, transport, children, ...hosted });
 }
@@ -66,13 +70,13 @@ export function createCandidate(
   prepare: (root: Node) => void,
   replica: HostingReplica | null,
   settings: SettingsSource,
-  { stallMs, hasJoined }: ReplicaFacts,
+  { hints, stallMs, hasJoined }: ReplicaFacts,
 ): RootCandidate {
   const reports = new StorageReports(options, stallMs);
   const suretyChanged = (isSure: boolean): void => reports.suretyChanged(isSure);
   return new RootCandidate({
     create: (progressChanged) => {
-      const root = createRoot(options, parts, replica, { suretyChanged, progressChanged }, settings);
+      const root = createRoot(options, parts, replica, { hints, suretyChanged, progressChanged }, settings);
       void root.ended.then(() => reports.rootEnded());
       prepare(root);
       return root;

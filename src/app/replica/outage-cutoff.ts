@@ -9,8 +9,8 @@ import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Node } from "../../tree/node/node.js";
 import { ownSlotsOf, withOwnSlots } from "../../tasks/own-slots.js";
 import type { ResolvedAppOptions } from "../options/options.js";
-import type { Handlers } from "./start-gate.js";
 import { timeoutsOf } from "../options/timeouts.js";
+import type { Handlers } from "../../tree/node/core/replica-context.js";
 
 /** Between two pings of the storage, in milliseconds. Most stops end before the first. */
 const PING_MS = 500;

@@ -5,18 +5,13 @@
  */
 import { actors } from "../../actors/cluster/actors.js";
 import type { Actors } from "../../actors/cluster/api.js";
-import { runtimeOf } from "../../actors/cluster/directory-client.js";
-import { postTo } from "../../actors/cluster/posts/post.js";
 import { usesHandlers } from "../../actors/handoffs/services.js";
 import type { LiveActors } from "../../actors/live/api.js";
 import { hostsLiveActors, liveActors } from "../../actors/live/live.js";
-import { limitLiveMemory } from "../../actors/live/live-memory.js";
 import { outboxOf } from "../../actors/live/outbox.js";
 import { unlessAborted } from "../../base/async/abort.js";
-import { setLastChoice, setLeaderHint } from "../../log/leader-hints.js";
 import { codeOf, textOf, toError } from "../../base/mishaps.js";
 import { runForStart, type StartObserver } from "../../base/start-observer.js";
-import { markOnFolder } from "../../actors/shard/invocations/invocation-host.js";
 import { addService } from "../../tree/node/core/services.js";
 import type { Node, StopOptions } from "../../tree/node/node.js";
 import type { Health } from "../../tree/node/obstacles.js";
@@ -26,9 +21,9 @@ import { type Schedules, schedules } from "../../schedules/schedules.js";
 import type { Store } from "../../coordination/store/store-api.js";
 import { stores } from "../../coordination/store/store.js";
 import { tasks } from "../../task-queue.js";
-import { setWorkDefaults, type Tasks } from "../../tasks/tasks.js";
+import type { Tasks } from "../../tasks/tasks.js";
 import type { Workflows } from "../../workflows/api.js";
-import { setRetention, workflows } from "../../workflows/workflows.js";
+import { workflows } from "../../workflows/workflows.js";
 import type { App } from "../api.js";
 import { Candidacy } from "../succession/candidacy.js";
 import { addChildren } from "./children.js";
@@ -45,8 +40,10 @@ import { RootContact } from "../succession/root-contact.js";
 import { Standby } from "../succession/standby.js";
 import { Succession } from "../succession/succession.js";
 import { untilReachable } from "../storage/waiting.js";
-import { shareWithRoot, watchDeaths } from "../succession/watch-deaths.js";
+import { shareWithRoot, watchDeaths, suspicionOf } from "../succession/watch-deaths.js";
 import type { AppStorage } from "../storage/app-storage.js";
+import type { ReplicaContext } from "../../tree/node/core/replica-context.js";
+import { runtimeOf } from "../../tree/node/runtime-of.js";
 
 type ChildrenOfApp = Extract<ResolvedAppOptions["children"], (app: App) => unknown>;
 
@@ -72,9 +69,7 @@ export class Replica implements App {
     this.#life = new Lifecycle(this.node, this.#stepsOf(options, closers), (name) =>
       this.#settings.kinds.some((kind) => kind.name === name && usesHandlers(kind)),
     );
-    const keepsActorsInLog = options.address.kind === "folder" || options.address.kind === "jetstream";
-    if (keepsActorsInLog) runtimeOf(this.node).core.whyFull = storage.whyFull ?? null;
-    if (storage.liveMemory !== undefined) limitLiveMemory(runtimeOf(this.node).core, storage.liveMemory);
+    runtimeOf(this.node).core.replica = this.#contextOf(options, storage);
     outboxOf(this.node);
     // The sockets of live actors work without the storage, and a restart would end them.
     addService(this.node, { whyRestart: () => (hostsLiveActors(this.node) ? "" : (storage.whyRestart?.() ?? "")) });
@@ -84,14 +79,8 @@ export class Replica implements App {
     this.#options = options;
     this.#storage = storage;
     this.#cutoff = new OutageCutoff(this.node, options, storage.ping);
-    const { slots, finishOnStop } = workOptionsOf(options);
-    setWorkDefaults(this.node, { slots, finishOnStop, wrap: (handlers) => this.#cutoff.track(handlers) });
     this.#contact = new RootContact(this.node, storage.votes, options);
     const hearsRoot = (): boolean => this.#contact.hearsRoot;
-    if ("open" in storage.log) {
-      setLeaderHint(storage.log, hearsRoot);
-      setLastChoice(storage.log, () => this.#life.isLeaving);
-    }
     const isShared = options.address.kind === "postgres" || options.address.kind === "jetstream";
     const { standbys } = storage;
     this.#standby = standbys === undefined ? null : new Standby(standbys, hearsRoot, options);
@@ -106,6 +95,11 @@ export class Replica implements App {
     const stallMs = (): number => this.#lag?.stallMs ?? 0;
     const hasJoined = (): boolean => this.#life.phase !== "joining";
     this.#candidate = createCandidate(options, storage, prepareRoot, succession, this.#settings, {
+      hints: {
+        isLeaderHeard: hearsRoot,
+        isLastChoice: () => this.#life.isLeaving,
+        suspicionOf: (id) => suspicionOf(id, deaths, succession),
+      },
       stallMs,
       hasJoined,
     });
@@ -165,6 +159,25 @@ export class Replica implements App {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
+  }
+
+  #contextOf(options: ResolvedAppOptions, storage: AppStorage): ReplicaContext {
+    const keepsActorsInLog = options.address.kind === "folder" || options.address.kind === "jetstream";
+    const { slots, finishOnStop } = workOptionsOf(options);
+    return {
+      life: this.#life,
+      isOnFolder: storage.folderLock !== undefined,
+      whyActorsFull: keepsActorsInLog ? storage.whyFull : undefined,
+      actorState: storage.actors,
+      liveMemory: storage.liveMemory,
+      work: {
+        slots,
+        finishOnStop,
+        publish: (handlers) => this.#settings.publish(handlers),
+        wrap: (handlers) => this.#cutoff.track(handlers),
+      },
+      onRunRetention: (listener) => this.#settings.onRunRetention(listener),
+    };
   }
 
   #stepsOf(options: ResolvedAppOptions, closers: Closers): LifecycleSteps {
@@ -238,8 +251,6 @@ export class Replica implements App {
     const { parts } = this.#options;
     const { kinds } = this.#settings;
     const state = this.#storage.actors;
-    if (state !== undefined) postTo(runtimeOf(this.node).core, null, state);
-    if (this.#storage.folderLock !== undefined) markOnFolder(runtimeOf(this.node).core);
     if (kinds.length > 0) await this.actors.host(kinds, { ...parts.actors, ...(state && { state }), signal });
   }
 
@@ -251,7 +262,6 @@ export class Replica implements App {
       logger.warn({ event: "app.workflowsDelayed", app, err: toError(error) }, textOf(error));
     const held = this.#life.handlers.hold(this.#cutoff.track(executors));
     const service = workflows(this.node, { onError, ...options, executors: held, ...(state && { state }) });
-    this.#settings.onRunRetention((retention) => setRetention(this.node, retention));
     // In order, because two definitions of one name get their versions by it.
     for (const definition of definitions)
       await this.#despiteOutage(() => service.define(definition, { signal }), signal);

@@ -2,8 +2,7 @@
 import { runForStart, type StartObserver } from "../../base/start-observer.js";
 import { ownSlotsOf, withOwnSlots } from "../../tasks/own-slots.js";
 import type { WorkGate } from "../../tree/node/core/replica-life.js";
-
-export type Handlers<Argument> = Readonly<Record<string, (argument: Argument) => unknown>>;
+import type { Handlers } from "../../tree/node/core/replica-context.js";
 
 export class StartGate implements WorkGate {
   readonly #listeners = new Set<() => void>();

@@ -30,7 +30,6 @@ import type { UsedLease } from "../../coordination/client/used-lease.js";
 import type { RootLimits, SettingsSource } from "../../root/root-settings.js";
 import { propose } from "../../schedules/schedules-host.js";
 import type { Declaration } from "../../schedules/schedules.js";
-import { setPublisher } from "../../tasks/declaration-publisher.js";
 import type { Retention } from "../../workflows/state/state-manager.js";
 import { REPLICAS, type ResolvedAppOptions } from "../options/options.js";
 import {
@@ -83,7 +82,6 @@ export class ReplicaSettings implements SettingsSource {
     this.#declarations = givenDeclarations(options);
     this.#applied = { revision: 0, values: this.#given, isIncomplete: false };
     this.#client.listen(SETTINGS, (notice) => this.#receive(notice as SettingsNotice));
-    setPublisher(node, (handlers) => this.#publish(handlers));
     void node.ended.then(() => this.#ended.abort());
   }
 
@@ -126,7 +124,7 @@ export class ReplicaSettings implements SettingsSource {
   }
 
   /** Publishes the declarations of handlers that are given to `work`. */
-  async #publish(handlers: Readonly<Record<string, object>>): Promise<void> {
+  async publish(handlers: Readonly<Record<string, object>>): Promise<void> {
     const added = addedDeclarations(handlers, this.#declarations, this.#applied.declarations);
     if (Object.keys(added).length === 0) return;
     this.#declarations = { ...this.#declarations, ...added };

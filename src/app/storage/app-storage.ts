@@ -1,5 +1,4 @@
 /** The transport and the storage that a replica runs on. */
-import type { LiveMemory } from "../../actors/live/live-memory.js";
 import type { ActorState } from "../../actors/state/state.js";
 import type { Log } from "../../log/log.js";
 import type { FolderLockKind } from "../../root/restart.js";
@@ -10,6 +9,7 @@ import type { Transport } from "../../tree/transport/transport.js";
 import type { StateManager } from "../../workflows/state/state-manager.js";
 import type { RootVotes } from "../succession/root-votes.js";
 import type { StandbyList } from "../succession/standby.js";
+import type { LiveMemory } from "../../tree/node/core/replica-context.js";
 
 export interface AppStorage {
   readonly transport: Transport;

@@ -5,7 +5,6 @@
  * RN1. Contact needs both directions: the root's heartbeats arrive, and the root acknowledges what the replica sends.
  * RN2. A disconnected replica does not vote against the root, because it could not reach another root either.
  */
-import { runtimeOf } from "../../actors/cluster/directory-client.js";
 import { sleep } from "../../base/async/sleep.js";
 import { addServiceToCore } from "../../tree/node/core/services.js";
 import type { Node } from "../../tree/node/node.js";
@@ -14,6 +13,7 @@ import type { Channel } from "../../tree/session/channel.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import type { RootVotes } from "./root-votes.js";
 import { timeoutsOf } from "../options/timeouts.js";
+import { runtimeOf } from "../../tree/node/runtime-of.js";
 
 /** How far the root has acknowledged a session, and when that last advanced or nothing was outstanding. */
 interface AckProgress {

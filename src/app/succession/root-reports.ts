@@ -3,12 +3,12 @@
  *
  * A stalled process sees no commits either. So the storage is named only if the process has been running meanwhile.
  */
-import { runtimeOf } from "../../actors/cluster/directory-client.js";
 import type { Timer } from "../../base/time/clock.js";
 import { formerRootOf } from "../../tree/node/core/death-evidence.js";
 import type { Node } from "../../tree/node/node.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import { timeoutsOf } from "../options/timeouts.js";
+import { runtimeOf } from "../../tree/node/runtime-of.js";
 
 /** Slow commits are reported again after this many times `failoverMs` without one. */
 const QUIET_FAILOVERS = 6;

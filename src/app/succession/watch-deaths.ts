@@ -1,7 +1,5 @@
 /** Connects the evidence of other replicas' deaths to this replica's storage, election and workflow runs. */
-import { runtimeOf } from "../../actors/cluster/directory-client.js";
 import { codeOf } from "../../base/mishaps.js";
-import { setLeaderSuspicion } from "../../log/leader-hints.js";
 import { DeathEvidence } from "../../tree/node/core/death-evidence.js";
 import type { Node } from "../../tree/node/node.js";
 import { contract, operation } from "../../tree/node/options/contract.js";
@@ -10,6 +8,7 @@ import type { AppStorage } from "../storage/app-storage.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import { replicaContract, type Succession } from "./succession.js";
 import { timeoutsOf } from "../options/timeouts.js";
+import { runtimeOf } from "../../tree/node/runtime-of.js";
 
 /** Served by the root. One of 0.4.0 rejects it, and looks when a host of actors is overdue. */
 const suspectsContract = contract("ft-suspects", 1, { look: operation<null, void>() });
@@ -22,7 +21,7 @@ const SIGNS_OF_LIFE: ReadonlySet<string> = new Set(["DRAINING", "UNKNOWN_COMMAND
 /** Watches until the signal aborts. Returns null for a storage that names no suspects. */
 export function watchDeaths(
   member: Node,
-  { findSuspects, log, transport, workflows }: AppStorage,
+  { findSuspects, transport, workflows }: AppStorage,
   succession: Succession | null,
   { clock, failoverMs }: ResolvedAppOptions,
   signal: AbortSignal,
@@ -40,10 +39,6 @@ export function watchDeaths(
   const alertRoot = (): void => void askRootToLook(member);
   const deaths = new DeathEvidence({ clock, signal, failoverMs, findSuspects, isSilent, alertRoot });
   deaths.attach(runtimeOf(member).core);
-  setLeaderSuspicion(log, (id) => {
-    const verdict = deaths.verdictOn(succession.pathOf(id));
-    return verdict === undefined ? null : timeoutsOf(verdict).silenceMs; // EV1
-  });
   deaths.listen(({ path, evidence }) => {
     succession.checkLog();
     // After a failure, the runs wait for their lease.
@@ -51,6 +46,12 @@ export function watchDeaths(
   });
   deaths.look();
   return deaths;
+}
+
+/** Returns the `silenceMs` of the candidate with this id if it has probably died, and else null. */
+export function suspicionOf(id: string, deaths: DeathEvidence | null, succession: Succession | null): number | null {
+  const verdict = succession === null ? undefined : deaths?.verdictOn(succession.pathOf(id));
+  return verdict === undefined ? null : timeoutsOf(verdict).silenceMs; // EV1
 }
 
 /** Lets a candidate for the root use the evidence of its replica. */

@@ -15,17 +15,17 @@ import { toError, withCode } from "../../base/mishaps.js";
 import { isOutage } from "../../base/postgres/errors.js";
 import { randomId } from "../../base/time/clock.js";
 import { realClock } from "../../base/time/real-clock.js";
-import type { LogReader, OpenLog } from "../log.js";
+import type { OpenLog } from "../log.js";
 import { decodeRecord } from "../record-codec.js";
 import type { LogTable, Page, Position } from "./log-table.js";
+import type { HintedReader } from "../leader-hints.js";
 
 export interface OpenPostgresLogOptions {
   readonly name: string;
   readonly table: LogTable;
-  readonly reader: LogReader;
+  readonly reader: HintedReader;
   readonly silenceMs: number;
   readonly pollMs: number;
-  readonly isLeaderHeard: () => boolean;
   readonly warn: (cause: unknown, what: string) => void;
 }
 
@@ -125,7 +125,8 @@ export class OpenPostgresLog implements OpenLog {
   #idle(): Promise<void> {
     const { pollMs, silenceMs } = this.#options;
     const sinceMs = realClock.now();
-    const isQuiet = sinceMs - this.#busyMs > BUSY_SILENCES * silenceMs && this.#options.isLeaderHeard();
+    const isQuiet =
+      sinceMs - this.#busyMs > BUSY_SILENCES * silenceMs && this.#options.reader.hints?.isLeaderHeard() === true;
     const standbyMs = isQuiet ? silenceMs / 3 : pollMs; // PL5
     // A leader reads with each of its heartbeats.
     const delayMs = this.#options.reader.isHolder === true ? silenceMs / 2 : standbyMs;

@@ -3,7 +3,6 @@ import { callUser, surface, textOf, warningOf } from "../../base/mishaps.js";
 import { atLeast, callable, delay, knownOptions } from "../../base/option-checks.js";
 import { Database, type DatabaseOptions } from "../../base/postgres/database.js";
 import { assertPath } from "../../tree/protocol/path.js";
-import { isLeaderHeard } from "../leader-hints.js";
 import type { Log, OpenLog } from "../log.js";
 import { LogTable } from "./log-table.js";
 import { OpenPostgresLog, type OpenPostgresLogOptions } from "./open-postgres-log.js";
@@ -58,14 +57,14 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
     await Promise.all(Array.from(opened, (log) => log.close()));
     await database.close();
   };
-  const logs: PostgresLog = {
+  return {
     silenceMs,
     leaseMs: delay("leaseMs", leaseMs),
     recordBytesMax: RECORD_BYTES_MAX,
     open: (name, reader) => {
       assertPath("name", name);
       const table = new LogTable(database, name);
-      const timing = { silenceMs, pollMs: silenceMs / POLLS_PER_SILENCE, isLeaderHeard: () => isLeaderHeard(logs) };
+      const timing = { silenceMs, pollMs: silenceMs / POLLS_PER_SILENCE };
       const log = new OpenPostgresLog({ name, table, reader, warn, ...timing });
       opened.add(log);
       void log.ended.then(() => opened.delete(log));
@@ -75,7 +74,6 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
     close,
     [Symbol.asyncDispose]: close,
   };
-  return logs;
 }
 
 function warnerOf(onWarning: (warning: Error) => void): OpenPostgresLogOptions["warn"] {

@@ -8,7 +8,6 @@ import { ignoreRepeats, onceSignal } from "../../base/repeated-signals.js";
 import { SharedListeners } from "../../base/shared-listeners.js";
 import { realClock } from "../../base/time/real-clock.js";
 import { coreOf } from "./core/endpoint-core.js";
-import { replicaLifeOf } from "./core/replica-life.js";
 import { tolerateInterruptedWaits } from "./interrupted-waits.js";
 import type { Node, StopOptions } from "./node.js";
 import { type HttpServer, ServerCloser, socketOwners } from "./server-closer.js";
@@ -91,7 +90,7 @@ export function stopOnSignals(
 
 /** Tells a replica, given as an application or as its node, that its process is about to end. */
 export function announceSignal(target: object): void {
-  replicaLifeOf(coreOf(nodeOf(target)))?.signalled();
+  coreOf(nodeOf(target))?.replica?.life.signalled();
 }
 
 function nodeOf(target: object): object {

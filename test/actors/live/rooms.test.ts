@@ -2,15 +2,16 @@
 import { describe, expect, it } from "vitest";
 import { createMachine } from "xstate";
 import { z } from "zod";
-import { limitLiveMemory } from "../../../src/actors/live/live-memory.js";
 import { liveActors } from "../../../src/actors/live/live.js";
-import { runtimeOf } from "../../../src/actors/cluster/directory-client.js";
 import { actorKind, liveKind, type RoomChange, sendToActor, sendToRoom } from "../../../src/app.js";
 import { createNode } from "../../../src/index.js";
 import { testApp } from "../../../src/testing/index.js";
 import { Cluster, type ClusterOptions, range } from "../cluster/kit.js";
 import { quiet } from "./kit.js";
 import { enter, idsIn, member, memberMachine, say } from "./rooms-kit.js";
+import { runtimeOf } from "../../../src/tree/node/runtime-of.js";
+import type { LiveMemory, ReplicaContext } from "../../../src/tree/node/core/replica-context.js";
+import type { NodeCore } from "../../../src/tree/node/core/core.js";
 
 /** Ada is in the lobby on `a`, and Bob on `b`. `c` has not used rooms. */
 async function startLobby(options: ClusterOptions = {}) {
@@ -22,6 +23,10 @@ async function startLobby(options: ClusterOptions = {}) {
   const [ada, bob] = await cluster.settle(Promise.all([enter(of("a"), "ada"), enter(of("b"), "bob")]));
   await world.run(1_000);
   return { cluster, world, of, ada, bob, lobby: (name: string) => of(name).room("lobby") };
+}
+
+function limitLiveMemory(core: NodeCore, liveMemory: LiveMemory): void {
+  core.replica = { ...(core.replica as ReplicaContext), liveMemory };
 }
 
 function loggerInto(events: unknown[]) {

@@ -70,7 +70,8 @@ export class ActorCalls implements PendingCallPort {
         `${this.#size} calls of ${this.core.path} already wait for this kind (queueMax); try again later`,
       ); // AQ4
     }
-    const whyFull = this.core.whyFull !== null && ADDS_DATA.has(call.operation) ? this.core.whyFull() : null;
+    const whyActorsFull = this.core.replica?.whyActorsFull;
+    const whyFull = whyActorsFull !== undefined && ADDS_DATA.has(call.operation) ? whyActorsFull() : null;
     if (whyFull !== null) throw this.#error(call, "ACTOR_OVERLOADED", whyFull);
     const pending = new PendingCall(this, call, options);
     this.#size++;

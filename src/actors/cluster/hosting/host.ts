@@ -5,7 +5,6 @@ import { toError } from "../../../base/mishaps.js";
 import { addService } from "../../../tree/node/core/services.js";
 import { deathEvidenceOf } from "../../../tree/node/core/death-evidence.js";
 import { directoryOf } from "../../directory/host-directory.js";
-import { replicaLifeOf } from "../../../tree/node/core/replica-life.js";
 import { directoryEvents } from "../../directory/protocol.js";
 import type { Endpoint } from "../../../tree/node/node.js";
 import type { NodeRuntime } from "../../../tree/node/runtime.js";
@@ -83,7 +82,7 @@ export class Hosts {
     const refreshAll = (): void => this.#byKind.forEach((host) => host?.keeper.refresh());
     this.#port = port;
     node.serve(directoryEvents, { changed });
-    const life = replicaLifeOf(runtime.core);
+    const life = runtime.core.replica?.life;
     life?.onPhase(refreshAll);
     life?.invocations.onOpen(() => {
       if (life.phase === "starting") refreshAll();

@@ -7,7 +7,6 @@ import { offerDirectly } from "../../../tree/node/direct/offers.js";
 import { actorOperation } from "../../directory/protocol.js";
 import type { PreparedHandler } from "../../../tree/node/handlers/executor.js";
 import type { Endpoint } from "../../../tree/node/node.js";
-import { replicaLifeOf } from "../../../tree/node/core/replica-life.js";
 import { rootOf } from "../../../tree/protocol/path.js";
 import { handoffPort } from "../../handoffs/services.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
@@ -74,7 +73,7 @@ export class KindHost {
     this.#options = options;
     this.#invocations = {
       ...invocationHost(kind, router.clock, router.runtime.core),
-      gate: replicaLifeOf(router.runtime.core)?.invocations,
+      gate: router.runtime.core.replica?.life.invocations,
       // A host that is still listed has lost the shard without dying.
       hasSurvived: (boot) =>
         hasDeparted(store, boot) || this.keeper.membership.others.some((host) => host.boot === boot),

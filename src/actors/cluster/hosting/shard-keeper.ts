@@ -28,7 +28,7 @@ import { floorsToReport, placeShards, wantsShards } from "../../../../machines/a
 import { compareVersions } from "../../../../machines/actors/versions.js";
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
 import { coalesced } from "../../../base/time/turns.js";
-import { type ReplicaLife, replicaLifeOf } from "../../../tree/node/core/replica-life.js";
+import type { ReplicaLife } from "../../../tree/node/core/replica-life.js";
 import type { ShardEnd } from "../../shard/ports.js";
 import type { Shard } from "../../shard/shard.js";
 import type { KindStore, ShardStore } from "../../state/state.js";
@@ -88,7 +88,7 @@ export class ShardKeeper {
 
   constructor(port: ShardKeeperPort) {
     this.#port = port;
-    this.#life = replicaLifeOf(port.runtime.core);
+    this.#life = port.runtime.core.replica?.life;
     this.#wantsShards = this.#phase === "serving";
     this.#reviewSoon = coalesced(port.runtime.core.options.clock, () => this.#review());
     this.membership = new Membership({

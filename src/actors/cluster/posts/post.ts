@@ -6,6 +6,7 @@ import type { Meta } from "../../../tree/protocol/messages.js";
 import type { ActorState } from "../../state/state.js";
 import { checkPost, encodePost, type PostCall } from "./post-encoding.js";
 import type { Router } from "../calls/router.js";
+import type { PostTarget } from "../../../tree/node/core/replica-context.js";
 
 export interface ActorPostOptions {
   /**
@@ -17,12 +18,12 @@ export interface ActorPostOptions {
   readonly idempotencyKey?: string;
 }
 
-/** For each node, the states by kind. The key null has the state of all other kinds. */
-const states = new WeakMap<NodeCore, Map<string | null, ActorState>>();
+/** For each node, the states of the kinds that it hosts. */
+const states = new WeakMap<NodeCore, Map<string, ActorState>>();
 
-/** Tells a node where its posts to a kind go. Null stands for all kinds that have no state of their own. */
-export function postTo(core: NodeCore, kind: string | null, state: ActorState): void {
-  states.set(core, (states.get(core) ?? new Map<string | null, ActorState>()).set(kind, state));
+/** Tells a node where its posts to a kind go. */
+export function postTo(core: NodeCore, kind: string, state: ActorState): void {
+  states.set(core, (states.get(core) ?? new Map<string, ActorState>()).set(kind, state));
 }
 
 /** `given` is the option `state` of the handle. */
@@ -35,7 +36,7 @@ export async function post(
   const { kind, clock } = router;
   const { core } = router.runtime;
   const checked = checkPost(kind, call, options);
-  const state = given ?? states.get(core)?.get(kind) ?? states.get(core)?.get(null);
+  const state = given ?? states.get(core)?.get(kind) ?? core.replica?.actorState;
   const write = async (meta: Meta | null): Promise<void> => {
     if (state?.post === undefined) throw withoutPostgres(state, call);
     const details = { ...checked, nowMs: clock.wallNow(), meta: meta ?? undefined };
@@ -46,7 +47,7 @@ export async function post(
   await (core.options.telemetry?.around({ ...activity, meta: null }, write) ?? write(null));
 }
 
-function withoutPostgres(state: ActorState | undefined, { operation }: PostCall): InvalidOptionError {
+function withoutPostgres(state: PostTarget | undefined, { operation }: PostCall): InvalidOptionError {
   const remedy = operation === "post" ? "use send" : "leave it out";
   const problem =
     state === undefined

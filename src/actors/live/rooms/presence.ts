@@ -2,9 +2,9 @@
 import { decodePayload } from "../../../tree/protocol/payload.js";
 import { compareIds } from "../../state/names.js";
 import type { RoomMember } from "../api.js";
-import type { LiveMemory } from "../live-memory.js";
 import { keyOf, type RoomSize } from "../messages.js";
 import { type Membership, membershipBytes } from "./feed-items.js";
+import type { LiveMemory } from "../../../tree/node/core/replica-context.js";
 
 interface Entry {
   /** The boot id of the member's replica. */

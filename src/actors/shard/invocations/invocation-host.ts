@@ -6,6 +6,7 @@ import type { ActorKind } from "../../kind/actor-kind.js";
 import { Isolation } from "./isolation.js";
 import { PromiseSlots } from "./promise-slots.js";
 import { TrustedInvocations } from "./trusted-invocations.js";
+import type { ReplicaContext } from "../../../tree/node/core/replica-context.js";
 
 /** The node of a host. */
 export interface HostLife {
@@ -14,6 +15,7 @@ export interface HostLife {
   /** True once an orderly stop has begun. Calls through the node may then fail. */
   readonly isLeaving: boolean;
   readonly isOver: boolean;
+  readonly replica?: ReplicaContext | null;
 }
 
 export interface InvocationHost extends Marker {
@@ -28,12 +30,6 @@ export interface InvocationHost extends Marker {
 }
 
 const isolations = new WeakMap<HostLife, Isolation>();
-const onFolder = new WeakSet<HostLife>();
-
-/** Call it before the node of an application on a folder hosts its first kind. */
-export function markOnFolder(life: HostLife): void {
-  onFolder.add(life);
-}
 
 export function invocationHost({ settings }: ActorKind, clock: Clock, life: HostLife): InvocationHost {
   const { interruptionsMax, promisesMax } = settings;
@@ -41,5 +37,6 @@ export function invocationHost({ settings }: ActorKind, clock: Clock, life: Host
   isolations.set(life, isolation);
   const slots = promisesMax === Infinity ? null : new PromiseSlots(clock, promisesMax);
   const trusted = new TrustedInvocations();
-  return { host: life.boot, interruptionsMax, isOnFolder: onFolder.has(life), life, isolation, trusted, slots };
+  const isOnFolder = life.replica?.isOnFolder ?? false;
+  return { host: life.boot, interruptionsMax, isOnFolder, life, isolation, trusted, slots };
 }

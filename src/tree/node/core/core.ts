@@ -22,6 +22,7 @@ import type { Letter, Route, Subscription } from "../../transport/transport.js";
 import type { Logger, ResolvedNodeOptions } from "../options/options.js";
 import { NodeEmitter } from "./events.js";
 import { KeepingLogger, type LoggedEvent } from "./last-events.js";
+import type { ReplicaContext } from "./replica-context.js";
 
 const NOTHING_DROPPED: ReadonlyMap<string, number> = new Map();
 
@@ -89,8 +90,8 @@ export class NodeCore {
   isOver = false;
   /** For calls that wait: a child with this id is ready, or the parent is there, whose id is empty. */
   onReady: ((id: string) => void) | null = null;
-  /** Returns why the storage takes no new actors or events, or null. Set only where actors are kept in memory. */
-  whyFull: (() => string | null) | null = null;
+  /** Null unless the node is the member of a replica. */
+  replica: ReplicaContext | null = null;
   /** Why the node's owner has stopped it after a failure, such as a full disk. Rejected calls name it. */
   whyFailed: string | null = null;
   /** Since when the transport is disconnected, as far as this node was told; null while it is not. */

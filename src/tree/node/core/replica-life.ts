@@ -1,5 +1,4 @@
 /** What the layers below an application know about the life of the replica that a node is. `app/replica/lifecycle.ts` leads it. */
-import type { NodeCore } from "./core.js";
 
 export const REPLICA_PHASES = ["joining", "starting", "serving", "draining", "stopping", "ended"] as const;
 
@@ -25,15 +24,4 @@ export interface ReplicaLife {
   onPhase(listener: () => void): () => void;
   /** Reports that the process has had the signal to end. */
   signalled(): void;
-}
-
-const lives = new WeakMap<NodeCore, ReplicaLife>();
-
-export function setReplicaLife(core: NodeCore, life: ReplicaLife): void {
-  lives.set(core, life);
-}
-
-/** Returns undefined unless the node is the member of a replica. */
-export function replicaLifeOf(core: NodeCore | undefined): ReplicaLife | undefined {
-  return core === undefined ? undefined : lives.get(core);
 }
