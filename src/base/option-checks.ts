@@ -3,6 +3,7 @@ import type { Threshold } from "../../machines/node/thresholds.js";
 import { InvalidOptionError } from "./errors.js";
 import { surface } from "./mishaps.js";
 import { isAbortSignal, isDate } from "./realms.js";
+import type { AllNames } from "./option-names.js";
 
 /** Timer delays above this wrap around in Node. */
 export const DELAY_MAX_MS = 2 ** 31 - 1;
@@ -112,8 +113,17 @@ export function oneOf<T extends string>(option: string, value: T, words: readonl
   return value;
 }
 
-/** A misspelt option would silently do nothing. */
-export function known(option: string, value: object, names: readonly string[]): void {
+/** Rejects a misspelt option, which would silently do nothing. The list must have every name of the value's type. */
+export function known<Options extends object, Name extends string>(
+  option: string,
+  value: Options,
+  names: AllNames<Options, Name>,
+): void {
+  knownKeys(option, value, names);
+}
+
+/** As `known`, where no type has the names: they depend on other input, or the value is parsed text. */
+export function knownKeys(option: string, value: object, names: readonly string[]): void {
   const unknown = Object.keys(value).find((name) => !names.includes(name));
   if (unknown === undefined) return;
   const name = option === "options" ? unknown : `${option}.${unknown}`;
@@ -125,9 +135,12 @@ export function known(option: string, value: object, names: readonly string[]): 
 }
 
 /** As `known`, for a function that may be called with an address, and its password, in place of its options. */
-export function knownOptions(options: unknown, names: readonly string[]): void {
+export function knownOptions<Options extends object, Name extends string>(
+  options: Options,
+  names: AllNames<Options, Name>,
+): void {
   if (typeof options === "object" && options !== null && !Array.isArray(options) && !(options instanceof URL))
-    return known("options", options, names);
+    return knownKeys("options", options, names);
   const [rule, problem] = [`an object with the options ${names.join(", ")}`, "got another kind of value"];
   throw new InvalidOptionError("options", undefined, rule, problem);
 }
@@ -144,9 +157,13 @@ function lettersOf(name: string): string {
 }
 
 /** Like `known`, but emits a warning: for calls that an earlier release accepted with unknown options. */
-export function warnUnlessKnown(call: string, value: object, names: readonly string[]): void {
+export function warnUnlessKnown<Options extends object, Name extends string>(
+  call: string,
+  value: Options,
+  names: AllNames<Options, Name>,
+): void {
   try {
-    known("options", value, names);
+    knownKeys("options", value, names);
   } catch (error) {
     surface(error, `${call} ignores an option`);
   }

@@ -47,7 +47,7 @@ export interface Election extends AsyncIterableIterator<Term>, AsyncDisposable {
 /** How long `close` waits until the log has taken the resignation, milliseconds. Others would wait longer without it. */
 const FAREWELL_MS = 2_000;
 
-const OPTIONS = ["log", "id", "signal", "drainTimeoutMs", "snapshotEvery", "decisionsMax", "clock", "random"];
+const OPTIONS = ["log", "id", "signal", "drainTimeoutMs", "snapshotEvery", "decisionsMax", "clock", "random"] as const;
 
 /**
  * Stands for election: yields a term whenever this process leads. What is done in the body is done by one process at a time,

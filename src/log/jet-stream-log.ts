@@ -42,7 +42,16 @@ const STREAM_OVERHEAD_BYTES = 1_024;
 /** Catches a size that was meant in megabytes. */
 const STREAM_BYTES_MIN = 1_000_000;
 
-const OPTIONS = ["replicas", "streamBytesMax", "domain", "apiPrefix", "silenceMs", "leaseMs", "clock", "random"];
+const OPTIONS = [
+  "replicas",
+  "streamBytesMax",
+  "domain",
+  "apiPrefix",
+  "silenceMs",
+  "leaseMs",
+  "clock",
+  "random",
+] as const;
 
 /**
  * Keeps logs in JetStream, on nats-server 2.9 or newer that runs with `-js`. Streams are named after tree and log, and are made

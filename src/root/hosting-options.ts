@@ -9,6 +9,7 @@ import { type TasksOptions, VALUE_BYTES_LIMIT } from "../../machines/tasks/reque
 import type { WorkstreamsOptions } from "../../machines/workstreams/requests.js";
 import { WORKSTREAMS_LIMITS } from "../../machines/workstreams/workstreams.js";
 import { delay, delayOrNone, duration, known, oneOf, positiveInteger, record } from "../base/option-checks.js";
+import { namesOf, type AllNames } from "../base/option-names.js";
 import { InvalidOptionError } from "../base/errors.js";
 import type { TaskBacklog } from "../tasks/backlog/table.js";
 
@@ -46,17 +47,15 @@ export interface HostingOptions {
   readonly onSurety?: (isSure: boolean) => void;
 }
 
-type Service = "locks" | "barriers" | "elections" | "store" | "tasks" | "workstreams" | "schedules";
-
 const TASK_DELAYS = ["claimTimeoutMs", "pushTimeoutMs"] as const;
 const TASK_RETENTIONS = ["endedMs", "trailMs", "deadMs"] as const;
 
-const LIMITS: Readonly<Record<Service, readonly string[]>> = {
+const LIMITS = {
   locks: ["locksMax", "queueMax"],
   barriers: ["barriersMax", "participantsMax"],
   elections: ["electionsMax", "candidatesMax"],
   schedules: ["schedulesMax"],
-  workstreams: Object.keys(WORKSTREAMS_LIMITS),
+  workstreams: namesOf(WORKSTREAMS_LIMITS),
   store: [
     "keysMax",
     "valueBytesMax",
@@ -80,7 +79,7 @@ const LIMITS: Readonly<Record<Service, readonly string[]>> = {
     ...TASK_DELAYS,
     ...TASK_RETENTIONS,
   ],
-};
+} as const;
 
 /** A misspelt limit would be none. @throws InvalidOptionError */
 export function checkLimits(options: HostingOptions): void {
@@ -95,10 +94,20 @@ export function checkLimits(options: HostingOptions): void {
   if ((tasks.valueBytesMax ?? 0) > VALUE_BYTES_LIMIT) {
     throw new InvalidOptionError("tasks.valueBytesMax", tasks.valueBytesMax, `at most ${VALUE_BYTES_LIMIT}`);
   }
-  const parted: Readonly<Partial<Record<string, object>>> = { locks, tasks };
-  for (const [service, names] of Object.entries(LIMITS)) {
-    const given = parted[service] ?? record(service, options[service as Service] ?? {});
-    known(service, given, names);
-    for (const [name, limit] of Object.entries(given)) positiveInteger(`${service}.${name}`, limit as number);
-  }
+  checkCounts("locks", locks, LIMITS.locks);
+  checkCounts("barriers", options.barriers ?? {}, LIMITS.barriers);
+  checkCounts("elections", options.elections ?? {}, LIMITS.elections);
+  checkCounts("schedules", options.schedules ?? {}, LIMITS.schedules);
+  checkCounts("workstreams", options.workstreams ?? {}, LIMITS.workstreams);
+  checkCounts("store", options.store ?? {}, LIMITS.store);
+  checkCounts("tasks", tasks, LIMITS.tasks);
+}
+
+function checkCounts<Options extends object, Name extends string = never>(
+  service: string,
+  given: Options,
+  names: AllNames<Options, Name>,
+): void {
+  known(service, record(service, given), names);
+  for (const [name, limit] of Object.entries(given)) positiveInteger(`${service}.${name}`, limit as number);
 }

@@ -34,7 +34,7 @@ import { declareBy } from "../tasks/backlog/json-row.js";
 import { type DeclaredDefaults, type RootLimits, RootSettings, type SettingsSource } from "./root-settings.js";
 import type { LeaderHints } from "../log/leader-hints.js";
 
-const HOSTING_OPTIONS: readonly (keyof HostingOptions)[] = [
+const HOSTING_OPTIONS = [
   "leaseMs",
   "locks",
   "barriers",
@@ -47,7 +47,7 @@ const HOSTING_OPTIONS: readonly (keyof HostingOptions)[] = [
   "schedules",
   "machines",
   "onSurety",
-];
+] as const;
 
 /** How long a replica waits for its resignation in a log that confirms no writes, in milliseconds. */
 const UNSURE_FAREWELL_MS = 400;

@@ -101,8 +101,18 @@ export type ScheduleOptions<Input = unknown> = ScheduleTimingOptions & ScheduleT
 
 /** Task options that would make all ticks one task, or give them all one time. */
 const PER_TICK = ["id", "idempotencyKey", "runAt", "debounce"] as const;
-const RUN_OPTIONS = ["variables", "context", "tags", "maxParallel"];
-const OPTIONS = ["cron", "timeZone", "everyMs", "task", "workflow", "overlap", "missed", "graceMs", "isPaused"];
+const RUN_OPTIONS = ["variables", "context", "tags", "maxParallel"] as const;
+const OPTIONS = [
+  "cron",
+  "timeZone",
+  "everyMs",
+  "task",
+  "workflow",
+  "overlap",
+  "missed",
+  "graceMs",
+  "isPaused",
+] as const;
 
 /** Leaves room for the tick's time in a run id of 200 characters. */
 const NAME_LENGTH_MAX = 128;
@@ -127,7 +137,10 @@ export async function toSpec(
   { nowMs, workflows, group }: { nowMs: number; workflows: WorkflowStarter | undefined; group: string },
 ): Promise<ScheduleSpec> {
   const { task } = record("options", options);
-  known("options", options, [...OPTIONS, ...(task === undefined ? RUN_OPTIONS : isDeclared(task) ? ["input"] : [])]);
+  known("options", options, [
+    ...OPTIONS,
+    ...(task === undefined ? RUN_OPTIONS : isDeclared(task) ? ["input" as const] : []),
+  ]);
   const timing = toTiming(options, nowMs);
   const overlap = oneOf("overlap", options.overlap ?? "allow", ["allow", "skip", "queue", "replace"]);
   const missed = oneOf("missed", options.missed ?? "latest", ["latest", "all", "skip"]);

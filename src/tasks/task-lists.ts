@@ -55,7 +55,7 @@ export interface RedriveResult {
   readonly reasons?: Readonly<Record<string, number>>;
 }
 
-export const SELECTION = ["state", "type", "capability"];
+export const SELECTION = ["state", "type", "capability"] as const;
 
 export function toFilter({ state, type, capability }: TaskSelection, states = TASK_STATES): TaskFilter {
   return {

@@ -22,6 +22,7 @@ import {
   positiveInteger,
   record,
 } from "../base/option-checks.js";
+import { namesOf } from "../base/option-names.js";
 import { isMeta } from "../tree/protocol/fields.js";
 import type { Meta } from "../tree/protocol/messages.js";
 import { few, limitKey, taskName } from "./task-names.js";
@@ -221,7 +222,7 @@ const TASK_CHECKS: Checks = {
   ifUnrunnable: (option, value) => oneOf(option, value, ["wait", "refuse"]),
 };
 
-const TASK_OPTIONS = Object.keys(TASK_CHECKS);
+const TASK_OPTIONS = namesOf(TASK_CHECKS);
 /** Options that the machine knows by another name. */
 const FIELDS: Readonly<Partial<Record<string, string>>> = {
   attempts: "attemptsMax",
@@ -238,7 +239,7 @@ export const CONFLICTS = [
   ["debounce", "runAt"],
   ["debounce", "replace"],
 ] as const;
-const WORK_OPTIONS = ["id", "capabilities", "slots", "prefetch", "finishOnStop", "types", "metadata"];
+const WORK_OPTIONS = ["id", "capabilities", "slots", "prefetch", "finishOnStop", "types", "metadata"] as const;
 const PRIORITY_MAX = 9;
 
 /** Only what was given: the board knows the defaults. Its id is empty unless one was given. @throws InvalidOptionError */

@@ -21,7 +21,14 @@ export interface TaskRateLimit extends Omit<RateLimit, "key"> {
 }
 
 const LIMITS_MAX = 8;
-const RETRY_FIELDS = ["maxAttempts", "initialDelayMs", "maxDelayMs", "exponentialBase", "jitter", "nonRetryable"];
+const RETRY_FIELDS = [
+  "maxAttempts",
+  "initialDelayMs",
+  "maxDelayMs",
+  "exponentialBase",
+  "jitter",
+  "nonRetryable",
+] as const;
 
 /** The first two fields are stored under their older names, which every root understands. */
 export function toRetryTerms(retry: TaskRetry): Partial<TaskWish> {

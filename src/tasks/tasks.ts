@@ -286,7 +286,11 @@ class TasksOfNode implements Tasks {
     return (await this.#write<"type.switched">(request, within)).isChanged;
   }
 
-  async resume(type: string | Declared, options: TaskActionOptions = {}, wait?: HostWaitOptions): Promise<boolean> {
+  async resume(
+    type: string | Declared,
+    options: Omit<TaskActionOptions, "reason"> = {},
+    wait?: HostWaitOptions,
+  ): Promise<boolean> {
     const within = waitIn(options, ["by"], wait);
     const request = { type: "type.resume", taskType: typeOf(type), ...signed(options) } as const;
     return (await this.#write<"type.switched">(request, within)).isChanged;

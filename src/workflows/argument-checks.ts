@@ -3,6 +3,7 @@ import { runTable, stepTable } from "../../machines/workflows/lifecycles.js";
 import { abortSignal, delay, flag, list, positiveInteger, record } from "../base/option-checks.js";
 import { anything, type Check, count, duration, fields, listOf, rule, words } from "./definition/fields.js";
 import { checkName } from "./definition/json.js";
+import type { RunQuery } from "./state/state-manager.js";
 
 const oneOrMore =
   (check: Check): Check =>
@@ -83,7 +84,7 @@ export const CHECKS = {
     step: fields({
       id: checkStepId,
       status: words(...Object.keys(stepTable).filter((status) => status !== "pending")),
-    }),
+    } satisfies Record<keyof NonNullable<RunQuery["step"]>, Check>),
     createdSinceMs: count,
     createdBeforeMs: count,
     endedBeforeMs: count,

@@ -7,7 +7,7 @@ import { rerun, type RerunDifference } from "../../machines/workflows/rewind.js"
 import type { Run } from "../../machines/workflows/run.js";
 import { unsettledChildren } from "../../machines/workflows/undo.js";
 import { hasUnknownOutcome } from "../../machines/workflows/unknown-outcome.js";
-import { known } from "../base/option-checks.js";
+import { knownKeys } from "../base/option-checks.js";
 import { tasks } from "../tasks/tasks.js";
 import type { Endpoint } from "../tree/node/node.js";
 import type { RerunOptions } from "./change-options.js";
@@ -103,7 +103,7 @@ async function settledChildrenOf(state: StateManager, parent: Run): Promise<read
 /** A step keeps the dependencies that its old input gave it. */
 function withInputs(definition: WorkflowDefinition, inputs: Values | undefined): WorkflowDefinition {
   if (inputs === undefined) return definition;
-  known(
+  knownKeys(
     "inputs",
     inputs,
     definition.steps.map(({ id }) => id),

@@ -473,7 +473,7 @@ class WorkflowsOfNode implements Workflows {
   }
 }
 
-function checkPause<Options extends PauseOptions>(options: Options): Options {
+function checkPause(options: PauseOptions & ChangeOptions): PauseOptions & ChangeOptions {
   CHECKS.pause("options", options);
   if (options.step !== undefined && options.branch !== undefined)
     throw new InvalidOptionError("branch", options.branch, "left out when step is set");

@@ -1,6 +1,6 @@
 /** The resources and file locks of an attempt. */
 import type { Granted, Wanted } from "../../machines/workstreams/requests.js";
-import { atLeast as noLess, known, record } from "../base/option-checks.js";
+import { atLeast as noLess, known, record, knownKeys } from "../base/option-checks.js";
 import type { AttemptPort } from "./attempt-port.js";
 import { amounts as checkAmounts } from "./group-options.js";
 import { surfaceUnlessOver } from "./line.js";
@@ -23,7 +23,7 @@ export class Grants {
     known("options", record("options", options), ["atLeast", "timeoutMs", "signal"]);
     const { atLeast = {}, ...wait } = options;
     const wanted = Object.entries(checkAmounts("amounts", amounts));
-    known("atLeast", checkAmounts("atLeast", atLeast), Object.keys(amounts));
+    knownKeys("atLeast", checkAmounts("atLeast", atLeast), Object.keys(amounts));
     for (const [name, amount] of wanted) noLess(`amounts.${name}`, amount, `atLeast.${name}`, atLeast[name] ?? 0);
     const grant = await this.demand({ amounts, atLeast }, wait);
     return { ...grant, isCounterOffer: wanted.some(([name, amount]) => grant.amounts[name] !== amount) };

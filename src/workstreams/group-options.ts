@@ -26,6 +26,7 @@ import {
   positiveInteger,
   record,
 } from "../base/option-checks.js";
+import { namesOf } from "../base/option-names.js";
 import { text } from "../coordination/client/request-checks.js";
 import { toNeeds } from "../tasks/task-options.js";
 import { copyOf } from "./copy.js";
@@ -68,7 +69,7 @@ export function resolveGroupOptions(options: GroupOptions): GroupSettings {
     ...resolveIsolation(options),
     ...resolveRecovery(options),
   };
-  known("options", options, [...new Set(["streams", ...Object.keys(settings), "gitignore"])]);
+  known("options", options, [...new Set(["streams", ...namesOf(settings), "gitignore"] as const)]);
   return settings;
 }
 

@@ -223,7 +223,7 @@ function isWait(last: unknown): boolean {
     typeof last === "object" &&
     last !== null &&
     Object.keys(last).length > 0 &&
-    Object.keys(last).every((key) => WAIT_OPTIONS.includes(key))
+    Object.keys(last).every((key) => WAIT_OPTIONS.some((name) => name === key))
   );
 }
 

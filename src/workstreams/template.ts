@@ -10,7 +10,7 @@ import {
 } from "../../machines/workstreams/requests.js";
 import { InvalidOptionError, InvalidTemplateError } from "../base/errors.js";
 import { propertyOf, WARNING_NAME } from "../base/mishaps.js";
-import { flag, known, list, nonNegativeInteger, oneOf, record } from "../base/option-checks.js";
+import { flag, list, nonNegativeInteger, oneOf, record, knownKeys } from "../base/option-checks.js";
 import { isBytes } from "../base/realms.js";
 import { decodeText, splitList } from "../base/text-input.js";
 import type { ParsedYaml, YamlField } from "../base/yaml-input.js";
@@ -113,7 +113,7 @@ function lineOf(fields: readonly YamlField[] | undefined, field: string): number
 function section(fields: Fields): Field {
   return (field, value: unknown) => {
     const given = record(field, (value ?? {}) as Record<string, never>);
-    known(field, given, Object.keys(fields));
+    knownKeys(field, given, Object.keys(fields));
     const parts = Object.entries(given).map(([name, each]) => fields[name]?.(`${field}.${name}`, each));
     return Object.assign({}, ...parts) as Options;
   };

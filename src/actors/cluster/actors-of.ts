@@ -5,6 +5,7 @@ import type { WaitOptions } from "../../base/async/deadline.js";
 import { ActorError, InvalidOptionError, UnsupportedPayloadError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { flag, known, positiveInteger, record } from "../../base/option-checks.js";
+import type { AllNames } from "../../base/option-names.js";
 import { currentStart } from "../../base/start-observer.js";
 import { encodePayload, type Payload, payloadBytes, toPayload } from "../../tree/protocol/payload.js";
 import type { MachineChart } from "../../tree/statechart/describe.js";
@@ -54,12 +55,12 @@ export interface KindClient {
 }
 
 const COPY_BYTES_MAX = 1_024;
-const WAIT = ["timeoutMs", "signal"];
-const WRITE = ["idempotencyKey", ...WAIT];
-const CREATE = ["transaction", ...WRITE];
-const SEND = ["create", ...WRITE];
-const RESUME = ["discard", ...WRITE];
-const FILTER = [...FILTER_FIELDS, ...WAIT];
+const WAIT = ["timeoutMs", "signal"] as const;
+const WRITE = ["idempotencyKey", ...WAIT] as const;
+const CREATE = ["transaction", ...WRITE] as const;
+const SEND = ["create", ...WRITE] as const;
+const RESUME = ["discard", ...WRITE] as const;
+const FILTER = [...FILTER_FIELDS, ...WAIT] as const;
 
 export class KindHandle implements ActorsOf {
   readonly kind: string;
@@ -268,7 +269,11 @@ function sendInTransaction(): InvalidOptionError {
   return new InvalidOptionError("transaction", undefined, "left out with send", "which commits at once; use post");
 }
 
-function checkCall(id: string, options: object, names: readonly string[]): void {
+function checkCall<Options extends object, Name extends string = never>(
+  id: string,
+  options: Options,
+  names: AllNames<Options, Name>,
+): void {
   checkId(id);
   known("options", record("options", options), names);
 }

@@ -5,7 +5,15 @@ import type { ActorFilter } from "../state/state.js";
 import type { ActorCountOptions } from "./api.js";
 import { statesOf } from "./watches/following.js";
 
-export const FILTER_FIELDS = ["state", "status", "version", "tags", "index", "updatedSinceMs", "updatedBeforeMs"];
+export const FILTER_FIELDS = [
+  "state",
+  "status",
+  "version",
+  "tags",
+  "index",
+  "updatedSinceMs",
+  "updatedBeforeMs",
+] as const;
 
 /** @throws InvalidOptionError */
 export function filterOf(options: ActorCountOptions): ActorFilter {

@@ -32,7 +32,7 @@ export interface WorkflowSpec extends HandoffSpec {
   readonly digest: number;
 }
 
-const OPTIONS = ["context", "tags", "maxParallel", "cancelMode"];
+const OPTIONS = ["context", "tags", "maxParallel", "cancelMode"] as const;
 
 /**
  * Returns actor logic that runs a declared workflow, for `invoke` or `spawn` in a durable actor. Each invocation starts

@@ -2,7 +2,8 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { InvalidOptionError } from "../../base/errors.js";
 import { describeIssues } from "../../tree/node/options/schema-issues.js";
-import { known, record } from "../../base/option-checks.js";
+import { record, knownKeys } from "../../base/option-checks.js";
+import type { AllNames } from "../../base/option-names.js";
 
 /** Options for all invocations, or a function that makes them from the input of one. */
 export type OptionsFor<Options, Input> = Options | ((input: Input) => Options);
@@ -17,13 +18,13 @@ export function checkInputNow(what: string, schema: StandardSchemaV1 | null, inp
 }
 
 /** @throws InvalidOptionError, what the function throws */
-export function optionsFor<Options extends object>(
+export function optionsFor<Options extends object, Name extends string = never>(
   given: OptionsFor<Options, never>,
   input: unknown,
-  names?: readonly string[],
+  names?: AllNames<Options, Name>,
 ): Options {
   const options = record("options", typeof given === "function" ? given(input as never) : given);
   if ("then" in options) throw new InvalidOptionError("options", options, "an object, not a promise");
-  if (names !== undefined) known("options", options, names);
+  if (names !== undefined) knownKeys("options", options, names);
   return options;
 }

@@ -173,7 +173,7 @@ type GivenRetention = Readonly<Record<string, unknown>>;
 const GIVEN = new WeakMap<KindSettings, GivenRetention>();
 
 const DAY_MS = 86_400_000;
-const OPTIONS: readonly (keyof ActorKindOptions)[] = [
+const OPTIONS = [
   "events",
   "validationTimeoutMs",
   "migrate",
@@ -193,7 +193,7 @@ const OPTIONS: readonly (keyof ActorKindOptions)[] = [
   "finishedChildrenMax",
   "recentEvents",
   "deliveryTimeoutMs",
-];
+] as const;
 
 /**
  * Declares a kind of durable actor. Each actor of the kind runs the machine and is addressed by an id.

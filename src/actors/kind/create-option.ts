@@ -19,6 +19,6 @@ export function checkCreation(create: unknown): Creation | undefined {
   if (create === undefined) return undefined;
   if (typeof create !== "object" || create === null || Array.isArray(create))
     throw new InvalidOptionError("create", create, "{ input }, or {} for a machine without input");
-  known("create", create, ["input"]);
+  known("create", create as Creation, ["input"]);
   return create;
 }

@@ -6,6 +6,7 @@ import { deadlineOf, type WaitOptions } from "../../base/async/deadline.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { EventStream } from "../../base/event-stream.js";
 import { abortSignal, known, list, positiveInteger, record } from "../../base/option-checks.js";
+import type { AllNames } from "../../base/option-names.js";
 import { asLongWait, type WaitSubject } from "../../base/user-context.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { describeMachine } from "../../tree/statechart/describe.js";
@@ -41,9 +42,9 @@ export interface KindPort extends RoomPort {
 
 type ViewTest = (view: LiveView) => boolean;
 
-const WAIT = ["timeoutMs", "signal"];
-const SEND = ["idempotencyKey", ...WAIT];
-const FILTER = ["state", "tags", ...WAIT];
+const WAIT = ["timeoutMs", "signal"] as const;
+const SEND = ["idempotencyKey", ...WAIT] as const;
+const FILTER = ["state", "tags", ...WAIT] as const;
 
 export class LiveKindHandle implements LiveActorsOf {
   readonly kind: string;
@@ -163,7 +164,11 @@ export class LiveKindHandle implements LiveActorsOf {
     return { clock: this.#port.client.core.options.clock, what: "live actor", id };
   }
 
-  #address(id: string, options: object, names: readonly string[]): Address {
+  #address<Options extends object, Name extends string = never>(
+    id: string,
+    options: Options,
+    names: AllNames<Options, Name>,
+  ): Address {
     checkId(id);
     known("options", record("options", options), names);
     return { kind: this.kind, id };

@@ -48,9 +48,9 @@ export interface ResolvedAppOptions
 /** The id of the root's one pool. */
 export const REPLICAS = "replicas";
 
-const HOSTED = ["actors", "tasks", "workflows", "schedules", "children"];
-const STORAGE = ["storage", "nats", "schema", "autoMigrate", "listenUrl"];
-const TIMES = ["failoverMs", "shutdownTimeoutMs", "startTimeoutMs"];
+const HOSTED = ["actors", "tasks", "workflows", "schedules", "children"] as const;
+const STORAGE = ["storage", "nats", "schema", "autoMigrate", "listenUrl"] as const;
+const TIMES = ["failoverMs", "shutdownTimeoutMs", "startTimeoutMs"] as const;
 const OPTIONS = [
   "name",
   ...STORAGE,
@@ -62,7 +62,7 @@ const OPTIONS = [
   "telemetry",
   "clock",
   "parts",
-];
+] as const;
 const FAILOVER_MIN_MS = 3_000;
 
 /** @throws InvalidOptionError, InvalidPathError */

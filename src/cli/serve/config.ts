@@ -7,6 +7,7 @@ import type { NodeOptions, PoolOptions } from "../../index.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { present } from "../../operations/observe/params.js";
 import { known, oneOf, record } from "../../base/option-checks.js";
+import { namesOf } from "../../base/option-names.js";
 import type { MetricsOptions } from "../../prometheus.js";
 import type { HostingOptions } from "../../services.js";
 import { text } from "../../coordination/client/request-checks.js";
@@ -150,7 +151,7 @@ function checkConnectionString(value: unknown): void {
 /** The other sections are checked by the functions that take them. */
 function checked(sections: Sections): Sections {
   const { connection, log, http } = sections;
-  known("connection", connection, Object.keys(CONNECTION_OPTIONS));
+  known("connection", connection, namesOf(CONNECTION_OPTIONS));
   for (const [name, value = ""] of Object.entries(connection)) text(`connection.${name}`, value);
   checkConnectionString(sections.postgres.connectionString);
   oneOf("log.engine", log.engine, ENGINES);

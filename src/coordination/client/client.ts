@@ -27,7 +27,7 @@ export interface HostWaitOptions {
   readonly signal?: AbortSignal;
 }
 
-export const WAIT_OPTIONS = ["timeoutMs", "signal"];
+export const WAIT_OPTIONS = ["timeoutMs", "signal"] as const;
 
 /** The wait options of a call that took none in an earlier release, and so may be passed to `map` or `forEach`. */
 export function waitOf(options: HostWaitOptions | undefined): HostWaitOptions {

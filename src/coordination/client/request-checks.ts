@@ -47,7 +47,15 @@ export function wantedLocks(
   });
 }
 
-const BARRIER_OPTIONS = ["participants", "threshold", "timeoutMs", "onTimeout", "onCrash", "parent", "isDouble"];
+const BARRIER_OPTIONS = [
+  "participants",
+  "threshold",
+  "timeoutMs",
+  "onTimeout",
+  "onCrash",
+  "parent",
+  "isDouble",
+] as const;
 
 export function barrierOptions(options: BarrierOptions): BarrierOptions {
   known("options", record("options", options), BARRIER_OPTIONS);
@@ -71,12 +79,13 @@ const OPERATION_FIELDS = {
 } as const;
 
 const CONDITIONS = ["value", "version", "created", "revision", "exists"] as const;
-const COMPARE_FIELDS = ["key", "is", ...CONDITIONS];
+const COMPARE_FIELDS = ["key", "is", ...CONDITIONS] as const;
 
 export function storeOperation<Operation extends StoreOperation>(option: string, operation: Operation): Operation {
   const { type } = record(option, operation);
   oneOf(`${option}.type`, type, ["put", "delete", "get"]);
-  known(option, operation, OPERATION_FIELDS[type]);
+  const given: StoreOperation = operation;
+  known(option, given, OPERATION_FIELDS[type]);
   if ("token" in operation && operation.token !== undefined) positiveInteger(`${option}.token`, operation.token);
   if ("isLeased" in operation && operation.isLeased !== undefined) flag(`${option}.isLeased`, operation.isLeased);
   return operation;

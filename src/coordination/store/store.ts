@@ -50,8 +50,8 @@ export function stores(node: Endpoint, options?: ServiceOptions): unknown {
 type AnswerOf<Type extends StoreAnswer["type"]> = Extract<StoreAnswer, { readonly type: Type }>;
 type Listener = (push: StorePush) => void;
 
-const DELETE_OPTIONS = ["token", ...WAIT_OPTIONS];
-const PUT_OPTIONS = ["isLeased", ...DELETE_OPTIONS];
+const DELETE_OPTIONS = ["token", ...WAIT_OPTIONS] as const;
+const PUT_OPTIONS = ["isLeased", ...DELETE_OPTIONS] as const;
 
 /** Capacity reserved for the value that a `get` in a transaction returns. */
 const GET_BYTES = 8_192;

@@ -2,7 +2,8 @@
 import { type Deadline, deadlineOf, type WaitOptions } from "../../base/async/deadline.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import { callUser, surface } from "../../base/mishaps.js";
-import { callable, known, record } from "../../base/option-checks.js";
+import { callable, record, knownKeys } from "../../base/option-checks.js";
+import type { AllNames } from "../../base/option-names.js";
 import { realClock } from "../../base/time/real-clock.js";
 
 /** How far a backup or restore has come. Each first reads its source, then writes its target. */
@@ -24,9 +25,15 @@ export interface Operation extends Disposable {
   readonly report: (progress: BackupProgress) => void;
 }
 
+const OPTIONS = ["onProgress", "timeoutMs", "signal"] as const;
+
 /** Validates the options, of which `more` are the caller's own, and starts the deadline. @throws InvalidOptionError */
-export function beginOperation(what: string, options: ProgressOptions, more: readonly string[]): Operation {
-  known("options", record("options", options), [...more, "onProgress", "timeoutMs", "signal"]);
+export function beginOperation<Options extends ProgressOptions, Name extends string = never>(
+  what: string,
+  options: Options,
+  more: AllNames<Options, Name, (typeof OPTIONS)[number]>,
+): Operation {
+  knownKeys("options", record("options", options), [...more, ...OPTIONS]);
   const { timeoutMs, signal } = options;
   const onProgress = callable("onProgress", options.onProgress ?? (() => {}));
   signal?.throwIfAborted?.();

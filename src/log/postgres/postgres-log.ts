@@ -24,7 +24,7 @@ export interface PostgresLog extends Log, AsyncDisposable {
   close(): Promise<void>;
 }
 
-const OPTIONS = ["connectionString", "pool", "schema", "autoMigrate", "silenceMs", "leaseMs", "onWarning"];
+const OPTIONS = ["connectionString", "pool", "schema", "autoMigrate", "silenceMs", "leaseMs", "onWarning"] as const;
 const SILENCE_MIN_MS = 300;
 /** That of a NATS server, so that a backup fits every other backend. */
 const RECORD_BYTES_MAX = 1_048_576;

@@ -94,7 +94,17 @@ const FRAME_OVERHEAD_BYTES = 8_192;
 const PAYLOAD_BYTES = 1_048_576;
 export const MEMBERS_MAX = 11;
 
-const OWN = ["dir", "member", "members", "transport", "preset", "silenceMs", "leaseMs", "checkpointBytes", "onWarning"];
+const OWN = [
+  "dir",
+  "member",
+  "members",
+  "transport",
+  "preset",
+  "silenceMs",
+  "leaseMs",
+  "checkpointBytes",
+  "onWarning",
+] as const;
 const SETTINGS = Object.keys(RAFT_PRESETS.lan) as (keyof RaftSettings)[];
 
 /** @throws InvalidOptionError, InvalidPathError */

@@ -3,6 +3,7 @@ import type { IncomingMessage } from "node:http";
 import { InvalidOptionError } from "../../base/errors.js";
 import { type ActionName, ACTIONS } from "../observe/model.js";
 import { callable, delay, known, list, oneOf, record } from "../../base/option-checks.js";
+import { namesOf } from "../../base/option-names.js";
 import { text } from "../../coordination/client/request-checks.js";
 import type { Workflows } from "../../workflows/api.js";
 
@@ -56,7 +57,7 @@ const NONE: ResolvedRights = { allowActions: [], payloads: false };
 /** All but the rights, and what the guard checks. @throws InvalidOptionError */
 export function checkOptions(options: DashboardOptions): void {
   known("options", record("options", options), [
-    ...Object.keys(NONE),
+    ...namesOf(NONE),
     "authorize",
     "token",
     "origins",

@@ -1,6 +1,6 @@
 /** The parameters of readings and actions. They come from outside, as JSON or as the texts of a query string. */
 import { InvalidOptionError } from "../../base/errors.js";
-import { flag, known, oneOf, record } from "../../base/option-checks.js";
+import { flag, oneOf, record, knownKeys } from "../../base/option-checks.js";
 import { assertPath } from "../../tree/protocol/path.js";
 
 /** Checks one parameter. @throws InvalidOptionError, InvalidPathError */
@@ -70,7 +70,7 @@ export const WINDOW = {
 /** @throws InvalidOptionError, InvalidPathError */
 export function checkParams<Of extends Params>(params: Of, given: unknown): Checked<Of> {
   const values = record("params", given as Readonly<Record<string, never>>);
-  known("params", values, Object.keys(params));
+  knownKeys("params", values, Object.keys(params));
   const checked = Object.entries(params).map(([name, check]) => [name, check(name, values[name] as never)]);
   return Object.fromEntries(checked) as Checked<Of>;
 }

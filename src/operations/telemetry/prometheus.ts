@@ -26,7 +26,7 @@ export interface PrometheusMetrics extends Telemetry {
  * ```
  */
 export function prometheusMetrics(options: MetricsOptions = {}): PrometheusMetrics {
-  const resolved = resolveMetricsOptions(options);
+  const resolved = resolveMetricsOptions(options, []);
   const tallies: Tally[] = [];
   const recorder = new Recorder(resolved, (metric, labels) => {
     const tally = new Tally(metric, labels, METRICS[metric].type === "histogram" ? resolved.bucketsSeconds : []);

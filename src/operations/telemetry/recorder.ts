@@ -3,7 +3,8 @@ import type { LiveEnd } from "../../actors/live/api.js";
 import { InvalidOptionError } from "../../base/errors.js";
 import type { Node, Telemetry } from "../../tree/node/node.js";
 import type { Activity, ActivityKind, Measurement, Sample } from "../../tree/node/options/activity.js";
-import { known, list, positiveInteger, record } from "../../base/option-checks.js";
+import { list, positiveInteger, record, knownKeys } from "../../base/option-checks.js";
+import type { AllNames } from "../../base/option-names.js";
 import { type MetricName, METRICS } from "./catalogue.js";
 import { readGauges } from "./gauges.js";
 
@@ -58,9 +59,14 @@ const SAMPLED: Readonly<Record<Sample["kind"], MetricName>> = {
   liveGap: "live.gaps",
 };
 
+const OPTIONS = ["pathDepth", "seriesMax", "bucketsSeconds"] as const;
+
 /** @throws InvalidOptionError */
-export function resolveMetricsOptions(options: MetricsOptions, more: readonly string[] = []): Required<MetricsOptions> {
-  known("options", record("options", options), ["pathDepth", "seriesMax", "bucketsSeconds", ...more]);
+export function resolveMetricsOptions<Options extends MetricsOptions, Name extends string = never>(
+  options: Options,
+  more: AllNames<Options, Name, (typeof OPTIONS)[number]>,
+): Required<MetricsOptions> {
+  knownKeys("options", record("options", options), [...OPTIONS, ...more]);
   const { pathDepth = 2, seriesMax = 500, bucketsSeconds = BUCKETS_SECONDS } = options;
   const bounds = [...list("bucketsSeconds", bucketsSeconds)];
   if (!bounds.every((bound, place) => Number.isFinite(bound) && bound > (bounds[place - 1] ?? 0)))

@@ -10,4 +10,4 @@ export interface BacklogOptions {
   readonly keysMax?: number;
 }
 
-export const BACKLOG_OPTIONS = ["windowSize", "windowBytes", "keysMax"];
+export const BACKLOG_OPTIONS = ["windowSize", "windowBytes", "keysMax"] as const;

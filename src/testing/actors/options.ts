@@ -70,7 +70,17 @@ export interface TestSettings extends Required<Omit<ActorTestOptions, "events">>
 }
 
 const FAULTS: readonly ActorFault[] = ["crash", "move"];
-const OPTIONS = ["input", "events", "invocations", "select", "stopWhen", "maxStates", "check", "faults", "seed"];
+const OPTIONS = [
+  "input",
+  "events",
+  "invocations",
+  "select",
+  "stopWhen",
+  "maxStates",
+  "check",
+  "faults",
+  "seed",
+] as const;
 
 /** @throws InvalidOptionError */
 export function resolveSettings(given: ActorUnderTest, options: ActorTestOptions): TestSettings {

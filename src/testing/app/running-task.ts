@@ -1,4 +1,5 @@
 import { known, record } from "../../base/option-checks.js";
+import { namesOf } from "../../base/option-names.js";
 import { Checkpoints } from "../../tasks/checkpoints/checkpoints.js";
 import type { TaskContext } from "../../tasks/claimed-task.js";
 
@@ -38,6 +39,6 @@ export function runningTask<Input = undefined>(fields: Partial<TaskContext<Input
     emit: fields.emit ?? (() => {}),
     checkpoint: fields.checkpoint ?? ((name, work) => checkpoints.run(name, work)),
   };
-  known("fields", fields, Object.keys(task));
+  known("fields", fields, namesOf(task));
   return task;
 }

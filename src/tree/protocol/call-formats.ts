@@ -28,8 +28,8 @@ export interface MessageFormat<M> {
   optionals(message: M): number;
   /** `optionals` is what the function of that name returned. */
   write(writer: Writer, message: M, optionals: number): void;
-  /** `optionals` is how many elements there are after the required ones. */
-  read(reader: Reader, seq: number, optionals: number): M;
+  /** `optionals` is how many elements there are after the required ones. Every field is required, so a new one does not compile until it is read. */
+  read(reader: Reader, seq: number, optionals: number): M & Required<M>;
 }
 
 /** Headers of texts and payloads, and numbers. */

@@ -1,9 +1,13 @@
 /** The rules that options of programs obey which run in threads and processes of their own. */
 import { InvalidOptionError } from "../../base/errors.js";
+import type { AllNames } from "../../base/option-names.js";
 
 /** A misspelt option would silently do nothing. @throws InvalidOptionError, like all below */
-export function known(options: object, names: readonly string[]): void {
-  const unknown = Object.keys(options).find((name) => !names.includes(name));
+export function known<Options extends object, Name extends string>(
+  options: Options,
+  names: AllNames<Options, Name>,
+): void {
+  const unknown = Object.keys(options).find((name) => !names.includes(name as Name));
   if (unknown === undefined) return;
   throw new InvalidOptionError(unknown, undefined, `one of ${names.join(", ")}`, "but there is no such option");
 }

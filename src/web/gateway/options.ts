@@ -2,6 +2,7 @@
 import { InvalidOptionError } from "../../base/errors.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { callable, delay, known, list, positiveInteger, record } from "../../base/option-checks.js";
+import { namesOf } from "../../base/option-names.js";
 import type { ExposedKind } from "./expose.js";
 
 type Missing = null | undefined | false;
@@ -79,11 +80,11 @@ const LIMITS = {
 };
 /** Room for one actor in a request to watch. */
 const TARGET_BYTES = 512;
-const OTHERS = ["authenticate", "kinds", "basePath", "userId", "origins", "bodyBytesMax"];
+const OTHERS = ["authenticate", "kinds", "basePath", "userId", "origins", "bodyBytesMax"] as const;
 
 /** @throws InvalidOptionError */
 export function resolveGatewayOptions(options: ActorGatewayOptions<unknown>): GatewaySettings {
-  known("options", record("options", options), [...OTHERS, ...Object.keys(DELAYS), ...Object.keys(LIMITS)]);
+  known("options", record("options", options), [...OTHERS, ...namesOf(DELAYS), ...namesOf(LIMITS)]);
   const limits = resolveNumbers(LIMITS, options, positiveInteger);
   const bodyBytesMax = Math.max(262_144, 2 * limits.eventBytesMax, TARGET_BYTES * limits.actorsMax);
   return {

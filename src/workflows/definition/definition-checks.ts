@@ -1,7 +1,9 @@
 /** A definition is refused before anything is written: with its step, the field and the rule. */
 import { STEPS_MAX } from "../../../machines/workflows/advance.js";
 import {
+  type FailurePolicy,
   signalsOf,
+  type StepMap,
   type StepDefinition,
   type UndoDefinition,
   type Workflow,
@@ -77,13 +79,14 @@ const checkFields = fields(
         nameBy: rule("the name of a property, or true", (by: unknown) => by === true || typeof by === "string"),
         order: words("breadth", "depth"),
         maxParallel: positiveInteger,
-      },
+      } satisfies Record<keyof StepMap, Check>,
       ["over"],
     ),
     trigger: words(...TRIGGER_RULES),
     priority: rule("a number", Number.isFinite),
     estimateMs: duration,
-    allowFailure: (option, policy: boolean | object) => typeof policy === "boolean" || checkPolicy(option, policy),
+    allowFailure: (option, policy: boolean | FailurePolicy) =>
+      typeof policy === "boolean" || checkPolicy(option, policy),
     agentId: checkName,
     description: text,
   } satisfies Record<keyof StepDefinition, Check>,
@@ -168,7 +171,7 @@ export function checkVariables({ steps, output }: WorkflowDefinition, variables:
 
 function check(option: string, workflow: WorkflowDefinition | WorkflowName): void {
   if (Object.keys(record(option, workflow)).every((key) => key === "name" || key === "version"))
-    return checkNamed(option, workflow);
+    return checkNamed(option, workflow as WorkflowName);
   checkWhole(option, workflow);
   const { steps, output } = workflow as WorkflowDefinition;
   between(1, STEPS_MAX)(`${option}.steps.length`, steps.length as never);
@@ -215,7 +218,7 @@ function checkRetry(option: string, retry: NonNullable<StepDefinition["retry"]>)
 function checkUndoShape(option: string, undo: unknown): void {
   if (typeof undo === "string") checkName(option, undo);
   else if (typeof undo === "object" && undo !== null && !Array.isArray(undo)) {
-    checkUndoFields(option, undo);
+    checkUndoFields(option, undo as UndoDefinition);
     checkCombination(option, undo);
   } else if (undo !== false)
     throw new InvalidOptionError(option, undo, "the type of an executor, an object with such a type, or false");

@@ -1,19 +1,30 @@
 /** Objects whose fields each have a rule. */
 import { DURATION_MAX_MS } from "../../../machines/workflows/times.js";
 import { InvalidOptionError } from "../../base/errors.js";
-import { known, list, oneOf, record } from "../../base/option-checks.js";
+import { list, oneOf, record, knownKeys } from "../../base/option-checks.js";
+import type { Covering, NameOf } from "../../base/option-names.js";
 
 /** @throws InvalidOptionError */
 export type Check = (option: string, value: never) => unknown;
 
+/** Compiles only for a value whose type has no other fields than `Name`. */
+type FieldsCheck<Name extends string> = <Value extends object>(
+  option: string,
+  value: Value & Covering<NameOf<Value>, Name>,
+) => void;
+
 /** The check of an object that has no other fields than these. Those that are undefined are not checked, unless they are `required`. */
-export function fields(checks: Readonly<Record<string, Check>>, required: readonly string[] = []) {
+export function fields<Name extends string>(
+  table: Readonly<Record<Name, Check>>,
+  required: readonly string[] = [],
+): FieldsCheck<Name> {
+  const checks: Readonly<Record<string, Check>> = table;
   return (option: string, value: object): void => {
     const given = record(option, value) as Readonly<Record<string, never>>;
     const prefix = option === "options" ? "" : `${option}.`;
     for (const field of required) if (given[field] === undefined) checks[field]?.(prefix + field, undefined as never);
     for (const field of Object.keys(given)) {
-      if (!Object.hasOwn(checks, field)) known(option, given, Object.keys(checks));
+      if (!Object.hasOwn(checks, field)) knownKeys(option, given, Object.keys(checks));
       if (given[field] !== undefined) checks[field]?.(prefix + field, given[field]);
     }
   };

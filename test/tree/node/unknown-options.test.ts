@@ -1,9 +1,11 @@
 import { inspect } from "node:util";
 import { expect, expectTypeOf, test, vi } from "vitest";
-import { known, knownOptions } from "../../../src/base/option-checks.js";
+import { known, knownKeys, knownOptions } from "../../../src/base/option-checks.js";
 import type { AllNodeOptions } from "../../../src/tree/node/machine/children.js";
 import { NODE_OPTIONS } from "../../../src/tree/node/options/resolve-options.js";
 import { World } from "./kit.js";
+import { fields } from "../../../src/workflows/definition/fields.js";
+import type { MessageFormat } from "../../../src/tree/protocol/call-formats.js";
 
 test("every option of createNode has a row, and no other name is known", () => {
   expectTypeOf(NODE_OPTIONS).toExtend<Record<keyof AllNodeOptions, unknown>>();
@@ -17,7 +19,7 @@ test.for([
   ["childern", "children"],
   ["timeout", "timeoutMs"],
 ])("the error for the unknown option %s suggests %s, and does not quote the value", ([given = "", meant]) => {
-  const check = (): void => known("options", { [given]: "hunter2" }, ["timeZone", "children", "timeoutMs"]);
+  const check = (): void => knownKeys("options", { [given]: "hunter2" }, ["timeZone", "children", "timeoutMs"]);
   expect(check).toThrow(`got an unknown name; did you mean ${meant}?`);
   expect(check).not.toThrow("hunter2");
 });
@@ -27,7 +29,7 @@ const ADDRESS = "postgresql://ada:hunter2@db/shop";
 test.for([[{ url: ADDRESS }], [ADDRESS], [new URL(ADDRESS)], [[ADDRESS]]])(
   "the error for wrong options shows their password to no logger (%#)",
   ([options]) => {
-    const check = (): void => knownOptions(options, ["connectionString"]);
+    const check = (): void => knownOptions(options as { connectionString?: string }, ["connectionString"]);
     expect(check).toThrow(expect.objectContaining({ code: "INVALID_OPTION" }));
     expect(check).toThrow(expect.toSatisfy((error) => !(inspect(error) + JSON.stringify(error)).includes("hunter2")));
   },
@@ -41,4 +43,43 @@ test("until() warns about an unknown option, and still waits", async () => {
   await world.settle(shop.until("SYNCHRONIZED", { timeout: 100 } as never));
   expect(String(warn.mock.calls[0]?.[0])).toContain("until() ignores an option: timeout must be one of");
   warn.mockRestore();
+});
+
+test("a list that lacks a name of its interface does not compile", () => {
+  const options: { size?: number; added?: boolean } = { added: true };
+  const either = options as { size?: number } | { added?: boolean };
+  const widened = ["size"];
+  expect(() => known("options", options, ["size", "added"])).not.toThrow();
+  // @ts-expect-error -- added is only in the interface
+  expect(() => known("options", options, ["size"])).toThrow("added");
+  // @ts-expect-error -- as above
+  expect(() => knownOptions(options, ["size"])).toThrow("added");
+  // @ts-expect-error -- as above
+  expect(() => fields({ size: () => {} })("options", options)).toThrow("added");
+  // @ts-expect-error -- added is in one member of the union
+  expect(() => known("options", either, ["size"])).toThrow("added");
+  // @ts-expect-error -- the list's type has no names
+  expect(() => known("options", options, widened)).toThrow("added");
+  // @ts-expect-error -- the value's type has no names
+  expect(() => known("options", options as object, ["size"])).toThrow("added");
+});
+
+test("the fast path must read even the optional fields of a message", () => {
+  type Read = ReturnType<MessageFormat<{ seq: number; added?: boolean }>["read"]>;
+  expectTypeOf({ seq: 1, added: true }).toExtend<Read>();
+  expectTypeOf({ seq: 1 }).not.toExtend<Read>();
+});
+
+test.for([
+  [{ heartbeat: 100 }, "heartbeat must be an object with the options minMs, maxMs"],
+  [{ heartbeat: { max: 100 } }, "did you mean maxMs?"],
+  [{ failureDetector: { deadMS: 100 } }, "did you mean deadMs?"],
+  [{ backoff: { initialMs: 100 } }, "backoff.initialMs must be one of"],
+  [{ thresholds: { fail: { count: 1 } } }, "did you mean failed?"],
+  [{ thresholds: { failed: { count: 1, share: 1 } } }, "thresholds.failed.share must be one of"],
+] as const)("nodes with %j are created, with one warning", ([options, text]) => {
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  const world = new World();
+  for (const path of ["shop", "depot"]) world.node({ path, ...(options as object) });
+  expect(warn.mock.calls.map(([warning]) => String(warning))).toEqual([expect.stringContaining(text)]);
 });

@@ -6,7 +6,8 @@ import { shardOf } from "../../../../machines/actors/placement.js";
 import { sleep } from "../../../base/async/sleep.js";
 import { ActorError } from "../../../base/errors.js";
 import { callUser, codeOf, surfaceOnce, textOf } from "../../../base/mishaps.js";
-import { abortSignal, callable, delay, known, positiveInteger, record } from "../../../base/option-checks.js";
+import { abortSignal, callable, delay, positiveInteger, record, knownKeys } from "../../../base/option-checks.js";
+import type { AllNames } from "../../../base/option-names.js";
 import type { ActorCallOptions } from "../api.js";
 import type { ActorBulkOptions, ActorBulkResult } from "./bulk-api.js";
 import type { Router } from "../calls/router.js";
@@ -34,16 +35,22 @@ interface ShardCalls {
   error: unknown;
 }
 
-const OPTIONS = ["concurrency", "perSecondMax", "onProgress", "timeoutMs", "signal"];
+const OPTIONS = ["concurrency", "perSecondMax", "onProgress", "timeoutMs", "signal"] as const;
 const FAILURES_MAX = 100;
 /** After so many timeouts in a row, a shard gets one call at a time, and its other actors fail without a wait. */
 const TIMEOUTS_MAX = 3;
 /** How far the run may catch up after a late timer, in milliseconds. */
 const CATCH_UP_MS = 20;
 
+/** The names that an operation has beside those of every bulk operation. */
+export type OwnNames<Options, Name extends string> = AllNames<Options, Name, (typeof OPTIONS)[number]>;
+
 /** @throws InvalidOptionError */
-export function resolveBulkOptions(options: ActorBulkOptions, more: readonly string[] = []): BulkSettings {
-  known("options", record("options", options), [...OPTIONS, ...more]);
+export function resolveBulkOptions<Options extends ActorBulkOptions, Name extends string = never>(
+  options: Options,
+  more: OwnNames<Options, Name>,
+): BulkSettings {
+  knownKeys("options", record("options", options), [...OPTIONS, ...more]);
   const { concurrency = 32, perSecondMax = 1_000, onProgress, timeoutMs, signal } = options;
   return {
     concurrency: positiveInteger("concurrency", concurrency),

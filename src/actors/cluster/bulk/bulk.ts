@@ -10,7 +10,7 @@ import { hasCondition } from "../../state/filter.js";
 import type { ActorFilter } from "../../state/state.js";
 import type { ActorCallOptions, ActorCountOptions, ActorsOf } from "../api.js";
 import type { ActorBulkOptions, ActorBulkResult } from "./bulk-api.js";
-import { BulkRun, type BulkSettings, resolveBulkOptions } from "./bulk-run.js";
+import { BulkRun, type BulkSettings, type OwnNames, resolveBulkOptions } from "./bulk-run.js";
 import { askDirectory, isTransient } from "../directory-client.js";
 import { FILTER_FIELDS, filterOf } from "../filters.js";
 import type { FilteredOperation, FilteredRequest } from "../messages.js";
@@ -47,12 +47,17 @@ export async function deleteMany(
   given: ActorCountOptions,
   options: ActorBulkOptions,
 ): Promise<ActorBulkResult> {
-  return await changeMatching(port, "deleteMatching", { filter: requiredFilter(given) }, settingsOf(given, options));
+  return await changeMatching(
+    port,
+    "deleteMatching",
+    { filter: requiredFilter(given) },
+    settingsOf(given, options, []),
+  );
 }
 
 export async function migrateAll(port: BulkPort, options: ActorBulkOptions): Promise<ActorBulkResult> {
   const { router } = port;
-  const settings = resolveBulkOptions(options);
+  const settings = resolveBulkOptions(options, []);
   const { wait } = settings;
   const target = await newestVersion(router, wait);
   if (compareVersions(port.version, target) > 0) {
@@ -156,6 +161,10 @@ function requiredFilter(given: ActorCountOptions = {}): ActorFilter {
 }
 
 /** The filter is that of `count`, so it may have a `timeoutMs` and a `signal` too. */
-function settingsOf(given: ActorCountOptions, options: ActorBulkOptions, more?: readonly string[]): BulkSettings {
-  return resolveBulkOptions({ ...waitOptionsOf(given), ...record("options", options) }, more);
+function settingsOf<Options extends ActorBulkOptions, Name extends string = never>(
+  given: ActorCountOptions,
+  options: Options,
+  more: OwnNames<Options, Name>,
+): BulkSettings {
+  return resolveBulkOptions<Options, Name>({ ...waitOptionsOf(given), ...record("options", options) }, more);
 }

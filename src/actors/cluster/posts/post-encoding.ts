@@ -2,7 +2,8 @@
 import type { AnyEventObject } from "xstate";
 import { shardOf } from "../../../../machines/actors/placement.js";
 import { ActorError, UnsupportedPayloadError } from "../../../base/errors.js";
-import { known, record } from "../../../base/option-checks.js";
+import { record, knownKeys } from "../../../base/option-checks.js";
+import type { Covering, NameOf } from "../../../base/option-names.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
 import { checkCreation, type Creation } from "../../kind/create-option.js";
 import { checkEvent, checkId, checkKey } from "../../shard/checks.js";
@@ -23,16 +24,19 @@ interface PostDetails {
 /** No receiver in PostgreSQL can take more. */
 const POST_BYTES_MAX = 5_000_000;
 const NO_ACTOR = { kind: "", id: "" } as const;
-const OPTIONS = { create: ["transaction", "idempotencyKey"], post: ["transaction", "idempotencyKey", "create"] };
+const OPTIONS = {
+  create: ["transaction", "idempotencyKey"],
+  post: ["transaction", "idempotencyKey", "create"],
+} as const;
 
 /** Returns what the options say about the post. @throws InvalidOptionError, ActorError */
-export function checkPost(
+export function checkPost<Options extends { readonly idempotencyKey?: string; readonly create?: unknown }>(
   kind: string,
   call: PostCall,
-  options: { readonly idempotencyKey?: string; readonly create?: unknown },
+  options: Options & Covering<NameOf<Options>, (typeof OPTIONS.post)[number]>,
 ): Pick<PostDetails, "key" | "create"> {
   checkId(call.id);
-  known("options", record("options", options), OPTIONS[call.operation]);
+  knownKeys("options", record("options", options), OPTIONS[call.operation]);
   checkKey(options.idempotencyKey);
   if (call.operation === "post") checkEvent(kind, call.id, call.event);
   return { key: options.idempotencyKey, create: checkCreation(options.create) };

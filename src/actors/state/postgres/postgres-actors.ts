@@ -38,7 +38,15 @@ interface KindRow {
   readonly identity: string;
 }
 
-const OPTIONS = ["connectionString", "pool", "schema", "autoMigrate", "shards", "concurrency", "statementTimeoutMs"];
+const OPTIONS = [
+  "connectionString",
+  "pool",
+  "schema",
+  "autoMigrate",
+  "shards",
+  "concurrency",
+  "statementTimeoutMs",
+] as const;
 /** Of one statement. */
 const ANNOUNCEMENTS_MAX = 100;
 

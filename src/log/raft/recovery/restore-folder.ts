@@ -35,7 +35,7 @@ export interface RestoredRaftFolder extends RaftClusterSettings {
   readonly backups: readonly BackupInfo[];
 }
 
-const OPTIONS = ["dir", "member", "members", "cluster"];
+const OPTIONS = ["dir", "member", "members", "cluster"] as const;
 
 /**
  * Creates a cluster by writing the folder of one member. Call it once, then start every member with the returned `members`

@@ -36,7 +36,7 @@ export interface InspectorOptions extends ListenOptions, Pick<DashboardOptions, 
   readonly inspectorUrl?: string;
 }
 
-const OF_ACCESS = ["token", "origins", "payloads"];
+const OF_ACCESS = ["token", "origins", "payloads"] as const;
 
 /**
  * Shows the tree of a node or client in Stately's inspector, nodes of other processes included. It listens on 127.0.0.1 unless told
@@ -63,7 +63,9 @@ export async function serveInspector(endpoint: Endpoint, options: InspectorOptio
     "inspectorUrl",
   ]);
   const plan = planOf(withMethods("endpoint", endpoint, ["followTree", "call"]), options);
-  const access = Object.fromEntries(Object.entries(options).filter(([name]) => OF_ACCESS.includes(name)));
+  const access = Object.fromEntries(
+    Object.entries(options).filter(([name]) => OF_ACCESS.some((each) => each === name)),
+  );
   const admission = new Admission(access);
   const audience = new Audience(() => new Inspection(endpoint, plan));
   const frame = frameOf(options);

@@ -58,7 +58,7 @@ const CALL_OPTIONS = [
   "commandId",
   "minSyncVersion",
   "until",
-];
+] as const;
 
 type OptionNames = readonly (keyof CommandOptions)[];
 

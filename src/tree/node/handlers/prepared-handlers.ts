@@ -1,6 +1,6 @@
 /** Declared handlers made ready for the executor: input validated, context added. */
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "@standard-schema/spec";
-import { callable, known, record } from "../../../base/option-checks.js";
+import { callable, record, knownKeys } from "../../../base/option-checks.js";
 import type { Commands, Handler, ValidatedHandler } from "../options/commands.js";
 import type { Contract, ServedOperation, ServiceHandlers } from "../options/contract.js";
 import type { Operation } from "../options/operation.js";
@@ -63,7 +63,7 @@ export function serviceOf<Operations extends Contract>(
   contract: Operations,
   handlers: ServiceHandlers<Operations>,
 ): Handlers {
-  known("handlers", record("handlers", handlers), Object.keys(record("contract", contract)));
+  knownKeys("handlers", record("handlers", handlers), Object.keys(record("contract", contract)));
   return new Map(
     Object.entries(contract).map(([name, operation]) => {
       const run = callable(`handlers.${name}`, handlers[name]) as unknown as Handler;

@@ -1,6 +1,7 @@
 /** Turns children that are declared with a `machine` into ordinary children with a starter. */
 import { InvalidOptionError } from "../../../base/errors.js";
 import { known } from "../../../base/option-checks.js";
+import { namesOf } from "../../../base/option-names.js";
 import { inProcess, type StartableNode } from "../../supervision/in-process.js";
 import { type ChildTemplate, TEMPLATE_OPTIONS } from "../options/child-options.js";
 import type { NodeOptions } from "../options/options.js";
@@ -23,8 +24,8 @@ const MACHINE_OPTIONS = [
   "machine",
   "input",
   "machineOptions",
-  ...Object.keys(TEMPLATE_OPTIONS).filter((name) => name !== "start"),
-];
+  ...namesOf(TEMPLATE_OPTIONS).filter((name) => name !== "start"),
+] as const;
 
 export function hasMachine(spec: unknown): spec is MachineTemplate {
   return typeof spec === "object" && spec !== null && "machine" in spec;

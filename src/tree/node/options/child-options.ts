@@ -4,6 +4,7 @@ import type { AutoShutdown, RestartType, Shutdown, Strategy } from "../../../../
 import type { FailureDirective, SupervisorOptions } from "../../../../machines/supervision/supervision.js";
 import { InvalidOptionError } from "../../../base/errors.js";
 import { atLeast, callable, delay, flag, known, nonNegativeInteger, record } from "../../../base/option-checks.js";
+import { namesOf } from "../../../base/option-names.js";
 import { assertNotReserved } from "../../protocol/client-path.js";
 import { assertToken } from "../../protocol/path.js";
 import { inProcess, type NodeFactory } from "../../supervision/in-process.js";
@@ -208,7 +209,7 @@ const OWNED_OPTIONS = {
   singleton: optional(flag, false),
 } satisfies OptionTable<Omit<OwnedChildSpec, keyof typeof TEMPLATE_OPTIONS | keyof typeof CHILD_OPTIONS>>;
 
-const OWNED_NAMES = Object.keys({ ...CHILD_OPTIONS, ...TEMPLATE_OPTIONS, ...OWNED_OPTIONS });
+const OWNED_NAMES = namesOf({ ...CHILD_OPTIONS, ...TEMPLATE_OPTIONS, ...OWNED_OPTIONS });
 
 const SUPERVISION_OPTIONS = {
   strategy: optional(word(["one_for_one", "one_for_all", "rest_for_one"]), SUPERVISION_DEFAULTS.strategy),
@@ -274,7 +275,7 @@ function assertRemote(option: string, spec: RemoteChildSpec): void {
   for (const name of [...isOurs, "singleton"]) {
     if (name in spec) throw new InvalidOptionError(`${option}.start`, undefined, `given where ${name} is`);
   }
-  known(option, spec, [...Object.keys(CHILD_OPTIONS), "start", "machine"]);
+  known(option, spec, [...namesOf(CHILD_OPTIONS), "start", "machine"]);
   if (spec.remote !== undefined) flag(`${option}.remote`, spec.remote);
   if ((spec.remote as boolean | undefined) === false) {
     throw new InvalidOptionError(`${option}.start`, undefined, "given where remote is false");
@@ -351,7 +352,7 @@ function toProgress(name: string, requireProgress: ProgressRequirement): Require
 export function resolveSupervision(
   options: SupervisionOptions & { readonly [OF_REPLICA]?: { readonly startTimeoutMs: number } },
 ): ResolvedSupervision {
-  known("supervision", record("supervision", options), Object.keys(SUPERVISION_OPTIONS));
+  known("supervision", record("supervision", options), namesOf(SUPERVISION_OPTIONS));
   const resolved = resolveTable(SUPERVISION_OPTIONS, "supervision.", options);
   const { template, autoShutdown } = resolved;
   // What is wrong with the template is told now, not at the first child.
@@ -367,13 +368,13 @@ export function resolveSupervision(
 }
 
 function toTemplate(option: string, template: ChildTemplate): ChildTemplate {
-  known(option, record(option, template), Object.keys(TEMPLATE_OPTIONS));
+  known(option, record(option, template), namesOf(TEMPLATE_OPTIONS));
   return template;
 }
 
 function toBackoff(option: string, backoff: Partial<BackoffOptions>): BackoffOptions {
   const defaults = SUPERVISION_DEFAULTS.backoff;
-  known(option, record(option, backoff), Object.keys(defaults));
+  known(option, record(option, backoff), namesOf(defaults));
   const { baseMs = defaults.baseMs, maxMs = defaults.maxMs } = backoff;
   atLeast(`${option}.maxMs`, maxMs, `${option}.baseMs`, delay(`${option}.baseMs`, baseMs));
   return { baseMs, maxMs: delay(`${option}.maxMs`, maxMs) };

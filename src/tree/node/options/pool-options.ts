@@ -11,6 +11,7 @@ import {
   positiveInteger,
   record,
 } from "../../../base/option-checks.js";
+import { namesOf } from "../../../base/option-names.js";
 import type { Meta } from "../../protocol/messages.js";
 import { POOL_DEFAULTS } from "./defaults.js";
 
@@ -54,7 +55,7 @@ export interface ResolvedPoolOptions extends Required<Omit<PoolOptions, "spare">
 /** @throws InvalidOptionError */
 export function resolvePoolOptions(options: PoolOptions): ResolvedPoolOptions {
   const usual = POOL_DEFAULTS;
-  known("options", record("options", options), Object.keys(usual));
+  known("options", record("options", options), namesOf(usual));
   const { membersMin = usual.membersMin, membersMax = usual.membersMax, spare = {} } = options;
   const { callsPerMemberMax: callsMax = usual.callsPerMemberMax } = options;
   positiveInteger("membersMin", membersMin);
@@ -85,7 +86,7 @@ function resolveDirect({ direct = POOL_DEFAULTS.direct, serving, callsPerMemberM
 }
 
 function resolveSpare(spare: Partial<SpareOptions>): SpareOptions {
-  known("spare", record("spare", spare), Object.keys(POOL_DEFAULTS.spare));
+  known("spare", record("spare", spare), namesOf(POOL_DEFAULTS.spare));
   const { afterFailures = POOL_DEFAULTS.spare.afterFailures, forMs = POOL_DEFAULTS.spare.forMs } = spare;
   return { afterFailures: positiveInteger("spare.afterFailures", afterFailures), forMs: delay("spare.forMs", forMs) };
 }

@@ -1,10 +1,8 @@
 /** Checks a node's options and completes them, once, when the node is created. */
 import { resolveLogger } from "../../../base/logging/resolve-logger.js";
 import { localIntervalMs } from "../../../../machines/node/heartbeat-interval.js";
-import type { Thresholds } from "../../../../machines/node/thresholds.js";
 import { InvalidOptionError } from "../../../base/errors.js";
 import {
-  assertThreshold,
   atLeast,
   boundedText,
   callable,
@@ -17,6 +15,7 @@ import {
   record,
   withMethods,
 } from "../../../base/option-checks.js";
+import { namesOf } from "../../../base/option-names.js";
 import { assertNotReserved } from "../../protocol/client-path.js";
 import { assertPath } from "../../protocol/path.js";
 import { realClock } from "../../../base/time/real-clock.js";
@@ -37,6 +36,7 @@ import { resolveTelemetry } from "./instruments.js";
 import { nullable, optional, type OptionTable, resolveTable, unchecked, word } from "./option-table.js";
 import type { NodeOptions, PassingCall, ResolvedNodeOptions } from "./options.js";
 import { sharedOptions, shareOptions } from "./shared-options.js";
+import { toDelays, toThresholds } from "./nested-options.js";
 
 /** `createNode` also takes options whose types belong to higher modules. */
 type GivenOptions = NodeOptions & {
@@ -102,7 +102,7 @@ export const NODE_OPTIONS = {
 export function resolveNodeOptions(options: NodeOptions): ResolvedNodeOptions {
   const { path } = record("options", options);
   const shared = sharedOptions(options);
-  if (shared === undefined) known("options", options, Object.keys(NODE_OPTIONS));
+  if (shared === undefined) known("options", options, namesOf(NODE_OPTIONS));
   assertPath("path", path);
   assertNotReserved("path", path);
   return shared ?? resolveAnew(options);
@@ -153,27 +153,6 @@ function toVersion(option: string, version: string): string {
 function copyHandlers(option: string, handlers: NodeOptions["commands"]): NonNullable<NodeOptions["commands"]> {
   assertCommands(option, handlers ?? {});
   return { ...handlers };
-}
-
-function toDelays<Name extends string>(
-  option: string,
-  given: Partial<Record<NoInfer<Name>, number>> | undefined,
-  defaults: Record<Name, number>,
-): Record<Name, number> {
-  const delays = { ...defaults };
-  for (const name of Object.keys(defaults) as Name[])
-    delays[name] = delay(`${option}.${name}`, given?.[name] ?? defaults[name]);
-  return delays;
-}
-
-function toThresholds(option: string, given: NodeOptions["thresholds"]): Thresholds {
-  const thresholds: Thresholds = {
-    degraded: given?.degraded ?? NODE_DEFAULTS.thresholds.degraded,
-    failed: given?.failed ?? NODE_DEFAULTS.thresholds.failed,
-  };
-  assertThreshold(`${option}.degraded`, thresholds.degraded);
-  assertThreshold(`${option}.failed`, thresholds.failed);
-  return thresholds;
 }
 
 function assertAllProgress({ children, supervision, heartbeat }: ResolvedNodeOptions): void {

@@ -177,7 +177,7 @@ export class ChildOperations {
       if (resolved.owned !== null) assertProgress("child", resolved.owned.spec, heartbeat.maxMs);
       return resolved;
     }
-    known("child", child, ["id", "args"]);
+    known("child", child as DynamicChild, ["id", "args"]);
     const { id = this.#freeId(), args } = child as DynamicChild;
     return resolveDynamicChild(template, { id, args }, autoShutdown);
   }
