@@ -29,7 +29,7 @@ export const SLOW = [
   "test/machines/tasks/properties.test.ts",
   "test/nats/{actor-state,actors,backup*,chaos,cluster,deploys,direct-permissions,generated-paths}.test.ts",
   "test/nats/{half-open,jet-stream-*,outage,overload,permissions,raft-log,schedules}.test.ts",
-  "test/nats/{server-errors,services,silent-server,versions,watch,workstream*}.test.ts",
+  "test/nats/{root-link,server-errors,services,silent-server,versions,watch,workstream*}.test.ts",
   "test/nats/processes/*.test.ts",
   "test/cli/secrets.test.ts",
   "test/operations/dashboard/{application,operating,singletons}.test.ts",

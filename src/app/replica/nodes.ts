@@ -5,7 +5,7 @@ import type { AllNodeOptions } from "../../tree/node/machine/children.js";
 import type { Node, NodeExtension } from "../../tree/node/node.js";
 import type { NodeOptions } from "../../tree/node/options/options.js";
 import { pool } from "../../tree/node/pool.js";
-import { subtreeTransport } from "../../tree/transport/subtree-transport.js";
+import { linkTransport, subtreeTransport } from "../../tree/transport/subtree-transport.js";
 import type { Transport } from "../../tree/transport/transport.js";
 import { hostingIn, type HostingReplica } from "../../root/hosting.js";
 import type { SettingsSource } from "../../root/root-settings.js";
@@ -45,12 +45,13 @@ export function memberOptionsOf(options: ResolvedAppOptions, transport: Transpor
 
 export function createRoot(
   options: ResolvedAppOptions,
-  { transport, log, backlog, whyFull, folderLock }: Parts,
+  { transport: shared, log, backlog, whyFull, folderLock }: Parts,
   replica: HostingReplica | null = null,
   port?: LogPort,
   settings?: SettingsSource,
 ): Node {
   const { root = {}, services = {} } = options.parts;
+  const transport = rootTransport(options, shared);
   const children = [pool(REPLICAS, { direct: true }), ...(root.children ?? [])];
   const { leaseMs } = timeoutsOf(options);
   const notify = (isSure: boolean): void => {
@@ -61,6 +62,11 @@ export function createRoot(
   const hooks = { whyFull, folderLock, hints: port?.hints, progressChanged: port?.progressChanged };
   const hosted = hostingIn(replica, log, hostingOptions, settings, hooks);
   return createNode({ ...sharedOptions(options), ...root, path: options.name, transport, children, ...hosted });
+}
+
+/** Every request passes the pool. The transports other than NATS deliver within a process by themselves. */
+function rootTransport({ name, nats, clock }: ResolvedAppOptions, shared: Transport): Transport {
+  return nats === undefined ? shared : linkTransport(shared, `${name}.${REPLICAS}`, clock);
 }
 
 /** `prepare` gets each root before it starts. `replica` is null on a storage that only one process can use. */

@@ -6,10 +6,12 @@
  * SU2. Those messages also go to the server, for watchers and for children that have a connection of their own.
  * SU3. Each of their subjects has one sender. So what the server delivers on a subject that was lately published here is an
  *      echo, and is dropped. A session drops an echo that comes even later, as it drops any duplicate.
+ * SU4. `linkTransport` delivers only the session between an elected root and its pool. Two roots share its subjects while
+ *      one replaces the other, but each pool belongs to its own root (PN3). So nothing on them is taken from the server.
  */
 import type { Clock } from "../../base/time/clock.js";
-import { broadcastSubject, sessionPrefixesBelow } from "../protocol/subjects.js";
-import { patternsOf, SubscriptionTable } from "./subscriptions.js";
+import { broadcastSubject, downSubject, sessionPrefixesBelow, upSubject } from "../protocol/subjects.js";
+import { nearPatternsOf, patternsOf, SubscriptionTable } from "./subscriptions.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "./transport.js";
 
 /** A subject counts as published here for at least this long, in milliseconds. */
@@ -21,9 +23,29 @@ interface Message {
   readonly stamp: number;
 }
 
+/** What is delivered inside the process. */
+interface Scope {
+  /** Subjects and patterns. */
+  readonly subjects: readonly string[];
+  readonly prefixes: readonly string[];
+  /** The subjects on which only this process is heard. */
+  readonly exclusive: readonly string[];
+}
+
 /** Returns a transport that never leaves the thread as it is. */
 export function subtreeTransport(transport: Transport, path: string, clock: Clock): Transport {
-  return transport.locals === undefined ? new SubtreeTransport(transport, path, clock) : transport;
+  if (transport.locals !== undefined) return transport;
+  const subjects = [broadcastSubject(transport, path)];
+  const prefixes = sessionPrefixesBelow(transport, path);
+  return new SubtreeTransport(transport, { subjects, prefixes, exclusive: [] }, clock);
+}
+
+/** Returns the transport for an elected root, which reaches its pool at `poolPath` inside the process (SU4). */
+export function linkTransport(transport: Transport, poolPath: string, clock: Clock): Transport {
+  const up = upSubject(transport, poolPath);
+  const down = downSubject(transport, poolPath);
+  const subjects = [...nearPatternsOf(up), down];
+  return new SubtreeTransport(transport, { subjects, prefixes: [], exclusive: [up, down] }, clock);
 }
 
 class SubtreeTransport implements Transport {
@@ -33,15 +55,14 @@ class SubtreeTransport implements Transport {
   readonly onNoListener?: NonNullable<Transport["onNoListener"]>;
   readonly #outer: Transport;
   readonly #clock: Clock;
-  readonly #ownBroadcast: string;
-  readonly #prefixes: readonly string[];
+  readonly #scope: Scope;
   readonly #subscriptions = new SubscriptionTable({ opened: () => {}, closed: () => {} });
   readonly #queue: Message[] = [];
   #published = new Set<string>();
   #publishedBefore = new Set<string>();
   #rotatedAtMs: number;
 
-  constructor(outer: Transport, path: string, clock: Clock) {
+  constructor(outer: Transport, scope: Scope, clock: Clock) {
     this.namespace = outer.namespace;
     this.tree = outer.tree;
     if (outer.onRejection !== undefined) this.onRejection = outer.onRejection.bind(outer);
@@ -49,8 +70,7 @@ class SubtreeTransport implements Transport {
     this.#outer = outer;
     this.#clock = clock;
     this.#rotatedAtMs = clock.now();
-    this.#ownBroadcast = broadcastSubject(outer, path);
-    this.#prefixes = sessionPrefixesBelow(outer, path);
+    this.#scope = scope;
   }
 
   get maxPayloadBytes(): number {
@@ -79,8 +99,10 @@ class SubtreeTransport implements Transport {
 
   subscribe(subject: string, listener: MessageListener): Subscription {
     if (!this.#isInside(subject)) return this.#outer.subscribe(subject, listener);
+    const { exclusive } = this.#scope;
+    if (exclusive.includes(subject)) return this.#subscriptions.add(subject, listener); // SU4
     const outer = this.#outer.subscribe(subject, (payload, from) => {
-      if (!this.#isEcho(from)) listener(payload, from);
+      if (!exclusive.includes(from) && !this.#isEcho(from)) listener(payload, from);
     });
     const inner = this.#subscriptions.add(subject, listener);
     return {
@@ -105,7 +127,8 @@ class SubtreeTransport implements Transport {
   }
 
   #isInside(subject: string): boolean {
-    return subject === this.#ownBroadcast || this.#prefixes.some((prefix) => subject.startsWith(prefix));
+    const { subjects, prefixes } = this.#scope;
+    return subjects.includes(subject) || prefixes.some((prefix) => subject.startsWith(prefix));
   }
 
   #isEcho(subject: string): boolean {

@@ -1,0 +1,61 @@
+/** A root and its pool talk within their process, also while another root uses the same subjects. */
+import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { beforeAll, expect, it } from "vitest";
+import { startApp } from "../../src/app.js";
+import { downSubject } from "../../src/tree/protocol/subjects.js";
+import { recorder } from "../app/shop.js";
+import { startNatsServer } from "../support/nats-server.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { startTcpProxy } from "../support/tcp-proxy.js";
+
+let nats: string;
+let postgres: Postgres;
+let observer: NatsConnection;
+
+beforeAll(async () => {
+  const server = await startNatsServer({ jetstream: true });
+  nats = server.url;
+  postgres = await startPostgres(await findPostgres());
+  observer = await connect({ servers: nats });
+  return async () => {
+    await observer.close();
+    await Promise.all([server.stop(), postgres[Symbol.asyncDispose]()]);
+  };
+});
+
+const optionsOf = (name: string) => ({ name, nats, failoverMs: 3_000, logger: recorder().logger });
+
+it.for(["postgres", "jetstream"])(
+  "on %s, the root's answers reach a watcher, and its pool without NATS",
+  async (name) => {
+    await using app = await startApp({
+      ...optionsOf(name),
+      storage: name === "postgres" ? postgres.connectionString : name,
+    });
+    const watch = observer.subscribe(downSubject({ namespace: "*", tree: name }, `${name}.replicas`), { max: 1 });
+    await observer.flush();
+    await app.store.put("open", true);
+    let subject = "";
+    for await (const message of watch) subject = message.subject;
+    await expect(observer.request(subject)).rejects.toThrow("no responders");
+  },
+);
+
+it("a new root serves every replica while the former one is cut off from its log, and after its return", async () => {
+  await using proxy = await startTcpProxy(`${postgres.folder}/.s.PGSQL.5432`);
+  const options = { ...optionsOf("rivals"), schema: "rivals" };
+  await using former = await startApp({ ...options, storage: `postgresql://test@127.0.0.1:${proxy.port}/postgres` });
+  await using next = await startApp({ ...options, storage: postgres.connectionString });
+  expect(former.isRoot).toBe(true);
+
+  proxy.pause();
+  await expect.poll(() => next.isRoot).toBe(true);
+  await next.store.put("open", 1);
+  expect(await former.store.get("open")).toMatchObject({ value: 1 });
+
+  proxy.resume();
+  await former.store.put("open", 2);
+  expect([former.isRoot, next.isRoot]).toEqual([false, true]);
+  await next.stop();
+  expect(await former.store.get("open")).toMatchObject({ value: 2 });
+});
