@@ -2,18 +2,21 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
+import { startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { modulesOf, PREVIOUS } from "./releases.js";
 
 const PROGRAM = new URL("deployed-replica.mjs", import.meta.url);
+const TRANSPORTS = ["PostgreSQL", "NATS"];
 
 interface Report {
   readonly effect: string;
   readonly order: string;
 }
 
-test(`from ${PREVIOUS} and back, each order is charged, packed, confirmed and finished once`, async () => {
+test.for(TRANSPORTS)(`over %s, from ${PREVIOUS} and back, each effect of an order happens once`, async (transport) => {
+  await using nats = transport === "NATS" ? await startNatsServer() : null;
   await using postgres = await startPostgres(await findPostgres());
   const reports: Report[] = [];
   const ordersWith = (effect: string): string[] =>
@@ -24,13 +27,20 @@ test(`from ${PREVIOUS} and back, each order is charged, packed, confirmed and fi
   async function launch(release: string) {
     const id = `replica${++started}`;
     const modules = await modulesOf(release);
-    const settings = { id, modules, database: postgres.connectionString, patienceMs: PATIENCE_MS };
+    const settings = { id, modules, database: postgres.connectionString, nats: nats?.url, patienceMs: PATIENCE_MS };
     const child = fork(PROGRAM, [JSON.stringify(settings)], { execArgv: [] });
     onTestFinished(() => void child.kill("SIGKILL"));
     child.on("message", (report: Report) => reports.push(report));
     const closed = once(child, "close");
     const placed = (): number => ordersWith("placed").filter((order) => order.startsWith(`${id}-`)).length;
     return {
+      id,
+      /** Resolves when tasks of every size have gone to this worker, and their results have come back intact. */
+      async echoesAt(worker: string) {
+        const before = ordersWith("echoed").length;
+        child.send(worker);
+        await expect.poll(() => child.exitCode ?? ordersWith("echoed").slice(before)).toEqual([worker]);
+      },
       async works() {
         const [placedBefore, ticksBefore] = [placed(), ticks()];
         await expect.poll(() => child.exitCode ?? (placed() > placedBefore && ticks() > ticksBefore)).toBe(true);
@@ -48,6 +58,7 @@ test(`from ${PREVIOUS} and back, each order is charged, packed, confirmed and fi
     await running.at(-1)?.works();
     running.push(await launch(release));
     await Promise.all(running.map((replica) => replica.works()));
+    for (const creator of running) for (const worker of running) await creator.echoesAt(worker.id);
     await running.shift()?.stop();
   }
 
