@@ -3,6 +3,7 @@ import { exponentialDelayMs } from "../state/exponential-delay.js";
 import { type Board, weigh, type Worker } from "./board.js";
 import { type Demand, findIdle, roomOf, setLoad } from "./crew.js";
 import { firstTokenOf, isIsolationPostponed } from "./interruptions.js";
+import { withOmitted } from "./omitted-values.js";
 import { ownerOf } from "./owners.js";
 import { dequeue, enqueue, findQueue, nextFairTask, nextTask, openQueue, queueFor } from "./queues.js";
 import { awaitStart } from "./rate-limits.js";
@@ -105,7 +106,7 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
   const isAwaited = ownership !== undefined && (ownership.isAwaited === true || stand.round === 0);
   const actor = isAwaited ? ownership.actor : undefined;
   if (actor !== undefined) board.count(weigh(actor));
-  return {
+  const assignment: Assignment = {
     worker,
     token,
     id,
@@ -126,6 +127,7 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
     attemptsMax: owner.isDetailed === true ? task.attemptsMax : undefined,
     createdMs: owner.isDetailed === true ? task.createdMs : undefined,
   };
+  return isLarge ? withOmitted(assignment, input) : assignment;
 }
 
 /** Grows with each interruption, so that a task that takes long to kill its process is isolated before it is dead. */

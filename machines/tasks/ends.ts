@@ -10,6 +10,7 @@ import { endLatest, replacedMessage, successorOf } from "./coalescing.js";
 import type { TaskFailure } from "./descriptions.js";
 import { dueMsOf, setDueTime } from "./waits.js";
 import { offerResult } from "./holds.js";
+import { withOmitted } from "./omitted-values.js";
 import { beginWindow } from "./rate-limits.js";
 import { INLINE_BYTES_MAX, type RequestOf, type TaskEnd } from "./requests.js";
 import { countUnfinished } from "./reserve.js";
@@ -60,7 +61,7 @@ export function shortEnd(board: Board, end: TaskEnd): TaskEnd {
   const bytes = weigh(end.result);
   const isInline = bytes <= INLINE_BYTES_MAX && !board.isFull;
   board.count(end.message.length + weigh(end.failure) + (isInline ? bytes : 0));
-  return isInline || bytes === 0 ? end : { ...end, result: undefined, isLarge: true };
+  return isInline || bytes === 0 ? end : withOmitted({ ...end, result: undefined, isLarge: true }, end.result);
 }
 
 /** A task that died of interruptions has no failure at that time. */

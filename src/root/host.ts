@@ -33,6 +33,7 @@ import { assertEmptyBacklog } from "../tasks/backlog/missing-backlog.js";
 import { backlogReports } from "../tasks/backlog/reports.js";
 import type { BacklogParts } from "../tasks/backlog/table.js";
 import { isCheckpointRequest } from "../tasks/checkpoints/requests.js";
+import { attachToNotices, attachToOutcomes } from "./attachments.js";
 import { clockReports } from "./clock-reports.js";
 import {
   type Asked,
@@ -130,7 +131,7 @@ export class Host {
     this.#restart = port.folderLock === undefined ? null : new Restart(node, port.folderLock);
     this.#answers = new ReadAnswers(port.term.number);
     this.#decisions = new HostDecisions(port.machines);
-    this.#messenger = new Messenger(node, () => this.#isOpen);
+    this.#messenger = new Messenger(node, () => this.#isOpen, attachToNotices);
     this.#pushes = new StorePushes(this.#messenger, port.store);
     this.#schedules = new ScheduleReports(node);
     const health = this.#decisions.ask({ service: "tasks", request: { type: "task.health" } }, node.path);
@@ -294,7 +295,9 @@ export class Host {
         const decided = proposed.proposals.map((each) => this.#propose(proposed, each, caller));
         const outcomes = await Promise.all(decided);
         const gone = outcomes.find((each) => each.status === "gone");
-        return gone ?? { status: "decided", outcomes: outcomes as Outcome[] };
+        if (gone !== undefined) return gone;
+        const { proposals, attachedBytesMax = 0 } = proposed;
+        return { status: "decided", outcomes: attachToOutcomes(outcomes as Outcome[], proposals, attachedBytesMax) };
       }),
     ask: (read, { caller }) => this.#ifServing(() => this.#read(read, caller)),
     status: () => this.#status(),
@@ -439,10 +442,11 @@ export class Host {
     if (this.#isOpen) this.#look.coverUntil(this.#leases.wakeAtMs);
   }
 
-  #heard({ lease, told }: Pick<Renewal, "lease" | "told">): void {
+  #heard({ lease, told, attachedBytesMax }: Pick<Renewal, "lease" | "told" | "attachedBytesMax">): void {
     this.#heardEarly?.add(lease);
     this.#leases.hear(lease, this.#port.node.clock.now());
     this.#messenger.confirmed(lease, told);
+    if (attachedBytesMax !== undefined) this.#messenger.allowAttachments(lease, attachedBytesMax);
   }
 
   #follow({ notices, own, ended }: Consequences): void {

@@ -59,6 +59,9 @@ const HOPELESS: ReadonlySet<string> = new Set([
   "TOO_LARGE_FOR_HOP",
 ]);
 
+/** Codes of calls that may pass with a smaller answer. */
+export const TOO_LARGE: ReadonlySet<string> = new Set(["RESULT_NOT_SENDABLE", "TOO_LARGE_FOR_HOP"]);
+
 export class HostCalls {
   readonly contract: ReturnType<typeof hostContractAt>;
   /** The length of the latest lease that the host has opened, in milliseconds. A long one allows long attempts. */

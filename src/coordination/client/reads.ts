@@ -10,7 +10,7 @@ import { codeOf } from "../../base/mishaps.js";
 import { decodePayload } from "../../tree/protocol/payload.js";
 import { type Asked, type Outcome, PARTS, type Read, type ReadAnswer } from "../host/host-contract.js";
 import type { FlowWindow } from "./flow-window.js";
-import type { HostCalls } from "./host-calls.js";
+import { type HostCalls, TOO_LARGE } from "./host-calls.js";
 
 /** About what a call takes besides its answer. */
 const ENVELOPE_BYTES = 100;
@@ -22,8 +22,6 @@ const HEADROOM = 1.25;
 /** Parts start at the larger size and shrink until they pass every hop. */
 const PART_MAX_BYTES = 262_144;
 const PART_MIN_BYTES = 4_096;
-
-const TOO_LARGE: ReadonlySet<string> = new Set(["RESULT_NOT_SENDABLE", "TOO_LARGE_FOR_HOP"]);
 
 type Part = Extract<ReadAnswer, { readonly status: "part" }>;
 

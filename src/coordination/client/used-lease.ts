@@ -10,15 +10,15 @@ import type { Seen, Told } from "../../../machines/leases/lease-tables.js";
 import { whenAborted } from "../../base/async/abort.js";
 import { LeaseLostError } from "../../base/errors.js";
 import { guardedController } from "../../base/guarded-signal.js";
-import { callListener, surface } from "../../base/mishaps.js";
+import { callListener, codeOf, surface } from "../../base/mishaps.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { lastCallOf } from "../../tree/node/core/hooks.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { onAbort } from "../../base/shared-listeners.js";
 import { Alarm } from "../../base/time/alarm.js";
-import type { Asked, Gone, Opened, Outcome, Proposal, Renewed } from "../host/host-contract.js";
+import type { Asked, Gone, Opened, Outcome, Outcomes, Proposal, Proposed, Renewed } from "../host/host-contract.js";
 import type { FlowWindow } from "./flow-window.js";
-import type { HostCalls } from "./host-calls.js";
+import { type Answered, type HostCalls, TOO_LARGE } from "./host-calls.js";
 import { Proposals, type ProposeOptions, type Sent } from "./proposals.js";
 
 export interface UsedLeasePort {
@@ -59,6 +59,8 @@ export class UsedLease {
   /** Called when nothing depends on it any more. */
   #unused = (): void => {};
   #isRenewing = false;
+  /** Lowered when an answer with attachments was too large for a hop. */
+  #hopBytesMax = Infinity;
   #state: LeaseState = "held";
 
   constructor(port: UsedLeasePort, { lease, leaseMs }: Opened, sentMs: number) {
@@ -206,15 +208,41 @@ export class UsedLease {
   }
 
   async #send(proposals: readonly Proposal[], knownBelow: number, signal: AbortSignal): Promise<Sent> {
-    const { calls } = this.#port;
-    const proposed = () => ({ lease: this.name, proposals, knownBelow, told: this.#told, seen: this.#seen });
-    const { answer, sentMs, isRepeated } = await calls.untilAnswered(calls.contract.propose, proposed, { signal });
+    const { answer, sentMs, isRepeated } = await this.#call(proposals, knownBelow, signal);
     this.#answered(answer, sentMs);
     if (answer.status === "gone") throw this.#over.signal.reason;
     signal.throwIfAborted();
     const { outcomes } = answer;
     for (const outcome of outcomes) if ("isKept" in outcome) this.#outcomes++;
     return { outcomes, isRepeated };
+  }
+
+  /** Only the first attempt asks for attachments (AT2). An answer that they make too large has still been decided. */
+  async #call(
+    proposals: readonly Proposal[],
+    knownBelow: number,
+    signal: AbortSignal,
+  ): Promise<Answered<Outcomes | Gone>> {
+    const { calls } = this.#port;
+    const attachedBytesMax = this.#attachedBytesMax;
+    let attempts = 0;
+    const proposed = (): Proposed => {
+      const plain = { lease: this.name, proposals, knownBelow, told: this.#told, seen: this.#seen };
+      attempts += 1;
+      return attempts === 1 ? { ...plain, attachedBytesMax } : plain;
+    };
+    try {
+      return await calls.untilAnswered(calls.contract.propose, proposed, { signal });
+    } catch (error) {
+      if (!TOO_LARGE.has(codeOf(error))) throw error;
+    }
+    const answered = await calls.untilAnswered(calls.contract.propose, proposed, { signal });
+    this.#hopBytesMax = attachedBytesMax / 2;
+    return { ...answered, isRepeated: true };
+  }
+
+  get #attachedBytesMax(): number {
+    return Math.floor(Math.min(this.batchBytes, this.#hopBytesMax)); // AT1
   }
 
   get #seen(): Seen {
@@ -249,7 +277,13 @@ export class UsedLease {
     const forgetLease = onAbort(this.#over.signal, () => attempts.abort(this.#over.signal.reason));
     try {
       const { calls } = this.#port;
-      const renewal = () => ({ lease: this.name, told: this.#told, seen: this.#seen, wantedMs: calls.leaseMs });
+      const renewal = () => ({
+        lease: this.name,
+        told: this.#told,
+        seen: this.#seen,
+        wantedMs: calls.leaseMs,
+        attachedBytesMax: this.#attachedBytesMax,
+      });
       const onLateRenewal = this.#renewed.bind(this);
       const options = { signal: attempts.signal, urgent: true, pauseMaxMs: RENEWAL_PAUSE_MAX_MS, onLateRenewal };
       const { answer, sentMs } = await calls.untilAnswered(calls.contract.renew, renewal, options);

@@ -49,6 +49,8 @@ export interface Proposed {
   /** The number of the latest notice that it has got. */
   readonly told: number;
   readonly seen: Seen;
+  /** The most that the host may attach to the answer, and to each later call with notices. 0.5.0 leaves it out. */
+  readonly attachedBytesMax?: number;
 }
 
 export interface Renewal {
@@ -58,6 +60,8 @@ export interface Renewal {
   readonly seen: Seen;
   /** How long the lease is to be from now on, by what the client has observed, milliseconds. */
   readonly wantedMs: number;
+  /** As in `Proposed`, but the answer to a renewal has no attachments. */
+  readonly attachedBytesMax?: number;
 }
 
 export type Outcome =

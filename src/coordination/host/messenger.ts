@@ -19,6 +19,9 @@ export interface SizedPush extends Push {
   readonly shrink?: () => SizedPush;
 }
 
+/** Returns the notices with up to `bytesMax` of the values that the log leaves out. */
+type Attach = (notices: readonly Told[], bytesMax: number) => readonly Told[];
+
 interface Recipient {
   readonly lease: string;
   readonly path: string;
@@ -26,6 +29,8 @@ interface Recipient {
   readonly pushes: BoundedQueue<SizedPush>;
   /** The most that the pushes of one call take, and the notices. Halved when a call exceeds a message. */
   bytesMax: number;
+  /** What the client has last offered for attachments. */
+  attachedBytesMax: number;
   isBusy: boolean;
   /** Aborts with its lease: a call that waits for a successor of its node would hold up the stop of the host. */
   readonly gone: AbortController;
@@ -50,12 +55,14 @@ const UNSENDABLE: ReadonlySet<unknown> = new Set(["UNSUPPORTED_PAYLOAD", "PAYLOA
 export class Messenger {
   readonly #node: Node;
   readonly #isOpen: () => boolean;
+  readonly #attach: Attach;
   readonly #recipients = new Map<string, Recipient>();
 
   /** `isOpen` tells whether the node is still the host. */
-  constructor(node: Node, isOpen: () => boolean) {
+  constructor(node: Node, isOpen: () => boolean, attach: Attach) {
     this.#node = node;
     this.#isOpen = isOpen;
+    this.#attach = attach;
   }
 
   /** Nobody can call a node whose path is not known. */
@@ -65,7 +72,8 @@ export class Messenger {
     // With one listener that stays, none is added to the signal and removed again for each call.
     onAbort(gone.signal, () => {});
     const pushes = new BoundedQueue<SizedPush>(QUEUED_BYTES_MAX);
-    this.#recipients.set(lease, { lease, path, notices: [], pushes, bytesMax: CALL_BYTES_MAX, isBusy: false, gone });
+    const limits = { bytesMax: CALL_BYTES_MAX, attachedBytesMax: 0 };
+    this.#recipients.set(lease, { lease, path, notices: [], pushes, ...limits, isBusy: false, gone });
   }
 
   delete(lease: string): void {
@@ -95,6 +103,11 @@ export class Messenger {
     recipient.notices = recipient.notices.filter((notice) => notice.number > number);
   }
 
+  allowAttachments(lease: string, bytesMax: number): void {
+    const recipient = this.#recipients.get(lease);
+    if (recipient !== undefined) recipient.attachedBytesMax = bytesMax;
+  }
+
   async #deliver(recipient: Recipient): Promise<void> {
     recipient.isBusy = true;
     // What the same turn has decided goes together.
@@ -102,16 +115,18 @@ export class Messenger {
     const { clock } = this.#node;
     let failingSinceMs: number | null = null;
     while (recipient.notices.length + recipient.pushes.size > 0 && this.#isAwaited(recipient)) {
+      const isRepeated = failingSinceMs !== null;
       failingSinceMs ??= clock.now();
-      if (await this.#tell(recipient)) failingSinceMs = null;
+      if (await this.#tell(recipient, isRepeated)) failingSinceMs = null;
       else await sleep(clock, pauseAfter(clock.now() - failingSinceMs));
     }
     recipient.isBusy = false;
   }
 
-  async #tell(recipient: Recipient): Promise<boolean> {
+  async #tell(recipient: Recipient, isRepeated: boolean): Promise<boolean> {
     const { lease, path } = recipient;
-    const notices = firstNotices(recipient.notices, recipient.bytesMax);
+    const attachedBytesMax = isRepeated ? 0 : Math.min(recipient.attachedBytesMax, recipient.bytesMax); // AT1, AT2
+    const notices = this.#attach(firstNotices(recipient.notices, recipient.bytesMax), attachedBytesMax);
     const sized = recipient.pushes.take(recipient.bytesMax);
     const pushes = sized.map(({ service, content }) => ({ service, content }));
     // An idempotent call to its own node would hold up that node's stop, waiting for a successor.
