@@ -9,7 +9,7 @@ import { Fleet } from "./fleet.js";
 const COMMIT_MS = 1_900;
 const limit = { key: "account", max: 1 };
 
-it.each([1, 2])("creates with ids and a limit of 1 are answered within three failoverMs (seed %i)", async (seed) => {
+it.each([1, 2])("creates with ids and a limit of 1 are answered within five commits (seed %i)", async (seed) => {
   const fleet = new Fleet(seed);
   const { clock, random } = fleet.world;
   const table = new SimulatedTable(clock, random);
@@ -33,5 +33,5 @@ it.each([1, 2])("creates with ids and a limit of 1 are answered within three fai
     await fleet.world.run(1_500);
   }
   const longestMs = Math.max(...(await fleet.within(600_000, Promise.all(waits))));
-  expect(longestMs).toBeLessThan(30_000);
+  expect(longestMs).toBeLessThan(5 * COMMIT_MS);
 });

@@ -325,6 +325,8 @@ export interface FeederCalls {
   readonly "backlog.valueBytesMax": { readonly request: object; readonly answer: number };
   readonly "backlog.limitedLanes": { readonly request: object; readonly answer: readonly number[] };
   readonly "backlog.plan": { readonly request: object; readonly answer: Plan };
+  /** Returns the rows that have no receipt. */
+  readonly "backlog.untaken": { readonly request: RowsRequest; readonly answer: readonly StoredRow[] };
   readonly "backlog.due": { readonly request: object; readonly answer: DueInSequences };
   readonly "backlog.inboxRead": { readonly request: { readonly ids: readonly string[] }; readonly answer: void };
   readonly "backlog.lookup": {

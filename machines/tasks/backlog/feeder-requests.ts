@@ -6,7 +6,7 @@ import { admitAwaiting, awaitingInbox, serialTypes } from "./inbox-order.js";
 import { admitRows, bury, ingestRows, markWoken, wakeRows } from "./intake.js";
 import { hasDueRows, matchingLanes } from "./lanes.js";
 import { declareTasks, undeclaredTasks } from "./late-declarations.js";
-import { isPending, markWritten, pendingOf, recount, reset } from "./outbox.js";
+import { isPending, markWritten, pendingOf, recount, reset, untaken } from "./outbox.js";
 import { planReads } from "./plan.js";
 import { evictTasks, pendingRecords } from "./record-copies.js";
 import { allTasks, dropTombstones, hasTombstones, tombstonesOf } from "./records.js";
@@ -17,6 +17,8 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
   switch (request.type) {
     case "backlog.lookup":
       return lookupOf(board, request.request, request.lease, request.isBehind);
+    case "backlog.untaken":
+      return request.rows.filter((row) => untaken(board, row) !== undefined);
     case "backlog.plan":
       return planReads(board);
     case "backlog.valueBytesMax":

@@ -1,10 +1,11 @@
 /** The rows of the backlog that clients' requests wait for, and how several requests share one read. */
-import type {
-  EndedCount,
-  EndedRecord,
-  LoadedRows,
-  Lookup,
-  StoredRow,
+import {
+  type EndedCount,
+  type EndedRecord,
+  INBOX,
+  type LoadedRows,
+  type Lookup,
+  type StoredRow,
 } from "../../../machines/tasks/backlog/contract.js";
 import { type DeadRow, endedKeyOf, endedStandOf } from "../../../machines/tasks/rows.js";
 import type { Found } from "./table.js";
@@ -27,9 +28,13 @@ export interface Need {
 const NAMES_MAX = 200;
 
 /** A request that reads whole pages or lanes goes alone. So does a count, which a redrive beside it would outdate. */
-export function shareOf({ first: { ids, keys, pages, endedPages, heads, needsCounts } }: Need): number {
-  const goesAlone = needsCounts || pages.size + endedPages.size + heads.length > 0;
-  return goesAlone ? 1 : Math.max(1, ids.length + keys.length) / NAMES_MAX;
+export function goesAlone({ first: { pages, endedPages, heads, needsCounts } }: Need): boolean {
+  return needsCounts || pages.size + endedPages.size + heads.length > 0;
+}
+
+export function shareOf(need: Need): number {
+  const { ids, keys } = need.first;
+  return goesAlone(need) ? 1 : Math.max(1, ids.length + keys.length) / NAMES_MAX;
 }
 
 export function mergedLookup(
@@ -61,6 +66,10 @@ export function endedIn(
 
 export function rowsIn(found: readonly Found[]): readonly StoredRow[] {
   return found.filter((each) => "lane" in each);
+}
+
+export function outsideInbox(found: readonly Found[]): readonly Found[] {
+  return found.filter((each) => !("lane" in each) || each.lane !== INBOX);
 }
 
 export function indexed(found: readonly Found[]): Pick<LoadedRows, "byId" | "byKey" | "ended" | "endedKeys"> {

@@ -50,6 +50,8 @@ export class RecordTracker {
   readonly #unfinished = new Map<string, Unwritten>();
   /** The ids of rows that the next write may delete. Their records go with it, so that no task is in neither table. */
   readonly #expected = new Set<string>();
+  /** Those that were added since the latest `take`. Its write does not delete their rows. */
+  readonly #expectedLater = new Set<string>();
   /** The numbers of the rows that stay until their records are due, by id. */
   readonly #deferred = new Map<string, number>();
   /** It starts from the time, so that terms do not share numbers. */
@@ -111,12 +113,16 @@ export class RecordTracker {
 
   /** Call it before a decision that may take these rows. */
   expect(rows: Iterable<StoredRow>): void {
-    for (const { id } of rows) this.#expected.add(id);
+    for (const { id } of rows) {
+      this.#expected.add(id);
+      this.#expectedLater.add(id);
+    }
   }
 
   /** Call it when there is nothing to write, which shows that none of the expected rows was taken. */
   expectNothing(): void {
     this.#expected.clear();
+    this.#expectedLater.clear();
   }
 
   /** Call it once the admission of these rows counts. */
@@ -148,6 +154,7 @@ export class RecordTracker {
     if (this.#hasEndedBatch || firstDueMs(this.#ended) <= nowMs) takeUntil(this.#ended, Infinity);
     if (firstDueMs(this.#unfinished) <= nowMs) takeUntil(this.#unfinished, nowMs + UNFINISHED_DELAY_MS / 2);
     const ids = [...taken.keys()];
+    this.#expectedLater.clear();
     for (const id of this.#expected) {
       const unwritten = this.#remove(id);
       if (unwritten !== undefined) taken.set(id, unwritten);
@@ -174,6 +181,7 @@ export class RecordTracker {
     for (const id of absent) batch.taken.delete(id);
     if (records.length > 0) this.#recordBytes = records.reduce((sum, { bytes }) => sum + bytes, 0) / records.length;
     this.#expected.clear();
+    for (const id of this.#expectedLater) this.#expected.add(id);
   }
 
   /** The tasks of the batch that were not written are the first of the next write. */

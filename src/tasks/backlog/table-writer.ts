@@ -8,7 +8,7 @@
  * BKW3. The position is read before the log confirms, so a table that does not fit the log is not a successor's work.
  * BKW4. Unless the table is known to have all its earlier writes, the writer compares every record with memory again.
  *
- * Calls of `flush`, `drain`, `keepUp` and `purge` must not overlap.
+ * Calls of `flush`, `drain`, `keepUp` and `purge` must each run in a turn.
  */
 import type { Pending, Receipt, Tombstone } from "../../../machines/tasks/backlog/contract.js";
 import type { TaskState } from "../../../machines/tasks/task.js";
@@ -18,6 +18,7 @@ import { RecordCache, type RecordLimits } from "./record-cache.js";
 import { RecordPurge } from "./record-purge.js";
 import { type Batch, RecordTracker } from "./record-tracker.js";
 import type { BacklogTable, Position, TableChange } from "./table.js";
+import type { Turns } from "./turns.js";
 
 export interface TableWriterPort {
   readonly clock: Clock;
@@ -25,6 +26,7 @@ export interface TableWriterPort {
   readonly term: number;
   readonly table: BacklogTable;
   readonly machine: MachineCalls;
+  readonly turns: Turns;
   readonly recordLimits?: RecordLimits | undefined;
   /** The table did not fit the log, and this many rows were moved to the inbox. */
   rebuilt(rows: number): void;
@@ -35,8 +37,6 @@ export interface TableWriterPort {
 const RECORD_LIMITS: RecordLimits = { cachedMax: 2_000, cachedBytesMax: 8_388_608, batchMax: 2_000 };
 /** So that the decision fits into a record of the log (TK7). */
 const EVICTED_MAX = 200;
-/** A request would rather not wait for a write that takes longer. */
-export const SLOW_WRITE_MS = 250;
 const NO_CHANGE = { rows: [], receipts: [], records: [], absent: [], deleted: [] } as const;
 
 export class TableWriter {
@@ -56,8 +56,8 @@ export class TableWriter {
   #draining: "ended" | "all" | null = null;
   /** The tasks that earlier terms have deleted. Null once the inbox was searched for duplicates. */
   #deletedEarlier: Promise<readonly Tombstone[]> | null = null;
-  /** Whether the latest write has taken longer than `SLOW_WRITE_MS`. */
-  #isSlow = false;
+  /** True during a write that began at a known position. */
+  #isAdvancing = false;
 
   constructor(port: TableWriterPort) {
     const { clock, table, machine, recordLimits = RECORD_LIMITS } = port;
@@ -93,9 +93,9 @@ export class TableWriter {
     while (this.tracker.isBehind) await this.#writeOnce();
   }
 
-  /** For a read that can pass over the rows with receipts, and finds new rows in the outbox. */
-  flushUnlessSlow(options?: { readonly mayDefer: boolean }): Promise<void> {
-    return this.#isSlow ? this.verify() : this.flush(options);
+  /** Whether the table is known to fit the log. Each row is then in the table or the outbox, or has a receipt. */
+  get isVerified(): boolean {
+    return this.#position !== null || this.#isAdvancing;
   }
 
   /** Writes only if it is unknown whether the table fits the log, as at the start of a term and after a failure. */
@@ -106,14 +106,14 @@ export class TableWriter {
   /** As `flush`. Afterwards the table also has the record of each ended task in memory, or of each task there. */
   async drain(scope: "ended" | "all"): Promise<void> {
     if (scope === "all") this.tracker.stopDeferring();
-    await this.#eviction;
+    await this.#port.turns.awaitCommit(this.#eviction);
     this.#draining = scope;
     try {
       this.tracker.hurry(scope);
       await this.flush({ mayDefer: true });
       do {
         while (this.tracker.isOverdue) await this.#writeOnce();
-        await this.#eviction;
+        await this.#port.turns.awaitCommit(this.#eviction);
       } while (this.tracker.isOverdue);
     } finally {
       this.#draining = null;
@@ -129,7 +129,8 @@ export class TableWriter {
   async purge(): Promise<void> {
     for (const purge of this.#purges) {
       if (this.#position === null || purge.dueInMs > 0) continue;
-      if (!(await purge.run(this.#position))) this.#position = null;
+      const isAtPosition = await this.#port.turns.awaitCommit(purge.run(this.#position));
+      if (!isAtPosition) this.#position = null;
     }
   }
 
@@ -141,22 +142,22 @@ export class TableWriter {
   }
 
   async #writeOnce(): Promise<void> {
-    const { machine, clock } = this.#port;
-    const beganMs = clock.now();
+    const { machine, turns } = this.#port;
     do {
       const known = this.#position;
       this.#position = null;
       const position = known ?? (await this.#readPosition()); // BKW3
       const batch = this.tracker.take();
+      this.#isAdvancing = known !== null;
       try {
-        const pending = await machine.decide({ type: "backlog.pending", ...batch.request }); // BKW1
+        const pending = await turns.awaitCommit(machine.decide({ type: "backlog.pending", ...batch.request })); // BKW1
         if (fits(position, pending)) this.#position = await this.#write(position, pending, batch);
         else await this.#rebuild(position, pending);
       } finally {
+        this.#isAdvancing = false;
         this.tracker.putBack(batch);
       }
     } while (this.#position === null);
-    this.#isSlow = clock.now() - beganMs > SLOW_WRITE_MS;
   }
 
   async #readPosition(): Promise<Position> {
@@ -188,14 +189,14 @@ export class TableWriter {
 
   /** Returns null if another root has written meanwhile. */
   async #write(from: Position, pending: Pending, batch: Batch): Promise<Position | null> {
-    const { table, machine } = this.#port;
+    const { table, machine, turns } = this.#port;
     const change = this.#changeOf(from, pending, batch);
     const { flushed, rows, receipts, records, absent } = change;
     const { deleted } = pending;
     const logged = pending.rows.length + receipts.length + deleted.length;
     // The first write is made in any case, because it fences the former root.
     const isNeeded = this.#written === null || logged + records.length + absent.length > 0;
-    if (isNeeded && !(await table.write(from, change))) return null; // BKW2
+    if (isNeeded && !(await turns.awaitCommit(table.write(from, change)))) return null; // BKW2
     this.tracker.written(batch, pending);
     if (!isNeeded) return from;
     this.#written = after(from, change);
@@ -248,6 +249,7 @@ export class TableWriter {
   async #rebuild(from: Position, { receipts }: Pending): Promise<void> {
     const { term, table, machine } = this.#port;
     this.#written = null;
+    this.#isAdvancing = false;
     this.tracker.stopDeferring();
     const emptying = { ...NO_CHANGE, flushed: -term, receipts };
     if (!(await table.write(from, emptying))) return;

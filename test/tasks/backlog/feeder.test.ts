@@ -14,6 +14,9 @@ it("admits due tasks while a crowd of requests waits for the table", async () =>
   const random = seededRandom(1);
   const table = new SimulatedTable(clock, random);
   table.isCalm = true;
+  // Reads as slow as the crowd's commits, so that the crowd outlasts the twenty commits of one slot.
+  const find = table.find.bind(table);
+  vi.spyOn(table, "find").mockImplementation((...names) => sleep(clock, 50).then(() => find(...names)));
   let starts = 0;
   const told = (notice: TaskNotice): void => {
     if (notice.type !== "task.assigned") return;

@@ -64,7 +64,11 @@ export class BacklogRun {
     this.#random = random;
     this.#table = new SimulatedTable(clock, random);
     const port = { clock, random, table: this.#table, breaks: (what: string) => this.breaks(what) };
-    this.#roots = new Roots({ ...port, told: (notice) => this.#told(notice) });
+    this.#roots = new Roots({
+      ...(seed % 5 === 0 && { slowShare: 0.4 }),
+      ...port,
+      told: (notice) => this.#told(notice),
+    });
     this.#ended = new EndedUsers({
       ...port,
       roots: this.#roots,

@@ -17,7 +17,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "unconfirmed-write",
     bug: "rows are deleted before the decision that admits them counts",
     file: WRITER,
-    find: 'await machine.decide({ type: "backlog.pending",',
+    find: 'machine.decide({ type: "backlog.pending",',
     replace: 'machine.peek({ type: "backlog.pending",',
   },
   {
@@ -45,9 +45,12 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "inbox-by-cursor",
     bug: "the inbox is read after the last number that was seen",
     file: FEEDER,
-    find: "const rows = await this.#port.table.readInbox(ROWS_MAX);",
-    replace: `const rows = (await this.#port.table.readInbox(ROWS_MAX)).filter(({ number }) => number > (this.seen ?? 0));
-      this.seen = rows.at(-1)?.number ?? this.seen;`,
+    find: "this.#port.table.readInbox(ROWS_MAX);",
+    replace: `this.#port.table.readInbox(ROWS_MAX).then((all) => {
+      const rows = all.filter(({ number }) => number > (this.seen ?? 0));
+      this.seen = rows.at(-1)?.number ?? this.seen;
+      return rows;
+    });`,
   },
   {
     name: "inbox-not-deduplicated",
@@ -67,8 +70,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "lookup-races",
     bug: "rows are read for a request while the feeder moves them",
     file: FEEDER,
-    find: "this.#inTurn(serve)",
-    replace: "new SerialQueue().run(serve)",
+    find: "this.#turns.runLookup(lookUp)",
+    replace: "new SerialQueue().run(lookUp)",
   },
   {
     name: "overtakes-backlog",
@@ -81,8 +84,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "overtakes-inbox",
     bug: "a task with a limit of 1 is created before the committed rows of the inbox",
     file: FEEDER,
-    find: "if (need.first.followsInbox)",
-    replace: "if (false)",
+    find: "followsInbox ? await",
+    replace: "false ? await",
   },
   {
     name: "due-task-overtakes-inbox",

@@ -21,6 +21,8 @@ import type { Clock, Timer } from "../../../../src/base/time/clock.js";
 export interface RootsPort {
   readonly clock: Clock;
   readonly random: Random;
+  /** The share of commits that are slow, so that lookups run during them. */
+  readonly slowShare?: number;
   readonly table: BacklogTable;
   /** Called in the order of the log. */
   told(notice: TaskNotice): void;
@@ -118,13 +120,14 @@ export class Roots {
   }
 
   async #decide<Result>(root: Root, decide: Decide<With<Result>>, counted?: (result: Result) => void): Promise<Result> {
-    const { clock, random } = this.#port;
+    const { clock, random, slowShare = 0.02 } = this.#port;
     const facts = { nowMs: Math.floor(clock.wallNow()), token: () => ++this.#token };
     const { changes = [], result: step } = decide(root.tables, facts);
     for (const change of changes) root.tables.apply(change, 0);
     for (const { key } of step.consequences.alarms) this.#clearTimer(root, key);
     root.unconfirmed.add(step.consequences.alarms);
-    const storing = Promise.all([root.latest, sleep(clock, random() < 0.02 ? 100 * random() : 5 * random())]);
+    const commitMs = (random() < slowShare ? 100 : 5) * random();
+    const storing = Promise.all([root.latest, sleep(clock, commitMs)]);
     const counting = storing.then(() => {
       if (root !== this.#root) throw new TermOverError("shop");
       this.#log.push(...changes);
