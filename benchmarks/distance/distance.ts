@@ -41,7 +41,7 @@ export const distance: Bench = {
     "The root, the caller and the worker are three replicas in one process, with default options. The worker makes the calls of own-event and steps, and the caller makes the rest. The rows handler and result count from the call of create, and a task returns its input. The row lock includes the release.",
     "An operation's figure is the shortest of five samples. A steady row is the median of 80 calls at 20 a second.",
     "A start is one sample on a prepared database, without the loading of modules. For join, another replica is already the root. The application has one workflow and one actor kind, or 21 and 11 if it is large.",
-    "Each idle replica has ten workflows and five actor kinds, and ran a workflow 6 s before the 10 s that are measured. Bytes count in both directions. The relay adds no delay here.",
+    "Each idle replica has ten workflows and five actor kinds, and ran a workflow 6 s before the 10 s that are measured. The relay adds no delay here.",
   ],
   stage: stageParts,
 };

@@ -10,7 +10,7 @@ import type { Stage } from "./stage.js";
 const FULL = { counts: [2, 4, 8, 16], settleMs: 6_000, windowMs: 10_000 };
 const SMOKE = { counts: [1, 2], settleMs: 0, windowMs: 500 };
 
-export const IDLE_GROWTH = "idle bytes, most replicas against fewest";
+export const IDLE_GROWTH = "idle bytes read, most replicas against fewest";
 
 export async function measureIdle(stage: Stage): Promise<Reading[]> {
   const { counts, settleMs, windowMs } = stage.isSmoke ? SMOKE : FULL;
@@ -26,14 +26,15 @@ export async function measureIdle(stage: Stage): Promise<Reading[]> {
     await sleep(settleMs);
     readings.push(...(await costOfEach(stage, relay, count, windowMs)));
   }
-  const bytes = readings.filter(({ unit }) => unit === "kB/s").map(({ value }) => value);
+  const bytes = readings.filter((each) => each.case.endsWith("bytes read each")).map(({ value }) => value);
   return [...readings, { case: IDLE_GROWTH, unit: "×", value: Number(bytes.at(-1)) / Number(bytes[0]) }];
 }
 
 async function costOfEach({ postgres }: Stage, relay: Relay, count: number, windowMs: number): Promise<Reading[]> {
   const totals = () => ({
     atMs: performance.now(),
-    bytes: relay.bytesFromServer + relay.bytesToServer,
+    read: relay.bytesFromServer,
+    sent: relay.bytesToServer,
     statements: relay.statements,
     cpuMicros: serverCpuMicros(postgres),
   });
@@ -43,7 +44,8 @@ async function costOfEach({ postgres }: Stage, relay: Relay, count: number, wind
   const perSecond = (what: keyof typeof before): number =>
     (1_000 * (after[what] - before[what])) / (after.atMs - before.atMs) / count;
   return [
-    { case: `${count} idle, bytes each`, unit: "kB/s", value: perSecond("bytes") / 1_000 },
+    { case: `${count} idle, bytes read each`, unit: "kB/s", value: perSecond("read") / 1_000 },
+    { case: `${count} idle, bytes sent each`, unit: "kB/s", value: perSecond("sent") / 1_000 },
     { case: `${count} idle, statements each`, unit: "1/s", value: perSecond("statements") },
     { case: `${count} idle, CPU in PostgreSQL each`, unit: "%", value: perSecond("cpuMicros") / 10_000 },
   ];

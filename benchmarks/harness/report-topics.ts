@@ -220,9 +220,9 @@ export const TOPICS: readonly Topic[] = [
           ofDistance("Until the result", "result", "NATS", "minimum"),
           ofDistance("A restart", "start", "DBOS", "pg-boss", "Graphile Worker"),
           [
-            "Each of 2 idle replicas",
-            "PostgreSQL, 2 idle, bytes each",
-            Object.fromEntries([4, 8, 16].map((count) => [`of ${count}`, `PostgreSQL, ${count} idle, bytes each`])),
+            "Read by each of 2 idle replicas",
+            "PostgreSQL, 2 idle, bytes read each",
+            Object.fromEntries([4, 8, 16].map((count) => [`of ${count}`, `PostgreSQL, ${count} idle, bytes read each`])),
           ],
         ],
       },
