@@ -102,6 +102,11 @@ export class UsedLease {
     return Math.min(window.sizeBytes, (coreOf(node)?.maxBodyBytes() ?? Infinity) / 2);
   }
 
+  /** The number of the latest proposal of `propose`. */
+  get latestProposal(): number {
+    return this.#proposals.latest;
+  }
+
   onState(listener: (state: LeaseState) => void): () => void {
     const call = (state: LeaseState): void => listener(state);
     this.#listeners.add(call);

@@ -22,6 +22,7 @@ import type { Silence } from "../../../machines/log/lease-book.js";
 import type { AlarmChange, Change, Facts, LogMachine, Notice, Tables } from "../../../machines/state/log-machine.js";
 import type { RestartFacts } from "../../../machines/state/restart-facts.js";
 import { STORE_HOST, type StoreAnswer, type StoreWatch } from "../../../machines/store/requests.js";
+import { isChained, unchain } from "../../../machines/tasks/chained-batches.js";
 import type { Decide, Decided } from "../../log/decisions.js";
 import { ownerOf, stepsByName } from "../../log/linked-steps.js";
 import type { ClockChange, MachineSteps, Step } from "../../log/machine-steps.js";
@@ -162,11 +163,13 @@ export class HostDecisions {
       const repetition = repetitionOf(tables, lease, number);
       // Nobody waits for the answer to an old one.
       if (repetition !== null) return only(repetition.type === "old" ? GONE : (repetition.outcome as Outcome));
-      const request = decoded ?? decodePayload(bytes, "request");
+      const sent = decoded ?? decodePayload(bytes, "request");
+      const isInChain = service === "tasks" && isChained(sent);
+      const request = isInChain ? unchain(tables, lease, sent) : sent;
       const decided = this.#stepsOf(service).decide(tables, { request, lease, caller }, facts);
       const { changes = [], maySpanRecords = false, result: step } = decided;
-      // What has changed nothing may be decided anew.
-      if (changes.length + step.notices.length === 0) return only(outcomeOf(step));
+      // What has changed nothing may be decided again. But a late copy of a skipped batch must be skipped too.
+      if (changes.length + step.notices.length === 0 && !isInChain) return only(outcomeOf(step));
       const outcome = { status: "answered", answer: step.answer, isKept: true } as const;
       const kept = keepOutcome(tables, { lease, number, knownBelow, outcome });
       const { changes: own, consequences } = followed(tables, service, decided, facts);
