@@ -8,6 +8,7 @@ import { Closers } from "./closers.js";
 import { type AppOptions, resolveAppOptions, type ResolvedAppOptions } from "./options/options.js";
 import { Replica } from "./replica/replica.js";
 import { openStorage } from "./storage/storage.js";
+import { OVERDUE_SHARE } from "../base/start-observer.js";
 
 /** A replica whose start has failed has no work to finish. */
 const ABANDON_MS = 2_000;
@@ -39,6 +40,7 @@ export async function startReplica(options: AppOptions, open: typeof openStorage
   let replica: Replica | undefined;
   const why = (): string => whyNotStarted(resolved, replica);
   using deadline = deadlineOf({ timeoutMs, ...(signal && { signal }) }, { clock, what: `the start of ${name}`, why });
+  const overdue = clock.setTimeout(() => replica?.releaseInvocations(), OVERDUE_SHARE * timeoutMs);
   try {
     replica = new Replica(resolved, await open(resolved, closers, deadline.signal), closers);
     await replica.start(deadline.signal);
@@ -46,6 +48,8 @@ export async function startReplica(options: AppOptions, open: typeof openStorage
   } catch (error) {
     await (replica?.stop({ timeoutMs: ABANDON_MS }) ?? closers.closeAll(ABANDON_MS));
     throw error;
+  } finally {
+    clock.clearTimeout(overdue);
   }
 }
 

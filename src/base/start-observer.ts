@@ -9,6 +9,8 @@ import { AsyncLocalStorage } from "node:async_hooks";
 export interface StartObserver {
   /** The path of the replica. */
   readonly path: string;
+  /** Runs the starter of the child with this path. */
+  watch<Result>(path: string, start: () => Promise<Result>): Promise<Result>;
   callsActor(): void;
   /** The start waits for a change of an actor of this kind. */
   awaitsActor(kind: string): void;
@@ -17,6 +19,9 @@ export interface StartObserver {
   /** A start has reached its time limit. Returns how long ago held work was released for such a start, or null. */
   releaseForOverdueStart(): number | null;
 }
+
+/** A limit that cannot be extended once it has passed counts as reached at this share of its time. */
+export const OVERDUE_SHARE = 0.9;
 
 interface Scope {
   /** Null once the code is no longer part of a start. */
@@ -40,12 +45,12 @@ export function observeStarts(observer: StartObserver): Disposable {
 /** Runs the starter of the child with this path. What the starter leaves running is not observed. */
 export function runStarter<Result>(path: string, start: () => Promise<Result>): Promise<Result> {
   const observer = observerOf(path);
-  return observer === undefined ? start() : runObserved({ observer }, start);
+  return observer === undefined ? start() : runObserved({ observer }, () => observer.watch(path, start));
 }
 
-/** Returns the observer of the replica above the child with this path, while that replica starts. */
+/** Returns the observer of the replica at or above this path, while that replica starts. */
 export function observerOf(path: string): StartObserver | undefined {
-  return [...observers].find((each) => path.startsWith(`${each.path}.`));
+  return [...observers].find((each) => `${path}.`.startsWith(`${each.path}.`));
 }
 
 async function runObserved<Result>(scope: Scope, start: () => Promise<Result>): Promise<Result> {

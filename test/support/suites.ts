@@ -14,7 +14,7 @@ export const SLOW = [
   "test/actors/live/{rooms,slow-calls}.test.ts",
   "test/nats/rooms.test.ts",
   "test/postgres/{narrow-link,rooms-in-a-stop}.test.ts",
-  "test/app/{caller-context,default-log,erasure,failover,folder-restart,lifecycle,memory-limit,partitions,singleton-processes,slow-root}.test.ts",
+  "test/app/{caller-context,default-log,erasure,failover,folder-restart,lifecycle,memory-limit,nested-starts,partitions,singleton-processes,slow-root}.test.ts",
   "test/{compat,postgres}/checkpoints.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/cli/{actor-backup,consensus,doctor*,explain,folder-backup,serve,terminal,work-commands}.test.ts",

@@ -16,6 +16,8 @@
  * AZ5. A gate opens earlier if a child's start may depend on the work behind it. Otherwise each would wait for the other.
  * AZ6. A start can also depend on an invocation unnoticed, such as through another process. So if invocations wait when
  *      a start reaches its time limit, they run, and the time of each unfinished start counts from then.
+ * AZ7. Release 0.4.0 held no invocations back. So below children that are given as a list, which was its only form,
+ *      invocations also run once all unfinished starts are idle.
  */
 import { observeStarts, type StartObserver } from "../../base/start-observer.js";
 import { REPLICA_PHASES, type ReplicaLife, type ReplicaPhase } from "../../tree/node/core/replica-life.js";
@@ -23,6 +25,10 @@ import { addService } from "../../tree/node/core/services.js";
 import type { Node } from "../../tree/node/node.js";
 import { untilChildrenStarted } from "./children.js";
 import { StartGate } from "./start-gate.js";
+import { BlockedStarts } from "./blocked-starts.js";
+import { parentPath } from "../../tree/protocol/path.js";
+import { realClock } from "../../base/time/real-clock.js";
+import { steadyClock } from "../../base/time/steady-clock.js";
 
 /** What a replica does in its life, in this order. */
 export interface LifecycleSteps {
@@ -49,6 +55,8 @@ export class Lifecycle implements ReplicaLife {
   readonly #member: Node;
   readonly #steps: LifecycleSteps;
   readonly #observer: StartObserver;
+  /** Null under a virtual clock too, whose timers would look like idleness. */
+  readonly #blockedStarts: BlockedStarts | null;
   readonly #listeners = new Set<() => void>();
   readonly #resigned = new AbortController();
   /** When waiting invocations were released for an overdue start. */
@@ -61,9 +69,12 @@ export class Lifecycle implements ReplicaLife {
   constructor(member: Node, steps: LifecycleSteps, usesHandlers: (kind: string) => boolean) {
     this.#member = member;
     this.#steps = steps;
+    const isWatched = steps.addChildren === null && member.clock === steadyClock(realClock); // AZ7
+    this.#blockedStarts = isWatched ? new BlockedStarts(member.clock, () => this.releaseInvocations()) : null;
     // AZ5
     this.#observer = {
       path: member.path,
+      watch: (path, start) => this.#blockedStarts?.run(parentPath(path) !== member.path, start) ?? start(),
       callsActor: () => this.invocations.open(),
       awaitsActor: (kind) => {
         this.invocations.open();
@@ -120,6 +131,13 @@ export class Lifecycle implements ReplicaLife {
     this.#member.clock.defer(() => this.#serve()); // AZ4
   }
 
+  /** Lets invocations run if any wait, because a start may depend on them (AZ6). */
+  releaseInvocations(): void {
+    if (!this.invocations.isAwaited || this.#hasReached("stopping")) return;
+    this.#releasedAtMs = this.#member.clock.now();
+    this.invocations.open();
+  }
+
   signalled(): void {
     this.#enter("draining");
   }
@@ -135,12 +153,8 @@ export class Lifecycle implements ReplicaLife {
   }
 
   #releaseForOverdueStart(): number | null {
-    const nowMs = this.#member.clock.now();
-    if (this.invocations.isAwaited) {
-      this.#releasedAtMs = nowMs;
-      this.invocations.open(); // AZ6
-    }
-    return this.#releasedAtMs === null ? null : nowMs - this.#releasedAtMs;
+    this.releaseInvocations();
+    return this.#releasedAtMs === null ? null : this.#member.clock.now() - this.#releasedAtMs;
   }
 
   #serve(): void {
@@ -162,6 +176,7 @@ export class Lifecycle implements ReplicaLife {
   #enter(phase: ReplicaPhase): void {
     if (this.#hasReached(phase)) return;
     this.#phase = phase;
+    if (this.#hasReached("serving")) this.#blockedStarts?.stop();
     for (const listener of this.#listeners) listener();
   }
 

@@ -152,6 +152,11 @@ export class Replica implements App {
     }
   }
 
+  /** Reports that the start is about to time out, perhaps because a child waits for an invocation. */
+  releaseInvocations(): void {
+    this.#life.releaseInvocations();
+  }
+
   async stop(options: StopOptions = {}): Promise<void> {
     await this.node.stop(options);
     await (options.signal === undefined ? this.ended : unlessAborted(this.ended, options.signal));

@@ -14,6 +14,7 @@ import type { StateChange } from "../core/events.js";
 import type { Inspect } from "../options/options.js";
 import { type CoordinationActor, CoordinationRun } from "./coordination-run.js";
 import { EarlyRecovery } from "./early-recovery.js";
+import { observerOf, OVERDUE_SHARE } from "../../../base/start-observer.js";
 
 export interface CoordinatorPort {
   readonly children: { call(): void };
@@ -152,6 +153,7 @@ export class Coordinator {
   #entered({ state, reasons, failure }: Extract<CoordinationEffect, { type: "state.entered" }>): void {
     const from = this.state;
     const atMs = this.#core.now();
+    if (state === "CONNECTING" && this.#core.options.isInitTimeoutSet) this.#extendIfHeld(atMs);
     if (from === state) this.#enteredAtMs = atMs;
     if (from === state) return;
     if (from === "SYNCHRONIZED" && atMs - this.#enteredAtMs >= this.#stableMs()) this.#retryDelayMs = 0;
@@ -167,6 +169,18 @@ export class Coordinator {
     const change = { atMs, path: this.#core.path, from, state, reasons: reasons.slice() };
     this.#port.entered({ ...change, failure: failure === null ? null : this.#failure });
     if (state === "FAILED") this.#logFailure();
+  }
+
+  /** A child's start may only wait for work that the replica holds back. A release of that work restarts the time. */
+  #extendIfHeld(enteredAtMs: number): void {
+    const core = this.#core;
+    if (observerOf(core.path) === undefined) return;
+    const extend = (): void => {
+      if (core.isOver || this.state !== "CONNECTING" || this.#enteredAtMs !== enteredAtMs) return;
+      const releasedAgoMs = observerOf(core.path)?.releaseForOverdueStart() ?? Infinity;
+      if (releasedAgoMs < this.inStateMs) this.send({ type: "time.excused" });
+    };
+    core.wait(extend, OVERDUE_SHARE * core.options.initTimeoutMs);
   }
 
   /** Logs before the clean-up, which is skipped if the node is stopped at once. */
