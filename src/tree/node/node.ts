@@ -177,7 +177,7 @@ export interface Node extends Calls, AsyncDisposable {
   shutdownTree(options?: StopOptions): Promise<void>;
   /**
    * Finishes accepted calls and its own that have begun, and refuses new ones from others; the node stays in the tree.
-   * `timeoutMs` and `signal` end only the wait.
+   * First, the promises of actors that move get their `finishTimeoutMs`. `timeoutMs` and `signal` end only the wait.
    */
   drain(options?: WaitOptions): Promise<void>;
   /** Tries again at once after FAILED, or calls missing children again while DEGRADED. */

@@ -3,13 +3,14 @@
  *
  * Q1. It waits for what it accepted, and for its own calls that had begun by then. A node that leaves waits for what it
  *     passed on, too.
- * Q2. New commands are refused at once, requests from below last: whatever it waits for may need them.
+ * Q2. New commands are refused once the services are prepared, requests from below last: whatever it waits for may
+ *     need them.
  * Q3. A node that leaves waits for nobody who is not there: calls to him end at once, with what is known of them.
  * Q4. A handler that waits for the rest of its own node is let go: it would be waited for in turn.
  * Q5. A node that leaves waits for handlers whose callers have given up, too: they may write to what is closed after it.
  * Q6. Its parent learns at once that it takes nothing new, unless it leaves at once.
  */
-import { tellServices } from "./core/services.js";
+import { prepareDrain, tellServices } from "./core/services.js";
 import { isReachable, POLL_MS, untilTrue } from "./ending/shutdown.js";
 import { isAwaitedByHandler } from "./handlers/waiting-handlers.js";
 import type { NodeParts } from "./node-parts.js";
@@ -28,6 +29,9 @@ export class Rest {
   async drain(): Promise<void> {
     const { core, work } = this.#port;
     const patience = { deadlineAtMs: () => Infinity, wait: core.wait.bind(core) };
+    const preparing = prepareDrain(core);
+    if (preparing.length > 0) await Promise.all(preparing);
+    if (core.isOver) return;
     work.executor.drain();
     tellServices(core, "refusingCommands");
     this.#port.reporter.send(); // Q6

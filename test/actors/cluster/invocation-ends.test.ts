@@ -249,6 +249,30 @@ describe("finishTimeoutMs", () => {
     },
   );
 
+  it("lets promises finish at a drain, while events are applied, and aborts one that takes longer", async () => {
+    const { runs, kind, cluster, first, handle, ids, values } = await jobs(16, { finishTimeoutMs: 3_000 });
+    await cluster.host("b", [kind]);
+    await cluster.world.run(500);
+    const drained = first.drain();
+    await cluster.world.run(500);
+    expect(first.health).toMatchObject({ ready: false, why: "it drains" });
+    await cluster.settle(Promise.all(ids.map((id) => handle.send(id, { type: "ignored" }))), 200);
+    expect(reasonsOf(runs)).toEqual(ids.map(() => undefined));
+    for (const run of runs.slice(1)) run.resolve();
+    await cluster.settle(drained, 3_000);
+    await cluster.world.run(1_000);
+    expect(await values()).toEqual(ids.map((id) => (id === "j0" ? "working" : "worked")));
+    expect(runs.map(({ id }) => id)).toEqual([...ids, "j0"]);
+    expect(cluster.shares("b")).toEqual([8]);
+  });
+
+  it("does not delay the drain of the only host, whose promises go on", async () => {
+    const { runs, cluster, first } = await jobs(1, { finishTimeoutMs: 3_000 });
+    await cluster.settle(first.drain(), 500);
+    await cluster.world.run(5_000);
+    expect(reasonsOf(runs)).toEqual([undefined]);
+  });
+
   it("aborts a promise that takes longer, and leaves new promises to the next host", async () => {
     const { runs, kind, cluster, first, handle } = await jobs(1, { finishTimeoutMs: 2_000 });
     const stopped = first.stop();

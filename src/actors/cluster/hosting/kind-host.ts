@@ -94,7 +94,10 @@ export class KindHost {
       failed: (error) => this.#failed(toError(error)),
       incident: (text) => this.#incident(text),
     });
-    this.#removeReadinessCheck = addServiceToCore(router.runtime.core, { whyNotReady: () => this.keeper.obstacle });
+    this.#removeReadinessCheck = addServiceToCore(router.runtime.core, {
+      whyNotReady: () => (this.keeper.isDraining ? "it drains" : this.keeper.obstacle),
+      prepareDrain: () => this.keeper.prepareDrain(),
+    });
     this.#operations = new HostOperations(kind, store, this.keeper, router.runtime.core);
     router.local = this.#operations;
     this.#withdraw = this.#serve();

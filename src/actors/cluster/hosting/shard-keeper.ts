@@ -78,6 +78,7 @@ export class ShardKeeper {
   #wantsShards: boolean;
   /** The other hosts in the root's first answer. */
   #earlierPaths: readonly string[] | undefined;
+  #isDrainRequested = false;
   #isLeaving = false;
   #isStopped = false;
   /** Whether a shard has ended without an orderly close, and so may hold crash marks of this host. */
@@ -165,6 +166,22 @@ export class ShardKeeper {
     await Promise.all([...this.slots.values()].filter((slot) => slot.isClosing).map((slot) => slot.ended));
   }
 
+  get isDraining(): boolean {
+    return this.#isDrainRequested || this.#port.runtime.work.isDraining;
+  }
+
+  /** Moves the shards while the node still takes their events. Returns null if no shard waits for a promise. */
+  prepareDrain(): Promise<unknown> | null {
+    if (!this.#port.letsPromisesFinish()) return null;
+    this.#isDrainRequested = true;
+    this.#review();
+    this.membership.renew();
+    const finishing = [...this.slots.values()].filter((slot) => slot.awaitsInvocations);
+    return finishing.length === 0
+      ? null
+      : Promise.all(finishing.flatMap(({ open }) => open?.shard.finishPromises() ?? []));
+  }
+
   /** Releases all shards and leaves the directory. Once the signal aborts, uncommitted work is dropped. */
   async stop(signal: AbortSignal | undefined): Promise<void> {
     this.#isLeaving = this.#isStopped = true;
@@ -201,7 +218,7 @@ export class ShardKeeper {
   }
 
   get #isEligible(): boolean {
-    return this.#canRunShards && !this.#port.runtime.work.isDraining && this.#wantsShards;
+    return this.#canRunShards && !this.isDraining && this.#wantsShards;
   }
 
   #whyNotClaimed(shard: number): string {

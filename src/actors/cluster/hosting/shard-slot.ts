@@ -60,6 +60,11 @@ export class ShardSlot {
     return this.isClosing ? null : this.#open;
   }
 
+  /** Whether the shard stays open only for its invocations. */
+  get awaitsInvocations(): boolean {
+    return this.#isFinishing && this.open !== null && this.open.shard.stats().invocations > 0;
+  }
+
   /** Asks the storage whether the claim holds, once for each later token. Tokens can fall when a database loses commits. */
   confirmIfBefore(token: number): void {
     if (token <= Math.max(this.token ?? Infinity, this.#confirmedAfter)) return;

@@ -16,6 +16,8 @@ export interface NodeService {
   readonly lastAnswers?: () => Promise<void>;
   /** Reports that the stop waits no longer. Next, the node rejects its own calls and runs the `onStop` hooks. */
   readonly endingCalls?: () => void;
+  /** Begins `node.drain()`. The node takes commands until this resolves. Returns null if it need not wait. */
+  readonly prepareDrain?: () => Promise<unknown> | null;
   /** Reports that `node.drain()` has made the node reject new commands. */
   readonly refusingCommands?: () => void;
   /** Reports that one of the node's own calls has ended without a handler's answer, before its caller learns of it. */
@@ -68,6 +70,11 @@ export function startPhase(core: NodeCore, phase: "prepareStop" | "drain" | "las
   if (starts.length === 0) return null;
   const report = (error: unknown): void => core.complain("finishing background work", error);
   return Promise.all(starts.map((start) => (async () => start())().catch(report)));
+}
+
+/** Returns what `node.drain()` must wait for before the node rejects commands. */
+export function prepareDrain(core: NodeCore): readonly Promise<unknown>[] {
+  return [...membersOf(core, "prepareDrain")].flatMap((prepare) => prepare() ?? []);
 }
 
 /** Notifies the services at once. */

@@ -48,6 +48,8 @@ const EFFECTS: Readonly<Record<OwnAction, (node: OperatedNode, who: Required<Nod
   },
   drain({ rest, work }) {
     void rest.drain();
+    if (!work.executor.isDraining)
+      return "it lets its actors' promises finish, and then refuses new calls until it is restarted";
     return `it refuses new calls until it is restarted; ${work.executor.size} left to finish`;
   },
   hold({ core, work, reporter }, who) {
