@@ -22,3 +22,17 @@ it("does not hold the short stop of testApp against a child", async () => {
   await using _ = await testApp({ name: "shop", children: [{ id: "pdf", machine, shutdown: 10_000 }], logger });
   expect(warnings).toEqual([]);
 });
+
+it.each([
+  [true, { cooldownMs: 5_000 }, [{ event: "child.criticalCools", id: "pdf" }]],
+  [false, { cooldownMs: 5_000 }, []],
+  [true, {}, []],
+])(
+  "warns once if cooldownMs applies to critical children (critical: %s, %j)",
+  async (critical, supervision, expected) => {
+    const { logger, warnings } = recorder();
+    const children = ["pdf", "mail"].map((id) => ({ id, machine, critical }));
+    await using _ = await testApp({ name: "shop", children, parts: { node: { supervision } }, logger });
+    expect(warnings).toMatchObject(expected);
+  },
+);

@@ -148,6 +148,17 @@ it.each([
   expect(states).toContain("FAILED");
 });
 
+it("lets a critical child cool down if cooldownMs is set", async () => {
+  const children = [{ id: "bad", machine: connection, critical: true }];
+  const parts = { node: { supervision: { cooldownMs: 60_000 } } };
+  const { lines, logger } = recorder();
+  await using app = await testApp({ name: "ev", children, parts, logger });
+  await crash(app, "bad", 4);
+  const events = lines.map(({ event }) => event);
+  expect(events).toContain("supervision.cooling");
+  expect(events).not.toContain("supervision.escalated");
+});
+
 it.each([false, true])(
   "logs one line for an orderly start or end, and keeps its state (critical: %s)",
   async (critical) => {

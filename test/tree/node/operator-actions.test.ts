@@ -255,6 +255,17 @@ describe.each(["recover", "drain", "hold", "release", "restart"] as const)("who 
   });
 });
 
+test("a node warns once if only its rule admits an action", async () => {
+  const { shop, a, lines, act } = await operatedTree({ b: { authorize: ({ name }) => name !== "refund" } });
+  const warnings = () => lines.filter(({ event }) => event === "operator.admitted");
+  await act("hold", "shop.b");
+  await act("release", "shop.b", shop);
+  expect(warnings()).toEqual([]);
+  await act("hold", "shop.b", a);
+  expect(await act("drain", "shop.b", a)).toMatchObject({ done: true });
+  expect(warnings()).toMatchObject([{ path: "shop.b", caller: "shop.a" }]);
+});
+
 test("an action needs a name, and is recorded with it and with the true caller", async () => {
   const { world, web, lines, act, incidents } = await operatedTree();
   expect(await world.failure(web.call("shop.b", nodeOperations.hold, { by: "" }))).toMatchObject({

@@ -12,6 +12,7 @@ import { fittingLast } from "./fitting.js";
 import { nodeOperations } from "./node-operations.js";
 import type { OperatedNode } from "./operated-node.js";
 import { recordAction, toActionRecord } from "./record.js";
+import type { NodeCore } from "../core/core.js";
 
 /** Its input is whatever the caller sent. */
 export type BuiltIn<Parts = OperatedNode> = (node: Parts, input: unknown, context: BuiltInContext) => unknown;
@@ -47,11 +48,25 @@ function guarded(action: BuiltIn): BuiltIn {
   return (node, input, context) => {
     const { core } = node;
     const { caller } = context;
-    const isAllowed = core.options.authorize !== null || isFromAbove(core, caller) || isAmongClients(caller ?? "");
-    if (isAllowed) return action(node, input, context);
+    if (isFromAbove(core, caller) || isAmongClients(caller ?? "")) return action(node, input, context);
     const who = caller ?? "an unidentified node";
-    throw new Forbidden(
-      `${core.path} takes actions from its ancestors and from clients, not from ${who}: its option authorize can allow more`,
-    );
+    if (core.options.authorize === null)
+      throw new Forbidden(
+        `${core.path} takes actions from its ancestors and from clients, not from ${who}: its option authorize can allow more`,
+      );
+    warnOfAdmission(core, who);
+    return action(node, input, context);
   };
+}
+
+const warned = new WeakSet<NodeCore>();
+
+/** A rule that only forbids a few named calls also admits actions, which its author may not have meant. */
+function warnOfAdmission(core: NodeCore, caller: string): void {
+  if (warned.has(core)) return;
+  warned.add(core);
+  core.log.warn(
+    { event: "operator.admitted", path: core.path, caller },
+    `the option authorize of ${core.path} lets ${caller} act on it, which is neither an ancestor nor a client; if that is not intended, deny it the names that begin with "ft.node."`,
+  );
 }

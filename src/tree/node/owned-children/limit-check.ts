@@ -1,6 +1,7 @@
 /**
  * Warns of a child's `shutdown` or `startTimeoutMs` that a shorter limit further up would cut, and names each option to
- * raise. Defaults cause no warning, because the user has not asked for them.
+ * raise. Defaults cause no warning, because the user has not asked for them. It also warns of a `cooldownMs` that keeps
+ * a critical child from failing its replica.
  *
  * A node checks a child at its first start, and hands it the limits for its own children. After a restart, and for a
  * template's later children, it hands over none, so that their subtrees do not warn again.
@@ -30,6 +31,7 @@ export class LimitCheck {
     const { plan } = child;
     if (this.#above === null || (plan.isDynamic && this.#hasCheckedTemplate)) return null;
     this.#hasCheckedTemplate ||= plan.isDynamic;
+    if (plan.isCritical === true) this.#warnIfCooling(plan.id);
     const { shutdown } = this.#above;
     const start = isAddedLater ? [] : this.#startLimitsOf(child, this.#above.startTimeoutMs);
     this.#warnIfCut(child, "shutdown", shutdown);
@@ -62,6 +64,17 @@ export class LimitCheck {
       Infinity,
     );
     return plan.startTimeoutMs <= this.#quickestStartMs;
+  }
+
+  #warnIfCooling(id: string): void {
+    const { log, path, options } = this.#core;
+    const { isOfReplica, cooldownMs } = options.supervision;
+    if (!isOfReplica || cooldownMs === null || this.#reported.has("cooldownMs")) return;
+    this.#reported.add("cooldownMs");
+    log.warn(
+      { event: "child.criticalCools", path, id },
+      `the critical child ${id} will cool down after too many crashes, instead of failing its replica; leave out parts.node.supervision.cooldownMs, so that only the other children cool down`,
+    );
   }
 
   #warnIfCut({ spec }: ResolvedOwnership, option: keyof TimeLimits, limits: readonly TimeLimit[]): void {
