@@ -174,3 +174,10 @@ describe("the input of call", () => {
     expect(warned.mock.calls.join()).toContain(warning);
   });
 });
+
+it("reads a file of 128 KiB, and rejects a larger one before it is parsed", async () => {
+  const largest = "root: depot\n#".padEnd(131_072, "-");
+  expect(await check(largest)).toBe("the settings of the root depot are valid");
+  for (const content of [`${largest}-`, "[".repeat(5_000_000)])
+    expect(await check(content)).toContain("FILE is too large: the limit of --config is 128 KiB");
+});

@@ -1,5 +1,5 @@
 /** The config file of `fractal-tree serve`: reads it, and explains its mistakes by line without showing a secret. */
-import { readFileSync } from "node:fs";
+import { closeSync, openSync, readSync } from "node:fs";
 import { InvalidOptionError, type InvalidPathError } from "../../base/errors.js";
 import { codeOf, propertyOf } from "../../base/mishaps.js";
 import { redactSecrets } from "../../base/secrets.js";
@@ -11,6 +11,8 @@ import { UsageError } from "../usage.js";
 /** Where not even a number or a single word is shown. */
 const SECRET_SETTINGS = /^(?:connection|postgres|dashboard)\b|connectionString|token|pass/i;
 const UNKNOWN_KEY_RULE = "one of the options ";
+/** The parser needs several hundred times the size of its input. */
+const FILE_BYTES_MAX = 131_072;
 const NO_FILE: ParsedYaml = { data: null, fields: [], warnings: [] };
 
 export class ConfigFile {
@@ -77,7 +79,8 @@ export class ConfigFile {
 
 function read(path: string, usage: string): ParsedYaml {
   try {
-    return parseYaml(decodeText(readFileSync(path)));
+    const bytes = readAtMost(path, FILE_BYTES_MAX + 1);
+    if (bytes.length <= FILE_BYTES_MAX) return parseYaml(decodeText(bytes));
   } catch (error) {
     if (error instanceof YamlError) {
       const place = `line ${error.line}, column ${error.column}`;
@@ -86,6 +89,24 @@ function read(path: string, usage: string): ParsedYaml {
     const shown = /[\n{]|: /.test(path) ? "what looks like its content" : quoteInput(redactSecrets(path), 200);
     const cause = codeOf(error) || "it is nested too deeply";
     throw new UsageError(`--config (or FRACTAL_TREE_CONFIG) must be a readable file, got ${shown}: ${cause}`, usage);
+  }
+  throw new UsageError(`${path} is too large: the limit of --config is ${FILE_BYTES_MAX / 1_024} KiB`, usage);
+}
+
+/** A pipe has no size to check beforehand. */
+function readAtMost(path: string, bytesMax: number): Uint8Array {
+  const buffer = Buffer.alloc(bytesMax);
+  const file = openSync(path, "r");
+  try {
+    let length = 0;
+    while (length < bytesMax) {
+      const count = readSync(file, buffer, length, bytesMax - length, null);
+      if (count === 0) break;
+      length += count;
+    }
+    return buffer.subarray(0, length);
+  } finally {
+    closeSync(file);
   }
 }
 
