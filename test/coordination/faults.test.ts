@@ -246,3 +246,14 @@ test.for(["an answer", "a notice"])(
     });
   },
 );
+
+test("lockDelayMs keeps a lock from the next owner after a lost lease, but not after a release", async () => {
+  const { world, shop, a, b } = await hostedTree({ leaseMs: 5_000, locks: { lockDelayMs: 60_000 } });
+  await world.settle(locks(a).acquire(NAME));
+  world.processOf(a).passes = () => false;
+  const cutAtMs = world.clock.now();
+  const lock = await world.settle(locks(b).acquire(NAME, { timeoutMs: 120_000 }), 70_000);
+  expect(world.clock.now() - cutAtMs).toBeGreaterThan(60_000);
+  await world.settle(lock.release());
+  await world.settle(locks(shop).acquire(NAME), 1_000);
+});

@@ -6,6 +6,7 @@ import { counter } from "../log/counter.js";
 import { World } from "../tree/node/kit.js";
 import { ENGINES } from "../coordination/engines.js";
 import { hostedTree } from "../coordination/kit.js";
+import { slowLog } from "../coordination/slow-log.js";
 
 test.for(ENGINES)(
   "$name: any node uses a machine of the user's own: answers, refusals, notices; what it keeps ends with the node",
@@ -92,4 +93,20 @@ test.for(ENGINES)("$name: a node below the root hosts for those who name it, and
 
 test("a host has each machine once", () => {
   expect(() => hosting(memoryLog(), { machines: [{ ...counter, name: "locks" }] })).toThrowError(/unlike all others/);
+});
+
+test("onSurety reports when the log stops confirming the host in time, and when it does again", async () => {
+  const world = new World();
+  const changes: boolean[] = [];
+  let commitMs = 1;
+  const log = { ...slowLog(world, () => commitMs), silenceMs: 3_000 };
+  const shop = world.node({ path: "shop", ...hosting(log, { onSurety: (isSure) => changes.push(isSure) }) });
+  await world.settle(shop.start());
+  await world.run(10_000);
+  expect(changes).toEqual([]);
+  commitMs = 5_000;
+  await world.until(() => changes.length > 0);
+  commitMs = 1;
+  await world.run(10_000);
+  expect(changes).toEqual([false, true]);
 });

@@ -41,3 +41,9 @@ it("may be left out of a schedule's variables", async () => {
   await tree.toNextMinute();
   expect(tree.fired).toMatchObject([{ input: null }]);
 });
+
+it("may be left out of an untyped run only with allowMissingVariables", async () => {
+  const { flows } = await openStage(openStore, { executors });
+  await expect(flows.run(order.definition)).rejects.toThrow("coupon");
+  expect((await flows.run(order.definition, { allowMissingVariables: true })).output).toEqual({ coupon: null });
+});

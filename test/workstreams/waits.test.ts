@@ -88,3 +88,15 @@ it("spares a lock holder in receive whose sender tried the lock once and works o
     await (await run({ holder, sender }, { timeoutMs: 5_000, requireProgress: true })).converge();
     expect(await story("guardian")).toEqual([]);
   }));
+
+it.each([
+  [1_000, { plan: "b" }],
+  [60_000, {}],
+])("with a syncIntervalMs of %i, a stream's snapshot is %j two seconds after a write", (syncIntervalMs, snapshot) =>
+  inVirtualTime(async ({ run, pause }) => {
+    const { a, b } = await pair((handlers, options, work) => run(handlers, { ...options, syncIntervalMs }, work));
+    await b.state.set("plan", "b");
+    await pause(2_000);
+    expect(a.state.snapshot).toEqual(snapshot);
+  }),
+);

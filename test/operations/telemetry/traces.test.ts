@@ -1,5 +1,5 @@
 /** Traces as OpenTelemetry's own SDK records them. */
-import { context, propagation, type Span, SpanStatusCode, trace } from "@opentelemetry/api";
+import { context, propagation, type Span, SpanStatusCode, type TextMapPropagator, trace } from "@opentelemetry/api";
 import {
   InMemorySpanExporter,
   NodeTracerProvider,
@@ -323,4 +323,26 @@ test("sampleRatio draws once for a whole trace", async () => {
   await world.settle(shop.command("a", "first"));
   expect(ways()).toEqual(["call first > handle first > call second > handle second"]);
   expect(() => openTelemetryTraces({ sampleRatio: 2 })).toThrow("sampleRatio must be a number from 0 to 1, got 2");
+});
+
+test("tracerProvider gets the spans in place of the global provider", async () => {
+  const own = new InMemorySpanExporter();
+  const tracerProvider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(own)] });
+  const { world, shop } = await measuredTree(openTelemetryTraces({ tracerProvider }), { commands });
+  await world.settle(shop.command("a", "stock"));
+  expect(own.getFinishedSpans().map(({ name }) => name)).toEqual(["handle stock", "call stock"]);
+  expect(ways()).toEqual(["query"]);
+});
+
+test("propagator writes and reads the headers in place of the global one", async () => {
+  const propagator: TextMapPropagator = {
+    fields: () => ["x-tenant"],
+    inject: (_, carrier, setter) => setter.set(carrier, "x-tenant", "acme"),
+    extract: (base, carrier, getter) => {
+      const tenant = { value: String(getter.get(carrier, "x-tenant")) };
+      return propagation.setBaggage(base, propagation.createBaggage({ tenant }));
+    },
+  };
+  const { world, shop } = await measuredTree(openTelemetryTraces({ propagator }), { commands });
+  expect(await world.settle(shop.command("a", "baggage"))).toBe("acme");
 });

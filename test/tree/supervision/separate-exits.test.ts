@@ -114,3 +114,11 @@ test("a process that was killed tells the signal", async () => {
   await expect.poll(() => exits.length).toBe(1);
   expect(exits).toMatchObject([{ exit: { kind: "failed", reason: "SIGKILL", code: "SIGKILL" } }]);
 });
+
+test("a worker thread runs under its resourceLimits", async () => {
+  const resourceLimits = { maxOldGenerationSizeMb: 96, stackSizeMb: 2 };
+  const { shop } = parentOf(workerThread(PROGRAM, { resourceLimits }));
+  await shop.start();
+  await shop.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+  expect(await shop.command("orders", "limits")).toMatchObject(resourceLimits);
+});

@@ -135,6 +135,25 @@ export function testRuns(open: OpenBackend): void {
       expect((await flows.list(query)).map(({ id }) => id).join(""), JSON.stringify(query)).toBe(ids);
   });
 
+  it("lists the latest runs first, by the time that orderBy names", async () => {
+    const { flows } = await openStage(open, { executors });
+    for (const id of ["1", "2", "3"])
+      await flows.start(
+        [
+          { id: "a", signal: "go" },
+          { id: "b", sleep: 5, dependencies: ["a"] },
+        ],
+        { id },
+      );
+    for (const id of ["3", "1"]) {
+      await flows.signal(id, "go");
+      await flows.result(id);
+    }
+    const ids = async (query: RunQuery) => (await flows.list(query)).map(({ id }) => id).join("");
+    expect(await ids({ orderBy: "createdMs" })).toBe("321");
+    expect(await ids({ orderBy: "endedMs" })).toBe("213");
+  });
+
   it("deletes what has ended, with its children, by hand and by retention", async () => {
     const { flows } = await openStage(open, { executors });
     for (const id of ["1", "2", "3"]) await flows.run([{ id: "sub", workflow: [echo("a")] }], { id });

@@ -1,5 +1,6 @@
 /** A child in a thread or process of its own that does what its test tells it to. It runs the built package. */
 import { writeFileSync } from "node:fs";
+import { resourceLimits } from "node:worker_threads";
 import { createNode, DependencyDownError, HandlerError, memoryTransport, runChild, workerThread } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 
@@ -45,6 +46,7 @@ async function build({ path, id, generation, transport, args, data }) {
         return node.command("thread", "boots");
       },
       who: () => ({ path, id, generation, args, data, pid: process.pid }),
+      limits: () => ({ ...resourceLimits }),
       echo: (/** @type {string} */ input) => input,
       exit: (/** @type {number} */ code) => process.exit(code),
       throwLater: () => void setTimeout(() => fail("it threw", "ODD"), 0),
