@@ -32,6 +32,6 @@ function jam() {
 let own;
 await runChild(async ({ path, transport, generation, data }) => {
   if (typeof data === "string") own = await connectNats({ servers: data, tree: "t" });
-  return createNode({ path, transport: own ?? transport, machine, input: generation });
+  return createNode({ path, transport: own ?? transport, machine, input: generation, logger: "silent" });
 });
 await own?.close();
