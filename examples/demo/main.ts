@@ -1,12 +1,14 @@
 // `npm run demo` has two acts. In the first (tree.ts), a supervisor restarts a child process that is killed.
 // The second runs a billing application, kills it with SIGKILL, starts it again, and counts what it has done.
 // It needs no server. With `npm run demo -- --stay`, the application keeps running and serves its dashboard.
+// With `--servers URL`, or the variable NATS_URL, the first act runs over NATS.
 import { type ChildProcess, fork, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
 import { Provider } from "./provider.js";
 import { compare, CUSTOMERS, type Entry, EXPECTED } from "./records.js";
 import type { Report } from "./replica.js";
@@ -14,13 +16,20 @@ import { MONTHS } from "./subscription.js";
 import { showTree } from "./tree.js";
 
 const args = process.argv.slice(2);
-if (args.some((arg) => arg !== "--stay")) {
+const options = { stay: { type: "boolean" }, servers: { type: "string" } } as const;
+const { values, positionals } = parseArgs({ args, options, strict: false });
+if (positionals.length > 0 || Object.keys(values).some((name) => !Object.hasOwn(options, name))) {
   // Any other flag belongs to the demo of the tree, `fractal-tree demo`.
   const command = fileURLToPath(new URL("dist/src/cli/main.js", import.meta.resolve("fractal-tree/package.json")));
   const { status } = spawnSync(process.execPath, [command, "demo", ...args], { stdio: "inherit" });
   process.exit(status ?? 1);
 }
-const stays = args.length > 0;
+const stays = values.stay !== undefined;
+const servers = values.servers ?? (process.env["NATS_URL"] || undefined);
+if (typeof servers === "boolean") {
+  console.error("--servers needs an address, such as nats://127.0.0.1:4222");
+  process.exit(2);
+}
 
 const REQUESTS = EXPECTED.filter(({ kind }) => kind !== "subscriptions").length;
 const SILENCE_MAX_MS = 30_000;
@@ -39,7 +48,7 @@ console.log("Act 1: a supervision tree\n");
 console.log("The node shop supervises three child processes. One of them is killed, three times.\n");
 const overdue = setTimeout(() => ending.abort(new Error("the tree has not recovered")), TREE_MAX_MS);
 try {
-  await showTree(say, signal);
+  await showTree(say, signal, servers);
   signal.throwIfAborted();
 } catch (error) {
   if (process.exitCode === undefined) reportFailure(error);

@@ -1,26 +1,54 @@
 // The demo's first act: a supervisor with three child processes, one of which is killed three times.
+// It then shows how heartbeats slow down, and how commands are batched.
+import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { childProcess, createNode, memoryTransport } from "fractal-tree";
+import { childProcess, createNode, memoryTransport, type Node, type Transport } from "fractal-tree";
+import { connectNats } from "fractal-tree/nats";
+import { Trace, type Traced } from "./trace.js";
+
+type Say = (text: string) => void;
 
 const CHILDREN = ["orders", "stock", "mail"];
 /** By default, a fourth restart within 30 seconds would make the supervisor fail. */
 const KILLS = 3;
 /** Gives the viewer time to read. */
 const PAUSE_MS = 1_000;
+const ORDERS = "shop.orders";
+const HANDSHAKE = new Set(["ready.announce", "init.open", "ready.subtree"]);
+const HEARTBEATS = 5;
+const COMMANDS = 20;
 
 /** Plays the act, and resolves when all its processes have ended. Rejects if `signal` aborts. */
-export async function showTree(say: (text: string) => void, signal: AbortSignal): Promise<void> {
+export async function showTree(say: Say, signal: AbortSignal, servers?: string): Promise<void> {
+  if (servers === undefined) return await supervise(memoryTransport(), {}, say, signal);
+  // A name of its own keeps the demo apart from other trees on that server.
+  const tree = `demo-${randomUUID().slice(0, 8)}`;
+  const transport = await connectNats({ servers, tree });
+  say(`Each process connects to NATS, in the tree ${tree}.`);
+  try {
+    await supervise(transport, { DEMO_SERVERS: servers, DEMO_TREE: tree }, say, signal);
+  } finally {
+    await transport.close();
+  }
+}
+
+async function supervise(
+  transport: Transport,
+  env: Record<string, string>,
+  say: Say,
+  signal: AbortSignal,
+): Promise<void> {
+  const trace = new Trace();
   // The child's program is JavaScript, and starts faster without this process's TypeScript loader.
-  const start = childProcess(new URL("../children/orders.mjs", import.meta.url), { execArgv: [] });
+  const start = childProcess(new URL("../children/demo-child.mjs", import.meta.url), { execArgv: [], env });
   await using shop = createNode({
     path: "shop",
-    transport: memoryTransport(),
+    transport,
     children: CHILDREN.map((id) => ({ id, start })),
     // Five times the default minimum, so that you can watch the delays.
     supervision: { backoff: { baseMs: 500, maxMs: 5_000 } },
     initTimeoutMs: 60_000,
-    // The demo describes the failures itself.
-    logger: "silent",
+    logger: trace.logger,
   });
   const stopNarrating = [
     shop.on("state.changed", ({ from, state }) => say(`shop: ${from} -> ${state}`)),
@@ -44,15 +72,53 @@ export async function showTree(say: (text: string) => void, signal: AbortSignal)
       await sleep(PAUSE_MS, undefined, { signal });
       console.log();
       say(`kill -9 ${pid}`);
+      if (kill === KILLS - 1) stopNarrating.push(showHandshake(trace, say));
       process.kill(pid, "SIGKILL");
       await shop.until("DEGRADED", { signal });
       say(`Meanwhile shop.stock still answers: ${String(await shop.command("stock", "reserve", "A1", { signal }))}.`);
       await shop.until("SYNCHRONIZED", { signal });
       pid = await findProcess("orders");
     }
+    console.log();
+    await showHeartbeats(trace, say, signal);
+    await showBatch(shop, trace, say, signal);
     console.log("\nThe tree recovered each time, and restarted only that child. The code is in examples/demo/tree.ts.");
     await sleep(PAUSE_MS, undefined, { signal });
   } finally {
     for (const stop of stopNarrating) stop();
+  }
+}
+
+function showHandshake(trace: Trace, say: Say): () => void {
+  return trace.listen(({ from, to, kind, msg }) => {
+    if (HANDSHAKE.has(kind) && [from, to].includes(ORDERS)) say(`  ${msg}`);
+  });
+}
+
+function isHeartbeat({ from, kind }: Traced): boolean {
+  return from === ORDERS && kind === "status.report";
+}
+
+async function showHeartbeats(trace: Trace, say: Say, signal: AbortSignal): Promise<void> {
+  say("While nothing changes, heartbeats slow down:");
+  let previousMs: number | undefined;
+  const stopListening = trace.listen((message) => {
+    if (!isHeartbeat(message)) return;
+    if (previousMs !== undefined) say(`  ${message.msg}, after ${message.time - previousMs} ms`);
+    previousMs = message.time;
+  });
+  await trace.next(HEARTBEATS, isHeartbeat, signal).finally(stopListening);
+}
+
+async function showBatch(shop: Node, trace: Trace, say: Say, signal: AbortSignal): Promise<void> {
+  say(`shop sends ${COMMANDS} commands at once:`);
+  const [commands, answers] = await Promise.all([
+    trace.next(COMMANDS, ({ kind }) => kind === "command.run", signal),
+    trace.next(COMMANDS, ({ kind }) => kind === "complete.command", signal),
+    ...Array.from({ length: COMMANDS }, (_, place) => shop.command("stock", "reserve", `B${place}`, { signal })),
+  ]);
+  for (const messages of [commands, answers]) {
+    const batches = new Set(messages.map(({ batch }) => batch)).size;
+    say(`  ${messages[0]?.msg}, ${messages.length} times in ${batches} ${batches === 1 ? "batch" : "batches"}`);
   }
 }

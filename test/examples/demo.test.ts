@@ -6,13 +6,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, inject, onTestFinished, test } from "vitest";
 import { compare, type Entry, EXPECTED } from "../../examples/demo/records.js";
+import { startNatsServer } from "../support/nats-server.js";
 
 const ROOT = join(import.meta.dirname, "../..");
 
 /** Starts the command in a process group of its own, as a terminal does. */
 function start(command: string, args: readonly string[]) {
   const temporary = mkdtempSync(join(tmpdir(), "demo-test-"));
-  const env = { ...process.env, TMPDIR: temporary, ALREADY_BUILT: "1" };
+  const env = { ...process.env, TMPDIR: temporary, ALREADY_BUILT: "1", NATS_URL: "" };
   const child = spawn(command, args, { cwd: ROOT, env, detached: true });
   onTestFinished(() => {
     child.kill("SIGKILL");
@@ -51,9 +52,23 @@ test("npm run demo restarts a killed child, and then bills through a crash witho
     expect(recovery).toMatch(/-> DEGRADED.*stock still answers.*Process \d+ runs shop\.orders/s);
     expect(recovery).toContain("DEGRADED -> SYNCHRONIZED");
   }
+  expect(tree).toMatch(/orders → shop: COORD_READY\n.*shop\.orders: COORD_INIT\n.*COORD_READY SYNCHRONIZED/s);
+  expect(tree?.match(/COORD_STATUS SYNCHRONIZED, after \d+ ms/g)).toHaveLength(4);
+  expect(tree).toMatch(/COORD_COMMAND reserve, 20 times in [12] batch/);
   expect(billing).toMatch(/kill -9 \d+.*idempotency key: [1-9].*monthly charges +450 +450 +0 +0\n.*Nothing was lost/s);
   expect(output).not.toContain("Warning");
   expect(code).toBe(0);
+});
+
+test("with --servers, each process of the first act connects to NATS", async () => {
+  await using server = await startNatsServer();
+  const demo = startDemo("--servers", server.url);
+  await demo.printed(/heartbeats slow down/);
+  const connections = await fetch(`${server.monitoringUrl}/connz`);
+  expect(await connections.json()).toMatchObject({ num_connections: 4 });
+  await demo.printed(/COORD_COMPLETE, 20 times.*has created/s);
+  demo.pressCtrlC();
+  expect(await demo.ended()).toEqual({ code: 130, output: expect.not.stringMatching(/Warning|failed/) as string });
 });
 
 test("with --stay it serves the dashboard until Ctrl-C", async () => {
