@@ -108,7 +108,7 @@ export const RELEASE = [
   "test/compat/{released-programs,without-stacks}.test.ts",
   "test/examples/**/*.test.ts",
   "test/nats/app.test.ts",
-  "test/package/{docs-tutorial,git-url,nest,next,tarball,xstate-types}.test.ts",
+  "test/package/{docs-tutorial,git-url,jest,nest,next,tarball,xstate-types}.test.ts",
   "test/postgres/{app,backlog,dead-replicas,orms}.test.ts",
   "test/tree/supervision/recipes.test.ts",
   "test/web/gateway/page.test.ts",
