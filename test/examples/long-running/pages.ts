@@ -10,7 +10,13 @@ import {
   taskQueue,
 } from "./app-scenarios.js";
 import type { Deployment } from "./deployment.js";
-import { embeddedServices, poolAndWorker, supervisedChildren, supervisedExecutable } from "./tree-scenarios.js";
+import {
+  embeddedServices,
+  parentOverNats,
+  poolAndWorker,
+  supervisedChildren,
+  supervisedExecutable,
+} from "./tree-scenarios.js";
 
 interface Scenario {
   readonly page: string;
@@ -20,6 +26,7 @@ interface Scenario {
 }
 
 export const SCENARIOS: readonly Scenario[] = [
+  { page: "../README.md", files: ["parent.mts"], run: parentOverNats },
   { page: "nodes-tutorial.md", files: ["root.ts", "replica.ts", "worker.ts"], run: poolAndWorker },
   { page: "guides/embedding.md", files: ["service.mts", "orders.mts", "shop.mts"], run: embeddedServices },
   { page: "getting-started.md", files: ["server.ts"], run: shopOnPostgres },

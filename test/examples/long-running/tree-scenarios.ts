@@ -142,6 +142,27 @@ export async function supervisedChildren(deployment: Deployment): Promise<void> 
   await runSupervisor(deployment, "shop.js", "mailer.js");
 }
 
+/** Only the port and the compiled child's name differ from the page. */
+export async function parentOverNats(deployment: Deployment): Promise<void> {
+  const nats = await deployment.nats();
+  for (const file of ["parent", "child"]) {
+    const code = readFileSync(join(deployment.folder, `${file}.mjs`), "utf8");
+    deployment.save(`${file}.mts`, code.replace("127.0.0.1:4222", nats.url).replace("child.mts", "child.mjs"));
+  }
+  await deployment.interruptStart("parent.mjs");
+  const parent = await deployment.start("parent.mjs");
+  await parent.printed("COORD_COMPLETE");
+  await deployment.outage(nats);
+
+  const first = await childOf(parent, "child.mjs");
+  parent.stdout = "";
+  process.kill(first, "SIGKILL");
+  const second = await childOf(parent, "child.mjs", first);
+  await parent.printed("child stock ready");
+  await parent.stop();
+  expect(isRunning(second)).toBe(false);
+}
+
 /** Only the port differs from the page. The reader's own server is played by Node.js, so that the tests need no Python. */
 export async function supervisedExecutable(deployment: Deployment): Promise<void> {
   const { folder } = deployment;
