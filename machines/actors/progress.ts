@@ -33,8 +33,8 @@ export interface Progress {
   readonly isDone: boolean;
   readonly updatedAtMs: number;
   readonly pause: { readonly cause: string } | null;
-  /** In the order in which they fire. */
-  readonly timers: readonly { readonly serial: number; readonly dueAtMs: number }[];
+  /** In the order in which they fire. `storedAtMs` is the deadline before the timer's delay was changed. */
+  readonly timers: readonly { readonly serial: number; readonly dueAtMs: number; readonly storedAtMs?: number }[];
   readonly invocations: readonly { readonly serial: number }[];
   /** Those of the invocations that a task or a workflow run carries out. They need no host until their result comes. */
   readonly handoffs?: readonly { readonly serial: number }[];
@@ -56,7 +56,9 @@ export function handoffOf<Handoff extends { readonly serial: number }>(
 /** When the first timer fires. While it waits for a retry, the later timers wait too. */
 export function timerAtMs(progress: Progress): number {
   const first = progress.timers[0];
-  return first === undefined ? Infinity : (retryOf(progress, first.serial)?.retryAtMs ?? first.dueAtMs);
+  if (first === undefined) return Infinity;
+  const atMs = retryOf(progress, first.serial)?.retryAtMs ?? first.dueAtMs;
+  return first.storedAtMs === undefined ? atMs : Math.max(atMs, first.dueAtMs);
 }
 
 /** When the first parked message is applied. */
@@ -87,7 +89,7 @@ export function nextWakeAtMs(progress: Progress, doneMs: number | null): number 
 
 /**
  * When a later host must load the actor. That is at once if an invocation has to be started again, or if the snapshot
- * did not fit, because that host may run a corrected machine.
+ * did not fit, because that host may run a corrected machine. For the same reason, a longer delay does not count.
  */
 export function storedWakeAtMs(progress: Progress, doneMs: number | null): number | null {
   const isRunning =
@@ -95,7 +97,14 @@ export function storedWakeAtMs(progress: Progress, doneMs: number | null): numbe
     progress.invocations.some(
       ({ serial }) => restartAtMs(progress, serial) === Infinity && handoffOf(progress, serial) === undefined,
     );
-  return isRunning || progress.pause?.cause === "snapshot" ? 0 : nextWakeAtMs(progress, doneMs);
+  return isRunning || progress.pause?.cause === "snapshot" ? 0 : unpostponedWakeAtMs(progress, doneMs);
+}
+
+function unpostponedWakeAtMs(progress: Progress, doneMs: number | null): number | null {
+  let atMs = nextWakeAtMs(progress, doneMs);
+  if (atMs === null) return null;
+  for (const { storedAtMs = Infinity } of progress.timers) atMs = Math.min(atMs, storedAtMs);
+  return atMs;
 }
 
 /** Drops the retries of what is no longer pending. */

@@ -299,6 +299,7 @@ export class Shard {
       post: (id, input) => this.#post(id, input),
       countInputs: (change) => (this.#inputs += change),
       setWake: (id, atMs) => this.#waker.set(id, atMs),
+      postponeWake: (id, atMs) => this.#waker.postpone(id, atMs),
       publish: (id, record, emitted) => {
         this.#taskStreams.follow(id, record);
         this.#feed.publish(id, record, emitted);

@@ -26,7 +26,16 @@ import { textOf } from "../../base/mishaps.js";
 import { atStepTime } from "../../base/user-context.js";
 import { type Effect, Member, members, type Tree, updateEvent, wrapLogic } from "./durable-logic.js";
 import { Outline } from "./durable-outline.js";
-import { findMember, isInvoked, isRunning, optionsOf, type Pending, statusOf } from "./durable-persist.js";
+import {
+  findMember,
+  isInvoked,
+  isRunning,
+  optionsOf,
+  type Pending,
+  statusOf,
+  type TimerEntry,
+  withChangedDelays,
+} from "./durable-persist.js";
 import { restoreTimers, reviveMarkers } from "./durable-restore.js";
 import { TimerTable } from "./durable-timers.js";
 import {
@@ -168,6 +177,11 @@ export class DurableActor implements Tree {
     if (!this.publisher.isSettled) return this.#publishing(bytes, entries);
     this.publisher.publish(this.publisher.add(bytes, entries));
     return this.#takeEffects();
+  }
+
+  /** Returns the timers of the restored snapshot as this machine fires them: the same list if no delay has changed. */
+  presentTimers(stored: readonly TimerEntry[]): readonly TimerEntry[] {
+    return withChangedDelays(stored, this.#timers.timers);
   }
 
   /** The event that a pending timer will deliver. */

@@ -5,7 +5,14 @@
 import type { AnyMachineSnapshot, AnyStateMachine, StateValue } from "xstate";
 import type { Surround } from "../../tree/protocol/payload-encoder.js";
 import type { Member } from "./durable-logic.js";
-import { type InvocationEntry, type Pending, pendingOf, persistMachine, type TimerEntry } from "./durable-persist.js";
+import {
+  type InvocationEntry,
+  type Pending,
+  pendingOf,
+  persistMachine,
+  type TimerEntry,
+  withChangedDelays,
+} from "./durable-persist.js";
 import type { LiveTimer } from "./durable-timers.js";
 import { activePaths } from "./fit.js";
 import { encodeContext, encodeSnapshot, type Locate, surroundOfContext } from "./snapshot-codec.js";
@@ -33,7 +40,9 @@ export class Outline implements Pending {
     this.#liveChildren = children;
     this.#liveHistory = historyValue;
     this.states = activePaths(root.logic as AnyStateMachine, value);
-    ({ timers: this.timers, invocations: this.invocations } = pendingOf(this.#stored));
+    const { timers, invocations } = pendingOf(this.#stored);
+    this.timers = withChangedDelays(timers, liveTimers);
+    this.invocations = invocations;
   }
 
   /** Whether only the context has changed. A child changes in place, so a machine with children never qualifies. */

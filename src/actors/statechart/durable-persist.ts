@@ -12,6 +12,8 @@ import { definedFields } from "./undefined-fields.js";
 export interface TimerEntry {
   readonly serial: number;
   readonly dueAtMs: number;
+  /** The time in the snapshot, if the delay has changed since. */
+  readonly storedAtMs?: number;
   /** The type of its event. */
   readonly type: string;
   readonly path: ActorPath;
@@ -153,10 +155,13 @@ function persistLeaf({ logic, ref, type, serial }: Member): object {
   return type === "invocation" ? { ...persisted, serial } : persisted;
 }
 
-function persistTimer({ serial, dueAtMs, id, event, target }: LiveTimer, nodes: readonly AnyStateNode[]): StoredTimer {
+function persistTimer(
+  { serial, dueAtMs, id, event, target, original }: LiveTimer,
+  nodes: readonly AnyStateNode[],
+): StoredTimer {
   for (const node of nodes) {
     const after = node.after.find(({ eventType }) => eventType === id);
-    if (after !== undefined) return { serial, dueAtMs, state: node.id, after: String(after.delay) };
+    if (after !== undefined) return { serial, dueAtMs, state: node.id, after: String(after.delay), ...original };
   }
   return definedFields({ serial, dueAtMs, id, event, target: (members.get(target) as Member).path });
 }
@@ -207,6 +212,22 @@ export function pendingOf(root: Stored): Pending {
       timers.push({ serial: timer.serial ?? 0, dueAtMs: timer.dueAtMs, type, path });
     }
   });
-  timers.sort((one, other) => one.dueAtMs - other.dueAtMs || one.serial - other.serial);
+  timers.sort(byDeadline);
   return { timers, invocations: invocations.length === 0 ? NO_INVOCATIONS : invocations };
+}
+
+/** Gives the entries the events and deadlines of changed delays. Returns the same list if no delay has changed. */
+export function withChangedDelays(entries: readonly TimerEntry[], live: readonly LiveTimer[]): readonly TimerEntry[] {
+  if (live.every(({ original }) => original === undefined)) return entries;
+  const bySerial = new Map(live.map((timer) => [timer.serial, timer]));
+  const changed = entries.map((entry) => {
+    const timer = bySerial.get(entry.serial);
+    if (timer?.original === undefined) return entry;
+    return { ...entry, type: timer.event.type, dueAtMs: timer.dueAtMs, storedAtMs: timer.original.dueAtMs };
+  });
+  return changed.toSorted(byDeadline);
+}
+
+function byDeadline(one: TimerEntry, other: TimerEntry): number {
+  return one.dueAtMs - other.dueAtMs || one.serial - other.serial;
 }

@@ -9,6 +9,12 @@ export interface LiveTimer {
   readonly event: AnyEventObject;
   readonly id: string | undefined;
   readonly dueAtMs: number;
+  /** What is stored of an `after` whose delay has changed since the timer was set. */
+  readonly original?: { readonly after: string; readonly dueAtMs: number };
+}
+
+export function boundedDelayMs(delayMs: number): number {
+  return delayMs > 0 ? Math.min(delayMs, DURATION_MAX_MS) : 0;
 }
 
 export class TimerTable {
@@ -23,7 +29,7 @@ export class TimerTable {
   }
 
   schedule(source: AnyActorRef, target: AnyActorRef, event: AnyEventObject, delayMs: number, id?: string): void {
-    const dueAtMs = Math.ceil(this.nowMs + (delayMs > 0 ? Math.min(delayMs, DURATION_MAX_MS) : 0));
+    const dueAtMs = Math.ceil(this.nowMs + boundedDelayMs(delayMs));
     this.add({ serial: this.#nextSerial(), source, target, event, id, dueAtMs });
   }
 

@@ -6,6 +6,7 @@ import type { AnyActorLogic, AnyStateMachine, AnyStateNode, StateValue } from "x
 import { isMachine, withDescendants } from "../../tree/statechart/describe.js";
 import type { Stored, StoredAfter, StoredChild } from "./stored-snapshot.js";
 import { isStateValue, statePath } from "../../tree/statechart/view.js";
+import { changedDelayOf } from "./changed-delays.js";
 
 const pathsByState = new WeakMap<AnyStateNode, string>();
 /** For a state without parallel regions above it: the paths of all states that are active with it. */
@@ -89,13 +90,14 @@ export function stateById(machine: AnyStateMachine, id: string): AnyStateNode | 
   return states.get(id);
 }
 
-function timerMisfit(nodes: readonly AnyStateNode[], { timers = [] }: Stored): string | null {
-  for (const timer of timers) {
+function timerMisfit(nodes: readonly AnyStateNode[], stored: Stored): string | null {
+  for (const timer of stored.timers ?? []) {
     if (!Number.isFinite(timer.dueAtMs)) return "a timer has no dueAtMs";
     if (timer.state === undefined) {
       if (typeof timer.event?.type !== "string" || !Array.isArray(timer.target))
         return "a timer has no event or target";
     } else if (!nodes.some((node) => node.after.some(({ eventType }) => eventType === afterEventType(timer)))) {
+      if (nodes.some((node) => node.id === timer.state && changedDelayOf(node, stored)?.from === timer.after)) continue;
       return `a timer is pending for "after ${timer.after}" of ${timer.state}, which no active state declares`;
     }
   }
@@ -139,7 +141,9 @@ function missingPart(nodes: readonly AnyStateNode[], stored: Stored): string | n
   const { timers = [], children = {}, settled = [] } = stored;
   const pending = new Set(timers.map((timer) => (timer.state === undefined ? "" : afterEventType(timer))));
   for (const node of nodes) {
-    const after = node.after.find(({ eventType }) => !pending.has(eventType) && !settled.includes(eventType));
+    const after = node.after
+      .filter(({ eventType }) => !pending.has(eventType) && !settled.includes(eventType))
+      .find(({ delay }) => String(delay) !== changedDelayOf(node, stored)?.to);
     if (after !== undefined) return `state ${node.id} declares "after ${String(after.delay)}", but no timer is pending`;
     const invoke = node.invoke.find(({ id }) => !Object.hasOwn(children, id) && !settled.includes(id));
     if (invoke !== undefined) return `state ${node.id} invokes ${invoke.id}, but the snapshot has no such child`;

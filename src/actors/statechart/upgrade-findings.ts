@@ -13,6 +13,7 @@ import { actorsOf, childLogic, findListed, type ListedActors } from "./listed-ac
 import { type Finding, missedTransition, type RunningMachine } from "./missed-transitions.js";
 import { decodeSnapshot } from "./snapshot-codec.js";
 import type { Stored, StoredChild } from "./stored-snapshot.js";
+import { changedDelayOf } from "./changed-delays.js";
 
 /** `src` is the source under which the child is stored. */
 type NamedSpawn = Omit<Spawn, "source"> & { readonly src: string };
@@ -32,7 +33,9 @@ export function upgradeFindings(machine: AnyStateMachine, actor: DurableActor, o
     [],
   );
   const findings = machines.flatMap((each) =>
-    [...missingFields(each), ...unhandledEvents(each, machines), ...childFindings(each)].map(located(each)),
+    [...missingFields(each), ...changedDelays(each), ...unhandledEvents(each, machines), ...childFindings(each)].map(
+      located(each),
+    ),
   );
   for (const each of machines) {
     const missed = missedTransition(each, actor);
@@ -71,6 +74,18 @@ function missingFields({ machine, stored }: RunningMachine): Finding[] {
   return declarationsOf(machine)
     .contextFields.filter((field) => !Object.hasOwn(stored.context as object, field))
     .map((field) => warning(`the context lacks the field ${field}, which a new actor starts with`));
+}
+
+function changedDelays({ nodes, stored, original = stored }: RunningMachine): Finding[] {
+  return nodes.flatMap((node) => {
+    // A timer that has fired is saved under its new key.
+    const earlier = changedDelayOf(node, { ...stored, settled: original.settled ?? [] });
+    const change = changedDelayOf(node, stored) ?? earlier;
+    if (change === undefined) return [];
+    const { state, from, to, hasFired } = change;
+    const effect = hasFired ? "has fired, and does not fire again" : "fires at the later of the two deadlines";
+    return [warning(`"after ${from}" of ${state} has become "after ${to}": its timer ${effect}`)];
+  });
 }
 
 function unhandledEvents({ stored }: RunningMachine, machines: readonly RunningMachine[]): Finding[] {

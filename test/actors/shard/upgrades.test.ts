@@ -42,7 +42,7 @@ const RENAMED = { version: "2", initial: "open", states: { open: UNPAID, expired
 describe("a snapshot that does not fit", () => {
   it.each<[string, ActorKind, string]>([
     ["a renamed state", order(RENAMED), "the machine has no state order.unpaid"],
-    ["a changed delay", withUnpaid({ ...UNPAID, after: { 9_000: "expired" } }), '"after 5000" of order.unpaid'],
+    ["a removed delay", withUnpaid({ ...UNPAID, after: {} }), '"after 5000" of order.unpaid'],
     ["an added delay", withUnpaid({ ...UNPAID, after: { ...UNPAID.after, 1: {} } }), 'declares "after 1"'],
     ["a renamed actor", withUnpaid({ ...UNPAID, invoke: { id: "watch", src: "new" } }, { new: idle }), "no such actor"],
     ["an added invocation", withUnpaid({ ...UNPAID, invoke: [UNPAID.invoke, { id: "x", src: idle }] }), "invokes x"],

@@ -181,7 +181,7 @@ const BUGS: readonly Bug[] = [
     "done-kept",
     "a finished actor that sleeps is never removed",
     PROGRESS,
-    "0 : nextWakeAtMs(progress, doneMs)",
+    "0 : unpostponedWakeAtMs(progress, doneMs)",
     "0 : nextWakeAtMs(progress, null)",
   ],
   [

@@ -58,6 +58,8 @@ export interface ResidentPort {
   /** The inbox has grown or shrunk by this many calls. */
   countInputs(change: number): void;
   setWake(id: string, atMs: number | null): void;
+  /** As `setWake`, for a time after the stored one. */
+  postponeWake(id: string, atMs: number): void;
   publish(id: string, record: ActorRecord | null, emitted: readonly AnyEventObject[]): void;
   /** The actor may have become idle. */
   onSettled(resident: Resident): void;
@@ -435,7 +437,10 @@ export class Resident implements StepOwner, Callee {
     const atMs = record && Revision.nextWakeOf(record, doneMs);
     const isStored = record === null || atMs === Revision.storedWakeOf(record, doneMs);
     this.#port.setWake(this.id, isStored ? atMs : null);
-    if (isStored || atMs === null || this.#port.isClosing()) return this.#alarm?.clear();
+    // Without an invocation the actor may sleep, which clears its alarm.
+    const isPostponed = !isStored && atMs !== null && Revision.storedWakeOf(record, doneMs) !== 0;
+    if (isPostponed) this.#port.postponeWake(this.id, atMs);
+    if (isStored || isPostponed || atMs === null || this.#port.isClosing()) return this.#alarm?.clear();
     this.#alarm ??= new WallAlarm(this.#context.clock, () => this.#port.post(this.id, { type: "wake" }));
     this.#alarm.setBy(atMs);
   }

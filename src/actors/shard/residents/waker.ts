@@ -8,6 +8,7 @@ import type { Clock } from "../../../base/time/clock.js";
 import { compareWakeTimes } from "../../state/names.js";
 import type { WakeQuery, WakeTime } from "../../state/state.js";
 import { WallAlarm } from "./wall-alarm.js";
+import { PostponedWakes } from "./postponed-wakes.js";
 
 export interface WakerPort {
   readonly clock: Clock;
@@ -26,6 +27,9 @@ export class Waker {
   readonly #times = new Map<string, number>();
   #through: WakeTime | "nothing" | "everything" = "nothing";
   #isReading = false;
+  /** The page that is being read no longer follows `#through`. */
+  #isPageStale = false;
+  #postponed: PostponedWakes | undefined;
   #isStopped = false;
 
   constructor(port: WakerPort) {
@@ -40,6 +44,7 @@ export class Waker {
   /** Takes the committed wake time of an actor. */
   set(id: string, wakeAtMs: number | null): void {
     if (this.#isStopped) return;
+    this.#postponed?.delete(id);
     // A page that is being read may not show this commit (ZW1).
     if (wakeAtMs !== null && (this.#isReading || this.#covers({ id, wakeAtMs }))) {
       this.#times.set(id, wakeAtMs);
@@ -48,9 +53,28 @@ export class Waker {
     } else if (this.#times.delete(id)) this.#refill([]);
   }
 
+  /** Takes a wake time that is later than the committed one, until the next `set`. */
+  postpone(id: string, wakeAtMs: number): void {
+    if (this.#isStopped) return;
+    this.#postponed ??= new PostponedWakes({
+      clock: this.#port.clock,
+      wake: (ids) => this.#port.wake(ids),
+      readAgain: () => this.#readAgain(),
+    });
+    this.#postponed.set(id, wakeAtMs);
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#alarm.clear();
+    this.#postponed?.stop();
+  }
+
+  #readAgain(): void {
+    this.#through = "nothing";
+    this.#times.clear();
+    this.#isPageStale = true;
+    this.#refill([]);
   }
 
   #covers(time: WakeTime): boolean {
@@ -92,10 +116,12 @@ export class Waker {
   async #read(woken: readonly string[]): Promise<void> {
     this.#isReading = true;
     if (woken.length > 0) await this.#port.settled(woken);
+    this.#isPageStale = false;
     const after = typeof this.#through === "string" ? {} : { after: this.#through };
     const page = await this.#port.read({ untilMs: Number.MAX_SAFE_INTEGER, limit: PAGE_SIZE, ...after });
     this.#isReading = false;
     if (page === null || this.#isStopped) return;
+    if (this.#isPageStale) return await this.#read([]);
     this.#through = page[PAGE_SIZE - 1] ?? "everything";
     for (const { id, wakeAtMs } of page) if (!this.#times.has(id)) this.#times.set(id, wakeAtMs);
     for (const [id, wakeAtMs] of this.#times) if (!this.#covers({ id, wakeAtMs })) this.#times.delete(id);

@@ -301,9 +301,13 @@ export class Stepper {
     if (activation.actor === null) return this.#pauseAsMisfit(head, shortened(activation.reason));
     const { migrated, effects } = activation;
     const wasMisfit = head.pause?.cause === "snapshot";
-    if (migrated === null && !wasMisfit) return this.#activated(activation.actor, head, { effects });
+    const timers = activation.actor.presentTimers(head.timers);
+    if (migrated === null && !wasMisfit) {
+      const loaded = timers === head.timers ? { effects } : { effects, record: { ...head, timers } };
+      return this.#activated(activation.actor, head, loaded);
+    }
     const cause = runtimeCause(migrated === null ? "resumed" : "migrated");
-    const record = this.#revise({ ...head, ...migrated, pause: wasMisfit ? null : head.pause }, cause);
+    const record = this.#revise({ ...head, timers, ...migrated, pause: wasMisfit ? null : head.pause }, cause);
     this.#activated(activation.actor, head, { record, cause, effects });
   }
 
