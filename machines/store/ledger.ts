@@ -11,6 +11,7 @@ import type { MemoryFacts } from "../state/memory-facts.js";
 import { bytesOfData, bytesOfText } from "../state/plain-data.js";
 import { addKey, removeKey } from "./key-order.js";
 import { STORE_HOST, type StoreNotice, type StoreVersion } from "./requests.js";
+import { highUsageOf } from "./usage.js";
 
 /** How far the store has come. */
 export interface Progress {
@@ -34,12 +35,16 @@ export interface Row {
 }
 
 export interface Memory {
+  readonly keysMax: number;
+  readonly bytesMax: number;
   readonly historyMax: number;
   readonly pastBytesMax: number;
 }
 
 /** Workflows keep their runs below this prefix, as binary values. */
 export const WORKFLOWS_PREFIX = "ft/workflows/";
+/** Never written. A transaction that creates a top-level run compares it, which a root of 0.5.0 accepts too. */
+export const NEW_RUN_KEY = "ft/workflows/new-run";
 /** Without a backlog, tasks keep their checkpoints below this prefix, as binary values. */
 export const CHECKPOINTS_PREFIX = "ft/checkpoints/";
 
@@ -127,11 +132,13 @@ export class Ledger extends Draft<StoreNotice> {
     if (this.#changes.length > 0) {
       this.#forget(memory);
       this.set("progress", "", this.#progress);
+      const usage = highUsageOf({ bytes: this.#progress.bytes, keys: this.size("keys") }, memory);
       this.tell(STORE_HOST, {
         type: "store.changed",
         revision: this.#progress.revision,
         changes: this.#changes,
         bytes: this.#writtenBytes,
+        ...(usage && { usage }),
       });
     }
     return this;

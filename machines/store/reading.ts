@@ -128,7 +128,7 @@ function revisionAt(tables: Tables, place: number): number {
   return rowAt(tables, place)?.version.revision ?? 0;
 }
 
-export function healthOf(tables: Tables): StoreHealth {
+export function healthOf(tables: Tables, { keysMax, bytesMax }: StoreLimits): StoreHealth {
   const { bytes, pastBytes, first, last, oldest } = progressOf(tables);
-  return { keys: tables.size("keys"), bytes, changes: last - first + 1, pastBytes, oldest };
+  return { keys: tables.size("keys"), bytes, changes: last - first + 1, pastBytes, oldest, keysMax, bytesMax };
 }

@@ -1,8 +1,9 @@
 /** Why the store refuses a request, and what to do instead. Each refusal names the field, its value and the rule. */
 import type { Refusal } from "../state/log-machine.js";
 import { bytesOfData } from "../state/plain-data.js";
-import { CHECKPOINTS_PREFIX, type Ledger, type Progress, WORKFLOWS_PREFIX } from "./ledger.js";
-import type { StoreOperation, StoreOptions } from "./requests.js";
+import { CHECKPOINTS_PREFIX, type Ledger, NEW_RUN_KEY, type Progress, WORKFLOWS_PREFIX } from "./ledger.js";
+import type { StoreCompare, StoreOperation, StoreOptions } from "./requests.js";
+import { highUsageOf, NEW_RUNS_PERCENT, rejectsNewRuns, remedyForUsage } from "./usage.js";
 
 export type StoreRefusalCode =
   | "INVALID_KEY"
@@ -114,6 +115,20 @@ export function refuseCheckpoint(
     return refuse("STORE_FULL", { field, value: used[field], rule, advice });
   }
   return null;
+}
+
+/** Before anything is written: whether a new run would use the space that is reserved for accepted ones. */
+export function refuseNewRun(
+  ledger: Ledger,
+  compare: readonly StoreCompare[],
+  limits: StoreLimits,
+): StoreRefusal | null {
+  if (!compare.some(({ key }) => key === NEW_RUN_KEY)) return null;
+  const usage = highUsageOf({ bytes: ledger.progress.bytes, keys: ledger.size("keys") }, limits);
+  if (usage === undefined || !rejectsNewRuns(usage)) return null;
+  const field = usage.bound === "bytesMax" ? "bytes" : "keys";
+  const rule = `in the store must be below ${NEW_RUNS_PERCENT} % of ${usage.max} (${usage.bound}) for a new run`;
+  return refuse("STORE_FULL", { field, value: usage.used, rule, advice: remedyForUsage(usage) });
 }
 
 /** While the root's memory is full, only deletions and the writes of workflows go on. */

@@ -181,6 +181,10 @@ export interface StoreHealth {
   readonly pastBytes: number;
   /** Changes after this revision are remembered. */
   readonly oldest: number;
+  /** The limit for `keys`. A root before 0.6.0 omits it. */
+  readonly keysMax?: number;
+  /** The limit for `bytes`. A root before 0.6.0 omits it. */
+  readonly bytesMax?: number;
 }
 
 /** What the host itself is told, by notices to `STORE_HOST`: it hands them to `StoreWatches`, which knows whom they concern. */
@@ -191,6 +195,8 @@ export type StoreNotice =
       readonly changes: readonly StoreVersion[];
       /** The size of the changes, as `pastBytesMax` counts it. */
       readonly bytes?: number;
+      /** Present while the store is nearly full. */
+      readonly usage?: { readonly bound: "bytesMax" | "keysMax"; readonly used: number; readonly max: number };
     }
   | ({ readonly type: "store.watched" } & StoreWatch)
   /** `id` is null when the client has ended. */

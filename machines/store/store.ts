@@ -18,6 +18,7 @@ import { changesSince, healthOf, historyOf, listKeys } from "./reading.js";
 import {
   refuseCheckpoint,
   refuseKey,
+  refuseNewRun,
   refuseOperations,
   refuseSize,
   refuseWhenFull,
@@ -83,7 +84,7 @@ function decide(tables: Tables, proposal: Proposal<StoreRequest>, facts: Facts, 
     case "store.watches":
       return { answer: { type: "store.watches", revision, watches: watchesOf(tables, lease) } };
     default:
-      return { answer: { type: "store.health", revision, health: healthOf(tables) } };
+      return { answer: { type: "store.health", revision, health: healthOf(tables, limits) } };
   }
 }
 
@@ -107,6 +108,8 @@ function transact(ledger: Ledger, request: Of<"store.transaction">, lease: strin
   const refusal = refuseOperations(success, limits) ?? refuseOperations(failure, limits);
   if (refusal !== null) return { refusal };
   const succeeded = compare.every((each) => holds(ledger, each));
+  const noSpace = succeeded ? refuseNewRun(ledger, compare, limits) : null;
+  if (noSpace !== null) return { refusal: noSpace };
   return settle(ledger, succeeded ? success : failure, lease, limits, (results, revision) => {
     return { type: "store.decided", revision, succeeded, results };
   });

@@ -71,6 +71,7 @@ import { type FolderLockKind, Restart } from "./restart.js";
 import { RootCheckpoints } from "./root-checkpoints.js";
 import type { RootSettings } from "./root-settings.js";
 import { ScheduleReports } from "./schedule-reports.js";
+import { StoreReports } from "./store-reports.js";
 import { StorePushes } from "../coordination/host/store-pushes.js";
 
 export interface HostPort {
@@ -109,6 +110,7 @@ export class Host {
   readonly #messenger: Messenger;
   readonly #pushes: StorePushes;
   readonly #schedules: ScheduleReports;
+  readonly #store: StoreReports;
   readonly #queue: QueueMonitor;
   readonly #feeder: Feeder | null;
   readonly #checkpoints: RootCheckpoints;
@@ -134,6 +136,7 @@ export class Host {
     this.#messenger = new Messenger(node, () => this.#isOpen, attachToNotices);
     this.#pushes = new StorePushes(this.#messenger, port.store);
     this.#schedules = new ScheduleReports(node);
+    this.#store = new StoreReports(node);
     const health = this.#decisions.ask({ service: "tasks", request: { type: "task.health" } }, node.path);
     this.#queue = new QueueMonitor(node, () => port.term.decide(health));
     this.#alarms = new MachineAlarms({
@@ -458,6 +461,7 @@ export class Host {
     for (const notice of own) {
       this.#pushes.take(notice);
       this.#schedules.take(notice);
+      this.#store.take(notice);
       this.#feeder?.take(notice);
       if (notice.service === SETTINGS) this.#settingsChanged(notice.content as { readonly applied: AppliedSettings });
     }

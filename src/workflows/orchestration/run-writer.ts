@@ -244,7 +244,7 @@ export class RunWriter {
     if (culprit === undefined) {
       const refusal = new StateManagerError(
         `run ${this.#id} cannot be written: ${textOf(error)}`,
-        "runs that have started continue when that is fixed",
+        this.#cursor === null ? "the run was not created" : "runs that have started continue when that is fixed",
         error,
       );
       this.reject(refusal);

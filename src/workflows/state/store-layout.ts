@@ -15,7 +15,7 @@
  * Those in formats 3 and 4, which the same releases can run, share `owned3/` and `due3/`. Format 5 has its own.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
-import { WORKFLOWS_PREFIX } from "../../../machines/store/ledger.js";
+import { NEW_RUN_KEY, WORKFLOWS_PREFIX } from "../../../machines/store/ledger.js";
 import type { StoreCompare, StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
 import { UNDO_PREFIX } from "../../../machines/workflows/given-up.js";
 import type { RunChange, RunSummary } from "../../../machines/workflows/records.js";
@@ -63,6 +63,8 @@ export interface Head {
 /** One commit in the store's terms. */
 export interface Planned {
   readonly compare: readonly StoreCompare[];
+  /** For each of its transactions. It lets a store that is nearly full reject a new top-level run. */
+  readonly admission: readonly StoreCompare[];
   /** To be written before: they may be more than a transaction takes. */
   readonly parts: readonly StoreOperation[];
   readonly operations: readonly StoreOperation[];
@@ -201,6 +203,7 @@ export function planCommit(commit: Commit, unique: () => string): Planned {
       { key, revision: before?.revision ?? 0 },
       ...(isReserved || before === null ? [] : [{ key: turn, exists: false }]),
     ], // WM1
+    admission: before === null && summary.parent === null ? [{ key: NEW_RUN_KEY, exists: false }] : [],
     parts: paged?.parts.slice(1) ?? [],
     operations: operations.concat(commit.writes as readonly StoreOperation[]),
     bytes: value.length + (paged?.parts[0]?.value.length ?? 0),

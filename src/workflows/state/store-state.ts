@@ -233,7 +233,7 @@ export class StoreState implements StateManager {
     let outcome: CommitOutcome = { type: "conflict" };
     try {
       const transaction = {
-        compare: all.flatMap(({ compare }) => compare),
+        compare: all.flatMap(({ compare, admission }) => [...compare, ...admission]),
         success: all.flatMap(({ operations }) => operations),
       };
       const { succeeded, revision } = await this.#store.transaction(transaction);
@@ -247,7 +247,7 @@ export class StoreState implements StateManager {
 
   async #commitLarge(planned: Planned): Promise<CommitOutcome> {
     const write = async (): Promise<CommitOutcome> => {
-      for (const part of planned.parts) await this.#store.transaction({ success: [part] });
+      for (const part of planned.parts) await this.#store.transaction({ compare: planned.admission, success: [part] });
       return this.#group.add(planned);
     };
     const outcome = await write().catch(toRefusal);

@@ -13,6 +13,7 @@ import { checkRuns } from "./runs.js";
 import { checkSchedules } from "./schedules.js";
 import { checkSettings } from "./settings.js";
 import { checkTasks } from "./tasks.js";
+import { checkStore } from "./store.js";
 
 interface Check {
   /** The subject of "could not be checked". */
@@ -82,6 +83,7 @@ function unchecked({ part, screen, isEssential }: Check, error: unknown): Proble
 
 async function checkWrites(source: Source): Promise<readonly Report[]> {
   const { isSure, isTakingOver = false, isSlow = false } = await AGREEMENT_READINGS.host.read(source, {});
-  if (isSure || isTakingOver) return [];
+  if (isSure) return await checkStore(source);
+  if (isTakingOver) return [];
   return [{ check: "writes", problems: [isSlow ? SLOW_WRITES : NO_WRITES] }];
 }
