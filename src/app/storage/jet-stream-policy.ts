@@ -3,12 +3,10 @@
  * streams that are lost or have too few copies, and leaves a server that is split from its cluster.
  */
 import type { StreamPolicy, StreamState } from "../../log/jet-stream-api.js";
-import { replicateCommand, SAFE_REPLICAS } from "../../log/jet-stream-cluster.js";
-import { type ApiError, isPassing, lacksServers } from "../../log/jet-stream-failures.js";
+import type { ApiError } from "../../log/jet-stream-failures.js";
+import { StreamReplication } from "../../log/jet-stream-replication.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 
-/** How long a cluster that is starting gets to find its third server. */
-const CLUSTER_START_MS = 5_000;
 /** The first failure shows seconds after a cut. This much later, a majority of servers has elected its leaders. */
 const ELECTION_MS = 7_000;
 
@@ -16,38 +14,29 @@ export class AppStreamPolicy implements StreamPolicy {
   /** The number of copies of a new stream. */
   readonly replicas: number;
   readonly #options: ResolvedAppOptions;
-  readonly #isRequired: boolean;
+  readonly #replication: StreamReplication;
   readonly #leaveServer: () => void;
-  readonly #warnedStreams = new Set<string>();
-  #firstRejection: { readonly atMs: number; readonly description: string } | null = null;
   #failingSinceMs: number | null = null;
 
   constructor(options: ResolvedAppOptions, leaveServer: () => void) {
-    const given = options.parts.jetStream?.replicas;
-    this.replicas = given ?? SAFE_REPLICAS;
-    this.#isRequired = given !== undefined;
+    this.#replication = new StreamReplication(options.clock, options.parts.jetStream?.replicas);
+    this.replicas = this.#replication.replicas;
     this.#options = options;
     this.#leaveServer = leaveServer;
   }
 
   afterRejection(error: ApiError): "oneCopy" | "retry" | "fail" {
-    if (isPassing(error)) return "retry";
-    if (this.#isRequired) return "fail";
-    const nowMs = this.#options.clock.now();
-    this.#firstRejection ??= { atMs: nowMs, description: error.description };
-    return lacksServers(error) && nowMs - this.#firstRejection.atMs < CLUSTER_START_MS ? "retry" : "oneCopy";
+    return this.#replication.afterRejection(error);
   }
 
-  inspected(stream: string, { replicas, isClustered }: StreamState): void {
-    const wanted = isClustered || this.#isRequired ? this.replicas : 1;
-    if (replicas >= wanted || this.#warnedStreams.has(stream)) return;
-    this.#warnedStreams.add(stream);
+  inspected(stream: string, state: StreamState): void {
+    const warning = this.#replication.takeWarning(stream, state);
+    if (warning === null) return;
     const { name: app, logger } = this.#options;
-    const copies = replicas === 1 ? "one copy" : `${replicas} copies`;
-    const why = this.#firstRejection === null ? "" : ` (the server rejected more: ${this.#firstRejection.description})`;
+    const { replicas } = state;
     logger.warn(
-      { event: "app.streamUnderReplicated", app, stream, replicas, wanted },
-      `the stream ${stream} has ${copies} instead of ${wanted}${why}; run "${replicateCommand(stream, wanted)}", or accept the risk with parts.jetStream.replicas: ${replicas}`,
+      { event: "app.streamUnderReplicated", app, stream, replicas, wanted: this.replicas },
+      `${warning}, or accept the risk with parts.jetStream.replicas: ${replicas}`,
     );
   }
 

@@ -5,7 +5,10 @@ import { type RestoreHooks, restoreLogWith, type RestoreOptions } from "../../lo
 import type { PartialSetOptions } from "../../log/backup/sets.js";
 import type { Log } from "../../log/log.js";
 import { postgresLog } from "../../log/postgres/postgres-log.js";
-import { jetStreamLog } from "../../nats.js";
+import { realClock } from "../../base/time/real-clock.js";
+import type { StreamPolicy } from "../../log/jet-stream-api.js";
+import { jetStreamLogWith } from "../../log/jet-stream-log.js";
+import { StreamReplication } from "../../log/jet-stream-replication.js";
 import { present } from "../../operations/observe/params.js";
 import { restoreRaftFolderWith } from "../../log/raft/recovery/restore-folder.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
@@ -38,7 +41,7 @@ file, a set that lacks a file, or a log with data is rejected, and nothing chang
 new one afterwards. After an interruption, run the same command again. See docs/operations/backup.md.
 
 Into JetStream (the default)
-  --replicas N         FRACTAL_TREE_REPLICAS   the servers that store each record. Default: 1
+  --replicas N         FRACTAL_TREE_REPLICAS   the servers that store each record. Default: 3 if possible, else 1
   --stream-bytes-max N                         the size limit of the stream, which hosted accounts require
   --domain NAME, --api-prefix SUBJECT          the JetStream domain or API prefix
 
@@ -135,12 +138,28 @@ async function intoJetStream(files: readonly string[], flags: Flags, options: Op
   if (engineOf(flags.engine, USAGE) === "raft")
     throw new UsageError("--dir is missing: Raft is restored into the folder of one member", USAGE);
   rejectFlags(flags, Object.keys(CLUSTER_OPTIONS), "without --dir", USAGE);
+  const given = wholeNumber("replicas", flags.replicas, USAGE) ?? integerVariable("FRACTAL_TREE_REPLICAS", USAGE);
+  const replication = new StreamReplication(realClock, given);
   const stream = present({
-    replicas: wholeNumber("replicas", flags.replicas, USAGE) ?? integerVariable("FRACTAL_TREE_REPLICAS", USAGE),
+    replicas: replication.replicas,
     streamBytesMax: wholeNumber("stream-bytes-max", flags["stream-bytes-max"], USAGE),
   });
   await using transport = await openTransport(flags, USAGE);
-  return await intoLog(files, jetStreamLog(transport, { ...stream, ...jetStreamAddressOf(flags) }), options);
+  const log = jetStreamLogWith(policyOf(replication), transport, { ...stream, ...jetStreamAddressOf(flags) });
+  return await intoLog(files, log, options);
+}
+
+function policyOf(replication: StreamReplication): StreamPolicy {
+  return {
+    afterRejection: (error) => replication.afterRejection(error),
+    inspected: (stream, state) => {
+      const warning = replication.takeWarning(stream, state);
+      if (warning !== null) console.error(`warning: ${warning}`);
+    },
+    lost: () => {},
+    progressed: () => {},
+    unanswered: () => {},
+  };
 }
 
 async function intoLog(
