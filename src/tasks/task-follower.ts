@@ -47,6 +47,8 @@ interface Settlers {
 /** One wait for one task. After `weaken`, its promise can be garbage collected unless a callback is attached to it. */
 export class Follower {
   readonly id: string;
+  /** Counts the node's followers from 1. */
+  readonly serial: number;
   /** Null until the board has answered. */
   round: number | null = null;
   /** The latest end that was told. */
@@ -59,9 +61,14 @@ export class Follower {
   /** Ends the waits of handlers under `testApp`. Null once the task is no longer followed. */
   #endWaits: (() => void) | null = nothing;
 
-  constructor(id: string, clock: Clock) {
+  constructor(id: string, serial: number, clock: Clock) {
     this.id = id;
+    this.serial = serial;
     this.#clock = clock;
+  }
+
+  get isAwaited(): boolean {
+    return this.#isAwaited;
   }
 
   /** Read it before `weaken`. */

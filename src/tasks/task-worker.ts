@@ -23,6 +23,7 @@ import { logInterruption, logLateResult } from "./attempt-log.js";
 import type { BoardLine } from "./board-line.js";
 import type { Claim, ClaimedTask, RunningTask } from "./claimed-task.js";
 import type { Outcome } from "./local-attempts.js";
+import { SlotMonitor } from "./slot-monitor.js";
 import { askForHelp, type BlockerOptions } from "./task-blockers.js";
 import { unlessOver } from "./task-board.js";
 import type { Crew, CrewMember } from "./task-crew.js";
@@ -77,6 +78,7 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
   readonly #waiters = new Set<Settlers<Claim>>();
   /** Only if it prefetches: otherwise the board sends no more than it may run. */
   readonly #slots: WorkerSlots | null;
+  readonly #monitor: SlotMonitor;
   #wish: WorkerWish;
   /** Under which it is registered. */
   #line: BoardLine | null = null;
@@ -92,6 +94,7 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     this.#crew = crew;
     this.#wish = crew.board.instruments === undefined ? wish : { ...wish, isMeasured: true };
     this.#handlers = handlers;
+    this.#monitor = new SlotMonitor(crew, wish);
     this.#slots = wish.prefetch === undefined ? null : new WorkerSlots(wish.slots);
   }
 
@@ -284,12 +287,14 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     claim.isFailureLogged = kept?.isFailure === true;
     const freeSlots = this.#slots?.freeOnce(cost) ?? null;
     claim.onGivenUp = freeSlots;
+    this.#monitor.started(claim, cost);
     let result: unknown;
     try {
       try {
         result = await claim.run(run);
       } finally {
         claim.handlerEnded();
+        this.#monitor.ended(claim);
         freeSlots?.();
       }
     } catch (thrown) {
@@ -337,6 +342,7 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
 
   async #leave(reason: Error): Promise<void> {
     this.#crew.members.delete(this.id);
+    this.#monitor.close();
     if (this.#pause !== null) this.#crew.board.clock.clearTimeout(this.#pause);
     for (const waiter of this.#waiters) waiter.reject(reason);
     this.#waiters.clear();

@@ -1,16 +1,35 @@
-/** Finds the handlers that nodes have abandoned, and that still run. */
+/** Finds the handlers that nodes have abandoned, and that still run, and those that hold the slots which they wait for. */
 import { describeHandler } from "../../../tree/node/core/abandoned-handlers.js";
+import { describeHeldSlots, type HeldSlots, remedyForHeldSlots } from "../../../tree/node/core/held-slots.js";
 import { type NodeDetail, nodeOperations } from "../../../tree/node/operating/node-operations.js";
 import type { TreeRow } from "../../../tree/node/view/tree-view.js";
 import type { Source } from "../source.js";
 import { counted } from "../words.js";
 import { named, type Problem, type Report } from "./problem.js";
 
+interface Finding {
+  readonly row: TreeRow;
+  readonly abandoned: NodeDetail["abandoned"];
+  readonly heldSlots: HeldSlots | undefined;
+}
+
 const NODES_MAX = 200;
 /** The answers are kept for so long for each node, so that an open overview asks six nodes a minute, on average. */
 const NODE_KEPT_MS = 10_000;
 
 export async function checkHandlers(source: Source): Promise<readonly Report[]> {
+  const problems = (await findAll(source)).flatMap(({ row: { path }, abandoned, heldSlots }) => [
+    ...(abandoned === undefined ? [] : [problemOf(path, abandoned)]),
+    ...(heldSlots === undefined ? [] : [slotsProblem(path, heldSlots)]),
+  ]);
+  return [{ check: "handlers", problems }];
+}
+
+export async function findHeldSlots(source: Source): Promise<readonly HeldSlots[]> {
+  return (await findAll(source)).flatMap(({ heldSlots }) => heldSlots ?? []);
+}
+
+async function findAll(source: Source): Promise<readonly Finding[]> {
   const rows = (await source.rows()).filter(({ state }) => state === "SYNCHRONIZED" || state === "DEGRADED");
   const keptMs = NODE_KEPT_MS * Math.min(rows.length, NODES_MAX);
   const found = await source.memo.keep(
@@ -19,18 +38,18 @@ export async function checkHandlers(source: Source): Promise<readonly Report[]> 
     () => keptMs,
   );
   // A kept answer is void once its process has ended.
-  const current = found.filter(({ row }) => rows.some(({ path, epoch }) => path === row.path && epoch === row.epoch));
-  return [{ check: "handlers", problems: current.map(({ problem }) => problem) }];
+  return found.filter(({ row }) => rows.some(({ path, epoch }) => path === row.path && epoch === row.epoch));
 }
 
 /** A node that does not answer is left to the check of the tree. */
-async function askNodes({ endpoint, within }: Source, rows: readonly TreeRow[]) {
+async function askNodes({ endpoint, within }: Source, rows: readonly TreeRow[]): Promise<readonly Finding[]> {
   // Replicas are near the root, so a large tree is cut at its deepest nodes.
   const asked = rows.toSorted((one, other) => depthOf(one) - depthOf(other)).slice(0, NODES_MAX);
   const briefly = { ...within, timeoutMs: Math.ceil(within.timeoutMs / 3) };
   const answers = asked.map(async (row) => {
     const detail = await endpoint.call(row.path, nodeOperations.detail, undefined, briefly).catch(() => null);
-    return detail?.abandoned === undefined ? [] : [{ row, problem: problemOf(row.path, detail.abandoned) }];
+    const { abandoned, heldSlots } = detail ?? {};
+    return abandoned === undefined && heldSlots === undefined ? [] : [{ row, abandoned, heldSlots }];
   });
   return (await Promise.all(answers)).flat();
 }
@@ -40,6 +59,15 @@ function problemOf(path: string, { count, oldest }: NonNullable<NodeDetail["aban
     state: "warning",
     text: `${path} still runs ${counted(count, "abandoned handler")}`,
     remedy: `restart that process, and make these end when their signal aborts: ${named(oldest.map(describeHandler))}`,
+    link: ["node", path],
+  };
+}
+
+function slotsProblem(path: string, held: HeldSlots): Problem {
+  return {
+    state: "blocked",
+    text: describeHeldSlots(path, held),
+    remedy: remedyForHeldSlots(held),
     link: ["node", path],
   };
 }

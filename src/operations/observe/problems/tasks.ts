@@ -6,6 +6,7 @@ import { LIMIT_MAX } from "../params.js";
 import type { Source } from "../source.js";
 import { keptSlowQueues, keptTasksHealth, keptUnhandledTasks, TASK_READINGS } from "../tasks.js";
 import { counted } from "../words.js";
+import { findHeldSlots } from "./handlers.js";
 import { ifAny, named, NAMED_MAX, type Problem, type Report } from "./problem.js";
 
 export async function checkTasks(source: Source): Promise<readonly Report[]> {
@@ -89,7 +90,13 @@ function describeRetrying({ type, count, id, attempts }: RetryingTasks): string 
 async function slowProblems(source: Source, stats: TasksStats): Promise<readonly Problem[]> {
   const slowest = (await keptSlowQueues(source, stats)).filter(({ isPaused }) => !isPaused);
   const nowMs = source.endpoint.clock.wallNow();
-  const common = { state: "slow", remedy: "if that is too long, add workers or raise the limit" } as const;
+  const [held] = slowest.length === 0 ? [] : await findHeldSlots(source).catch(() => []);
+  // More workers would only take more of the tasks that wait for others.
+  const remedy =
+    held === undefined
+      ? "if that is too long, add workers or raise the limit"
+      : `first free the slots that handlers of ${named(held.holders)} hold, with handler(run, { slots })`;
+  const common = { state: "slow", remedy } as const;
   const first = slowest.slice(0, NAMED_MAX).map(({ type, sinceMs, explanation }): Problem => {
     const text = `Tasks of type ${type} have waited for ${spokenDuration(nowMs - sinceMs)}: ${explanation}`;
     return { ...common, text, link: ["tasks", "", { type }] };

@@ -7,6 +7,7 @@ import { encodePayload } from "../../protocol/payload.js";
 import type { ProcessInfo } from "../../supervision/spawned.js";
 import type { ChildLink } from "../children/child-link.js";
 import { abandonedHandlersOf } from "../core/abandoned-handlers.js";
+import { heldSlotsOf } from "../core/held-slots.js";
 import { describeHandlers } from "../handlers/prepared-handlers.js";
 import { isBuiltIn } from "../routing/built-in-lane.js";
 import { whyNot } from "./actions.js";
@@ -35,6 +36,7 @@ export function detailOf(node: OperatedNode): NodeDetail {
     ...conditionOf(node),
     ...refusals,
     ...abandonedOf(node),
+    ...slotsOf(node),
     ...programsOf(node, links),
     totals,
     children: [],
@@ -76,6 +78,11 @@ function conditionOf(node: OperatedNode): Omit<NodeDetail, Lists | "totals"> {
     strategy: supervision.strategy,
     whyNot: whyNot(node),
   };
+}
+
+function slotsOf({ core }: OperatedNode): Pick<NodeDetail, "heldSlots"> {
+  const heldSlots = heldSlotsOf(core);
+  return heldSlots === undefined ? {} : { heldSlots };
 }
 
 function abandonedOf({ core }: OperatedNode): Pick<NodeDetail, "abandoned"> {

@@ -40,6 +40,12 @@ export interface NodeDetail extends Pick<TreeRow, "path" | "state" | "reasons" |
   readonly routeRefusals?: readonly RouteRefusal[];
   /** The handlers that still run after their timeout and grace period, with at most 20 listed; absent if there are none. */
   readonly abandoned?: { readonly count: number; readonly oldest: readonly AbandonedHandler[] };
+  /** Present while handlers of the types `holders` have all slots, and tasks of the types `awaited` need one. */
+  readonly heldSlots?: {
+    readonly slots: number;
+    readonly holders: readonly string[];
+    readonly awaited: readonly string[];
+  };
   /** The processes of the listed children; absent if there are none. `args` and `output` need `revealPayloads`. */
   readonly programs?: readonly {
     readonly path: string;

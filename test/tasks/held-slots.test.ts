@@ -1,0 +1,71 @@
+/** Handlers that hold all slots while they wait for tasks which need one. */
+import { expect, it, vi } from "vitest";
+import { Observer } from "../../src/operations/observe/observer.js";
+import { tasks } from "../../src/services.js";
+import { hostedTree } from "../coordination/kit.js";
+import { forever } from "../tree/node/kit.js";
+
+/** A worker with two slots. An album waits for a task of the type that its input names. */
+async function withWorker(options: { readonly prefetch?: number } = {}) {
+  const { world, shop, b } = await hostedTree();
+  const warn = vi.fn<(fields: object, message: string) => void>();
+  const a = world.node({ path: "shop.worker", logger: { debug: () => {}, info: () => {}, warn, error: warn } });
+  await world.up(shop, a);
+  const run = async (type: string, input?: string) => await (await tasks(a).create({ type, input })).result;
+  const album = ({ input }: { input: unknown }) => run(String(input), "thumbnail");
+  await world.settle(tasks(a).work({ album, thumbnail: () => "small", video: forever }, { slots: 2, ...options }));
+  const runTwo = (type: string, input?: string) => Promise.allSettled([run(type, input), run(type, input)]);
+  const problems = () => world.settle(new Observer(b).read("attention", {}));
+  return { world, b, warn, run, runTwo, problems };
+}
+
+it.each([{}, { prefetch: 2 }])("names them once in the log, and as a problem, with %o", async (options) => {
+  const { world, warn, runTwo, problems } = await withWorker(options);
+  void runTwo("album", "thumbnail");
+  await world.run(35_000);
+  const remedy = expect.stringContaining("{ slots");
+  expect(warn.mock.calls).toMatchObject([
+    [{ event: "tasks.slotsHeld", holders: ["album"], awaited: ["thumbnail"] }, remedy],
+  ]);
+  await world.run(900_000);
+  expect(warn).toHaveBeenCalledOnce();
+  const found = await problems();
+  expect(found).toContainEqual(expect.objectContaining({ state: "blocked", remedy }));
+  expect(JSON.stringify(found)).not.toContain("add workers");
+});
+
+it("ends the problem when the awaited type gets slots", async () => {
+  const { world, b, runTwo, problems } = await withWorker();
+  const results = runTwo("album", "thumbnail");
+  await world.run(35_000);
+  expect(await problems()).toHaveLength(1);
+  await world.settle(tasks(b).work({ thumbnail: () => "small" }));
+  await world.settle(results);
+  expect(await problems()).toEqual([]);
+});
+
+it("names handlers that wait for their own type, after a longer time", async () => {
+  const { world, warn, runTwo } = await withWorker();
+  void runTwo("album", "album");
+  await world.run(700_000);
+  expect(warn.mock.calls).toMatchObject([
+    [{ holders: ["album"], awaited: ["album"] }, expect.stringContaining("another type")],
+  ]);
+});
+
+it("is silent while long handlers work, and other code awaits the tasks behind them", async () => {
+  const { world, warn, run, runTwo } = await withWorker();
+  void runTwo("video");
+  await world.run(1_000);
+  void Promise.allSettled([runTwo("video"), run("thumbnail")]);
+  await world.run(300_000);
+  expect(warn).not.toHaveBeenCalled();
+});
+
+it("is silent while handlers wait for tasks that run elsewhere", async () => {
+  const { world, b, warn, runTwo } = await withWorker();
+  await world.settle(tasks(b).work({ print: forever }, { slots: 1 }));
+  void runTwo("album", "print");
+  await world.run(100_000);
+  expect(warn).not.toHaveBeenCalled();
+});
