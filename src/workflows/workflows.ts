@@ -56,6 +56,7 @@ import { topRunOf } from "./state/top-run.js";
 import { begin, creation } from "./orchestration/creation.js";
 import { checkRetention, resolveOptions, type RunOptions, type WorkflowsOptions } from "./orchestration/options.js";
 import { Orchestrator } from "./orchestration/orchestrator.js";
+import { writeDespiteOutage } from "./orchestration/outage-wait.js";
 import { queueSignal } from "./orchestration/queued-signals.js";
 import { deleteRun, prune } from "./orchestration/retention.js";
 import { explainRun, loadHistory, loadRun, loadVersion, runAwaiting } from "./reading.js";
@@ -387,7 +388,7 @@ class WorkflowsOfNode implements Workflows {
 
   async #create(
     workflow: Workflow,
-    options: RunOptions & { readonly isStarted: boolean },
+    options: RunOptions & WaitOptions & { readonly isStarted: boolean },
     onConflict: "warn" | "reject",
   ): Promise<string> {
     if (isDeclaredWorkflow(workflow))
@@ -398,10 +399,12 @@ class WorkflowsOfNode implements Workflows {
       );
     const { id = this.#newId() } = options;
     const wish = { ...options, id, workflow: checkWorkflow(workflow), parent: null };
+    // An outage ends the user's transaction.
+    const wait = options.transaction === undefined ? options : {};
     const create = async (meta: Meta | null): Promise<void> => {
       const traced = meta === null ? wish : { ...wish, context: { ...wish.context, ...headersIn(meta) } };
       try {
-        await this.#orchestrator.create(traced);
+        await writeDespiteOutage(this.#orchestrator, wait, () => this.#orchestrator.create(traced));
       } catch (error) {
         if (onConflict === "reject" || !(error instanceof IdConflictError)) throw error;
         const { existing, requested, message } = error;

@@ -1,0 +1,36 @@
+/** Lets the creation of a run wait for its storage. The run's id makes it safe to repeat. */
+import type { WaitOptions } from "../../base/async/deadline.js";
+import { sleep } from "../../base/async/sleep.js";
+import { FractalTreeError, StateManagerError } from "../../base/errors.js";
+import { codeOf } from "../../base/mishaps.js";
+import { isOutage } from "../../base/postgres/errors.js";
+import type { Clock } from "../../base/time/clock.js";
+import { pauseAfterMs } from "../execution/waiting.js";
+
+/**
+ * Repeats the write during an outage, until `timeoutMs` has passed or a signal aborts. Without `timeoutMs` it writes
+ * once. The caller's own deadline reports the timeout.
+ */
+export async function writeDespiteOutage(
+  { clock, signal: closed }: { readonly clock: Clock; readonly signal: AbortSignal },
+  { timeoutMs, signal }: WaitOptions,
+  write: () => Promise<void>,
+): Promise<void> {
+  if (timeoutMs === undefined) return await write();
+  const endMs = clock.now() + timeoutMs;
+  for (let failures = 1; ; failures++) {
+    try {
+      return await write();
+    } catch (error) {
+      if (!isPassing(error)) throw error;
+      await sleep(clock, pauseAfterMs(failures), closed);
+      if (closed.aborted || signal?.aborted === true || clock.now() > endMs) throw error;
+    }
+  }
+}
+
+/** A run's writer wraps the storage's error in its own. */
+function isPassing(error: unknown): boolean {
+  if (!(error instanceof StateManagerError)) return codeOf(error) === "LEASE_LOST";
+  return error.cause instanceof FractalTreeError ? isPassing(error.cause) : isOutage(error);
+}
