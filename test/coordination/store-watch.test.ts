@@ -192,3 +192,26 @@ test.for(ENGINES)(
     expect(await quiet.over).toBe("ended");
   },
 );
+
+test("a watch begins at the call, before its loop", async () => {
+  const { world, a, b } = await hostedTree();
+  await put(world, b, "x/0", 0);
+  const watch = stores(a).watch("x/");
+  await put(world, a, "x/1", 1);
+  await put(world, b, "x/2", 2);
+  const changes = await world.settle(Promise.all([watch.next(), watch.next()]));
+  expect(changes).toMatchObject([{ value: { key: "x/1" } }, { value: { key: "x/2" } }]);
+});
+
+test("a watch that ends before its loop frees its place at the root", async () => {
+  const { world, a } = await hostedTree({ store: { watchesMax: 1 } });
+  await stores(a).watch("x/").return?.();
+  await world.run(1_000);
+  const over = new AbortController();
+  stores(a).watch("x/", { signal: over.signal });
+  await world.run(1_000);
+  over.abort();
+  const next = stores(a).watch("x/").next();
+  await put(world, a, "x/1", 1);
+  expect(await world.settle(next)).toMatchObject({ value: { key: "x/1" } });
+});

@@ -74,7 +74,7 @@ export interface StoreWatchOptions {
    * Revisions do not always grow by one. To resume a watch that stopped in the middle of a transaction, pass the
    * previous revision. You then receive the whole transaction again.
    *
-   * @default the present one, once the host has taken the watch
+   * @default the one that the call finds
    */
   readonly after?: number;
   /** Ends the loop. */

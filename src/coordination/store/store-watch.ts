@@ -15,6 +15,7 @@ import { asLongWait } from "../../base/user-context.js";
 import { BoundedQueue } from "../host/bounded-queue.js";
 import { bytesOfPush, STORE } from "../host/store-pushes.js";
 import type { UsedLease } from "../client/used-lease.js";
+import { whenAborted } from "../../base/async/abort.js";
 
 export interface StoreWatchPort {
   readonly client: ServiceClient;
@@ -38,6 +39,7 @@ const CHECK_MS = 10_000;
 export class StoreWatch implements AsyncIterableIterator<StoreVersion> {
   readonly #port: StoreWatchPort;
   readonly #changes: AsyncGenerator<StoreVersion, undefined>;
+  readonly #begun: Promise<void>;
   readonly #over = new AbortController();
   /** All up to it was given; null as long as the host has not said where it begins. */
   #revision: number | null;
@@ -55,6 +57,9 @@ export class StoreWatch implements AsyncIterableIterator<StoreVersion> {
     this.#port = port;
     this.#revision = port.after;
     this.#isBehind = port.after !== null;
+    this.#begun = this.#open();
+    // The first `next` throws the error.
+    this.#begun.catch(() => {});
     this.#changes = this.#read();
   }
 
@@ -76,14 +81,25 @@ export class StoreWatch implements AsyncIterableIterator<StoreVersion> {
     this.#wake();
   }
 
-  async *#read(): AsyncGenerator<StoreVersion, undefined> {
-    const { client, signal } = this.#port;
+  /** Sends the watch at once, so that it precedes the node's later writes. */
+  async #open(): Promise<void> {
+    const { signal } = this.#port;
     const unlisten = this.#port.listen((push) => this.#told(push));
-    const forget = signal === undefined ? () => {} : onAbort(signal, () => this.#over.abort());
-    if (signal?.aborted === true) this.#over.abort();
+    const forget = signal === undefined ? () => {} : whenAborted(signal, () => this.#over.abort());
+    whenAborted(this.#over.signal, () => {
+      unlisten();
+      forget();
+      this.#close();
+    });
+    if (!this.#over.signal.aborted) await this.#begin();
+  }
+
+  async *#read(): AsyncGenerator<StoreVersion, undefined> {
+    const { client } = this.#port;
     const options = { clock: client.node.clock, timeoutMs: null, timedOut: () => new Error() };
     const deadline = new Deadline({ ...options, signal: this.#over.signal });
     try {
+      await deadline.race(this.#begun);
       while (!this.#over.signal.aborted) {
         for (const change of await deadline.race(this.#next())) {
           if (this.#over.signal.aborted) return;
@@ -93,10 +109,8 @@ export class StoreWatch implements AsyncIterableIterator<StoreVersion> {
     } catch (error) {
       if (!this.#over.signal.aborted && codeOf(error) !== "NODE_ENDED") throw error;
     } finally {
-      unlisten();
-      forget();
       deadline.close();
-      this.#close();
+      this.#over.abort();
     }
   }
 
