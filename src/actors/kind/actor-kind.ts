@@ -149,6 +149,8 @@ export interface KindSettings extends Pick<
   readonly keysMs: number;
   readonly deadLettersMs: number;
   readonly history?: HistorySettings;
+  /** This kind has no `history`, but its application has recorded `keepAfterDelete`. */
+  readonly keepsFormerHistory?: boolean;
   readonly idleMs: number;
   readonly maxSnapshotBytes: number;
   readonly maxMicrosteps: number;

@@ -94,10 +94,11 @@ export function runRetentionOf({ values, isIncomplete }: AppliedSettings): Reten
 export function kindRetentionOf(
   { name, settings }: ActorKind,
   { values, isIncomplete }: AppliedSettings,
-): Pick<ActorKind["settings"], "doneMs" | "keysMs" | "deadLettersMs" | "history"> {
+): Pick<ActorKind["settings"], "doneMs" | "keysMs" | "deadLettersMs" | "history" | "keepsFormerHistory"> {
   const retention = resolveRetention((values[`actors.${name}.retention`] as ActorRetention | undefined) ?? {});
-  if (settings.history === undefined) return retention;
   const given: ActorHistoryOptions = valuesBelow(`actors.${name}.history`, values);
+  if (settings.history === undefined)
+    return { ...retention, keepsFormerHistory: given.keepAfterDelete ?? isIncomplete };
   const { keepMs = isIncomplete ? FOREVER_MS : resolveHistory({}).keepMs, keepAfterDelete = false } = given;
   return { ...retention, history: { ...settings.history, keepMs, keepAfterDelete } };
 }

@@ -89,3 +89,10 @@ export function historyChangesOf(steps: readonly Step[]): HistoryChanges | undef
   if (deletions.size === 0 && entries.length === 0) return undefined;
   return { deletions: [...deletions], entries: entries.toReversed() };
 }
+
+/** For a kind without `history`, whose actors may have entries from the time when it had that option. */
+export function historyDeletionsOf(steps: readonly Step[]): HistoryChanges | undefined {
+  const deletions: string[] = [];
+  for (const { owner, record } of steps) if (record === null && owner !== undefined) deletions.push(owner.id);
+  return deletions.length === 0 ? undefined : { deletions: [...new Set(deletions)], entries: [] };
+}

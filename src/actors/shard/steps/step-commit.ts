@@ -4,7 +4,7 @@ import type { HistoryChanges } from "../../state/history.js";
 import type { Commit, DeadLetter, QueueTrim, StoredActor, StoredKey, StoredMessage } from "../../state/state.js";
 import { type ShardContext, wholeNowMs } from "../context.js";
 import { deletionKey } from "./deletion-key.js";
-import { historyChangesOf } from "../history/history-recorder.js";
+import { historyChangesOf, historyDeletionsOf } from "../history/history-recorder.js";
 import type { EncodedMessage, Undeliverable } from "../messages/messages.js";
 import type { Numbered } from "../messages/outbox-queue.js";
 import type { Outbox } from "../messages/outbox.js";
@@ -38,7 +38,7 @@ export class StepCommit implements Commit {
   readonly numbered: readonly Numbered[];
 
   constructor(context: ShardContext, port: CommitPort, steps: readonly Step[]) {
-    const { doneMs, keysMs, deadLettersMs } = context.kind.settings;
+    const { doneMs, keysMs, deadLettersMs, keepsFormerHistory = false } = context.kind.settings;
     const nowMs = wholeNowMs(context);
     const records = new Map<string, ActorRecord | null>();
     const outgoing: EncodedMessage[] = [];
@@ -61,7 +61,8 @@ export class StepCommit implements Commit {
     for (const { kind, sequence, data } of this.numbered)
       this.messages.push({ box: "outbox", queue: kind, sequence, data });
     this.trims.push(...port.outbox.trims());
-    this.history = context.recorder && historyChangesOf(steps);
+    if (context.recorder !== undefined) this.history = historyChangesOf(steps);
+    else if (context.store.history !== undefined && !keepsFormerHistory) this.history = historyDeletionsOf(steps);
   }
 
   #addOverflow(id: string, { position, appended, isTrimmed }: OverflowChange): void {
@@ -100,7 +101,7 @@ export function countFitting(steps: readonly Step[], stepsMax: number, bytesMax:
     }
     const idBytes = 3 * (owner?.id.length ?? 0) + ENTRY_BYTES / 4;
     if (key !== undefined) bytes += 3 * key.length + idBytes;
-    if (entry !== undefined) bytes += (entry?.bytes ?? 0) + 2 * idBytes;
+    if (entry !== undefined || record === null) bytes += (entry?.bytes ?? 0) + 2 * idBytes;
     if (overflow !== undefined) bytes += (overflow.appended?.length ?? 0) + 4 * idBytes;
     for (const { data } of messages) bytes += data.length + ENTRY_BYTES;
     for (const { data, reason } of deadLetters) bytes += data.length + reason.length + idBytes + ENTRY_BYTES;

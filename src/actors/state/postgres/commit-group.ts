@@ -3,7 +3,7 @@ import { functionCall } from "../../../base/postgres/cached-statements.js";
 import type { ActorKey, Commit, CommitOutcome } from "../state.js";
 import { fromText, toJsonList } from "./encoding.js";
 import { GroupRows, type ShardCommit } from "./group-rows.js";
-import { historyArguments } from "./history.js";
+import { canWriteHistory, historyArguments, mayLackHistoryTable } from "./history.js";
 import { isCausedByData, LOCKED_ANSWER_BYTES, type Statements } from "./statements.js";
 
 interface Answer {
@@ -50,7 +50,12 @@ export async function writeGroup(
   group: readonly ShardCommit[],
 ): Promise<CommitOutcome[]> {
   const rows = new GroupRows(group);
-  const history = historyArguments(group);
+  let history = historyArguments(group);
+  try {
+    if (history !== null && mayLackHistoryTable(sql, group) && !(await canWriteHistory(sql))) history = null;
+  } catch (error) {
+    return group.map(() => ({ status: "failed", error: error as Error }));
+  }
   const name = history === null ? "actors_write" : "actors_write_history";
   const values = [kind, ...rows.toArguments(), ...(history ?? [])];
   const written = await (mayAnswerMuch(group)

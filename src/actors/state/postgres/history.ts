@@ -15,12 +15,13 @@ const EXPIRY_BATCH = 5_000;
 const TEXT_BYTES = 128;
 const NUMBER_BYTES = 60;
 
-const PRIVILEGES = `select to_json(bool_and(is_granted))::text as json from (
-  select has_table_privilege($1::text || '.actor_history', privilege) as is_granted
+const PRIVILEGES = `select to_json(bool_and(is_granted is true))::text as json from (
+  select has_table_privilege(to_regclass($1::text || '.actor_history'), privilege) as is_granted
     from unnest('{select,insert,update,delete}'::text[]) privilege
   union all
   select has_function_privilege(oid, 'execute') from pg_proc
-    where pronamespace = $1::text::regnamespace and proname in ('actors_write_history', 'actors_expire_history')) needed`;
+    where to_regclass($1::text || '.actor_history') is not null
+      and pronamespace = $1::text::regnamespace and proname in ('actors_write_history', 'actors_expire_history')) needed`;
 
 /** Creates the table if that is allowed. A host that could not write it would take shards and commit nothing. */
 export async function prepareHistory(database: Database): Promise<void> {
@@ -31,6 +32,20 @@ export async function prepareHistory(database: Database): Promise<void> {
     `this role lacks privileges on the table actor_history in the schema ${database.schema}, or on its functions`,
     "grant it select, insert, update and delete on all tables in the schema, and execute on all functions",
   );
+}
+
+const withHistoryTable = new WeakSet<Statements>();
+
+/** Whether the group only deletes histories, as a kind without `history` does, and the table has not been seen yet. */
+export function mayLackHistoryTable(sql: Statements, group: readonly ShardCommit[]): boolean {
+  return !withHistoryTable.has(sql) && group.every(({ changes }) => (changes.history?.entries.length ?? 0) === 0);
+}
+
+/** Another replica may create the table at any time, so only its presence is remembered. */
+export async function canWriteHistory(sql: Statements): Promise<boolean> {
+  const [isGranted = false] = await sql.rows<boolean>(PRIVILEGES, [sql.schema]);
+  if (isGranted) withHistoryTable.add(sql);
+  return isGranted;
 }
 
 /** Returns the arguments that `actors_write_history` takes after those of `actors_write`; null if there is no change. */
