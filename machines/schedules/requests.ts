@@ -157,6 +157,8 @@ export type ScheduleRequest =
       readonly only?: "paused" | "blocked";
     }
   | { readonly type: "schedule.health" }
+  /** From the settings machine. `listed` are the schedules of the running replicas. */
+  | { readonly type: "schedule.leftovers"; readonly listed: readonly string[] }
   | { readonly type: "dispatcher.join"; readonly group: string }
   | { readonly type: "delivery.read"; readonly name: string; readonly token: number }
   | {
@@ -179,6 +181,7 @@ export type ScheduleAnswer =
       readonly total?: number;
     }
   | { readonly type: "schedule.health"; readonly health: SchedulesHealth }
+  | { readonly type: "schedule.leftovers"; readonly names: readonly string[] }
   | { readonly type: "dispatcher.joined" }
   /** Null if the delivery has been taken back. */
   | { readonly type: "delivery.run"; readonly run: string | null }

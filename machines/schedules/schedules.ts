@@ -29,7 +29,7 @@ import {
 } from "./requests.js";
 import { freshCursor } from "./rewinding.js";
 import { Scheduler } from "./scheduler.js";
-import { listSchedules, summaryOf } from "./summaries.js";
+import { leftoverSchedules, listSchedules, summaryOf } from "./summaries.js";
 import { FAIR_FORMAT, FORMAT, ScheduleTables, type SpecRow } from "./tables.js";
 
 type Of<Type extends ScheduleRequest["type"]> = Extract<ScheduleRequest, { readonly type: Type }>;
@@ -111,6 +111,8 @@ function answer(scheduler: Scheduler, { request, lease, caller }: Proposal<Sched
   const { tables } = scheduler;
   if (request.type === "schedule.list") return listSchedules(tables, request);
   if (request.type === "schedule.health") return { type: request.type, health: healthOf(tables, scheduler.timetable) };
+  if (request.type === "schedule.leftovers")
+    return { type: request.type, names: leftoverSchedules(tables, request.listed) };
   if (request.type === "dispatcher.join") {
     join(tables, lease, request.group);
     return { type: "dispatcher.joined" };

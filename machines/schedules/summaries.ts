@@ -42,6 +42,15 @@ export function listSchedules(
   return { type: "schedule.listed", schedules, hasMore, ...(only && { total: names.length }) };
 }
 
+/** The schedules that came from the option `schedules` and still fire, but are not among `listed`. */
+export function leftoverSchedules(tables: ScheduleTables, listed: readonly string[]): readonly string[] {
+  const known = new Set(listed);
+  return tables
+    .keys("specs")
+    .filter((name) => !known.has(name) && !tables.isTooNew(name))
+    .filter((name) => tables.spec(name)?.isListed === true && !tables.state(name).isPaused);
+}
+
 function isCounted(tables: ScheduleTables, name: string, as: "paused" | "blocked"): boolean {
   const state = tables.state(name);
   return as === "paused" ? state.isPaused : whyBlocked(tables, tables.spec(name) as SpecRow, state) !== "";

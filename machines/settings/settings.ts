@@ -148,6 +148,7 @@ function dropAfter(tables: SettingsTables, path: string, afterMs: number): void 
 
 function drop(tables: SettingsTables, path: string, facts: LinkedFacts): void {
   const replicas = tables.replicas();
+  const leavesSchedule = tables.scheduleNames(path).some((name) => tables.listings(name, replicas).length === 1);
   for (const name of tables.scheduleNames(path)) {
     const [first, next] = tables.listings(name, replicas);
     tables.delete(schedulesOf(path), name);
@@ -158,8 +159,12 @@ function drop(tables: SettingsTables, path: string, facts: LinkedFacts): void {
   tables.delete("replicas", path);
   record(tables, facts);
   const others = tables.replicas();
-  if (given.every((setting) => others.some(({ values }) => setting in values))) return;
-  for (const { lease } of others) if (lease !== null) tables.tell(lease, { type: "settings.kept" }); // AS2
+  const leavesSetting = given.some((setting) => !others.some(({ values }) => setting in values));
+  for (const { lease } of others) {
+    if (lease === null) continue;
+    if (leavesSetting) tables.tell(lease, { type: "settings.kept" }); // AS2
+    if (leavesSchedule) tables.tell(lease, { type: "settings.scheduleKept" });
+  }
 }
 
 /** Records the values of the running replicas, and announces a change to them and to the root. */

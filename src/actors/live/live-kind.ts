@@ -6,6 +6,7 @@ import { callable, known, oneOf, positiveInteger, record } from "../../base/opti
 import { assertSchema } from "../../tree/node/options/commands.js";
 import { assertSupportedMachine } from "../../tree/statechart/xstate-version.js";
 import { assertKindName } from "../kind/actor-kind.js";
+import { declaredKindNames } from "./kind-names.js";
 
 /** The options of `liveKind`. */
 export interface LiveKindOptions<Machine extends AnyStateMachine = AnyStateMachine, Context = ContextFrom<Machine>> {
@@ -67,6 +68,7 @@ export function liveKind<Machine extends AnyStateMachine, Context = ContextFrom<
     actorsMax: positiveInteger("actorsMax", actorsMax),
     queueMax: positiveInteger("queueMax", queueMax),
   };
+  declaredKindNames.add(name);
   return Object.freeze({ name, machine, settings });
 }
 

@@ -19,6 +19,10 @@ import { compute, type Computed } from "../kind/send-to-actor.js";
 import { checkLiveKind, type LiveKind } from "./live-kind.js";
 import { roomOf } from "./live.js";
 import { logLostBroadcast } from "./rooms/local-members.js";
+import { declaredKindNames } from "./kind-names.js";
+import type { RoomHandle } from "./rooms/room-handle.js";
+
+const checkedKinds = new WeakMap<Endpoint, Set<string>>();
 
 type EventFor<Kind> =
   Kind extends LiveKind<infer Machine extends AnyStateMachine> ? EventFromLogic<Machine> : AnyEventObject;
@@ -49,7 +53,9 @@ export function sendToRoom<
   known("options", record("options", options), ["except"]);
   const broadcast = async (node: Endpoint, args: unknown, params: unknown): Promise<void> => {
     const except = compute(options.except, args, params) as string | undefined;
-    await roomOf(node, kind, compute(room, args, params) as string).broadcast(compute(event, args, params), { except });
+    const handle = roomOf(node, kind, compute(room, args, params) as string);
+    await handle.broadcast(compute(event, args, params), { except });
+    if (typeof kind === "string") await warnIfUnknown(node, kind, handle);
   };
   const action = (args: ActionArgs<Context, Trigger, Event>, params: Params): void => {
     const host = requireHost(args.system);
@@ -61,4 +67,19 @@ export function sendToRoom<
   };
   // A statechart shows an action by its name.
   return Object.defineProperty(action, "name", { value: "sendToRoom" });
+}
+
+/** Checks each name once. A process that declares no live kind cannot tell a wrong name from an empty room. */
+async function warnIfUnknown(node: Endpoint, kind: string, room: RoomHandle): Promise<void> {
+  if (declaredKindNames.size === 0 || declaredKindNames.has(kind)) return;
+  const checked = checkedKinds.get(node) ?? new Set();
+  if (checked.has(kind)) return;
+  checkedKinds.set(node, checked.add(kind));
+  // A replica that is stopping may have no presence.
+  const members = await room.members().catch(() => null);
+  if (members?.length !== 0) return;
+  coreOf(node)?.log.warn(
+    { event: "live.unknownKind", path: node.path, kind },
+    `sendToRoom has reached no actor, and this process declares no live kind ${kind}: correct the name, or import that kind`,
+  );
 }

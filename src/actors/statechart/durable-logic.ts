@@ -26,6 +26,7 @@ export type Effect =
   | { readonly type: "action"; readonly name: string; readonly run: () => unknown }
   | { readonly type: "notify"; readonly handle: Handle; readonly snapshot: AnySnapshot }
   | { readonly type: "emit"; readonly event: AnyEventObject }
+  | { readonly type: "unknownChild"; readonly id: string }
   | { readonly type: "start"; readonly spec: InvocationSpec }
   | { readonly type: "send"; readonly serial: number; readonly event: AnyEventObject }
   | { readonly type: "stop"; readonly serial: number };

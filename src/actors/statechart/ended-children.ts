@@ -14,6 +14,7 @@ import type { AnySnapshot } from "./handle.js";
 import { mapReferences } from "./references.js";
 import { type EndedSnapshot, type Locate, storedBytesOf, type StoredReference } from "./snapshot-codec.js";
 import { definedFields } from "./undefined-fields.js";
+import { rememberRemoved } from "./child-id-patterns.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -132,6 +133,7 @@ function removeChildren(parent: Member, removed: readonly Member[]): void {
   const children = Object.fromEntries(Object.entries(snapshot.children).filter(([, ref]) => !refs.has(ref)));
   trim(parent, { ...snapshot, children });
   parent.hasPruned = true;
+  for (const { ref } of removed) rememberRemoved(parent.logic, ref.id);
 }
 
 /** Returns how a reference to this actor is stored. One that has left the tree takes its last snapshot along. */

@@ -12,6 +12,7 @@ import { toLiveSnapshot } from "./ended-children.js";
 import type { AnySnapshot } from "./handle.js";
 import { endedReference } from "./references.js";
 import { StepFailure } from "./step-failure.js";
+import { isPlausibleChild } from "./child-id-patterns.js";
 
 /** The step can be taken again, with this id among its `prunedIds`. */
 export class PrunedChildFailure extends StepFailure {
@@ -34,7 +35,8 @@ export function withPrunedChildren(
   const standIn = (id: string): AnyActorRef => {
     const ref = endedReference(member, [...member.path, id], toLiveSnapshot({ status: "done" }), 0);
     standIns.add(ref);
-    return ref;
+    // XState delivers through `_send`. It also looks up an id to stop a child, which needs no warning.
+    return Object.assign(ref, { _send: () => reportIfUnknown(member, before as AnyMachineSnapshot, id) });
   };
   const known: Record<PropertyKey, unknown> = { ...(before as AnyMachineSnapshot).children };
   for (const id of prunedIds) known[id] ??= standIn(id);
@@ -53,4 +55,9 @@ export function withPrunedChildren(
     if (id !== undefined && !prunedIds.includes(id)) member.tree.fail(new PrunedChildFailure(id, thrown));
     throw thrown;
   }
+}
+
+function reportIfUnknown({ logic, tree }: Member, { children }: AnyMachineSnapshot, id: string): void {
+  if (tree.isStepping && !isPlausibleChild(logic, id, Object.keys(children as object)))
+    tree.effect({ type: "unknownChild", id });
 }

@@ -5,6 +5,7 @@ import type { ScheduleOptions } from "../../schedules/schedule-options.js";
 import { declarationOf, schedules as schedulesOf } from "../../schedules/schedules.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import type { ReplicaSettings } from "./replica-settings.js";
+import { warnOfUnlistedSchedules } from "./settings-log.js";
 
 const LISTED_MAX = 10_000;
 const NAMED_MAX = 10;
@@ -22,9 +23,5 @@ export async function declareSchedules(
   const stored = await schedulesOf(node).list({ limit: LISTED_MAX, nextTimes: 1, signal });
   const unlisted = stored.map(({ name }) => name).filter((name) => !Object.hasOwn(schedules, name));
   if (unlisted.length === 0) return;
-  const names = unlisted.slice(0, NAMED_MAX);
-  logger.warn(
-    { event: "app.unlistedSchedules", app, names, count: unlisted.length },
-    `${app} does not list these schedules, but they still fire unless paused: ${names.join(", ")}; "fractal-tree schedule remove NAME" removes one`,
-  );
+  warnOfUnlistedSchedules({ name: app, logger }, unlisted.slice(0, NAMED_MAX), unlisted.length);
 }

@@ -44,6 +44,8 @@ import {
 import { SettingsLog } from "./settings-log.js";
 
 const RETRY_MS = 1_000;
+/** A replica that lists schedules may only be restarting, or stopping just before this one. */
+const RELIST_MS = 5_000;
 
 export class ReplicaSettings implements SettingsSource {
   readonly path: string;
@@ -215,6 +217,13 @@ export class ReplicaSettings implements SettingsSource {
     if (notice.type === "settings.wanted") this.#outdated.abort();
     else if (notice.type === "settings.applied") this.#apply(notice.applied);
     else if (notice.type === "settings.kept") void this.#log.reportKept();
+    else if (notice.type === "settings.scheduleKept") void this.#reportKeptSchedules();
+  }
+
+  async #reportKeptSchedules(): Promise<void> {
+    const { signal } = this.#ended;
+    await sleep(this.#options.clock, RELIST_MS, signal);
+    if (!signal.aborted) await this.#log.reportKeptSchedules();
   }
 
   #apply(applied: AppliedSettings): void {

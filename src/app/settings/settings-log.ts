@@ -14,6 +14,7 @@ export class SettingsLog {
   /** The leftover values that were named, by setting. */
   readonly #kept = new Map<string, string>();
   #lastProblem = "";
+  #namedSchedules = "";
 
   constructor(node: Node, options: ResolvedAppOptions) {
     this.#node = node;
@@ -23,18 +24,34 @@ export class SettingsLog {
   /** Warns of each disagreement, and of values that apply although no running replica gives them. */
   async report(): Promise<void> {
     const { name: app, logger } = this.#options;
-    const { disagreements = [], settings = [] } = (await settingsHealth(this.#node)) ?? {};
+    const { disagreements = [], settings = [], leftoverSchedules } = (await settingsHealth(this.#node)) ?? {};
     for (const disagreement of disagreements) {
       const { setting, given, winner } = disagreement;
       logger.warn({ event: "app.settingsDiffer", app, setting, given, winner }, describeDisagreement(disagreement));
     }
     this.#warnOfKept(settings);
+    this.#warnOfSchedules(leftoverSchedules);
   }
 
   /** Warns of the values that a replica has left behind. Without an answer of the root, `doctor` still names them. */
   async reportKept(): Promise<void> {
     const health = await settingsHealth(this.#node).catch(() => null);
     if (health !== null) this.#warnOfKept(health.settings);
+  }
+
+  /** As `reportKept`, for schedules. */
+  async reportKeptSchedules(): Promise<void> {
+    const health = await settingsHealth(this.#node).catch(() => null);
+    this.#warnOfSchedules(health?.leftoverSchedules);
+  }
+
+  /** A replica with the option `schedules` has compared the stored ones with its own list. */
+  #warnOfSchedules(leftovers: SettingsHealth["leftoverSchedules"]): void {
+    if (leftovers === undefined || this.#options.schedules !== undefined) return;
+    const { names, count } = leftovers;
+    if (this.#namedSchedules === names.join()) return;
+    this.#namedSchedules = names.join();
+    warnOfUnlistedSchedules(this.#options, names, count);
   }
 
   #warnOfKept(settings: SettingsHealth["settings"]): void {
@@ -68,4 +85,15 @@ export class SettingsLog {
       `this replica cannot give its settings to the root, and keeps trying: ${this.#lastProblem}`,
     );
   }
+}
+
+export function warnOfUnlistedSchedules(
+  { name: app, logger }: Pick<ResolvedAppOptions, "name" | "logger">,
+  names: readonly string[],
+  count: number,
+): void {
+  logger.warn(
+    { event: "app.unlistedSchedules", app, names, count },
+    `${app} does not list these schedules, but they still fire unless paused: ${names.join(", ")}; "fractal-tree schedule remove NAME" removes one`,
+  );
 }

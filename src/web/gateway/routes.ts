@@ -56,7 +56,10 @@ export class Routes implements GatewayContext {
     this.random = core.options.random;
     this.reporter = new Reporter(core.log, node.clock);
     this.kinds = new Map(
-      settings.kinds.map(({ kind, exposure }) => [kind.name, new ServedKind(actors.of(kind), exposure)]),
+      settings.kinds.map(({ kind, exposure }) => [
+        kind.name,
+        new ServedKind(actors.of(kind), exposure, (view) => this.reporter.checkView(kind.name, view)),
+      ]),
     );
     this.#limits = new UserLimits(node.clock, settings);
     this.#stopListening = node.on("node.ended", () => this.close());

@@ -26,11 +26,13 @@ export class ServedKind {
   readonly actors: ActorsOf;
   readonly emits: ReadonlySet<string>;
   readonly #exposure: Exposure;
+  readonly #checkView: (view: WireView) => void;
 
-  constructor(actors: ActorsOf, exposure: Exposure) {
+  constructor(actors: ActorsOf, exposure: Exposure, checkView: (view: WireView) => void) {
     this.actors = actors;
     this.emits = exposure.emits;
     this.#exposure = exposure;
+    this.#checkView = checkView;
   }
 
   async allows({ user }: Visitor, id: string, operation: ActorAccess<unknown>["operation"]): Promise<boolean> {
@@ -63,7 +65,7 @@ export class ServedKind {
   viewFor({ user }: Visitor, view: ActorView): WireView {
     const { context, output } = this.#exposure;
     const { status, tags, revision, createdAtMs, updatedAtMs } = view;
-    return {
+    const shown: WireView = {
       status,
       value: view.value as WireStateValue,
       tags,
@@ -73,6 +75,8 @@ export class ServedKind {
       createdAtMs,
       updatedAtMs,
     };
+    this.#checkView(shown);
+    return shown;
   }
 
   async #validate(event: WireEvent): Promise<WireEvent> {

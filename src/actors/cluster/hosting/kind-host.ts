@@ -26,6 +26,7 @@ import { PostDelivery } from "../posts/post-delivery.js";
 import type { Router } from "../calls/router.js";
 import { ShardKeeper } from "./shard-keeper.js";
 import { WaitingActors } from "./waiting-actors.js";
+import { KindWarnings } from "./kind-warnings.js";
 
 export interface KindHostOptions {
   readonly node: Endpoint;
@@ -64,6 +65,7 @@ export class KindHost {
   readonly #invocations: InvocationHost;
   readonly #posts: PostDelivery;
   readonly #waiting: WaitingActors;
+  readonly #warnings: KindWarnings;
   readonly #removeReadinessCheck: () => void;
   #settle: ((error?: Error) => void) | null = null;
   #lastProblem = "";
@@ -80,6 +82,8 @@ export class KindHost {
     };
     this.#posts = new PostDelivery(router.runtime.core, kind, (text) => this.#incident(text));
     this.#waiting = new WaitingActors(store, router.clock);
+    this.#warnings = new KindWarnings(router.runtime.core, kind, store);
+    this.#warnings.checkVersion();
     this.admitted = new Promise((resolve, reject) => (this.#settle = (error) => (error ? reject(error) : resolve())));
     this.admitted.catch(() => {});
     this.keeper = new ShardKeeper({
@@ -187,6 +191,7 @@ export class KindHost {
         tooNew: (version) => this.keeper.needsVersion(claim.shard, version),
       },
     });
+    void this.#warnings.checkRetention(claim.shard);
     return shard;
   }
 

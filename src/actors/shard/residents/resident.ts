@@ -40,6 +40,7 @@ import {
 } from "../steps/steps.js";
 import { viewOf } from "../views.js";
 import { WallAlarm } from "./wall-alarm.js";
+import { warnOfUnknownChild } from "./unknown-children.js";
 
 /** Only a machine that answers each of its own events with several more comes near this. */
 const INBOX_SIZE_MAX = 1_000_000;
@@ -495,6 +496,7 @@ export class Resident implements StepOwner, Callee {
     if (effect.type === "action") callUser(effect.run, undefined, (thrown) => this.#complain(effect.name, thrown));
     else if (effect.type === "notify") this.#notify(effect);
     else if (effect.type === "emit") this.#emit(effect.event, emitted);
+    else if (effect.type === "unknownChild") warnOfUnknownChild(this.#context, this.id, effect.id);
     else if (effect.type === "send") this.#invocations?.send(effect.serial, effect.event);
     else if (effect.type === "stop") this.#invocations?.stop(effect.serial, "STATE_EXITED");
     else if (this.#isHandoff(effect.spec)) this.#trace(effect.spec, meta);

@@ -1,0 +1,87 @@
+/** What an application does with stored data after a deploy has added or removed an option. */
+import { expect, it } from "vitest";
+import { createMachine } from "xstate";
+import { actorKind, type AppOptions, startApp } from "../../src/app.js";
+import { eventually } from "../support/eventually.js";
+import { findings } from "../support/findings.js";
+import { double, recorder } from "./shop.js";
+import { shopOn } from "./storages.js";
+
+const machine = createMachine({ initial: "open", states: { open: { on: { end: "over" } }, over: { type: "final" } } });
+const order = actorKind("order", machine);
+const schedules = { nightly: { cron: "0 2 * * *", task: double, input: 4 } };
+
+async function deploy(options: AppOptions) {
+  const { logger, warnings } = recorder();
+  const app = await startApp({ ...options, logger });
+  const logged = (name: string) => warnings.filter(({ event }) => event === name);
+  return { app, logged, orders: app.actors.of(order), [Symbol.asyncDispose]: () => app.stop() };
+}
+
+it.each([
+  ["a folder", {}, 0],
+  ["PostgreSQL", {}, 0],
+  ["a folder", { keepAfterDelete: true }, 1],
+] as const)("on %s, after history %o is turned off, a deletion leaves %i entries", async (storage, history, left) => {
+  const shop = await shopOn(storage);
+  const recording = { ...shop, actors: [actorKind("order", machine, { history })] };
+  await using first = await deploy(recording);
+  for (const id of ["deleted", "kept"]) await first.orders.create(id);
+  await first.app.stop();
+  await using second = await deploy({ ...shop, actors: [order] });
+  await second.orders.delete("deleted");
+  await second.app.stop();
+  await using third = await deploy({
+    ...shop,
+    actors: [actorKind("order", machine, { history: { keepAfterDelete: true } })],
+  });
+  expect(await third.orders.history("deleted")).toHaveLength(left);
+  expect(await third.orders.history("kept")).toHaveLength(1);
+});
+
+it.each(["a folder", "PostgreSQL"] as const)(
+  "on %s, warns of actors that finished before doneMs was set",
+  async (storage) => {
+    const shop = await shopOn(storage);
+    await using first = await deploy({ ...shop, actors: [order] });
+    for (const id of ["a", "b", "c"]) await first.orders.create(id);
+    for (const id of ["a", "b"]) await first.orders.send(id, { type: "end" });
+    expect(await first.orders.delete("c")).toBe(true);
+    await first.app.stop();
+    await using second = await deploy({ ...shop, actors: [actorKind("order", machine, { retention: { doneMs: 1 } })] });
+    const message = expect.stringContaining("actor delete order --all --status done --updated-before 2");
+    await eventually(() => expect(second.logged("actors.retentionMissed")).toMatchObject([{ message }]));
+  },
+);
+
+it("does not warn of actors that finished under doneMs, or of a schedule that was declared at run time", async () => {
+  const actors = [actorKind("order", machine, { retention: { doneMs: 3_600_000 } })];
+  const shop = { ...(await shopOn("a folder")), actors };
+  await using first = await deploy(shop);
+  await first.orders.create("a");
+  await first.orders.send("a", { type: "end" });
+  await first.app.schedules.declare("nightly", schedules.nightly);
+  await first.app.stop();
+  await using second = await deploy(shop);
+  await second.orders.get("a");
+  expect(["actors.retentionMissed", "app.unlistedSchedules"].flatMap(second.logged)).toEqual([]);
+});
+
+it("names a schedule that was deleted with the whole option, until it is paused", async () => {
+  const shop = await shopOn("a folder");
+  await (await deploy({ ...shop, schedules })).app.stop();
+  await using next = await deploy(shop);
+  expect(next.logged("app.unlistedSchedules")).toMatchObject([{ names: ["nightly"] }]);
+  expect(JSON.stringify(await findings(next.app.node, "settings"))).toContain("nightly");
+  await next.app.schedules.pause("nightly");
+  expect(JSON.stringify(await findings(next.app.node, "settings"))).not.toContain("nightly");
+});
+
+it("names such a schedule only when the last replica that lists it has gone", async () => {
+  const shop = await shopOn("PostgreSQL");
+  await using old = await deploy({ ...shop, schedules });
+  await using next = await deploy(shop);
+  expect(next.logged("app.unlistedSchedules")).toEqual([]);
+  await old.app.stop();
+  await eventually(() => expect(next.logged("app.unlistedSchedules")).toMatchObject([{ names: ["nightly"] }]));
+});

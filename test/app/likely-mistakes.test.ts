@@ -1,0 +1,64 @@
+/** Code that is accepted but is probably a mistake gets one warning. */
+import { expect, it } from "vitest";
+import { createMachine, sendTo, setup, spawnChild, stopChild } from "xstate";
+import { actorKind, liveKind, sendToRoom, startApp } from "../../src/app.js";
+import { actorGateway, expose } from "../../src/gateway.js";
+import { ignoreStalls } from "../support/stall-free-clock.js";
+import { post } from "../web/gateway/stage.js";
+import { recorder } from "./shop.js";
+
+ignoreStalls();
+
+const SHOP = { name: "shop", storage: "memory" };
+
+it("warns of a version that its release cannot follow", async () => {
+  const { logger, warnings } = recorder();
+  const actors = ["2.0.0", "2.0.0-rc.1"].map((version, place) => actorKind(`k${place}`, createMachine({ version })));
+  await (await startApp({ ...SHOP, logger, actors })).stop();
+  expect(warnings).toMatchObject([{ event: "actors.versionUnordered", kind: "k1" }]);
+});
+
+it("warns of a Set in a view, which reaches the page as an empty object", async () => {
+  const { logger, warnings } = recorder();
+  const cart = actorKind("cart", createMachine({}));
+  await using app = await startApp({ ...SHOP, logger, actors: [cart] });
+  await app.actors.of(cart).create("c");
+  const kinds = [expose(cart, { allow: () => true, context: () => ({ items: [{ sizes: new Set([1]) }] }) })];
+  using gateway = actorGateway(app, { authenticate: () => "ann", kinds });
+  for (let round = 0; round < 2; round++) {
+    const answer = await post(gateway as never, "watch", { actors: [{ kind: "cart", id: "c" }], once: true });
+    expect(await answer.text()).toContain('"sizes":{}');
+  }
+  expect(warnings).toMatchObject([{ event: "gateway.valueLost", kind: "cart" }]);
+});
+
+it("warns of a misspelled kind in sendToRoom, but not of an empty room", async () => {
+  const { logger, warnings } = recorder();
+  const actions = ["guest", "geust"].map((kind) => sendToRoom(kind, "lobby", { type: "said" }));
+  const guest = liveKind("guest", createMachine({ on: { say: { actions: actions as never } } }));
+  await using app = await startApp({ ...SHOP, logger });
+  await using ann = await app.live.of(guest).start("ann");
+  await ann.send({ type: "say" });
+  await ann.send({ type: "say" });
+  await ann.join("lobby");
+  await ann.leave("lobby");
+  expect(warnings).toMatchObject([{ event: "live.unknownKind", kind: "geust" }]);
+});
+
+it("warns of an event to a misspelled child, but not of one to a removed child", async () => {
+  const { logger, warnings } = recorder();
+  const job = createMachine({ initial: "over", states: { over: { type: "final" } } });
+  const machine = setup({ actors: { job } }).createMachine({
+    entry: spawnChild("job", { id: "job-1" }),
+    on: {
+      tell: { actions: sendTo(({ event }) => String(event["to"]), { type: "hello" }) },
+      halt: { actions: stopChild("absent") },
+    },
+  });
+  const batch = actorKind("batch", machine, { finishedChildrenMax: 0 });
+  await using app = await startApp({ ...SHOP, logger, actors: [batch] });
+  await app.actors.of(batch).create("b");
+  await app.actors.of(batch).send("b", { type: "halt" });
+  for (const to of ["job-1", "jbo-1", "jbo-1"]) await app.actors.of(batch).send("b", { type: "tell", to });
+  expect(warnings).toMatchObject([{ event: "actor.unknownChild", kind: "batch", id: "b", child: "jbo-1" }]);
+});
