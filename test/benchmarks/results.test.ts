@@ -63,7 +63,7 @@ function commands(load: number): Result {
 describe("the performance page", () => {
   it("gives a figure with its comparison, command and hardware", () => {
     const page = toReport([commands(0.1)]).replaceAll(/\s+/g, " ");
-    expect(page).toContain("| 20,000/s | | Moleculer: 10,000/s |");
+    expect(page).toContain("| 20,000/s | Moleculer: 10,000/s |");
     expect(page).toContain("`npm run bench -- ARGUMENTS`");
     expect(page).toContain("| 2 × CPU; Node 20.0.0, nats-server 2.9.10 | `commands --runs 1` |");
   });
