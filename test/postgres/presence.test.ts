@@ -50,6 +50,19 @@ it("gives each of the records that are written together the others of its own ki
   expect(names).toEqual([["c"], ["d"], ["a"], ["a"], ["b\0"]]);
 });
 
+it("returns the known records until one comes or goes, and renewals only without them", async () => {
+  const kind = await postgresActors({ pool: admin }).open("known");
+  await kind.announce?.("a", 600_000);
+  const known = await kind.announce?.("own", 600_000);
+  await kind.announce?.("a", 900_000);
+  expect(await kind.announce?.("own", 600_000, known)).toBe(known);
+  expect(await kind.announce?.("own", 600_000)).not.toEqual(known);
+  await kind.announce?.("a", 0);
+  expect(await kind.announce?.("own", 600_000, known)).toEqual([]);
+  await kind.announce?.("b", 600_000);
+  expect(await kind.announce?.("own", 600_000, known)).toMatchObject([{ name: "b" }]);
+});
+
 it("host() rejects on a read-only connection", async () => {
   const readOnly = `${connectionString}&options=${encodeURIComponent("-c default_transaction_read_only=on")}`;
   await expect(hostAt(readOnly)).rejects.toThrow("connect to the primary");

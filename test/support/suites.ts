@@ -4,7 +4,7 @@
 export const SLOW = [
   "test/postgres/task-chunks.test.ts",
   "test/postgres/handler-contract/*.test.ts",
-  "test/postgres/managed/*.test.ts",
+  "test/postgres/{distance,managed}/*.test.ts",
   "test/actors/cluster/{bulk,one-host,sharing}.test.ts",
   "test/actors/handoffs/{enqueue-task,given-up,in-time,log-names-actor,nobody-waits}.test.ts",
   "test/actors/shard/overload.test.ts",

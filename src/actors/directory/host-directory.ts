@@ -9,6 +9,8 @@
  */
 import { type HostEntry, rejectionOf } from "../../../machines/actors/hosts.js";
 import { compareEpochs } from "../../../machines/node/epoch.js";
+import { digestOf } from "../../base/digest.js";
+import { propertyOf } from "../../base/mishaps.js";
 import { decodeEndNotice } from "../../tree/protocol/end-notice.js";
 import { endSubject } from "../../tree/protocol/subjects.js";
 import { Alarm } from "../../base/time/alarm.js";
@@ -69,6 +71,8 @@ class HostDirectory {
   readonly #kinds = new Map<string, Map<string, Registered>>();
   /** When each list of hosts last got its first entry. */
   readonly #listedSinceMs = new WeakMap<object, number>();
+  /** The digest of each list of hosts, until the list changes. */
+  readonly #digests = new WeakMap<object, string>();
   /** The paths to notify at the end of this turn, by kind. */
   readonly #unnotified = new Map<string, Set<string>>();
   readonly #alarm: Alarm;
@@ -89,7 +93,10 @@ class HostDirectory {
     const [, kind = "", operation] = OPERATION.exec(name) ?? [];
     if (operation === "hosts") return this.#listing(kind);
     if (caller === null) throw new InvalidInput("a node between the host and the root is too old to name the caller");
-    if (operation === "register") return this.#register(kind, { ...toHostReport(input), path: caller });
+    if (operation === "register") {
+      const registration = this.#register(kind, { ...toHostReport(input), path: caller });
+      return this.#withoutKnownHosts(kind, registration, propertyOf(input, "knownDigest"));
+    }
     if (this.#kinds.get(kind)?.get(caller)?.entry.boot === input) this.#remove(kind, caller); // HD1
     return undefined;
   }
@@ -111,6 +118,14 @@ class HostDirectory {
     if (former === undefined) return registration;
     const hasDied = deathEvidenceOf(core)?.verdictOn(former.path) !== undefined;
     return { ...registration, formerRoot: { path: former.path, usedMs: hasDied ? entry.leaseMs : former.silentMs } };
+  }
+
+  #withoutKnownHosts(kind: string, registration: Registration, knownDigest: unknown): Registration {
+    const list = this.#kinds.get(kind);
+    if (list === undefined) return registration;
+    const digest = this.#digests.get(list) ?? digestOf(JSON.stringify(registration.hosts));
+    this.#digests.set(list, digest);
+    return { ...registration, digest, hosts: digest === knownDigest ? [] : registration.hosts };
   }
 
   #admit(kind: string, entry: HostEntry, needsRenewal: boolean): void {
@@ -186,6 +201,7 @@ class HostDirectory {
 
   /** Notifies all hosts of a kind but the one that has changed. */
   #notify(kind: string, changed: string): void {
+    this.#digests.delete(this.#kinds.get(kind) ?? {});
     if (this.#unnotified.size === 0) this.#port.core.options.clock.defer(() => this.#flush());
     const paths = this.#unnotified.get(kind) ?? new Set();
     for (const path of this.#kinds.get(kind)?.keys() ?? []) if (path !== changed) paths.add(path);

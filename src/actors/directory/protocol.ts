@@ -11,7 +11,7 @@ export const LIST_KINDS = "ft.actor.kinds";
  * The name of an operation contains the kind, so that `authorize` can decide by it. The root answers these:
  *
  * - `hosts` takes nothing, and returns a `KindListing`.
- * - `register` takes a `HostReport`, and returns a `Registration`.
+ * - `register` takes a `HostReport` with the `knownDigest` of the list that the host has, and returns a `Registration`.
  * - `leave` takes the host's boot id.
  */
 export function actorOperation(kind: string, name: string): string {
@@ -32,7 +32,10 @@ export interface KindListing {
 export interface Registration {
   /** Null if the host is admitted. */
   readonly rejection: HostRejection | null;
+  /** Empty if `digest` is the request's `knownDigest`. */
   readonly hosts: readonly HostEntry[];
+  /** Identifies the list of hosts. A root of 0.5.0 omits it, and always sends the list. */
+  readonly digest?: string;
   /** False if the root had no entry of this host. */
   readonly wasListed: boolean;
   /** For how long the kind has had a listed host without a break, in milliseconds. */

@@ -66,8 +66,10 @@ export interface KindStore {
   /**
    * Writes the record of a host, which expires after `ttlMs`, and returns the kind's other records that have not expired.
    * Rejects if this process cannot write. Only a storage in which a claim takes a shard from a live owner needs it.
+   *
+   * `known` is an earlier result. The storage may return it again if only the records' `untilMs` have changed.
    */
-  announce?(name: string, ttlMs: number): Promise<readonly PresenceRecord[]>;
+  announce?(name: string, ttlMs: number, known?: readonly PresenceRecord[]): Promise<readonly PresenceRecord[]>;
   /**
    * Called before the first claim of a kind with `history`. A storage that has this method stores the `history` of a
    * commit, and its claims have `history`. No host runs such a kind on a storage without it.

@@ -1,6 +1,7 @@
 /** The tables and functions of workflows in PostgreSQL, as a list of migrations. */
 import type { Ledger } from "../../base/postgres/migrations.js";
-import { optionalIndex, type OptionalObject } from "../../base/postgres/optional-objects.js";
+import { optionalIndex } from "../../base/postgres/optional-objects.js";
+import { SURVEY_FUNCTION } from "./postgres-survey-function.js";
 
 /** Rows change often: room beside each for its next version, and a vacuum that comes early. */
 const HOT = "with (fillfactor = 60, autovacuum_vacuum_scale_factor = 0.05, autovacuum_vacuum_cost_limit = 1000)";
@@ -184,9 +185,9 @@ begin
   return won;
 end $$;`;
 
-/** Renews an orchestrator's lease and returns its `Survey`. Every part reads an index, whatever the statistics say. */
-const survey = (s: string, { create, readable } = { create: "create", readable: "" }): string => `
-${create} function ${s}.workflow_survey(me text, me_peer jsonb, lease_ms integer, now_ms bigint, free_max integer)
+/** The survey of releases up to 0.5.0. It serves until `SURVEY_FUNCTION` has replaced it. */
+const survey = (s: string): string => `
+create function ${s}.workflow_survey(me text, me_peer jsonb, lease_ms integer, now_ms bigint, free_max integer)
 returns json language plpgsql set enable_seqscan = off set jit = off set plan_cache_mode = force_generic_plan as $$
 declare
   mine text[] := array(select jsonb_array_elements_text(me_peer->'types'));
@@ -214,11 +215,11 @@ begin
       (select workflow_id as id, owner, null as "nextExecutor" from ${s}.workflow_states
         where owner is not null and owner <> all(alive) limit free_max)
       union all (select workflow_id, owner_2, null from ${s}.workflow_states
-        where owner_2 is not null and owner_2 <> all(alive)${readable} limit free_max)
-      union all (select workflow_id, null, null from ${s}.workflow_states where is_parked and waits_for ?| awaited${readable} limit free_max)
+        where owner_2 is not null and owner_2 <> all(alive) limit free_max)
+      union all (select workflow_id, null, null from ${s}.workflow_states where is_parked and waits_for ?| awaited limit free_max)
       union all (select workflow_id, null, summary->>'nextExecutor' from ${s}.workflow_states
         where owner is null and owner_2 is null and coalesce(queue_ms, due_ms) <= until_ms
-          and (summary->>'dueMs')::bigint <= now_ms and coalesce(summary->>'nextExecutor', '') <> all(elsewhere)${readable}
+          and (summary->>'dueMs')::bigint <= now_ms and coalesce(summary->>'nextExecutor', '') <> all(elsewhere)
         order by coalesce(queue_ms, due_ms) limit free_max)) r),
     'endedChildren', (select coalesce(json_agg(r), '[]') from (
       select workflow_id as id, parent_id as parent, version from ${s}.workflow_states c
@@ -226,22 +227,6 @@ begin
         and coalesce((select coalesce(owner, owner_2) from ${s}.workflow_states where workflow_id = c.parent_id), me) = me
       order by ended_ms limit free_max) r));
 end $$;`;
-
-/**
- * Offers an orchestrator only the runs whose format it reads. One up to 0.5.0 announces no format, and would spend a slot
- * on each run that it fails to load.
- */
-const SURVEY_BY_FORMAT: OptionalObject = {
-  kind: "function",
-  name: "workflow_survey",
-  state: (s) => `case when exists (select from pg_proc where proname = 'workflow_survey'
-    and pronamespace = to_regnamespace('${s}') and strpos(prosrc, 'readsFormat') > 0) then 'present' else 'missing' end`,
-  sql: (s) =>
-    survey(s, {
-      create: "create or replace",
-      readable: " and coalesce((summary->>'format')::integer, 1) <= coalesce((me_peer->>'readsFormat')::integer, 4)",
-    }),
-};
 
 /** By the names that PostgreSQL has chosen for them in releases up to 0.3.0. */
 const QUEUE_INDEXES = {
@@ -255,7 +240,7 @@ const QUEUE_INDEXES = {
 export const WORKFLOW_LEDGER: Ledger = {
   table: "workflow_migrations",
   optional: [
-    SURVEY_BY_FORMAT,
+    SURVEY_FUNCTION,
     ...Object.entries(QUEUE_INDEXES).map(([name, sql]) => optionalIndex(name, "workflow_states", () => sql)),
   ],
   migrations: [

@@ -3,7 +3,6 @@
  * A run's cursor is the generation of the server in which its writer has read or written it (WM2).
  */
 import type { WorkflowName } from "../../../machines/workflows/definition.js";
-import { NEWEST_FORMAT } from "../../../machines/workflows/format.js";
 import { HELD_PREFIX, type Plan, type RunChange, type RunSummary } from "../../../machines/workflows/records.js";
 import { atLeast, delay, knownOptions } from "../../base/option-checks.js";
 import { Database, type DatabaseOptions } from "../../base/postgres/database.js";
@@ -16,6 +15,7 @@ import { transact } from "../../base/postgres/user-transaction.js";
 import { QUIET_POLL_MS } from "../../base/postgres/work-poll.js";
 import { PostgresDefinitions } from "./postgres-definitions.js";
 import { HeldIds } from "./postgres-held-ids.js";
+import { PeerCache, type SurveyAnswer, toPeer } from "./postgres-peers.js";
 import { WORKFLOW_LEDGER } from "./postgres-schema.js";
 import { PostgresSignals, SIGNAL_LEDGER } from "./postgres-signals.js";
 import {
@@ -109,6 +109,7 @@ class StateInPostgres implements PostgresState {
   readonly #writeTimeoutMs: number;
   readonly #definitions: PostgresDefinitions;
   readonly #heldIds: HeldIds;
+  readonly #peers: PeerCache;
   readonly #group = new GroupCommit<Commit, CommitOutcome>({
     lanes: 3,
     shareOf: ({ change }) => (2 + change.steps.length + (change.plan?.definition.steps.length ?? 0) / 10) / ROWS_MAX,
@@ -123,6 +124,7 @@ class StateInPostgres implements PostgresState {
     this.leaseMs = leaseMs;
     this.signals = new PostgresSignals(database);
     this.#heldIds = new HeldIds(database);
+    this.#peers = new PeerCache(leaseMs);
     this.#definitions = new PostgresDefinitions(this.#s, (statement, values) => database.rows(statement, values));
     this.#withWrites = new GroupCommit({
       // Users' slow writes must leave connections for other runs.
@@ -237,12 +239,16 @@ class StateInPostgres implements PostgresState {
     return this.#definitions.markDeployed(workflow);
   }
 
-  async survey(peer: Peer, nowMs: number): Promise<Survey> {
+  survey(peer: Peer, nowMs: number): Promise<Survey> {
+    return this.#peers.survey(peer, (request) => this.#askSurvey(peer.id, request, nowMs));
+  }
+
+  async #askSurvey(id: string, request: string, nowMs: number): Promise<SurveyAnswer | null> {
     const { leaseMs } = this;
     const leases = `${this.#s}.workflow_orchestrators`;
     const probe = this.signals.probe();
     const database = this.#database;
-    const values = [peer.id, JSON.stringify({ ...peer, leaseMs, readsFormat: NEWEST_FORMAT }), leaseMs, nowMs];
+    const values = [id, request, leaseMs, nowMs];
     const isBusy = database.poll.isQuietIn(LOOKAHEAD_MS) ? isBusyAt(this.#s, `$4::bigint + ${LOOKAHEAD_MS}`) : "false";
     const [generation, survey, hasClockGoneBack, signals, hasRuns] = await database.poll.ask<SurveyRow>({
       database,
@@ -251,6 +257,7 @@ class StateInPostgres implements PostgresState {
       values,
       alone: (statement) => database.heartbeat(statement, values),
     });
+    if (survey === null) return null;
     const hasSignals = probe.read(signals);
     const hasWork = hasRuns === true || survey.free.length > 0 || (survey.endedChildren?.length ?? 0) > 0;
     if (hasWork || leaseMs < QUIET_LEASE_MIN_MS) database.poll.stayActive();
@@ -259,8 +266,7 @@ class StateInPostgres implements PostgresState {
         `update ${leases} set alive_until = now() + ${LEASE} where id in (select id from ${leases} where ${OVERLONG} for update skip locked)`,
         [],
       );
-    const peers = [peer, ...survey.peers.map(withoutLease)];
-    return { ...survey, generation, peers, ...(hasSignals && { hasSignals }) };
+    return { ...survey, generation, ...(hasSignals && { hasSignals }) };
   }
 
   nextPoll(signal: AbortSignal): Promise<void> {
@@ -276,13 +282,15 @@ class StateInPostgres implements PostgresState {
     );
   }
 
-  peers(): Promise<readonly Peer[]> {
-    return this.#database.rows<Peer>(
-      `select (peer - 'leaseMs' - 'readsFormat')::text as json from ${this.#s}.workflow_orchestrators where alive_until > now()`,
+  async peers(): Promise<readonly Peer[]> {
+    const stored = await this.#database.rows<Peer>(
+      `select peer::text as json from ${this.#s}.workflow_orchestrators where alive_until > now()`,
     );
+    return stored.map(toPeer);
   }
 
   async leave(peer: string): Promise<void> {
+    this.#peers.forget(peer);
     await this.#database.heartbeat(`delete from ${this.#s}.workflow_orchestrators where id = $1`, [peer]);
   }
 
@@ -353,7 +361,13 @@ class StateInPostgres implements PostgresState {
   }
 }
 
-type SurveyRow = [generation: string, survey: Survey, hasClockGoneBack: boolean, signals: unknown, isBusy: unknown];
+type SurveyRow = [
+  generation: string,
+  survey: SurveyAnswer | null,
+  hasClockGoneBack: boolean,
+  signals: unknown,
+  isBusy: unknown,
+];
 
 /** The survey renews the lease, so a shorter one does not let the poll become quiet. */
 const QUIET_LEASE_MIN_MS = 4 * QUIET_POLL_MS;
@@ -371,10 +385,6 @@ function isBusyAt(s: string, untilMs: string): string {
 const LEASE = "(peer->>'leaseMs')::bigint * interval '1 ms'";
 /** A lease that was renewed while the server's clock was ahead. It would keep the runs of a dead process for that long. */
 const OVERLONG = `alive_until > clock_timestamp() + ${LEASE} + interval '1 s'`;
-
-function withoutLease({ id, types, hasRoom, workflows }: Peer): Peer {
-  return { id, types, hasRoom, ...(workflows !== undefined && { workflows }) };
-}
 
 /** Selects the runs that `versionsOf` lists, if they are still at those versions. */
 const AT_VERSIONS = "workflow_id = any($1) and version = ($2::integer[])[array_position($1, workflow_id)]";

@@ -1,6 +1,7 @@
 /**
  * Reads the store's indexes for an orchestrator: which runs it owns, which need an owner, and which children have ended.
- * While the store does not change and no timer is due, a survey is one small request, however many runs wait.
+ * While the store does not change and no timer is due, a survey is one small request, however many runs and
+ * orchestrators there are.
  */
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { StoreVersion } from "../../../machines/store/requests.js";
@@ -40,6 +41,8 @@ export class StoreSurvey {
   readonly #store: Store;
   readonly #clock: Clock;
   #cached: Cached | null = null;
+  /** Whether the latest survey has found the store unchanged. */
+  #isIdle = false;
 
   constructor(store: Store, clock: Clock) {
     this.#clock = clock;
@@ -47,13 +50,15 @@ export class StoreSurvey {
   }
 
   async read(peer: Peer, nowMs: number): Promise<Survey> {
+    const unchanged = await this.#cachedIfUnchanged(peer, nowMs);
+    if (unchanged !== null) return unchanged;
     const { revision, entries } = await this.#store.list(`${PREFIX}peer/`);
     const listed = entries.map(({ value }) => value as Peer);
     if (!listed.some((each) => isSameData(each, peer)))
       await this.#store.put(`${PREFIX}peer/${peer.id}`, peer, { isLeased: true });
-    const cached = this.#cached;
-    if (cached?.revision === revision && nowMs < cached.nextDueMs && isSameData(cached.peer, peer))
-      return cached.survey;
+    const cached = this.#cachedFor(peer, nowMs);
+    this.#isIdle = cached?.revision === revision;
+    if (cached?.revision === revision) return cached.survey;
     const others = listed.filter(({ id }) => id !== peer.id);
     this.#cached = { ...(await this.#read(peer, others, nowMs)), peer, revision };
     pollAt(this.#clock, this.#cached.nextDueMs);
@@ -62,6 +67,19 @@ export class StoreSurvey {
 
   async peers(): Promise<readonly Peer[]> {
     return (await this.#store.list(`${PREFIX}peer/`)).entries.map(({ value }) => value as Peer);
+  }
+
+  #cachedFor(peer: Peer, nowMs: number): Cached | null {
+    const cached = this.#cached;
+    return cached !== null && nowMs < cached.nextDueMs && isSameData(cached.peer, peer) ? cached : null;
+  }
+
+  /** Learns the store's revision without the list of the others. In a busy store, that would only add a request. */
+  async #cachedIfUnchanged(peer: Peer, nowMs: number): Promise<Survey | null> {
+    const cached = this.#isIdle ? this.#cachedFor(peer, nowMs) : null;
+    if (cached === null || cached.survey.peers.length === 1) return null;
+    const { revision, entries } = await this.#store.list(`${PREFIX}peer/${peer.id}`, { limit: 1 });
+    return revision === cached.revision && isSameData(entries[0]?.value, peer) ? cached.survey : null;
   }
 
   async #read(peer: Peer, others: readonly Peer[], nowMs: number): Promise<Pick<Cached, "survey" | "nextDueMs">> {

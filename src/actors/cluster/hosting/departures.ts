@@ -18,8 +18,13 @@ const WAIT_MS = 500;
 const departed = new WeakMap<KindStore, ReadonlySet<string>>();
 
 /** As `store.announce`, and remembers the departures among the records. */
-export async function announce(store: KindStore, name: string, ttlMs: number): Promise<readonly PresenceRecord[]> {
-  const records = (await store.announce?.(name, ttlMs)) ?? [];
+export async function announce(
+  store: KindStore,
+  name: string,
+  ttlMs: number,
+  known?: readonly PresenceRecord[],
+): Promise<readonly PresenceRecord[]> {
+  const records = (await store.announce?.(name, ttlMs, known)) ?? [];
   departed.set(store, new Set(records.map((record) => record.name).filter((each) => each.startsWith(PREFIX))));
   return records;
 }

@@ -48,6 +48,8 @@ export class Membership {
   #rootEnds: Subscription | null = null;
   /** Hosts that the root has not listed since it last failed to know this one, by path. */
   readonly #assumed = new Map<string, { readonly host: HostEntry; readonly untilMs: number }>();
+  /** The latest list that a root has sent. */
+  #listed: Pick<Registration, "hosts" | "digest"> = { hosts: [] };
   #needsRenewal = true;
   #running: Promise<void> | null = null;
   #isWanted = false;
@@ -112,9 +114,11 @@ export class Membership {
     if (signal.aborted || runtime.core.epoch.length === 0) return;
     const sentAtMs = runtime.core.now();
     try {
-      const answer = await askDirectory<Registration>(runtime, actorOperation(kind, "register"), port.report(), signal);
+      const report = { ...port.report(), knownDigest: this.#listed.digest ?? null };
+      const answer = await askDirectory<Registration>(runtime, actorOperation(kind, "register"), report, signal);
       if (signal.aborted) return;
-      this.#accept(answer);
+      if (answer.digest !== report.knownDigest) this.#listed = answer;
+      this.#accept({ ...answer, hosts: this.#listed.hosts });
       this.listedAtMs = sentAtMs;
       port.answered(answer.rejection);
     } catch (error) {

@@ -59,6 +59,7 @@ export class Presence {
   readonly #intervalMs: number;
   readonly #silenceMs: number;
   #unlisted: ReadonlyMap<string, Unlisted> = new Map();
+  #records: readonly PresenceRecord[] = [];
   #sentAtMs: number | null = null;
   #failures = 0;
   #isStopped = false;
@@ -96,9 +97,12 @@ export class Presence {
     const ttlMs = membership.isListed && this.rival === null ? INTERVALS_PER_TTL * this.#intervalMs : 0; // PR2
     const doOthersWork = health.doOthersWork();
     this.#sentAtMs = core.now();
+    // Only the renewals of a possible rival matter.
+    const mayHaveRival = this.#unlisted.size > 0 || this.#newerUnlisted().length > 0;
+    const known = mayHaveRival ? undefined : this.#records;
     let records: readonly PresenceRecord[];
     try {
-      records = await announce(store, this.#name, ttlMs);
+      records = await announce(store, this.#name, ttlMs, known);
     } catch (error) {
       return this.#failed(textOf(error), doOthersWork);
     } finally {
@@ -107,7 +111,8 @@ export class Presence {
     if (this.#isStopped) return;
     this.#failures = 0;
     health.recovered();
-    this.#review(records);
+    this.#records = records;
+    if (records !== known) this.#review();
   }
 
   #failed(reason: string, doOthersWork: boolean): void {
@@ -116,12 +121,16 @@ export class Presence {
     if (++this.#failures >= FAILURES_MAX) this.#port.health.failed(reason, doOthersWork);
   }
 
-  #review(records: readonly PresenceRecord[]): void {
+  #newerUnlisted(): readonly PresenceRecord[] {
     const { core, membership } = this.#port;
     const known = new Set([core.boot, ...membership.others.map(({ boot }) => boot)]);
-    const newer = records.filter(({ name }) => name > this.#name && !known.has(name.split(" ")[1] ?? "")); // PR1
+    return this.#records.filter(({ name }) => name > this.#name && !known.has(name.split(" ")[1] ?? "")); // PR1
+  }
+
+  #review(): void {
+    const newer = this.#newerUnlisted();
     this.#unlisted = new Map(newer.map((record) => [record.name, this.#sighting(record)]));
-    if (newer.length > 0) membership.renew();
+    if (newer.length > 0) this.#port.membership.renew();
     const [name] = [...this.#unlisted].find(([, unlisted]) => this.#isRival(unlisted)) ?? [];
     const rival = name?.split(" ")[2] ?? null;
     if (rival === this.rival) return;

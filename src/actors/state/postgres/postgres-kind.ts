@@ -88,8 +88,8 @@ export class PostgresKind implements KindStore {
     return this.#register(new PostgresShard(this.#connection, shard, row));
   }
 
-  announce(name: string, ttlMs: number): Promise<readonly PresenceRecord[]> {
-    return this.#options.announcements.add({ kind: this.kind, name, ttlMs });
+  announce(name: string, ttlMs: number, known?: readonly PresenceRecord[]): Promise<readonly PresenceRecord[]> {
+    return this.#options.announcements.add({ kind: this.kind, name, ttlMs, known });
   }
 
   prepareHistory(): Promise<void> {
