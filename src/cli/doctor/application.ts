@@ -13,6 +13,7 @@ import {
 import { checkDatabase, checkTables } from "./database.js";
 import { attempt, type Examination, examineNats } from "./examination.js";
 import { type Finding, judged } from "./finding.js";
+import { checkNotifications, SLOW_NOTIFICATIONS_CURE } from "./notifications.js";
 import { checkRecovery } from "./recovery.js";
 import { checkRuns } from "./runs.js";
 import { checkNode } from "./servers.js";
@@ -30,9 +31,6 @@ export interface AppExamination {
 }
 
 const STORAGE_CURE = "check --storage (or FRACTAL_TREE_STORAGE) and --schema (or FRACTAL_TREE_SCHEMA)";
-
-const NOTIFICATIONS_ARRIVE =
-  "notifications arrive, so PostgreSQL can carry the replicas' messages; other users of NOTIFY in any database of the cluster can slow them down";
 
 export async function* examineApplication(plan: AppExamination): AsyncIterable<Finding> {
   const { storage, natsOf, timeoutMs } = plan;
@@ -75,7 +73,7 @@ async function* examineNotifications(plan: AppExamination, name: string): AsyncI
     return;
   }
   await using transport = opened;
-  yield judged("notify", NOTIFICATIONS_ARRIVE);
+  yield* await attempt("notify", () => withSession(storage, timeoutMs, checkNotifications), SLOW_NOTIFICATIONS_CURE);
   const options = { timeoutMs, deniedSubjects: async () => [], isApplication: true };
   const check = () => checkTree({ ...clientOf(name), transport }, options);
   yield* await attempt("tree", check, silentRootAdvice(false));
