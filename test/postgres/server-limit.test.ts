@@ -4,7 +4,7 @@ import { Pool } from "pg";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { Checkout } from "../../src/base/postgres/checkout.js";
 import { serverLimitOf } from "../../src/base/postgres/server-limit.js";
-import { startShop, welcome } from "../app/shop.js";
+import { startShop, useShop, welcome } from "../app/shop.js";
 import { eventually } from "../support/eventually.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
@@ -41,6 +41,17 @@ it.for(["a URL", "a pool"])("a burst takes turns on the connections of a replica
   expect(lists.flat()).toEqual([]);
   const runs = await Promise.all(Array.from({ length: 40 }, () => app.workflows.of(welcome).run({ name: "Ada" })));
   expect(runs.map(({ output }) => output)).toEqual(runs.map(() => ({ text: "hello Ada" })));
+});
+
+it.for(["a URL", "a pool"])("a later start with %s needs no more connections than the first", async (kind) => {
+  const url = await limitedTo(4);
+  for (const visit of [1, 2]) {
+    const pool = new Pool({ connectionString: url, idleTimeoutMillis: 0 });
+    await using _ = { [Symbol.asyncDispose]: () => pool.end() };
+    await using app = await startShop({ storage: kind === "a URL" ? url : pool });
+    await useShop(app, visit);
+    expect(app.isRoot).toBe(true);
+  }
 });
 
 it("a heartbeat gets the next free connection before work that has waited longer", async () => {

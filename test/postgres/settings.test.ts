@@ -55,8 +55,8 @@ describe("the heartbeat", () => {
     });
     await state.initialize();
     const blocker = await admin.connect();
-    await blocker.query(`begin; lock table ${schema}.workflow_definitions`);
-    const reads = Array.from({ length: 30 }, () => state.definitions("order", "latest"));
+    await blocker.query(`begin; lock table ${schema}.workflow_state_history`);
+    const reads = Array.from({ length: 30 }, () => state.changes("order", { from: 1, to: 1 }));
     await expect
       .poll(async () => (await admin.query("select from pg_locks where not granted")).rowCount)
       .toBeGreaterThan(1);

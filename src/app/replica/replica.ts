@@ -27,6 +27,7 @@ import { workflows } from "../../workflows/workflows.js";
 import type { App } from "../api.js";
 import { Candidacy } from "../succession/candidacy.js";
 import { addChildren } from "./children.js";
+import { defineWorkflows } from "./define-workflows.js";
 import type { Closers } from "../closers.js";
 import { declareSchedules } from "../settings/declared-schedules.js";
 import { LagMonitor } from "../succession/lag-monitor.js";
@@ -267,9 +268,7 @@ export class Replica implements App {
       logger.warn({ event: "app.workflowsDelayed", app, err: toError(error) }, textOf(error));
     const held = this.#life.handlers.hold(this.#cutoff.track(executors));
     const service = workflows(this.node, { onError, ...options, executors: held, ...(state && { state }) });
-    // In order, because two definitions of one name get their versions by it.
-    for (const definition of definitions)
-      await this.#despiteOutage(() => service.define(definition, { signal }), signal);
+    await this.#despiteOutage(() => defineWorkflows(service, definitions, signal), signal);
     if (given !== undefined) schedules(this.node, { workflows: service });
   }
 

@@ -8,6 +8,7 @@ import { setClientTimeout } from "../../base/postgres/client-timeout.js";
 import { POOL_SIZE } from "../../base/postgres/connection-limit.js";
 import { type Address, Connections } from "../../base/postgres/connections.js";
 import { createPool, Database } from "../../base/postgres/database.js";
+import { openEarly } from "../../base/postgres/early-open.js";
 import { isOutage } from "../../base/postgres/errors.js";
 import type { DatabaseIdentity } from "../../base/postgres/identity.js";
 import { keepConnection } from "../../base/postgres/kept-connection.js";
@@ -57,6 +58,14 @@ export async function openPostgres(
   const schemaLog = new SchemaLog(options);
   using _ = reportSchemaTo(pool, schemaLog);
   const database = closers.add(new Database(shared, APP_LEDGER, STATEMENT_TIMEOUT_MS));
+  const onWarning = (err: Error): void => logger.warn({ event: "app.logWarning", app: name, err }, err.message);
+  const workflows = closers.add(postgresState({ ...shared, leaseMs }));
+  const backlog = closers.add(postgresBacklog({ ...options.parts.backlog, ...shared }));
+  const log = closers.add(postgresLog({ ...address, schema, autoMigrate, silenceMs, leaseMs, onWarning }));
+  const actors = closers.add(postgresActors(shared));
+  const hostsActors = (options.actors?.length ?? 0) > 0;
+  // The first part takes the open connection. Its check is the shortest, so the claim finds that connection free.
+  void openEarly(database, [...(hostsActors ? [actors] : []), workflows, backlog, ...(options.canBeRoot ? [log] : [])]);
   const transport = await openTransport(address, { ...options, schema }, closers, signal);
   // The permissions of existing NATS users would deny the subject.
   if (transport instanceof PostgresTransport) shareActivity(database.poll, transport, closers);
@@ -64,8 +73,6 @@ export async function openPostgres(
     if (transport instanceof PostgresTransport) transport.wroteTo(identity);
   };
   const registration = closers.add(new Registration(database, pool, options, onRenewed));
-  const workflows = closers.add(postgresState({ ...shared, leaseMs }));
-  const backlog = closers.add(postgresBacklog({ ...options.parts.backlog, ...shared }));
   const urlSchema = schemaInUrl(urlOf(address)) ?? "public";
   const claim = { name, urlSchema, isExplicit: options.schema !== undefined };
   let claimed: ClaimedSchema | undefined;
@@ -84,11 +91,10 @@ export async function openPostgres(
   );
   logStorage(options, `the schema ${schema} of the database ${databaseName}${atHost(urlOf(address))}`, isNew);
   if (urlSchema !== "public" && !claim.isExplicit) warnOfUrlSchema(options, urlSchema);
-  const onWarning = (err: Error): void => logger.warn({ event: "app.logWarning", app: name, err }, err.message);
   return {
     transport,
-    log: closers.add(postgresLog({ ...address, schema, autoMigrate, silenceMs, leaseMs, onWarning })),
-    actors: closers.add(postgresActors(shared)),
+    log,
+    actors,
     workflows,
     backlog,
     findSuspects: () => registration.suspects.find(),

@@ -189,16 +189,14 @@ export class Registration implements StandbyList, RootVotes {
     );
     const rivals = await queryJson<Rival>(
       session,
-      `select json_build_object('id', id, 'host', host, 'renewedAt', extract(epoch from renewed_at)::text)::text as json
-       from ${s}.replicas where transport <> $1`,
-      [transport],
+      `with rivals as (select * from ${s}.replicas where transport <> $3),
+         own as (insert into ${s}.replicas (id, host, transport, renewed_at, lease, fingerprint)
+           select $1, $2, $3, clock_timestamp(), $4::interval, $5 where not exists (select from rivals)
+           on conflict (id) do nothing)
+       select json_build_object('id', id, 'host', host, 'renewedAt', extract(epoch from renewed_at)::text)::text as json
+       from rivals`,
+      [this.#id, hostname(), transport, `${failoverMs} milliseconds`, processFingerprint()],
     );
-    if (rivals.length === 0)
-      await session.query(
-        `insert into ${s}.replicas (id, host, transport, renewed_at, lease, fingerprint)
-         values ($1, $2, $3, clock_timestamp(), $4::interval, $5) on conflict (id) do nothing`,
-        [this.#id, hostname(), transport, `${failoverMs} milliseconds`, processFingerprint()],
-      );
     await session.query("commit");
     await this.suspects.keepProofs(expired);
     return rivals;

@@ -77,6 +77,7 @@ export class Database {
   readonly #abandoned: AbandonedStatements;
   readonly #pools: { [Name in Lane]?: Promise<SqlPool> } = {};
   #opening: Promise<void> | null = null;
+  #openingEarly: Promise<boolean> | null = null;
   #closing: Promise<void> | null = null;
   #identity: DatabaseIdentity | undefined;
   #identifying: Promise<DatabaseIdentity | undefined> | null = null;
@@ -133,10 +134,21 @@ export class Database {
 
   /** Checks the server and the schema once. After a failure, the next call tries again. */
   open(): Promise<void> {
-    return (this.#opening ??= this.#connected("heartbeat", (session) => this.#check(session)).catch((error) => {
+    return (this.#opening ??= this.#open().catch((error) => {
       this.#opening = null;
       throw error;
     }));
+  }
+
+  /** As `open` if no migration is missing, and resolves with whether it is open. It leaves failures to `open`. */
+  openIfMigrated(): Promise<boolean> {
+    if (this.#opening !== null) return Promise.resolve(this.#isOpen);
+    const check = async (session: Checkout): Promise<boolean> => {
+      if ((await missingMigrations(session, this.schema, this.#ledger)) === 0) await this.#check(session);
+      return this.#isOpen;
+    };
+    this.#openingEarly ??= this.#connected("heartbeat", check, this.#closed.signal).catch(() => false);
+    return this.#openingEarly;
   }
 
   /** As `open`, but on the caller's connection if the schema is up to date: the caller may hold the pool's last one. */
@@ -247,8 +259,15 @@ export class Database {
     if (missing > 0) await this.#migrate(session, ledger);
   }
 
+  async #open(): Promise<void> {
+    if (this.#openingEarly !== null && (await this.#openingEarly)) return;
+    await this.#connected("heartbeat", async (session) => {
+      await this.#update(session, this.#ledger);
+      await this.#check(session);
+    });
+  }
+
   async #check(session: Checkout): Promise<void> {
-    await this.#update(session, this.#ledger);
     // A database that is full or read-only rejects the functions, and still answers their statements.
     if (this.#options.autoMigrate === true) await this.#cached.create(session).catch(ignore);
     else await this.#cached.find(session);

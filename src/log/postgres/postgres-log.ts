@@ -2,6 +2,7 @@
 import { callUser, surface, textOf, warningOf } from "../../base/mishaps.js";
 import { atLeast, callable, delay, knownOptions } from "../../base/option-checks.js";
 import { Database, type DatabaseOptions } from "../../base/postgres/database.js";
+import { withDatabase } from "../../base/postgres/early-open.js";
 import { assertPath } from "../../tree/protocol/path.js";
 import type { Log, OpenLog } from "../log.js";
 import { LogTable } from "./log-table.js";
@@ -57,7 +58,7 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
     await Promise.all(Array.from(opened, (log) => log.close()));
     await database.close();
   };
-  return {
+  const logs: PostgresLog = {
     silenceMs,
     leaseMs: delay("leaseMs", leaseMs),
     recordBytesMax: RECORD_BYTES_MAX,
@@ -74,6 +75,7 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
     close,
     [Symbol.asyncDispose]: close,
   };
+  return withDatabase(logs, database);
 }
 
 function warnerOf(onWarning: (warning: Error) => void): OpenPostgresLogOptions["warn"] {

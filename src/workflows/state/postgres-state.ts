@@ -6,6 +6,7 @@ import type { WorkflowName } from "../../../machines/workflows/definition.js";
 import { HELD_PREFIX, type Plan, type RunChange, type RunSummary } from "../../../machines/workflows/records.js";
 import { atLeast, delay, knownOptions } from "../../base/option-checks.js";
 import { Database, type DatabaseOptions } from "../../base/postgres/database.js";
+import { withDatabase } from "../../base/postgres/early-open.js";
 import { isLockTimeout } from "../../base/postgres/errors.js";
 import { GENERATION } from "../../base/postgres/generation.js";
 import { GroupCommit } from "../../base/async/group-commit.js";
@@ -89,7 +90,8 @@ export function postgresState(options: PostgresStateOptions = {}): PostgresState
   const leaseMs = Math.ceil(delay("leaseMs", options.leaseMs ?? 10_000));
   atLeast("leaseMs", leaseMs, "what a few statements take", 100);
   const writeTimeoutMs = Math.ceil(delay("writeTimeoutMs", options.writeTimeoutMs ?? 20_000));
-  return new StateInPostgres(new Database(options, WORKFLOW_LEDGER, writeTimeoutMs), { leaseMs, writeTimeoutMs });
+  const database = new Database(options, WORKFLOW_LEDGER, writeTimeoutMs);
+  return withDatabase(new StateInPostgres(database, { leaseMs, writeTimeoutMs }), database);
 }
 
 /** Rows of one statement, unless a single commit has more: a small run does not wait for a wide one. */

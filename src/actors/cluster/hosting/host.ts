@@ -125,8 +125,10 @@ export class Hosts {
           await checkHandoffServices(node, kinds, { isStarted: runtime.isStarted, signal });
           why = "its storage does not answer";
           const stores = await Promise.all(names.map((name) => state.open(name, { clock, random, signal })));
-          await Promise.all(stores.map((store) => proveWritable(store, signal)));
-          for (const [place, kind] of kinds.entries()) await prepareHistory(kind, stores[place] as KindStore);
+          await Promise.all([
+            ...stores.map((store) => proveWritable(store, signal)),
+            ...kinds.map((kind, place) => prepareHistory(kind, stores[place] as KindStore)),
+          ]);
           signal.throwIfAborted();
           for (const [place, kind] of kinds.entries()) {
             const [store, router] = [stores[place] as KindStore, this.#port.routerOf(kind.name)];

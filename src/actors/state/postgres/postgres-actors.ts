@@ -2,6 +2,7 @@
 import { withDeadline } from "../../../base/async/deadline.js";
 import { delay, knownOptions, positiveInteger } from "../../../base/option-checks.js";
 import { Database, type DatabaseOptions } from "../../../base/postgres/database.js";
+import { withDatabase } from "../../../base/postgres/early-open.js";
 import { GroupCommit } from "../../../base/async/group-commit.js";
 import { assertToken } from "../../../tree/protocol/path.js";
 import { randomId } from "../../../base/time/clock.js";
@@ -12,6 +13,7 @@ import { ClaimStatements } from "./claim-statements.js";
 import { HISTORY_LEDGER } from "./history-schema.js";
 import { prepareHistory } from "./history.js";
 import { INBOX_LEDGER } from "./inbox-schema.js";
+import { KindRecords } from "./kind-records.js";
 import { PostWriter } from "./post-writer.js";
 import { PostgresKind } from "./postgres-kind.js";
 import { announce, type Announcement } from "./presence.js";
@@ -31,11 +33,6 @@ export interface PostgresActorsOptions extends DatabaseOptions {
 export interface PostgresActorState extends ActorState {
   /** Creates or updates the tables. For deployments that set `autoMigrate: false`. @throws StateManagerError */
   migrate(): Promise<void>;
-}
-
-interface KindRow {
-  readonly shards: number;
-  readonly identity: string;
 }
 
 const OPTIONS = [
@@ -79,6 +76,9 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
     shareOf: () => 1 / ANNOUNCEMENTS_MAX,
     write: (group) => announce(sql, group),
   });
+  const kinds = new KindRecords(sql);
+  /** Kinds that are hosted together share one check. */
+  let preparingHistory: Promise<void> | null = null;
   const claims = new Set<ShardStore>();
   const sqlOf = (generation: string): ClaimStatements =>
     new ClaimStatements(database, statementTimeoutMs, generation, () => {
@@ -92,26 +92,28 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
   const open = async (kind: string, given: OpenKindOptions = {}): Promise<KindStore> => {
     assertToken("kind", kind);
     const { shards: wanted = shards, clock = realClock, random = Math.random, ...wait } = given;
-    const proposed = { shards: shardCount(wanted), identity: randomId(random, 20) };
+    const proposed = { kind, shards: shardCount(wanted), identity: randomId(random, 20) };
     const what = `the opening of the kind ${kind} in PostgreSQL`;
-    const row = await withDeadline(wait, { clock, what }, () => recordKind(sql, kind, proposed));
+    const row = await withDeadline(wait, { clock, what }, () => kinds.record(proposed));
     return new PostgresKind({
       ...row,
       sql,
       checksOf,
       announcements,
-      kind,
       lanes,
       clock,
       claims,
-      prepareHistory: () => prepareHistory(database),
+      prepareHistory: () => {
+        preparingHistory ??= prepareHistory(database).finally(() => (preparingHistory = null));
+        return preparingHistory;
+      },
     });
   };
   const has = (kind: string, { clock = realClock, ...wait }: OpenKindOptions = {}): Promise<boolean> =>
     withDeadline(
       wait,
       { clock, what: `the lookup of the kind ${kind} in PostgreSQL` },
-      async () => (await database.hasTables()) && (await readKind(sql, kind)) !== undefined,
+      async () => (await database.hasTables()) && (await kinds.read(kind)) !== undefined,
     );
   const close = async (): Promise<void> => {
     for (const claim of claims) void claim.release();
@@ -121,24 +123,14 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
     for (const ledger of [LEDGER, HISTORY_LEDGER, INBOX_LEDGER]) await database.migrate(ledger);
   };
   const posts = new PostWriter(database);
-  return { engine: "postgres", open, has, post: posts.write.bind(posts), migrate, close, [Symbol.asyncDispose]: close };
-}
-
-const KIND_JSON = "json_build_object('shards', shards, 'identity', identity)::text as json";
-
-async function readKind(sql: Statements, kind: string): Promise<KindRow | undefined> {
-  const [row] = await sql.rows<KindRow>(`select ${KIND_JSON} from ${sql.schema}.actor_kinds where kind = $1`, [kind]);
-  return row;
-}
-
-/** Reads first, so that a user who may only read can open a kind that exists (AST4). */
-async function recordKind(sql: Statements, kind: string, { shards, identity }: KindRow): Promise<KindRow> {
-  const recorded = await readKind(sql, kind);
-  if (recorded !== undefined) return recorded;
-  const [row] = await sql.rows<KindRow>(
-    `insert into ${sql.schema}.actor_kinds (kind, shards, identity) values ($1, $2, $3)
-     on conflict (kind) do update set kind = excluded.kind returning ${KIND_JSON}`,
-    [kind, shards, identity],
-  );
-  return row as KindRow;
+  const state: PostgresActorState = {
+    engine: "postgres",
+    open,
+    has,
+    post: posts.write.bind(posts),
+    migrate,
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+  return withDatabase(state, database);
 }

@@ -20,19 +20,31 @@ export async function probeListen(connections: Connections): Promise<void> {
 }
 
 /** Sends one notification between two new connections. @throws StateManagerError */
-export function notificationArrives(from: Connections, to: Connections): Promise<boolean> {
+export async function notificationArrives(from: Connections, to: Connections): Promise<boolean> {
   const channel = `ft_probe_${randomId(Math.random, 16)}`;
-  return withConnection(to, async (listener) => {
-    const arrival = new AbortController();
-    listener.connection.on("notification" as "error", () => arrival.abort());
-    await listener.query(`listen ${channel}`);
-    // A pooler hands a connection its own notification, so another one must send it.
-    await withConnection(from, (sender) => sender.query(`notify ${channel}`));
-    await sleep(realClock, WAIT_MS, arrival.signal);
-    // A slow server sends the notification before this answer, and a broken connection fails as an outage.
-    if (!arrival.signal.aborted) await listener.query("select");
-    return arrival.signal.aborted;
-  });
+  // A pooler hands a connection its own notification, so another one must send it. Both log in at once.
+  const sender = from.open(SILENCE_MS);
+  const opened = sender.catch(() => null);
+  const send = (): Promise<unknown> =>
+    sender
+      .then((checkout) => checkout.query(`notify ${channel}`))
+      .catch((error: unknown) => Promise.reject(from.explain(error)));
+  try {
+    return await withConnection(to, (listener) => receives(listener, channel, send));
+  } finally {
+    (await opened)?.release(true);
+  }
+}
+
+async function receives(listener: Checkout, channel: string, send: () => Promise<unknown>): Promise<boolean> {
+  const arrival = new AbortController();
+  listener.connection.on("notification" as "error", () => arrival.abort());
+  await listener.query(`listen ${channel}`);
+  await send();
+  await sleep(realClock, WAIT_MS, arrival.signal);
+  // A slow server sends the notification before this answer, and a broken connection fails as an outage.
+  if (!arrival.signal.aborted) await listener.query("select");
+  return arrival.signal.aborted;
 }
 
 /** Lends `work` a connection, and closes it afterwards. @throws StateManagerError */
