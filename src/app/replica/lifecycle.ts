@@ -35,6 +35,8 @@ export interface LifecycleSteps {
   /** Is a candidate for the root, or the root, until the signal aborts. Never rejects. */
   standForRoot(signal: AbortSignal): Promise<void>;
   join(signal: AbortSignal): Promise<void>;
+  /** Warns of stored settings and schedules that differ from this replica's. No other step waits for it. */
+  reportSettings(signal: AbortSignal): Promise<unknown>;
   hostActors(signal: AbortSignal): Promise<unknown>;
   /** Calls the option `children`, and starts what it returns. Null unless that option is a function. */
   readonly addChildren: ((observer: StartObserver) => void) | null;
@@ -120,11 +122,12 @@ export class Lifecycle implements ReplicaLife {
     this.#standing = this.#steps.standForRoot(this.resigned);
     await this.#steps.join(signal);
     this.#enter("starting");
+    const reported = this.#steps.reportSettings(signal);
     const hosted = this.#steps.hostActors(signal);
     const children = this.#startChildren(hosted, signal);
     // Tasks that were claimed earlier would wait at the gate, while their time limits run.
     const working = Promise.race([children, this.handlers.opened]).then(() => this.#steps.takeTasks(signal));
-    await Promise.all([hosted, children, working]);
+    await Promise.all([reported, hosted, children, working]);
     // A stop has cut the children's start short, so the work at the gates is left to other replicas.
     if (this.#hasReached("stopping")) return;
     this.#hasStarted = true;

@@ -29,7 +29,7 @@ import { Candidacy } from "../succession/candidacy.js";
 import { addChildren } from "./children.js";
 import { defineWorkflows } from "./define-workflows.js";
 import type { Closers } from "../closers.js";
-import { declareSchedules } from "../settings/declared-schedules.js";
+import { declareSchedules, reportUnlistedSchedules } from "../settings/declared-schedules.js";
 import { LagMonitor } from "../succession/lag-monitor.js";
 import { Lifecycle, type LifecycleSteps } from "./lifecycle.js";
 import { createCandidate, createMember, memberOptionsOf } from "./nodes.js";
@@ -191,6 +191,7 @@ export class Replica implements App {
     return {
       standForRoot: (signal) => this.#standForRoot(signal),
       join: (signal) => this.#join(signal),
+      reportSettings: (signal) => this.#reportSettings(signal),
       hostActors: (signal) => this.#despiteOutage(() => this.#hostActors(signal), signal),
       addChildren: typeof children === "function" ? (observer) => this.#addChildren(children, observer) : null,
       takeTasks: (signal) => this.#despiteOutage(() => this.#work(signal), signal),
@@ -206,7 +207,11 @@ export class Replica implements App {
     await this.#settings.join(signal);
     await this.#runWorkflows(signal);
     await this.#despiteOutage(() => declareSchedules(this.node, this.#settings, this.#options, signal), signal);
-    await this.#settings.report(signal);
+  }
+
+  #reportSettings(signal: AbortSignal): Promise<unknown> {
+    const unlisted = this.#despiteOutage(() => reportUnlistedSchedules(this.node, this.#options, signal), signal);
+    return Promise.all([unlisted, this.#settings.report(signal)]);
   }
 
   #addChildren(childrenOf: ChildrenOfApp, observer: StartObserver): void {

@@ -13,13 +13,21 @@ const NAMED_MAX = 10;
 export async function declareSchedules(
   node: Node,
   settings: ReplicaSettings,
-  { name: app, schedules, logger }: ResolvedAppOptions,
+  { schedules }: ResolvedAppOptions,
   signal: AbortSignal,
 ): Promise<void> {
   if (schedules === undefined) return;
   const prepare = ([name, options]: [string, ScheduleOptions]) => declarationOf(node, name, options, signal);
   const declarations = await unlessAborted(Promise.all(Object.entries(schedules).map(prepare)), signal);
   await Promise.all(declarations.map((declaration) => settings.declare(declaration, signal)));
+}
+
+export async function reportUnlistedSchedules(
+  node: Node,
+  { name: app, schedules, logger }: ResolvedAppOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  if (schedules === undefined) return;
   const stored = await schedulesOf(node).list({ limit: LISTED_MAX, nextTimes: 1, signal });
   const unlisted = stored.map(({ name }) => name).filter((name) => !Object.hasOwn(schedules, name));
   if (unlisted.length === 0) return;

@@ -1,5 +1,5 @@
 /** The round trips of a start do not depend on how much the application declares. */
-import { beforeAll, expect, it } from "vitest";
+import { beforeAll, expect, it, vi } from "vitest";
 import { Relay } from "../../../benchmarks/app/relay.js";
 import { postgresActors } from "../../../src/actors.js";
 import { actorKind, type AppOptions, startApp } from "../../../src/app.js";
@@ -52,6 +52,12 @@ it("a later start takes at most 40 round trips", async () => {
   const startMs = performance.now();
   await using _ = await startApp({ ...options, storage: relay.connectionString, startTimeoutMs: 120_000 });
   expect((performance.now() - startMs) / ROUND_TRIP_MS).toBeLessThanOrEqual(40);
+});
+
+it("a replica with a dozen of everything starts and stops without a process warning", async () => {
+  using emitWarning = vi.spyOn(process, "emitWarning");
+  await (await startApp(application("quiet", 12))).stop();
+  expect(emitWarning).not.toHaveBeenCalled();
 });
 
 it("definitions of one name get their versions in the order of the list", async () => {

@@ -27,6 +27,7 @@ import {
 import { floorsToReport, placeShards, wantsShards } from "../../../../machines/actors/placement.js";
 import { compareVersions } from "../../../../machines/actors/versions.js";
 import { exponentialDelayMs } from "../../../../machines/state/exponential-delay.js";
+import { onAbort } from "../../../base/shared-listeners.js";
 import { coalesced } from "../../../base/time/turns.js";
 import type { ReplicaLife } from "../../../tree/node/core/replica-life.js";
 import type { ShardEnd } from "../../shard/ports.js";
@@ -190,13 +191,13 @@ export class ShardKeeper {
     this.#forgetConfirmation?.();
     const slots = [...this.slots.values()];
     const abort = (): void => slots.forEach((slot) => slot.abort("its host has stopped"));
-    signal?.addEventListener("abort", abort, { once: true });
+    const unsubscribe = signal && onAbort(signal, abort);
     // A node that was fenced or has failed may have a successor already.
     if (this.#port.runtime.core.isOver || signal?.aborted === true) abort();
     for (const slot of slots) slot.close();
     const left = this.#port.runtime.core.isOver ? this.membership.leave() : null;
     await Promise.all(slots.map(({ ended }) => ended));
-    signal?.removeEventListener("abort", abort);
+    unsubscribe?.();
     const { core } = this.#port.runtime;
     const recorded =
       this.#hasLostShard && core.isLeaving && !core.isOver ? recordDeparture(this.#port.store, core) : null;
