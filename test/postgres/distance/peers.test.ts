@@ -6,6 +6,7 @@ import { directoryOf } from "../../../src/actors/directory/host-directory.js";
 import { actors, postgresActors } from "../../../src/actors.js";
 import { stores } from "../../../src/coordination/store/store.js";
 import { createNode, memoryLog, memoryTransport } from "../../../src/index.js";
+import { postgresTransport } from "../../../src/postgres.js";
 import { hosting } from "../../../src/services.js";
 import { WORKFLOW_LEDGER } from "../../../src/workflows/state/postgres-schema.js";
 import { postgresState } from "../../../src/workflows/state/postgres-state.js";
@@ -97,11 +98,12 @@ it("a survey of an unchanged store reads no other peer", async () => {
 });
 
 it("idle hosts get no list from the root or the database, and one takes over when the other leaves", async () => {
-  const transport = memoryTransport();
   const { pool, values } = countedPool(server.connectionString);
   const start = async (path: string) => {
+    // A host that shares the root's transport would not renew its entry.
+    const transport = await postgresTransport({ connectionString: server.connectionString, tree: "shop" });
     const node = createNode({ path, transport, ...(path === "shop" && hosting(memoryLog())) });
-    onTestFinished(() => node.stop());
+    onTestFinished(() => node.stop().then(() => transport.close()));
     await node.start();
     return node;
   };
