@@ -43,7 +43,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "app",
         method:
-          'Two replicas create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes. CPU time for tasks and for idle replicas includes PostgreSQL\'s. The replicas call `create` for each task. A peer gets up to 1,000 jobs in one call, or "per job" one call for each. Only Graphile Worker deletes finished jobs. "One at a time" means a task every 50 ms. For bulk tasks and 10 kB inputs, the replicas have 100 slots and a prefetch of 400, pg-boss fetches batches of 1,000, and Graphile Worker has a local queue of 500. Its table then has no autovacuum, because statistics of the empty table slow its batches. In the other rows, Graphile Worker fetches single jobs, and its concurrency equals the slots. During the deploy, three replicas make 116 calls a second. All replicas share the same cores, so more replicas add no capacity. The benchmark takes about twenty minutes.',
+          'Two replicas create and run the work, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes. CPU time for tasks and for idle replicas includes PostgreSQL\'s. The replicas call `create` for each task. A peer gets up to 1,000 jobs in one call, or "per job" one call for each. Only Graphile Worker deletes finished jobs. "One at a time" means a task every 50 ms. For bulk tasks and 10 kB inputs, the replicas have 100 slots and a prefetch of 400, pg-boss fetches batches of 1,000, and Graphile Worker has a local queue of 500. Its table then has no autovacuum, because statistics of the empty table slow its batches. In the other rows, Graphile Worker fetches single jobs, and its concurrency equals the slots. During the deploy, three replicas make 116 calls a second. More replicas add no cores. It takes twenty minutes.',
         figures: [
           ofStartApp("Workflow steps, 2 replicas", "workflow steps", { DBOS: "DBOS" }),
           ofStartApp("Tasks enqueued in bulk and completed, 2 replicas", "tasks in bulk", {
@@ -178,7 +178,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "backlog",
         method:
-          "One replica enqueues empty tasks and then runs them, so they pass through the backlog in PostgreSQL. CPU time is that of Node and PostgreSQL together. The large backlog has a million tasks, or ten million with `--long`, and the small one 100,000. The benchmark takes about eight minutes.",
+          "One replica enqueues empty tasks and then runs them, so they pass through the backlog in PostgreSQL. CPU time is that of Node and PostgreSQL together. The large backlog has a million tasks, or ten million with `--long`, and the small one 100,000. It takes eight minutes.",
         figures: [
           [
             "CPU time to enqueue and run a task",
@@ -202,14 +202,9 @@ export const TOPICS: readonly Topic[] = [
           ["Longest wait of a second tenant's task behind that backlog", "second tenant, wait, worst"],
         ],
       },
-    ],
-  },
-  {
-    title: "A distant database",
-    benchmarks: [
       {
         name: "distance",
-        method: "A proxy delays the servers. Multiply the trips by your round-trip time.",
+        method: "A proxy delays PostgreSQL and NATS. Multiply the trips by your round-trip time.",
         figures: [
           ofDistance("Event to another replica", "event", "minimum"),
           ofDistance("Ten workflow steps", "steps", "minimum", "DBOS"),
@@ -222,7 +217,9 @@ export const TOPICS: readonly Topic[] = [
           [
             "Read by each of 2 idle replicas",
             "PostgreSQL, 2 idle, bytes read each",
-            Object.fromEntries([4, 8, 16].map((count) => [`of ${count}`, `PostgreSQL, ${count} idle, bytes read each`])),
+            Object.fromEntries(
+              [4, 8, 16].map((count) => [`of ${count}`, `PostgreSQL, ${count} idle, bytes read each`]),
+            ),
           ],
         ],
       },
@@ -417,7 +414,7 @@ export const TOPICS: readonly Topic[] = [
     ],
   },
   {
-    title: "Failure detection and recovery",
+    title: "Failure detection and large trees",
     benchmarks: [
       {
         name: "detection",
@@ -488,11 +485,6 @@ export const TOPICS: readonly Topic[] = [
           ["CPU for 10,000 idle connections", "adaptive, quiet links, CPU per 10,000"],
         ],
       },
-    ],
-  },
-  {
-    title: "Large trees",
-    benchmarks: [
       {
         name: "nodes",
         method:
