@@ -236,3 +236,27 @@ it("cancels in bulk a task that leaves the root for its retry meanwhile", async 
   await clock.runUntil(() => left !== undefined, { withinMs: 30_000 });
   expect(left).toMatchObject({ answer: { stats: { backlog: 0, tasks: { delayed: 0 } } } });
 });
+
+it("cancels a committed task while the inbox still has the row of a deleted one with its id", async () => {
+  const clock = new SimulatedClock();
+  const random = seededRandom(1);
+  const table = new SimulatedTable(clock, random);
+  table.isCalm = true;
+  const roots = new Roots({ clock, random, table, told: () => {}, breaks: (what) => expect.fail(what) });
+  const write = table.write.bind(table);
+  const answers: unknown[] = [];
+  const play = async (): Promise<void> => {
+    await roots.begin();
+    await sleep(clock, 1_000);
+    vi.spyOn(table, "write").mockImplementation((...change) => sleep(clock, 2_000).then(() => write(...change)));
+    for (let round = 0; round < 2; round++) {
+      table.insert({ id: "reminder", task: ["mail", null, null, NO_CREATOR, NOT_CREATED, null] })();
+      answers.push(await roots.send({ type: "task.cancel", id: "reminder", reason: "" }));
+      await roots.send({ type: "task.delete", task: "reminder", id: "" });
+    }
+  };
+  void play();
+  await clock.runUntil(() => answers.length === 2, { withinMs: 30_000 });
+  const cancelled = { answer: { type: "task.cancelled" } };
+  expect(answers).toMatchObject([cancelled, cancelled]);
+});

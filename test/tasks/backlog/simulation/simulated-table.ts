@@ -127,7 +127,8 @@ export class SimulatedTable implements BacklogTable {
     const isWanted = ({ id, task }: StoredRow): boolean =>
       ids.includes(id) || keys.includes(task?.[1]?.idempotencyKey ?? "");
     return this.#run(() => [
-      ...[...this.rows, ...(scope === "all" ? this.inbox : [])].filter(isWanted),
+      ...this.rows.filter(isWanted),
+      ...(scope === "all" ? firstOfEach(this.inbox.filter(isWanted), ids, keys) : []),
       ...findEnded(this.records, ids, keys),
     ]);
   }
@@ -205,4 +206,14 @@ export class SimulatedTable implements BacklogTable {
 
 function byNumber(one: StoredRow, other: StoredRow): number {
   return one.number - other.number;
+}
+
+/** PostgreSQL finds only the first of the inbox's rows with one id or key. */
+function firstOfEach(rows: readonly StoredRow[], ids: readonly string[], keys: readonly string[]): StoredRow[] {
+  const sorted = rows.toSorted((one, other) => one.number - other.number);
+  const firsts = new Set([
+    ...ids.map((id) => sorted.find((row) => row.id === id)),
+    ...keys.map((key) => sorted.find(({ task }) => task?.[1]?.idempotencyKey === key)),
+  ]);
+  return sorted.filter((row) => firsts.has(row));
 }
