@@ -62,8 +62,8 @@ async function runObserved<Result>(scope: Scope, start: () => Promise<Result>): 
 }
 
 /** Runs code that a start may depend on, such as the handler of a task that it awaits. */
-export function runForStart<Result>(observer: StartObserver, code: () => Result): Result {
-  return observers.has(observer) ? startScopes.run({ observer }, code) : code();
+export function runForStart<Result>(observer: StartObserver, code: () => Result, reportsTo = observer): Result {
+  return observers.has(observer) ? startScopes.run({ observer: reportsTo }, code) : code();
 }
 
 /** Returns the observer of the start that the caller is part of, if any. */

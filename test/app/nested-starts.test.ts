@@ -1,11 +1,13 @@
 /** A nested child's start awaits what an invocation opens, which the replica cannot see. */
+import { EventEmitter, once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { createMachine, fromCallback } from "xstate";
+import { createMachine, fromCallback, fromPromise } from "xstate";
 import { actorKind, type App, type AppOptions, startApp } from "../../src/app.js";
+import { currentStart } from "../../src/base/start-observer.js";
 import { createNode, type NodeFactory } from "../../src/index.js";
 import { recorder } from "./shop.js";
 
@@ -62,3 +64,35 @@ it.each([
   expect(app.node.whichChildren()).toMatchObject(STARTED);
   expect(warnings).toEqual([]);
 });
+
+it.each(["at once", "after a call to an actor", "after the start"])(
+  "fails no invocation that needs a nested child which awaits a shared promise, and throws %s",
+  async (when) => {
+    let render = (): Promise<void> => new Promise(() => {});
+    const invoke = { src: fromPromise(() => render()), onDone: "sent", onError: "failed" };
+    const states = { rendering: { invoke }, sent: {}, failed: {} };
+    const invoice = actorKind("invoice", createMachine({ initial: "rendering", states }), { finishTimeoutMs: 0 });
+    const { start, warnings } = await withTunnel();
+    const earlier = await start({ actors: [invoice] });
+    await earlier.actors.of(invoice).create("first");
+    await earlier.stop();
+    warnings.length = 0;
+    const events = new EventEmitter();
+    let isReady = false;
+    const fonts = once(events, "tried")
+      .then(() => sleep(100))
+      .then(() => (isReady = true));
+    render = async () => {
+      if (isReady) return;
+      events.emit("tried");
+      if (when === "after a call to an actor") currentStart()?.callsActor();
+      if (when === "after the start") await once(events, "started").then(() => sleep(50));
+      throw new Error("the renderer does not run");
+    };
+    await using app = await start({ actors: [invoice], children: [{ id: "pdf", start: nested(1, () => fonts) }] });
+    events.emit("started");
+    const ended = await app.actors.of(invoice).until("first", ({ value }) => value !== "rendering");
+    expect(ended.value).toBe("sent");
+    expect(warnings).toEqual([]);
+  },
+);

@@ -17,7 +17,8 @@
  * AZ6. A start can also depend on an invocation unnoticed, such as through another process. So if invocations wait when
  *      a start reaches its time limit, they run, and the time of each unfinished start counts from then.
  * AZ7. Release 0.4.0 held no invocations back. So below children that are given as a list, which was its only form,
- *      invocations also run once all unfinished starts are idle.
+ *      invocations also run once all unfinished starts are idle. Such a start may await something else, so they run on
+ *      trial: one that fails runs again when the gate opens, and its actor sees only that outcome.
  */
 import { observeStarts, type StartObserver } from "../../base/start-observer.js";
 import { REPLICA_PHASES, type ReplicaLife, type ReplicaPhase } from "../../tree/node/core/replica-life.js";
@@ -72,7 +73,7 @@ export class Lifecycle implements ReplicaLife {
     this.#member = member;
     this.#steps = steps;
     const isWatched = steps.addChildren === null && member.clock === steadyClock(realClock); // AZ7
-    this.#blockedStarts = isWatched ? new BlockedStarts(member.clock, () => this.releaseInvocations()) : null;
+    this.#blockedStarts = isWatched ? new BlockedStarts(member.clock, () => this.#tryInvocations()) : null;
     // AZ5
     this.#observer = {
       path: member.path,
@@ -153,6 +154,10 @@ export class Lifecycle implements ReplicaLife {
     await untilChildrenStarted(this.#member, signal);
     // The member is DEGRADED until its critical children run.
     if (this.#member.state !== "SYNCHRONIZED") await this.#member.until("SYNCHRONIZED", { signal });
+  }
+
+  #tryInvocations(): void {
+    if (!this.#hasReached("stopping")) this.invocations.beginTrial(); // AZ7
   }
 
   #releaseForOverdueStart(): number | null {
