@@ -55,7 +55,7 @@ it("a new root serves every replica while the former one is cut off from its log
 
   proxy.resume();
   await former.store.put("open", 2);
-  expect([former.isRoot, next.isRoot]).toEqual([false, true]);
+  await expect.poll(() => [former.isRoot, next.isRoot]).toEqual([false, true]);
   await next.stop();
   expect(await former.store.get("open")).toMatchObject({ value: 2 });
 });
