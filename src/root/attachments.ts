@@ -1,8 +1,8 @@
 /**
  * Attaches the inputs and results that the log leaves out to one outgoing message, which saves its client a read.
  *
- * AT1. A message gets at most as many bytes as its client has offered, which is the size of its flow window. The client
- *      reads the values that did not fit.
+ * AT1. A message gets at most as many bytes as its client has offered, which is the size of its flow window. Answers in
+ *      flight share that offer. The client reads the values that did not fit.
  * AT2. A message that has failed is repeated without attachments, so they never keep a task from its worker.
  */
 import type { Told } from "../../machines/leases/lease-tables.js";

@@ -299,8 +299,9 @@ export class Host {
         const outcomes = await Promise.all(decided);
         const gone = outcomes.find((each) => each.status === "gone");
         if (gone !== undefined) return gone;
-        const { proposals, attachedBytesMax = 0 } = proposed;
-        return { status: "decided", outcomes: attachToOutcomes(outcomes as Outcome[], proposals, attachedBytesMax) };
+        const { proposals, attachedBytesMax = 0, sharedBy = 1 } = proposed;
+        const bytesMax = attachedBytesMax / sharedBy; // AT1
+        return { status: "decided", outcomes: attachToOutcomes(outcomes as Outcome[], proposals, bytesMax) };
       }),
     ask: (read, { caller }) => this.#ifServing(() => this.#read(read, caller)),
     status: () => this.#status(),

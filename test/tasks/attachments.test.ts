@@ -2,11 +2,12 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { omittedFrom } from "../../machines/tasks/omitted-values.js";
 import { Reads } from "../../src/coordination/client/reads.js";
-import type { Node } from "../../src/index.js";
+import { createNode, type Node } from "../../src/index.js";
 import { type RunningTask, tasks } from "../../src/services.js";
 import { encodePayload } from "../../src/tree/protocol/payload.js";
 import { ENGINES } from "../coordination/engines.js";
 import { hostedTree } from "../coordination/kit.js";
+import { slowLink } from "../coordination/simulation/slow-link.js";
 import { TaskBoard } from "../machines/tasks/kit.js";
 import type { World } from "../tree/node/kit.js";
 
@@ -85,4 +86,32 @@ test("an assignment is stored without its large input", () => {
   const given = board.given("a");
   expect(given.map(omittedFrom)).toEqual([LARGE]);
   expect(encodePayload(given, "notice").length).toBeLessThan(500);
+});
+
+test("the answers to chained batches share one window, so a slow link stays free for renewals", async () => {
+  const { world, a } = await hostedTree();
+  const { clock, transport } = world.process();
+  const worker = createNode({
+    path: "shop.c",
+    clock,
+    random: world.random,
+    transport: slowLink(transport, clock, 100),
+  });
+  await world.settle(worker.start());
+  const finishers: (() => void)[] = [];
+  const job = () => new Promise<void>((resolve) => finishers.push(resolve));
+  await world.settle(tasks(worker).work({ job }, { slots: 20 }));
+  for (const input of ["small", LARGE.repeat(3)])
+    await world.settle(Promise.all(Array.from({ length: 20 }, () => tasks(a).create({ type: "job", input }))));
+  await world.run(1_000);
+  const before = world.wire.length;
+  expect(finishers).toHaveLength(20);
+  for (const finish of finishers.splice(0)) {
+    finish();
+    await world.run(25);
+  }
+  const sent = world.wire.slice(before).filter(({ subject }) => subject.endsWith("down.shop.c"));
+  expect(sent.reduce((sum, { payload }) => sum + payload.length, 0)).toBeLessThan(131_072);
+  await world.run(20_000);
+  expect(finishers).toHaveLength(20);
 });

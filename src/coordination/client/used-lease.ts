@@ -61,6 +61,8 @@ export class UsedLease {
   #isRenewing = false;
   /** Lowered when an answer with attachments was too large for a hop. */
   #hopBytesMax = Infinity;
+  /** The calls in flight whose answers may have attachments. */
+  #taskCalls = 0;
   #state: LeaseState = "held";
 
   constructor(port: UsedLeasePort, { lease, leaseMs }: Opened, sentMs: number) {
@@ -230,16 +232,20 @@ export class UsedLease {
   ): Promise<Answered<Outcomes | Gone>> {
     const { calls } = this.#port;
     const attachedBytesMax = this.#attachedBytesMax;
+    const hasTasks = proposals.some(([, service]) => service === "tasks");
+    if (hasTasks) this.#taskCalls += 1;
     let attempts = 0;
     const proposed = (): Proposed => {
       const plain = { lease: this.name, proposals, knownBelow, told: this.#told, seen: this.#seen };
       attempts += 1;
-      return attempts === 1 ? { ...plain, attachedBytesMax } : plain;
+      return hasTasks && attempts === 1 ? { ...plain, attachedBytesMax, sharedBy: this.#taskCalls } : plain;
     };
     try {
       return await calls.untilAnswered(calls.contract.propose, proposed, { signal });
     } catch (error) {
-      if (!TOO_LARGE.has(codeOf(error))) throw error;
+      if (!hasTasks || !TOO_LARGE.has(codeOf(error))) throw error;
+    } finally {
+      if (hasTasks) this.#taskCalls -= 1;
     }
     const answered = await calls.untilAnswered(calls.contract.propose, proposed, { signal });
     this.#hopBytesMax = attachedBytesMax / 2;

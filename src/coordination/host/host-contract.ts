@@ -51,6 +51,8 @@ export interface Proposed {
   readonly seen: Seen;
   /** The most that the host may attach to the answer, and to each later call with notices. 0.5.0 leaves it out. */
   readonly attachedBytesMax?: number;
+  /** How many answers in flight share `attachedBytesMax`. @default 1 */
+  readonly sharedBy?: number;
 }
 
 export interface Renewal {
