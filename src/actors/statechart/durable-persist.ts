@@ -1,6 +1,7 @@
 /** Reads a live tree into its stored form, and lists what a stored form waits for. */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateNode, Snapshot } from "xstate";
 import { isMachine } from "../../tree/statechart/describe.js";
+import { isOvertaken } from "./changed-delays.js";
 import { type Member, members } from "./durable-logic.js";
 import type { LiveTimer } from "./durable-timers.js";
 import { activeNodes, afterEventType } from "./fit.js";
@@ -84,7 +85,7 @@ export function persistMachine(member: Member, timers: readonly LiveTimer[]): St
     context,
     historyValue: persistHistory(snapshot),
     children: persistChildren(snapshot, timers),
-    timers: own.length === 0 ? undefined : own.map((timer) => persistTimer(timer, nodes)),
+    timers: own.length === 0 ? undefined : own.map((timer) => persistTimer(timer, nodes, own)),
     settled: settledOf(nodes, own, snapshot),
     hasPruned: member.hasPruned || undefined,
   };
@@ -158,10 +159,14 @@ function persistLeaf({ logic, ref, type, serial }: Member): object {
 function persistTimer(
   { serial, dueAtMs, id, event, target, original }: LiveTimer,
   nodes: readonly AnyStateNode[],
+  own: readonly LiveTimer[],
 ): StoredTimer {
   for (const node of nodes) {
     const after = node.after.find(({ eventType }) => eventType === id);
-    if (after !== undefined) return { serial, dueAtMs, state: node.id, after: String(after.delay), ...original };
+    if (after === undefined) continue;
+    const stored = { serial, dueAtMs, state: node.id, after: String(after.delay) };
+    if (original === undefined || isOvertaken(node, original.after, stored.after, own)) return stored;
+    return { ...stored, ...original };
   }
   return definedFields({ serial, dueAtMs, id, event, target: (members.get(target) as Member).path });
 }
@@ -222,7 +227,7 @@ export function withChangedDelays(entries: readonly TimerEntry[], live: readonly
   const bySerial = new Map(live.map((timer) => [timer.serial, timer]));
   const changed = entries.map((entry) => {
     const timer = bySerial.get(entry.serial);
-    if (timer?.original === undefined) return entry;
+    if (timer?.original === undefined || entry.type === timer.event.type) return entry;
     return { ...entry, type: timer.event.type, dueAtMs: timer.dueAtMs, storedAtMs: timer.original.dueAtMs };
   });
   return changed.toSorted(byDeadline);

@@ -122,6 +122,42 @@ it.each([
   expect(await dryRun(order(after), await rig.store(order(after)))).toMatchObject({ ok: false });
 });
 
+describe("a reminder and an expiry", () => {
+  const misfit = { problems: [{ reason: expect.stringContaining("timer is pending") }] };
+  const reminding = (remindMs: number, expireMs: number): ActorKind => order({ [remindMs]: {}, [expireMs]: "expired" });
+
+  it.each([
+    ["both move later after the reminder", 5_000, reminding(8_000, 12_000)],
+    ["both move earlier after the reminder", 5_000, reminding(2_000, 4_000)],
+    ["both move earlier before the reminder", 0, reminding(2_000, 4_000)],
+    ["an exit replaces the fired reminder", 5_000, order({ 6_000: "expired", 8_000: {} })],
+  ])("need a migration if %s", async (_, afterMs, changed) => {
+    const rig = await withStored(reminding(4_000, 8_000));
+    await rig.clock.advance(afterMs);
+    expect(await dryRun(changed, await rig.store(changed))).toMatchObject(misfit);
+  });
+
+  it("fit if both move later before the reminder, and a rollback does not take the expiry for fired", async () => {
+    const first = reminding(4_000, 8_000);
+    const rig = await withStored(first);
+    await rig.host(reminding(8_000, 12_000));
+    await rig.clock.advance(9_000);
+    expect(await dryRun(first, await rig.store(first))).toMatchObject(misfit);
+    expect(await firings(rig)).toEqual([8, 12]);
+  });
+
+  it.each([
+    ["the reminder", reminding(40_000, 8_000)],
+    ["the expiry", reminding(4_000, 800)],
+  ])("fit a typo that moves %s past the other, and its rollback", async (_, typo) => {
+    const rig = await withStored(reminding(4_000, 8_000));
+    await rig.clock.advance(5_000);
+    await rig.run((await rig.host(typo)).send("o0", { type: "other" }));
+    await rig.host(reminding(4_000, 8_000));
+    expect(await firings(rig)).toEqual([4, 8]);
+  });
+});
+
 it("wakes several pages of sleeping actors at their postponed deadline", async () => {
   const rig = await withStored(expiring(5_000), 700);
   await rig.host(expiring(9_000));
