@@ -6,6 +6,7 @@ import { actorGateway, expose } from "../../src/gateway.js";
 import { ignoreStalls } from "../support/stall-free-clock.js";
 import { post } from "../web/gateway/stage.js";
 import { recorder } from "./shop.js";
+import { shopOn } from "./storages.js";
 
 ignoreStalls();
 
@@ -32,9 +33,9 @@ it("warns of a Set in a view, which reaches the page as an empty object", async 
   expect(warnings).toMatchObject([{ event: "gateway.valueLost", kind: "cart" }]);
 });
 
-it("warns of a misspelled kind in sendToRoom, but not of an empty room", async () => {
+it("warns of a misspelled kind in sendToRoom, but not of an empty room or of another replica's kind", async () => {
   const { logger, warnings } = recorder();
-  const actions = ["guest", "geust"].map((kind) => sendToRoom(kind, "lobby", { type: "said" }));
+  const actions = ["guest", "geust", "moderator"].map((kind) => sendToRoom(kind, "lobby", { type: "said" }));
   const guest = liveKind("guest", createMachine({ on: { say: { actions: actions as never } } }));
   await using app = await startApp({ ...SHOP, logger });
   await using ann = await app.live.of(guest).start("ann");
@@ -61,4 +62,26 @@ it("warns of an event to a misspelled child, but not of one to a removed child",
   await app.actors.of(batch).send("b", { type: "halt" });
   for (const to of ["job-1", "jbo-1", "jbo-1"]) await app.actors.of(batch).send("b", { type: "tell", to });
   expect(warnings).toMatchObject([{ event: "actor.unknownChild", kind: "batch", id: "b", child: "jbo-1" }]);
+});
+
+it("tells a misspelled child from one that was removed before a restart", async () => {
+  const { logger, warnings } = recorder();
+  const shop = await shopOn("a folder");
+  const deploy = async (ids: readonly string[]): Promise<void> => {
+    const actors = {
+      once: createMachine({ initial: "over", states: { over: { type: "final" } } }),
+      idle: createMachine({}),
+    };
+    const machine = setup({ actors }).createMachine({
+      entry: [spawnChild("once", { id: "import" }), spawnChild("idle", { id: "mailer" })],
+      on: { tell: { actions: sendTo(({ event }) => String(event["to"]), { type: "hello" }) } },
+    });
+    const batch = actorKind("batch", machine, { finishedChildrenMax: 0 });
+    await using app = await startApp({ ...shop, logger, actors: [batch] });
+    await app.actors.of(batch).create("b");
+    for (const to of ids) await app.actors.of(batch).send("b", { type: "tell", to });
+  };
+  await deploy(["import"]);
+  await deploy(["import", "mailr"]);
+  expect(warnings).toMatchObject([{ event: "actor.unknownChild", child: "mailr" }]);
 });

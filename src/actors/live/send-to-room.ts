@@ -16,6 +16,7 @@ import { requireHost } from "../../tree/statechart/logic.js";
 import { assertKindName } from "../kind/actor-kind.js";
 import { messengerOf } from "../kind/messenger.js";
 import { compute, type Computed } from "../kind/send-to-actor.js";
+import { isNearly } from "../statechart/misspellings.js";
 import { checkLiveKind, type LiveKind } from "./live-kind.js";
 import { roomOf } from "./live.js";
 import { logLostBroadcast } from "./rooms/local-members.js";
@@ -69,12 +70,13 @@ export function sendToRoom<
   return Object.defineProperty(action, "name", { value: "sendToRoom" });
 }
 
-/** Checks each name once. A process that declares no live kind cannot tell a wrong name from an empty room. */
+/** Checks each name once. One that resembles no declared kind may be the kind of another replica. */
 async function warnIfUnknown(node: Endpoint, kind: string, room: RoomHandle): Promise<void> {
-  if (declaredKindNames.size === 0 || declaredKindNames.has(kind)) return;
+  if (declaredKindNames.has(kind)) return;
   const checked = checkedKinds.get(node) ?? new Set();
   if (checked.has(kind)) return;
   checkedKinds.set(node, checked.add(kind));
+  if (![...declaredKindNames].some((name) => isNearly(kind, name))) return;
   // A replica that is stopping may have no presence.
   const members = await room.members().catch(() => null);
   if (members?.length !== 0) return;

@@ -132,8 +132,8 @@ function removeChildren(parent: Member, removed: readonly Member[]): void {
   const refs = new Set<unknown>(removed.map(({ ref }) => ref));
   const children = Object.fromEntries(Object.entries(snapshot.children).filter(([, ref]) => !refs.has(ref)));
   trim(parent, { ...snapshot, children });
+  rememberRemoved(parent, removed);
   parent.hasPruned = true;
-  for (const { ref } of removed) rememberRemoved(parent.logic, ref.id);
 }
 
 /** Returns how a reference to this actor is stored. One that has left the tree takes its last snapshot along. */

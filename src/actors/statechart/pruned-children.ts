@@ -57,7 +57,8 @@ export function withPrunedChildren(
   }
 }
 
-function reportIfUnknown({ logic, tree }: Member, { children }: AnyMachineSnapshot, id: string): void {
-  if (tree.isStepping && !isPlausibleChild(logic, id, Object.keys(children as object)))
+function reportIfUnknown(member: Member, { children }: AnyMachineSnapshot, id: string): void {
+  const { tree } = member;
+  if (tree.isStepping && !isPlausibleChild(member, id, Object.keys(children as object)))
     tree.effect({ type: "unknownChild", id });
 }
