@@ -100,7 +100,7 @@ export class FollowedTasks {
     const deadline = this.#deadline(id, options);
     const follower = this.add(id);
     void this.follow(follower, taskType);
-    return await this.#race(follower, deadline);
+    return await follower.traceable(this.#race(follower, deadline));
   }
 
   /** The follower's result within a user's wait. It need not be awaited. @throws InvalidOptionError at once */

@@ -3,14 +3,17 @@
  *
  * Tracking which handler awaits a result would slow every promise of the process. So the monitor goes by signs: no
  * handler has started or ended for a while, the node has begun a wait for a task since each handler's start, and one of
- * the awaited tasks lacks only a slot here. Call `started` and `ended` for each handler.
+ * the awaited tasks lacks only a slot here. Stack traces then tell the waits of handlers from those of other code.
+ * Call `started` and `ended` for each handler.
  */
 import type { WorkerWish } from "../../machines/tasks/requests.js";
+import { functionsAwaiting } from "../base/async/async-stack.js";
 import type { Timer } from "../base/time/clock.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import { describeHeldSlots, type HeldSlots, listHeldSlots, remedyForHeldSlots } from "../tree/node/core/held-slots.js";
 import type { Claim } from "./claimed-task.js";
 import type { Crew } from "./task-crew.js";
+import type { Follower } from "./task-follower.js";
 
 interface Holder {
   readonly cost: number;
@@ -20,8 +23,8 @@ interface Holder {
 
 const TICK_MS = 10_000;
 const FIRST_CHECK_TICKS = 2;
-/** A caller that awaits a batch of slow tasks shows the same signs as handlers that await their own type. */
-const OWN_TYPE_TICKS = 64;
+/** A callback hides a handler from the trace. After so long, any wait for another type than the holders' counts. */
+const UNTRACED_TICKS = 64;
 /** How many awaited tasks one check reads. */
 const SAMPLE_SIZE = 256;
 const TYPES_MAX = 5;
@@ -29,6 +32,7 @@ const TYPES_MAX = 5;
 export class SlotMonitor {
   readonly #crew: Crew;
   readonly #worker: WorkerWish;
+  readonly #runnerName: string;
   /** In the order of their starts. */
   readonly #holders = new Map<Claim, Holder>();
   readonly #loggedTypes = new Set<string>();
@@ -37,7 +41,9 @@ export class SlotMonitor {
   #unlist: (() => void) | null = null;
   #isClosed = false;
 
-  constructor(crew: Crew, worker: WorkerWish) {
+  /** `runnerName` is the name of the function that awaits each handler. */
+  constructor(crew: Crew, worker: WorkerWish, runnerName: string) {
+    this.#runnerName = runnerName;
     this.#crew = crew;
     this.#worker = worker;
   }
@@ -78,7 +84,7 @@ export class SlotMonitor {
     this.#timer = null;
     if (this.#holders.size === 0) return;
     this.#awaitTick(quietTicks);
-    const isDue = Number.isInteger(Math.log2(quietTicks)) || quietTicks % OWN_TYPE_TICKS === 0;
+    const isDue = Number.isInteger(Math.log2(quietTicks)) || quietTicks % UNTRACED_TICKS === 0;
     if (quietTicks >= FIRST_CHECK_TICKS && isDue) void this.#check(quietTicks);
   }
 
@@ -86,10 +92,10 @@ export class SlotMonitor {
     const changes = this.#changes;
     const running = [...this.#holders].filter(([claim]) => claim.isOpen);
     const holders = [...new Set(running.map(([{ type }]) => type))];
-    const ignored = quietTicks < OWN_TYPE_TICKS ? holders : [];
+    const isOverdue = (type: string | null): boolean => quietTicks >= UNTRACED_TICKS && !holders.includes(type ?? "");
     const starved = await this.#starvedTypes(
       running.map(([, holder]) => holder),
-      ignored,
+      isOverdue,
     );
     if (changes !== this.#changes) return;
     const others = starved.filter((type) => !holders.includes(type));
@@ -104,7 +110,10 @@ export class SlotMonitor {
   }
 
   /** Returns the types of the tasks that these handlers may be waiting for, and that wait for one of their slots. */
-  async #starvedTypes(holders: readonly Holder[], ignored: readonly string[]): Promise<readonly string[]> {
+  async #starvedTypes(
+    holders: readonly Holder[],
+    isOverdue: (type: string | null) => boolean,
+  ): Promise<readonly string[]> {
     const freeSlots = holders.reduce((free, { cost }) => free - cost, this.#worker.slots);
     const waits = this.#crew.followed.awaitedAfter(holders[0]?.waitsBefore ?? Infinity);
     const mayAllWait = holders.every(
@@ -114,9 +123,14 @@ export class SlotMonitor {
     const stride = Math.ceil(waits.length / SAMPLE_SIZE);
     const sample = waits.filter((_, place) => place % stride === 0);
     const types = await Promise.all(sample.map(({ id }) => this.#typeIfStarved(id, freeSlots)));
-    const counted = types.filter((type) => type === null || !ignored.includes(type));
+    const isTraced = await Promise.all(sample.map((wait) => this.#isOfHandler(wait)));
+    const counted = types.filter((type, place) => isTraced[place] === true || isOverdue(type));
     if (counted.length * stride < holders.length) return [];
     return [...new Set(counted.filter((type) => type !== null))];
+  }
+
+  async #isOfHandler({ resolveWaiter }: Follower): Promise<boolean> {
+    return (await functionsAwaiting(resolveWaiter)).includes(this.#runnerName);
   }
 
   async #typeIfStarved(id: string, freeSlots: number): Promise<string | null> {

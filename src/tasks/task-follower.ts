@@ -35,7 +35,11 @@ class TaskResult extends Promise<unknown> {
     onError?: ((error: unknown) => Recovered | PromiseLike<Recovered>) | null,
   ): Promise<Value | Recovered> {
     this.#follower.awaited(this);
-    return super.then(onValue, onError);
+    const next = super.then(onValue, onError);
+    // `await` and `Promise.all` pass both callbacks, and ignore the returned promise.
+    if (!onValue || !onError) return this.#follower.traceable(next);
+    this.#follower.resolveWaiter = onValue;
+    return next;
   }
 }
 
@@ -55,6 +59,8 @@ export class Follower {
   end: TaskEnd | null = null;
   /** The next end that is told may be that of a deleted task with the same id. */
   mayGetFormerEnd = false;
+  /** Resolves the promise of the latest waiter. It serves only to find out who that is. */
+  resolveWaiter: Settlers["resolve"] = nothing;
   readonly #clock: Clock;
   #result: TaskResult | WeakRef<TaskResult> = new TaskResult(this);
   #isAwaited = false;
@@ -92,6 +98,14 @@ export class Follower {
       endOthers?.();
       end();
     };
+  }
+
+  /** Wraps a promise that depends on the result, so that `resolveWaiter` leads to the code that awaits it. */
+  traceable<Value>(dependent: Promise<Value>): Promise<Value> {
+    return new Promise((resolve, reject) => {
+      this.resolveWaiter = resolve;
+      dependent.then(resolve, reject);
+    });
   }
 
   forgotten(): void {

@@ -94,7 +94,7 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     this.#crew = crew;
     this.#wish = crew.board.instruments === undefined ? wish : { ...wish, isMeasured: true };
     this.#handlers = handlers;
-    this.#monitor = new SlotMonitor(crew, wish);
+    this.#monitor = new SlotMonitor(crew, wish, this.#runTaskHandler.name);
     this.#slots = wish.prefetch === undefined ? null : new WorkerSlots(wish.slots);
   }
 
@@ -190,7 +190,7 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     this.running += 1;
     if (!this.#wish.isPulling && this.#crew.adopt(this, line, assignment)) return; // TW3
     const claim = this.#crew.open(this, line, assignment);
-    (this.#wish.isPulling ? this.#handOver(claim) : this.#run(claim, assignment)).catch(unlessOver);
+    (this.#wish.isPulling ? this.#handOver(claim) : this.#runTaskHandler(claim, assignment)).catch(unlessOver);
   }
 
   /** Of two processes at a path the older one ends soon. If this one is still there then, it was the newer. */
@@ -271,7 +271,7 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     waiter.resolve(claim);
   }
 
-  async #run(claim: Claim, assignment: Assignment): Promise<void> {
+  async #runTaskHandler(claim: Claim, assignment: Assignment): Promise<void> {
     const { cost = 1 } = assignment;
     const handler = this.#handlers[claim.type];
     // It was for the worker that had this id before.

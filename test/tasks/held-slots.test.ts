@@ -1,22 +1,24 @@
 /** Handlers that hold all slots while they wait for tasks which need one. */
 import { expect, it, vi } from "vitest";
 import { Observer } from "../../src/operations/observe/observer.js";
-import { tasks } from "../../src/services.js";
+import { type Task, tasks, type Tasks } from "../../src/services.js";
 import { hostedTree } from "../coordination/kit.js";
 import { forever } from "../tree/node/kit.js";
 
+type Wait = (task: Task, queue: Tasks) => Promise<unknown>;
+
 /** A worker with two slots. An album waits for a task of the type that its input names. */
-async function withWorker(options: { readonly prefetch?: number } = {}) {
+async function withWorker(options: { readonly prefetch?: number } = {}, wait: Wait = ({ result }) => result) {
   const { world, shop, b } = await hostedTree();
   const warn = vi.fn<(fields: object, message: string) => void>();
   const a = world.node({ path: "shop.worker", logger: { debug: () => {}, info: () => {}, warn, error: warn } });
   await world.up(shop, a);
-  const run = async (type: string, input?: string) => await (await tasks(a).create({ type, input })).result;
+  const run = async (type: string, input?: string) => await wait(await tasks(a).create({ type, input }), tasks(a));
   const album = ({ input }: { input: unknown }) => run(String(input), "thumbnail");
   await world.settle(tasks(a).work({ album, thumbnail: () => "small", video: forever }, { slots: 2, ...options }));
   const runTwo = (type: string, input?: string) => Promise.allSettled([run(type, input), run(type, input)]);
   const problems = () => world.settle(new Observer(b).read("attention", {}));
-  return { world, b, warn, run, runTwo, problems };
+  return { world, b, warn, runTwo, problems };
 }
 
 it.each([{}, { prefetch: 2 }])("names them once in the log, and as a problem, with %o", async (options) => {
@@ -44,20 +46,20 @@ it("ends the problem when the awaited type gets slots", async () => {
   expect(await problems()).toEqual([]);
 });
 
-it("names handlers that wait for their own type, after a longer time", async () => {
+it("names handlers that wait for their own type", async () => {
   const { world, warn, runTwo } = await withWorker();
   void runTwo("album", "album");
-  await world.run(700_000);
+  await world.run(35_000);
   expect(warn.mock.calls).toMatchObject([
     [{ holders: ["album"], awaited: ["album"] }, expect.stringContaining("another type")],
   ]);
 });
 
 it("is silent while long handlers work, and other code awaits the tasks behind them", async () => {
-  const { world, warn, run, runTwo } = await withWorker();
+  const { world, warn, runTwo } = await withWorker();
   void runTwo("video");
   await world.run(1_000);
-  void Promise.allSettled([runTwo("video"), run("thumbnail")]);
+  void Promise.allSettled([runTwo("video"), runTwo("thumbnail")]);
   await world.run(300_000);
   expect(warn).not.toHaveBeenCalled();
 });
@@ -68,4 +70,27 @@ it("is silent while handlers wait for tasks that run elsewhere", async () => {
   void runTwo("album", "print");
   await world.run(100_000);
   expect(warn).not.toHaveBeenCalled();
+});
+
+it("is silent while a caller awaits a batch of very long tasks", async () => {
+  const { world, warn, runTwo } = await withWorker();
+  void runTwo("video");
+  await world.run(1_000);
+  void runTwo("video");
+  await world.run(700_000);
+  expect(warn).not.toHaveBeenCalled();
+});
+
+it.each<[string, number, Wait]>([
+  ["Promise.all", 35_000, ({ result }) => Promise.all([result, forever()])],
+  ["Promise.allSettled", 35_000, ({ result }) => Promise.allSettled([result])],
+  ["Promise.race", 35_000, ({ result }) => Promise.race([result, forever()])],
+  ["catch", 35_000, ({ result }) => result.catch(() => null)],
+  ["the task's id", 35_000, ({ id }, queue) => queue.result(id, { timeoutMs: 600_000 })],
+  ["a callback", 700_000, ({ result }) => new Promise((resolve, reject) => void result.then(() => resolve(1), reject))],
+])("names handlers that wait through %s within %i ms", async (_, withinMs, wait) => {
+  const { world, warn, runTwo } = await withWorker({}, wait);
+  void runTwo("album", "thumbnail");
+  await world.run(withinMs);
+  expect(warn).toHaveBeenCalledOnce();
 });

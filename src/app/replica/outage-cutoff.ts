@@ -50,13 +50,18 @@ export class OutageCutoff {
   }
 
   #count(result: unknown): unknown {
-    if (!(result instanceof Promise)) return result;
-    this.#running++;
-    result.then(this.#finished, this.#finished);
-    return result;
+    return result instanceof Promise ? this.#countUntilSettled(result) : result;
   }
 
-  readonly #finished = (): void => void this.#running--;
+  /** It must be the promise's only waiter: a second one would end the stack traces that `SlotMonitor` reads. */
+  async #countUntilSettled(result: Promise<unknown>): Promise<unknown> {
+    this.#running++;
+    try {
+      return await result;
+    } finally {
+      this.#running--;
+    }
+  }
 
   /** The result of an abandoned handler no longer counts, so nothing waits for it. */
   get #isWorking(): boolean {

@@ -10,12 +10,10 @@
  * Not found is who waits in a way that V8 does not see, such as a callback that resolves a promise, or two that wait for
  * one promise. Then the deadline decides.
  */
+import { functionsOnStack } from "../../../base/async/async-stack.js";
 import type { NodeCore } from "../core/core.js";
 
 type Named = Pick<NodeCore, "path"> & { readonly options: Pick<NodeCore["options"], "treeId"> };
-
-/** More than anybody's functions wait for each other. */
-const FRAMES_MAX = 200;
 
 function nameOf({ path, options }: Named): string {
   return `handlers of ${options.treeId}/${path}`;
@@ -33,22 +31,4 @@ export function waitingFor<Wait extends (...given: never[]) => Promise<void>>(co
 export function isAwaitedByHandler(core: Named): boolean {
   const name = nameOf(core);
   return functionsOnStack().some((each) => each === name || each?.startsWith(`${name}.`) === true);
-}
-
-/** Those that run and those that wait for them, innermost first. */
-function functionsOnStack(): readonly (string | null)[] {
-  // As some hardened environments have it.
-  if (!Object.isExtensible(Error)) return [];
-  const { stackTraceLimit } = Error;
-  const prepareStackTrace = Reflect.get<typeof Error, "prepareStackTrace">(Error, "prepareStackTrace");
-  const holder: { readonly stack?: readonly (string | null)[] } = {};
-  try {
-    Error.stackTraceLimit = FRAMES_MAX;
-    Error.prepareStackTrace = (_, sites) => sites.map((site) => site.getFunctionName());
-    Error.captureStackTrace(holder);
-    return holder.stack ?? [];
-  } finally {
-    Error.stackTraceLimit = stackTraceLimit;
-    Error.prepareStackTrace = prepareStackTrace;
-  }
 }
