@@ -76,7 +76,7 @@ it.each(["at once", "after a call to an actor", "after the start"])(
     const earlier = await start({ actors: [invoice] });
     await earlier.actors.of(invoice).create("first");
     await earlier.stop();
-    warnings.length = 0;
+    (warnings as unknown[]).length = 0;
     const events = new EventEmitter();
     let isReady = false;
     const fonts = once(events, "tried")

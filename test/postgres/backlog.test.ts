@@ -10,6 +10,7 @@ import { postgresBacklog } from "../../src/postgres.js";
 import { hosting, type HostingOptions, type RunningTask, type Tasks, tasks } from "../../src/services.js";
 import type { MachineCalls } from "../../src/tasks/backlog/machine-calls.js";
 import { TableWriter } from "../../src/tasks/backlog/table-writer.js";
+import { Turns } from "../../src/tasks/backlog/turns.js";
 import { partsOf } from "../../src/tasks/backlog/table.js";
 import { SimulatedClock } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
@@ -374,7 +375,7 @@ it.for(["before", "after"])("inserts each row once if a former root writes %s th
   const peek = ({ type }: { readonly type: string }) => type !== "backlog.tasks" || { unfinished: [], ended: [] };
   const machine = { peek, decide: () => Promise.resolve(pending) } as unknown as MachineCalls;
   const port = { clock: new SimulatedClock(), log: "shop", term: 2, table, machine };
-  const writer = new TableWriter({ ...port, rebuilt: () => {}, willWake: () => {} });
+  const writer = new TableWriter({ ...port, turns: new Turns(port.clock), rebuilt: () => {}, willWake: () => {} });
   if (when === "after") await writer.flush();
   const former = await table.position("shop");
   for (const number of [1, 2, 3])

@@ -252,7 +252,7 @@ it("cancels a committed task while the inbox still has the row of a deleted one 
     for (let round = 0; round < 2; round++) {
       table.insert({ id: "reminder", task: ["mail", null, null, NO_CREATOR, NOT_CREATED, null] })();
       answers.push(await roots.send({ type: "task.cancel", id: "reminder", reason: "" }));
-      await roots.send({ type: "task.delete", task: "reminder", id: "" });
+      await roots.send({ type: "task.delete", task: "reminder", id: "", reason: "" });
     }
   };
   void play();
