@@ -148,3 +148,21 @@ it.for([
   expect(log.warnings.map(({ event }) => event)).toEqual(expected);
   expect(cluster.shares("a", "b")).toEqual([4, 4]);
 });
+
+it.for([
+  ["is no news if the next list has another host", ["b"], []],
+  ["is a warning if the host stays alone", [], ["actors.shardLost"]],
+] as const)("a new claim that an unknown host overtakes %s", async ([, names, expected]) => {
+  const { cluster, world, start, log } = feeds();
+  await start("a");
+  await world.run(1_000);
+  const reconnect = world.network.hold("a");
+  for (const name of names) await start(name);
+  const store = await cluster.state.open("feed");
+  const late = await store.claim(SHARDS - 1, { signal: new AbortController().signal });
+  await late.release();
+  await world.run(100);
+  reconnect();
+  await world.run(2_000);
+  expect(log.warnings.map(({ event }) => event)).toEqual(expected);
+});

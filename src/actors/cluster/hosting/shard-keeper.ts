@@ -71,6 +71,8 @@ export class ShardKeeper {
   readonly #tooNew = new Map<number, string>();
   /** When a lost shard was last logged as a warning, by cause. One outage ends all shards, and deserves one line. */
   readonly #warnedAtMs = new Map<ShardEnd["cause"], number>();
+  /** New claims that were fenced while the list had no other host, by shard. */
+  readonly #unexplained = new Map<number, Pick<Setback, "end" | "atMs">>();
   #floors: readonly VersionFloor[] = [];
   #placement: readonly string[] = [];
   /** The claims of the other hosts. */
@@ -100,6 +102,7 @@ export class ShardKeeper {
       report: () => this.#report(),
       isMoving: () => this.#isMoving(),
       answered: (rejection) => {
+        this.#explainLosses();
         this.#review();
         port.answered(rejection);
       },
@@ -367,19 +370,36 @@ export class ShardKeeper {
 
   #noteSetback(shard: number, end: ShardEnd, openedAtMs: number): void {
     const { core } = this.#port.runtime;
-    const { kind } = this.#port.store;
     const atMs = core.now();
     const before = this.#setbacks.get(shard);
     const isRepeated = before !== undefined && atMs - before.atMs < before.pauseMs + this.#port.leaseMs;
     const repeats = isRepeated ? before.repeats + 1 : 0;
     this.#setbacks.set(shard, { end, atMs, repeats, pauseMs: exponentialDelayMs(50, 2_000, repeats) });
+    // A claim in flight is in no report yet, so hosts that start together may both claim a shard.
+    const mayBeRace = end.cause === "fenced" && atMs - openedAtMs < this.#port.leaseMs;
+    const isAlone = this.membership.others.length === 0;
+    if (mayBeRace && isAlone && !isRepeated) this.#unexplained.set(shard, { end, atMs });
+    else this.#logLoss(shard, end, isRepeated || mayBeRace);
+  }
+
+  /** The winner of a race is in every list that was asked for after the loss. */
+  #explainLosses(): void {
+    const { listedAtMs, others } = this.membership;
+    for (const [shard, { end, atMs }] of this.#unexplained) {
+      if (listedAtMs < atMs) continue;
+      this.#unexplained.delete(shard);
+      this.#logLoss(shard, end, others.length > 0);
+    }
+  }
+
+  #logLoss(shard: number, end: ShardEnd, isExpected: boolean): void {
+    const { core } = this.#port.runtime;
+    const { kind } = this.#port.store;
+    const atMs = core.now();
     const fields = { event: "actors.shardLost", path: core.path, kind, shard, cause: end.cause };
     const text = `shard ${shard} of ${kind} has stopped: ${end.reason}`;
     const isReported = atMs - (this.#warnedAtMs.get(end.cause) ?? -Infinity) < this.#port.leaseMs;
-    // A claim in flight is in no report yet, so hosts that start together may both claim a shard.
-    const isNew = atMs - openedAtMs < this.#port.leaseMs;
-    const hasLostRace = end.cause === "fenced" && isNew && this.membership.others.length > 0;
-    if (isRepeated || isReported || hasLostRace) return core.log.debug(fields, text);
+    if (isExpected || isReported) return core.log.debug(fields, text);
     this.#warnedAtMs.set(end.cause, atMs);
     core.log.warn(fields, text);
   }
