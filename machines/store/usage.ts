@@ -31,7 +31,7 @@ export function describeUsage(usage: StoreUsage): string {
 }
 
 export function remedyForUsage({ bound }: StoreUsage): string {
-  return `delete keys or ended runs, shorten the workflows' retention, or raise parts.services.store.${bound}`;
+  return `delete keys or ended runs, lower the workflows' retention (endedMs or endedMax), or raise parts.services.store.${bound}`;
 }
 
 function percentOf({ used, max }: StoreUsage): number {

@@ -32,8 +32,7 @@ export interface CommonAppOptions<Inputs> {
   /** The workflows that this replica defines and runs. @default none: it manages runs but executes none */
   readonly workflows?: AppWorkflows;
   /**
-   * The schedules to declare, by name. Stored schedules that are not listed go on, and are reported if this option is
-   * given.
+   * The schedules to declare, by name. Stored schedules that are not listed go on, and are reported.
    * @default none
    */
   readonly schedules?: { readonly [Name in keyof Inputs]: ScheduleOptions<Inputs[Name]> };

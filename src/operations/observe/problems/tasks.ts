@@ -95,7 +95,7 @@ async function slowProblems(source: Source, stats: TasksStats): Promise<readonly
   const remedy =
     held === undefined
       ? "if that is too long, add workers or raise the limit"
-      : `first free the slots that handlers of ${named(held.holders)} hold, with handler(run, { slots })`;
+      : `first give the tasks that ${named(held.holders)} awaits slots of their own, with handler(run, { slots })`;
   const common = { state: "slow", remedy } as const;
   const first = slowest.slice(0, NAMED_MAX).map(({ type, sinceMs, explanation }): Problem => {
     const text = `Tasks of type ${type} have waited for ${spokenDuration(nowMs - sinceMs)}: ${explanation}`;
