@@ -9,10 +9,19 @@ const SERVES = /\b(?:stopOnSignals|serveHealth|listen|setInterval|WebSocketServe
 const OPENS = /\b(?:startApp|connectApp|createNode|createClient)[(<]/;
 /** The program stops what it has opened, or its supervisor does. */
 const CLOSES = /^await (?:using \w+ = (?:await \w+App|createNode|createClient)|\w+\.(?:stop|shutdownTree)|runChild)\(/m;
+/** A generated test stops the nodes that its factory creates. */
+const GENERATED = /\bnodePaths\(\(\w+\) => createNode\(/g;
 
 function keepsRunning(code: string): boolean {
-  return SERVES.test(code) || (OPENS.test(code) && !CLOSES.test(code));
+  return SERVES.test(code) || (OPENS.test(code.replaceAll(GENERATED, "")) && !CLOSES.test(code));
 }
+
+test.for([
+  ["nodePaths((here) => createNode(here));", false],
+  ["nodePaths((here) => createNode(here)); createNode({});", true],
+] as const)("%s keeps running: %s", ([code, expected]) => {
+  expect(keepsRunning(code)).toBe(expected);
+});
 
 test("each long-running program has a scenario, and each scenario has its programs", () => {
   const printed = [...PAGES].flatMap((page) =>
