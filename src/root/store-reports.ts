@@ -7,7 +7,7 @@ import { STORE } from "../coordination/host/store-pushes.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { Node } from "../tree/node/node.js";
 
-const REPEAT_MS = 3_600_000;
+const WARNING_INTERVAL_MS = 3_600_000;
 
 export class StoreReports {
   readonly #node: Node;
@@ -15,7 +15,7 @@ export class StoreReports {
 
   constructor(node: Node) {
     this.#node = node;
-    this.#repeats = new RateLimit(node.clock, REPEAT_MS);
+    this.#repeats = new RateLimit(node.clock, WARNING_INTERVAL_MS);
   }
 
   take({ service, content }: Push): void {

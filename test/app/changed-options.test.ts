@@ -9,7 +9,7 @@ import { shopOn } from "./storages.js";
 
 const machine = createMachine({ initial: "open", states: { open: { on: { end: "over" } }, over: { type: "final" } } });
 const order = actorKind("order", machine);
-const schedules = { nightly: { cron: "0 2 * * *", task: double.name, input: 4 } };
+const schedules = { nightly: { cron: "0 2 * * *", task: { type: double.name, input: 4 } } };
 
 async function deploy(options: AppOptions) {
   const { logger, warnings } = recorder();

@@ -24,11 +24,11 @@ it.each([
   await using app = await startApp({ ...options, workflows: { executors: { text } } });
   const start = (id: string) => app.workflows.start(STEPS, { id, variables: { text: text() }, timeoutMs: 600_000 });
   const lines = () => warnings.filter(({ event }) => event === "store.nearlyFull");
-  expect(await findings(app.node, "writes")).toEqual([]);
+  expect(await findings(app.node, "store")).toEqual([]);
   let count = 0;
   while (lines().length === 0) await start(`r-${count++}`);
   await start("after-the-warning");
-  expect(JSON.stringify(await findings(app.node, "writes"))).toContain(Object.keys(store)[0]);
+  expect(JSON.stringify(await findings(app.node, "store"))).toContain(Object.keys(store)[0]);
   const fill = async (): Promise<never> => {
     for (;;) await start(`r-${count++}`);
   };

@@ -27,6 +27,7 @@ interface Check {
 /** By the name under which `doctor` reports that the check could not run. */
 const CHECKS = {
   writes: { part: "storage", screen: "agreement", isEssential: false, run: checkWrites },
+  store: { part: "store", screen: "agreement", isEssential: false, run: checkStore },
   actors: { part: "actors", screen: "actors", isEssential: false, run: checkActors },
   services: { part: "tasks", screen: "tasks", isEssential: true, run: checkTasks },
   runs: { part: "workflow runs", screen: "workflows", isEssential: true, run: checkRuns },
@@ -83,7 +84,6 @@ function unchecked({ part, screen, isEssential }: Check, error: unknown): Proble
 
 async function checkWrites(source: Source): Promise<readonly Report[]> {
   const { isSure, isTakingOver = false, isSlow = false } = await AGREEMENT_READINGS.host.read(source, {});
-  if (isSure) return await checkStore(source);
-  if (isTakingOver) return [];
+  if (isSure || isTakingOver) return [];
   return [{ check: "writes", problems: [isSlow ? SLOW_WRITES : NO_WRITES] }];
 }
