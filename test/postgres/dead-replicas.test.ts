@@ -104,7 +104,7 @@ it("reports a replica whose last renewal is older than all other sessions, if it
 
 it("lists a new connection without waiting for the next renewal", async () => {
   let pool = admin;
-  await register("growing", {}, (own) => void (pool = own));
+  await register("growing", { max: 3 }, (own) => void (pool = own));
   const clients = await Promise.all([pool.connect(), pool.connect(), pool.connect()]);
   for (const client of clients) client.release();
   expect(pool.totalCount).toBe(3);

@@ -12,6 +12,8 @@ interface Import {
   isApproved: boolean;
   /** A wake after the approval has resolved. */
   isWoken: boolean;
+  /** The process of a user who is cancelling it, and will then delete it. */
+  canceller?: Leaf | null;
   /** Called when an attempt has found no approval. */
   onWaiting(): void;
 }
@@ -40,8 +42,10 @@ export class Imports {
     if (fate === "left") return;
     await Promise.race([waiting, leaf.pause(2_000)]);
     if (fate === "approved") return await this.#approve(leaf, id, entry);
-    if ((await tasks(leaf.node).cancel(id)) !== "cancelled") return;
-    await tasks(leaf.node).delete(id);
+    entry.canceller = leaf;
+    const cancelling = tasks(leaf.node).cancel(id);
+    const state = await cancelling.finally(() => (entry.canceller = null));
+    if (state === "cancelled") await tasks(leaf.node).delete(id);
   }
 
   /** Ends the imports whose users have left them, or have died. */
@@ -49,6 +53,7 @@ export class Imports {
     const board = tasks(leaf.node);
     for (const { id, state } of await board.list({ type: "import" })) {
       const entry = this.#imports.get(id) as Import;
+      if (entry.canceller?.host.isAlive === true) continue;
       if (state === "cancelled" || state === "dead") await board.delete(id);
       else if (!entry.isWoken) await this.#approve(leaf, id, entry);
       else if (((await board.get(id))?.dueMs ?? 0) > leaf.node.clock.wallNow() + SNOOZE_MS / 2)
