@@ -1,7 +1,12 @@
 /** Under steady load, a request to a distant root does not wait for the batch before it, and keeps its order. */
 import { afterEach, expect, test, vi } from "vitest";
+import { LogTables } from "../../machines/log/log-tables.js";
+import { createStore } from "../../machines/store/store.js";
 import { isChained } from "../../machines/tasks/chained-batches.js";
+import { createTasks } from "../../machines/tasks/tasks.js";
 import { UsedLease } from "../../src/coordination/client/used-lease.js";
+import { HostDecisions } from "../../src/coordination/host/host-decisions.js";
+import type { Decide } from "../../src/log/decisions.js";
 import { Fleet } from "../app/fleet.js";
 
 const ONE_WAY_MS = 100;
@@ -52,4 +57,29 @@ test("a root that rejects chained batches, as 0.5.0 does, gets the requests agai
   expect((await createSteadily({})).ran).toEqual(NUMBERS);
   expect(chained).toBeGreaterThan(0);
   expect(chained).toBeLessThan(10);
+});
+
+test("the log keeps the outcome of a skipped batch, but not that of a batch that only reads", () => {
+  const tables = new LogTables();
+  const decisions = new HostDecisions([createTasks(), createStore()]);
+  let token = 0;
+  const decide = <Result>(decision: Decide<Result>): Result => {
+    const { changes = [], result } = decision(tables, { nowMs: 1, token: () => ++token });
+    for (const change of changes) tables.apply(change, 0);
+    return result;
+  };
+  decide(decisions.begin("shop", { number: 1, follows: 0 }));
+  const lease = decide(decisions.open({ boot: "b", attempt: 1, path: null, leaseMs: 1 })).result?.lease ?? "";
+  const proposed = { lease, proposals: [], knownBelow: 0, told: 0, seen: [0, 0] } as const;
+  const propose = (number: number, request: object) =>
+    decide(decisions.propose(proposed, [number, "tasks", new Uint8Array()], null, request)).result;
+  const read = { type: "batch.chained", after: [1, 1], requests: [{ type: "task.describe", id: "a" }] };
+
+  const skipped = propose(2, read);
+  expect(skipped).toMatchObject({ answer: { outcomes: [] } });
+  propose(1, { type: "batch", requests: [{ type: "task.create", task: { id: "a", type: "mail" } }] });
+  expect(propose(2, read)).toEqual(skipped);
+  const answered = propose(3, read);
+  expect(answered).toMatchObject({ answer: { outcomes: [{ type: "task.described" }] } });
+  expect(answered).not.toHaveProperty("isKept");
 });

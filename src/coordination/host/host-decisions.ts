@@ -164,12 +164,13 @@ export class HostDecisions {
       // Nobody waits for the answer to an old one.
       if (repetition !== null) return only(repetition.type === "old" ? GONE : (repetition.outcome as Outcome));
       const sent = decoded ?? decodePayload(bytes, "request");
-      const isInChain = service === "tasks" && isChained(sent);
-      const request = isInChain ? unchain(tables, lease, sent) : sent;
+      const unchained = service === "tasks" && isChained(sent) ? unchain(tables, lease, sent) : null;
+      const isSkipped = unchained?.requests.length === 0;
+      const request = unchained ?? sent;
       const decided = this.#stepsOf(service).decide(tables, { request, lease, caller }, facts);
       const { changes = [], maySpanRecords = false, result: step } = decided;
       // What has changed nothing may be decided again. But a late copy of a skipped batch must be skipped too.
-      if (changes.length + step.notices.length === 0 && !isInChain) return only(outcomeOf(step));
+      if (changes.length + step.notices.length === 0 && !isSkipped) return only(outcomeOf(step));
       const outcome = { status: "answered", answer: step.answer, isKept: true } as const;
       const kept = keepOutcome(tables, { lease, number, knownBelow, outcome });
       const { changes: own, consequences } = followed(tables, service, decided, facts);
