@@ -104,11 +104,11 @@ it("reports a replica whose last renewal is older than all other sessions, if it
 
 it("lists a new connection without waiting for the next renewal", async () => {
   let pool = admin;
-  await register("growing", { max: 3 }, (own) => void (pool = own));
-  const clients = await Promise.all([pool.connect(), pool.connect(), pool.connect()]);
+  await register("growing", { max: 4 }, (own) => void (pool = own));
+  const clients = await Promise.all([pool.connect(), pool.connect(), pool.connect(), pool.connect()]);
   for (const client of clients) client.release();
-  expect(pool.totalCount).toBe(3);
-  await expectRows("fractal_tree.replicas where id = 'growing' and cardinality(pids) = 3", 1);
+  expect(pool.totalCount).toBe(4);
+  await expectRows("fractal_tree.replicas where id = 'growing' and cardinality(pids) = 4", 1);
 });
 
 it("does not carry process ids over from another server", async () => {
