@@ -6,7 +6,7 @@ import { createNode, type Node } from "../../../src/index.js";
 import { logbook } from "../../tree/node/kit.js";
 import { Cluster, listKind, SHARDS } from "./kit.js";
 
-type Fault = "readOnly" | "silent";
+type Fault = "readOnly" | "silent" | "timingOut";
 
 const LEASE_MS = 3_000;
 
@@ -43,6 +43,8 @@ class Stage extends Cluster {
     const request = async <Result>(work: () => Promise<Result>): Promise<Result> => {
       while (this.faults.get(name) === "silent")
         await new Promise<void>((resolve) => this.world.clock.setTimeout(resolve, 500));
+      if (this.faults.get(name) === "timingOut")
+        await new Promise<void>((resolve) => this.world.clock.setTimeout(resolve, 2 * LEASE_MS - 10));
       if (this.faults.has(name)) throw new Error("the database is read-only");
       return await work();
     };
@@ -112,6 +114,13 @@ describe.each(["readOnly", "silent"] as const)("a storage that is %s", (fault) =
 it("the shards of a host whose storage falls silent move within three leases, although it cannot release them", async () => {
   const [stage] = await twoHosts();
   stage.faults.set("b", "silent");
+  expect(await stage.world.until(() => stage.shares("a")[0] === SHARDS, { withinMs: 3 * LEASE_MS })).toBe(true);
+  stage.faults.clear();
+});
+
+it("the shards move as soon if each write times out just before it would count as silent", async () => {
+  const [stage] = await twoHosts();
+  stage.faults.set("b", "timingOut");
   expect(await stage.world.until(() => stage.shares("a")[0] === SHARDS, { withinMs: 3 * LEASE_MS })).toBe(true);
   stage.faults.clear();
 });

@@ -61,6 +61,8 @@ export class Presence {
   #unlisted: ReadonlyMap<string, Unlisted> = new Map();
   #records: readonly PresenceRecord[] = [];
   #sentAtMs: number | null = null;
+  /** Of the first write since the latest success. */
+  #firstSentAtMs = 0;
   #failures = 0;
   #isStopped = false;
   #forgetTick: (() => void) | null = null;
@@ -88,8 +90,10 @@ export class Presence {
     const { core, health } = this.#port;
     if (core.isOver) return;
     this.#tickAfter(this.#intervalMs);
-    if (this.#sentAtMs === null) void this.#announce();
-    else if (core.now() - this.#sentAtMs >= this.#silenceMs) this.#failed("it does not answer", health.doOthersWork());
+    if (this.#sentAtMs === null) return void this.#announce();
+    // Until the failure is reported, a write that times out by itself does not restart the count of silence.
+    const silentSinceMs = this.#failures < FAILURES_MAX ? this.#firstSentAtMs : this.#sentAtMs;
+    if (core.now() - silentSinceMs >= this.#silenceMs) this.#failed("it does not answer", health.doOthersWork());
   }
 
   async #announce(): Promise<void> {
@@ -97,6 +101,7 @@ export class Presence {
     const ttlMs = membership.isListed && this.rival === null ? INTERVALS_PER_TTL * this.#intervalMs : 0; // PR2
     const doOthersWork = health.doOthersWork();
     this.#sentAtMs = core.now();
+    if (this.#failures === 0) this.#firstSentAtMs = this.#sentAtMs;
     // Only the renewals of a possible rival matter.
     const mayHaveRival = this.#unlisted.size > 0 || this.#newerUnlisted().length > 0;
     const known = mayHaveRival ? undefined : this.#records;
