@@ -114,6 +114,8 @@ export class Host {
   readonly #queue: QueueMonitor;
   readonly #feeder: Feeder | null;
   readonly #checkpoints: RootCheckpoints;
+  /** The running reads that have an id. */
+  readonly #namedReads = new Map<string, Promise<Outcome>>();
   readonly #answers: ReadAnswers;
   readonly #leases: LeaseBook;
   readonly #restart: Restart | null;
@@ -330,8 +332,16 @@ export class Host {
     if (read.service === PARTS) return this.#answers.next(read, caller);
     const { service, request } = read;
     const isAboutCheckpoints = service === "tasks" && isCheckpointRequest(request);
-    const outcome = await (isAboutCheckpoints ? this.#checkpoints.answer(request) : this.#ask(read, caller));
+    const outcome = await (isAboutCheckpoints ? this.#checkpoints.answer(request) : this.#askOnce(read, caller));
     return this.#answers.fit(outcome, read, caller);
+  }
+
+  #askOnce(read: Read, caller: string | null): Promise<Outcome> {
+    if (read.id === undefined) return this.#ask(read, caller);
+    const key = `${caller} ${read.id}`;
+    const outcome = this.#namedReads.get(key) ?? this.#ask(read, caller).finally(() => this.#namedReads.delete(key));
+    this.#namedReads.set(key, outcome);
+    return outcome;
   }
 
   #ask(read: Asked, caller: string | null): Promise<Outcome> {

@@ -1,5 +1,5 @@
 /** Tasks that need the backlog while every commit takes nearly a fifth of `failoverMs`. In virtual time. */
-import { expect, it, vi } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { NO_CREATOR, NOT_CREATED } from "../../machines/tasks/backlog/contract.js";
 import { sleep } from "../../src/base/async/sleep.js";
 import { simulatedBacklog } from "../tasks/backlog/simulation/simulated-backlog.js";
@@ -9,7 +9,7 @@ import { Fleet } from "./fleet.js";
 const COMMIT_MS = 1_900;
 const limit = { key: "account", max: 1 };
 
-it.each([1, 2])("creates with ids and a limit of 1 are answered within five commits (seed %i)", async (seed) => {
+async function slowFleet(seed) {
   const fleet = new Fleet(seed);
   const { clock, random } = fleet.world;
   const table = new SimulatedTable(clock, random);
@@ -21,10 +21,18 @@ it.each([1, 2])("creates with ids and a limit of 1 are answered within five comm
   // PostgreSQL returns a short batch only of large rows.
   vi.spyOn(table, "readInbox").mockImplementation(async (count) => table.inbox.slice(0, count));
   fleet.setCommitMs(COMMIT_MS);
+  return { fleet, table, three };
+}
 
+/** Returns the longest wait of a create in 90 seconds of load. `beside` gets a replica every 30 seconds. */
+async function longestCreateMs(seed, beside = async (_app) => {}) {
+  const { fleet, table, three } = await slowFleet(seed);
+  const { clock } = fleet.world;
   const waits: Promise<number>[] = [];
+  const others: Promise<unknown>[] = [];
   for (let count = 0; count < 60; count++) {
     table.insert({ id: `committed-${count}`, task: ["double", { limit }, null, NO_CREATOR, NOT_CREATED, null] })();
+    if (count % 20 === 5) others.push(beside(three[others.length].app));
     for (const { app, host } of three) {
       const calledMs = clock.now();
       const creating = app.tasks.create({ type: "double", input: 1, id: `${host.name}-${count}`, limit });
@@ -32,6 +40,46 @@ it.each([1, 2])("creates with ids and a limit of 1 are answered within five comm
     }
     await fleet.world.run(1_500);
   }
-  const longestMs = Math.max(...(await fleet.within(600_000, Promise.all(waits))));
-  expect(longestMs).toBeLessThan(5 * COMMIT_MS);
+  await fleet.within(600_000, Promise.all(others));
+  return Math.max(...(await fleet.within(600_000, Promise.all(waits))));
+}
+
+describe.each([1, 2])("creates with ids and a limit of 1 (seed %i)", (seed) => {
+  it("are answered within five commits", async () => {
+    expect(await longestCreateMs(seed)).toBeLessThan(5 * COMMIT_MS);
+  });
+
+  it.each([
+    ["redriveMany", (app) => app.tasks.redriveMany()],
+    ["cancelMany of another type", (app) => app.tasks.cancelMany({ type: "other" })],
+    ["queues", (app) => app.tasks.queues()],
+    ["list", (app) => app.tasks.list()],
+  ])("are answered within seven commits beside %s", async (_name, beside) => {
+    expect(await longestCreateMs(seed, beside)).toBeLessThan(7 * COMMIT_MS);
+  });
+
+  it("also wait for the one write that makes stats exact", async () => {
+    expect(await longestCreateMs(seed, (app) => app.tasks.stats())).toBeLessThan(10 * COMMIT_MS);
+  });
 });
+
+it.each([{ type: "other" }, { state: "waiting" }])(
+  "a slow cancelMany(%o) ends only earlier tasks",
+  async (selection) => {
+    const { fleet, table, three } = await slowFleet(1);
+    const { tasks } = three[1].app;
+    table.insert({ id: "committed", task: ["other", null, null, NO_CREATOR, NOT_CREATED, null] })();
+    const calls = [tasks.create({ type: "other", id: "earlier" })];
+    await fleet.world.run(100);
+    calls.push(tasks.cancelMany(selection));
+    await fleet.world.run(100);
+    calls.push(tasks.create({ type: "other", id: "later" }));
+    await fleet.within(600_000, Promise.all(calls));
+
+    const found = await fleet.within(
+      600_000,
+      Promise.all(["committed", "earlier", "later"].map((id) => tasks.get(id))),
+    );
+    expect(found.map(({ state }) => state)).toEqual(["cancelled", "cancelled", "waiting"]);
+  },
+);

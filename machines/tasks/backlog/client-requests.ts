@@ -49,7 +49,7 @@ export function lookupOf(board: Board, request: TaskRequest, lease: string, isBe
 }
 
 /** Returns the tasks that a request creates, or null for a request of another kind. */
-function wishesOf(request: TaskRequest): readonly TaskWish[] | null {
+export function wishesOf(request: TaskRequest): readonly TaskWish[] | null {
   switch (request.type) {
     case "task.create":
     case "task.add":

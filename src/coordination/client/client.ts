@@ -6,7 +6,7 @@ import { codeOf } from "../../base/mishaps.js";
 import type { Endpoint, Node } from "../../tree/node/node.js";
 import { known } from "../../base/option-checks.js";
 import { firstOf } from "../../base/shared-listeners.js";
-import { clientContract, type Asked, type HostStatus, type Outcome, type Telling } from "../host/host-contract.js";
+import { clientContract, type Read, type HostStatus, type Outcome, type Telling } from "../host/host-contract.js";
 import { onOwnHostStop } from "../host/own-host.js";
 import { answerOf } from "./answers.js";
 import { FlowWindow } from "./flow-window.js";
@@ -115,7 +115,7 @@ export class ServiceClient {
   }
 
   /** Asks what changes nothing. */
-  ask(asked: Asked, until?: AbortSignal): Promise<Outcome> {
+  ask(asked: Read, until?: AbortSignal): Promise<Outcome> {
     return this.#untilOver(until, (signal) => this.#reads.ask(asked, signal));
   }
 

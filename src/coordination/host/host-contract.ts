@@ -22,6 +22,8 @@ export interface Asked {
 
 /** A request that changes nothing, with the limits of its answer. */
 export interface Read extends Asked {
+  /** Names a read that may outlast an attempt. A repetition then waits for the first copy, and does not start over. */
+  readonly id?: string;
   /** If the answer is larger, the host returns only its size. */
   readonly answerBytesMax?: number;
   /** Asks for the answer in encoded parts of this size, because it exceeds a message. */

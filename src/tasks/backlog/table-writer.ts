@@ -105,7 +105,7 @@ export class TableWriter {
 
   /** As `flush`. Afterwards the table also has the record of each ended task in memory, or of each task there. */
   async drain(scope: "ended" | "all"): Promise<void> {
-    if (scope === "all") this.tracker.stopDeferring();
+    this.tracker.stopDeferring();
     await this.#port.turns.awaitCommit(this.#eviction);
     this.#draining = scope;
     try {
