@@ -2,7 +2,7 @@
  * The unanswered steps of bulk operations, and which later requests must wait for them.
  *
  * A step may need many commits of the backlog. Later requests wait for it only briefly, and then overtake it as another
- * process's would. They wait to its end if its caller has given up, or if it would cancel the tasks that they create.
+ * process's would. They wait to its end if its caller has given up, or if one would undo the other.
  */
 import { wishesOf } from "../../machines/tasks/backlog/client-requests.js";
 import type { RequestOf, TaskRequest } from "../../machines/tasks/requests.js";
@@ -17,6 +17,17 @@ interface RunningSweep {
 }
 
 const SLOW_MS = 1_000;
+/** Besides creations. A blocker may create a helper task. */
+const STARTS_TASKS: ReadonlySet<TaskRequest["type"]> = new Set([
+  "task.redrive",
+  "task.reschedule",
+  "task.pin",
+  "task.block",
+  "type.resume",
+  "worker.register",
+  "worker.update",
+  "worker.block",
+]);
 
 export class RunningSweeps {
   readonly #clock: Clock;
@@ -45,15 +56,17 @@ export class RunningSweeps {
 
   blocks(later: TaskRequest): boolean {
     for (const { request, until, isSlow } of this.#running)
-      if (!isSlow || until?.aborted === true || couldCancel(request, later)) return true;
+      if (!isSlow || until?.aborted === true || conflicts(request, later)) return true;
     return false;
   }
 }
 
-/** After the first step, `rest` keeps newer tasks out. */
-function couldCancel({ action, filter, rest }: Sweep, later: TaskRequest): boolean {
-  if (action !== "cancel" || rest !== null) return false;
-  if (later.type === "task.redrive" || later.type === "task.sweep") return true;
+/** Only the first step has a place among its caller's requests. After it, `rest` keeps newer tasks out. */
+function conflicts({ action, filter, rest }: Sweep, later: TaskRequest): boolean {
+  if (rest !== null) return false;
+  if (later.type === "task.sweep") return later.action !== action;
+  if (action === "redrive") return later.type === "task.cancel" && filter.state === "cancelled";
+  if (STARTS_TASKS.has(later.type)) return true;
   const created = wishesOf(later) ?? [];
   return created.some(({ type }) => filter.taskType === undefined || filter.taskType === type);
 }

@@ -26,6 +26,8 @@ interface Waiter {
 const INITIAL_BYTES = 65_536;
 const MIN_BYTES = 32_768;
 const MAX_BYTES = 1_048_576;
+/** A small call that waits long at the host must not hold up a large one, and all behind that. */
+const NEARLY_EMPTY_BYTES = 1_024;
 
 /** A call faster than this grows the window, and a call slower than twice this halves it. */
 const TARGET_MS = 200;
@@ -47,7 +49,7 @@ export class FlowWindow {
     return this.#sizeBytes;
   }
 
-  /** Returns null if the call has to wait. A call larger than the window passes when nothing else is in flight. */
+  /** Returns null if the call has to wait. A call larger than the window passes when that is nearly empty. */
   tryAcquire(bytes: number): Permit | null {
     return this.#waiters.size === 0 && this.#fits(bytes) ? this.#take(bytes) : null;
   }
@@ -98,7 +100,7 @@ export class FlowWindow {
   }
 
   #fits(bytes: number): boolean {
-    return this.#usedBytes === 0 || this.#usedBytes + bytes <= this.#sizeBytes;
+    return this.#usedBytes <= NEARLY_EMPTY_BYTES || this.#usedBytes + bytes <= this.#sizeBytes;
   }
 
   #take(bytes: number): Permit {
