@@ -69,7 +69,7 @@ export const GUARANTEE_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/coordination/client/flow-window.ts",
-        find: "return this.#usedBytes === 0 || this.#usedBytes + bytes <= this.#sizeBytes;",
+        find: "return this.#usedBytes <= NEARLY_EMPTY_BYTES || this.#usedBytes + bytes <= this.#sizeBytes;",
         replace: "return true;",
       },
     ],
