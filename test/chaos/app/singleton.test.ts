@@ -51,6 +51,7 @@ function restoredWith(token: number, ...more: AppRecord[]): AppRecord[] {
   return historyOf(runs("r1", 5, 0, END_MS + 200), [restoring], runs("r3", token, 65_000, 66_000), more);
 }
 const LOCK = at(30_000, { type: "granted", token: 9, calledMs: 29_990 });
+const restoredLock = (token: number) => at(62_000, { type: "granted", token, calledMs: 61_990 }, "r3");
 
 it.for<[name: string, kept: AppRecord[], violated: AppRecord[], message: string]>([
   ["a successor waits for the end", takeover(10_000), takeover(10_200), OVERLAP],
@@ -99,6 +100,12 @@ it.for<[name: string, kept: AppRecord[], violated: AppRecord[], message: string]
     restoredWith(10, LOCK),
     restoredWith(6, LOCK),
     "after the restore, the token 6 followed the token 9",
+  ],
+  [
+    "tokens rise through a restore before the singleton starts",
+    restoredWith(11, LOCK, restoredLock(10)),
+    restoredWith(11, LOCK, restoredLock(8)),
+    "after the restore, the token 8 followed the token 9",
   ],
   ["a fault excuses a pause only until soon after its end", resumesAt(25_000), resumesAt(27_000), NONE],
   ["the singleton runs until the end", historyOf(runs("r1", 1, 0)), historyOf(runs("r1", 1, 0, 50_000)), NONE],

@@ -16,6 +16,7 @@ import { type AppRecord, type RecordOf, recordsOf } from "../records.js";
 const FROZEN_MS = 500;
 /** How long a replica that wakes may take to kill its singleton. */
 const WAKE_MS = 500;
+const WITH_TOKENS = ["granted", "started", "singletonWrote"] as const;
 
 type Write = RecordOf<"singletonWrote">;
 
@@ -60,16 +61,17 @@ function tokenRises(history: History, run: Run, earlier: readonly Run[]): Findin
 }
 
 /**
- * The singleton may not have moved since the backup. Locks and tasks get their tokens from the same counter, so theirs
- * show which token it could have had.
+ * Locks and tasks get their tokens from the singleton's counter, so theirs are judged too. The singleton may not have
+ * moved since the backup, and starts so late after the restore that a counter which was set back may have caught up.
  */
 function* tokenRisesAfterRestore(history: History): Iterable<Finding> {
-  const situation = "a token of the singleton after a restore";
-  const earlier = [...history.of("granted"), ...history.of("started"), ...history.of("singletonWrote")];
-  const writes = recordsOf(history.restore?.records ?? [], "singletonWrote");
+  const situation = "a token after a restore";
+  const earlier = WITH_TOKENS.flatMap((type) => history.of(type));
+  const later = WITH_TOKENS.flatMap((type) => recordsOf(history.restore?.records ?? [], type));
   // The old replicas write until they are killed.
-  const restored = writes.filter(({ process }) => !history.processes.some(({ id }) => id === process));
-  for (const [token, [first]] of groupBy(restored, (write) => write.token)) {
+  const restored = later.filter(({ process }) => !history.processes.some(({ id }) => id === process));
+  for (const [token, [first]] of groupBy(restored, (record) => record.token)) {
+    if (token === undefined) continue;
     const rival = earlier.findLast((record) => record.token !== undefined && record.token >= token);
     if (rival === undefined) yield held(situation);
     else
