@@ -81,7 +81,7 @@ export const SAMPLED_IN_REAL_TIME = ["test/compat/{stored-data,task-records}.tes
 /** Also in `npm run test:slow`: the public surface, stored data and rolling deploys of earlier releases. */
 export const COMPATIBILITY = [
   "test/compat/{actor-history,backlog,older-actor-hosts,older-pages,rolling-app,rolling-deploy,stored-data}.test.ts",
-  "test/compat/{mixed-failover,older-roots,surface,task-records}.test.ts",
+  "test/compat/{mixed-bulk-calls,mixed-failover,older-roots,surface,task-records}.test.ts",
 ];
 
 /** Slow files for which the gate has no time, even if `SLOW` names them. Only `npm run test:release` runs them. */
