@@ -17,7 +17,9 @@ function readReport(name) {
   }
 }
 
-const runs = readdirSync(folder).flatMap(readReport);
+const runs = readdirSync(folder)
+  .filter((name) => name.endsWith(".json"))
+  .flatMap(readReport);
 const files = runs.flatMap((run) => run.testResults);
 const total = (field) => runs.reduce((sum, run) => sum + run[field], 0);
 const seconds = ({ startTime, endTime }) => Math.round((endTime - startTime) / 1000);
@@ -28,6 +30,8 @@ for (const file of files.toSorted((a, b) => seconds(b) - seconds(a)).slice(0, 10
 }
 
 const isFailed = ({ status }) => status === "failed";
+const failedFiles = files.filter(isFailed).map(({ name }) => relative(".", name));
+if (failedFiles.length > 0) console.log(`To run the failed files: npx vitest run ${failedFiles.join(" ")}`);
 const unloaded = files.filter((file) => isFailed(file) && !file.assertionResults.some(isFailed));
 const failed = total("numFailedTests") + unloaded.length;
 console.log(`${total("numPassedTests")} passed, ${failed === 0 && exitCode !== "0" ? 1 : failed} failed`);

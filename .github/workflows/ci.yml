@@ -29,6 +29,8 @@ jobs:
           cache: npm
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nats-server postgresql tmux
       - run: .ci/run
+        env:
+          SLOW_TESTS_NODE: ${{ matrix.node }}
 
   platforms:
     runs-on: ${{ matrix.os }}

@@ -12,8 +12,21 @@ jobs:
   checks:
     uses: ./.github/workflows/ci.yml
 
+  mutations:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nats-server postgresql
+      - run: npm ci
+      - run: npm run test:mutations
+
   publish:
-    needs: checks
+    needs: [checks, mutations]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: npm

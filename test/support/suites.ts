@@ -1,91 +1,43 @@
-/** Which suite each test file belongs to. A file that no list names runs in `npm test`. */
+/**
+ * Which suite each test file belongs to. The lists here name files by their kind. All other files belong to the gate, and
+ * their measured durations decide which of them `npm test` runs.
+ */
+import { fileURLToPath } from "node:url";
+import { globSync } from "tinyglobby";
+import { type Durations, readDurations } from "./durations.js";
 
-/** `npm run test:slow`: files that take over about eight seconds, except a few that `npm test` needs for their area. */
-export const SLOW = [
-  "test/postgres/task-chunks.test.ts",
-  "test/postgres/handler-contract/*.test.ts",
-  "test/postgres/{distance,managed}/*.test.ts",
-  "test/actors/cluster/{bulk,one-host,sharing}.test.ts",
-  "test/actors/handoffs/{enqueue-task,given-up,in-time,log-names-actor,nobody-waits}.test.ts",
-  "test/actors/shard/overload.test.ts",
-  "test/actors/live/simulation/simulation.test.ts",
-  "test/actors/simulation/simulation.test.ts",
-  "test/actors/live/several-replicas.test.ts",
-  "test/actors/live/{rooms,slow-calls}.test.ts",
-  "test/app/{changed-options,full-store}.test.ts",
-  "test/nats/{restore-copies,rooms}.test.ts",
-  "test/postgres/{narrow-link,rooms-in-a-stop,start-in-outage}.test.ts",
-  "test/app/{caller-context,default-log,erasure,failover,folder-restart,lifecycle,memory-limit,nested-starts,partitions,singleton-processes,slow-root}.test.ts",
-  "test/{compat,postgres}/checkpoints.test.ts",
-  "test/chaos/app/short-run.test.ts",
-  "test/cli/{actor-backup,consensus,doctor*,explain,folder-backup,serve,terminal,work-commands}.test.ts",
-  "test/compat/{create-option,sagas,transactions,typed-values,wording,workflow-features}.test.ts",
-  "test/coordination/{faults,store-watch}.test.ts",
-  "test/coordination/simulation/simulation.test.ts",
-  "test/log/raft/folder.test.ts",
-  "test/log/raft/simulation/simulation.test.ts",
-  "test/log/simulation/simulation.test.ts",
-  "test/machines/conflicts/properties.test.ts",
-  "test/machines/{coordination-paths,supervisor-properties}.test.ts",
-  "test/machines/tasks/properties.test.ts",
-  "test/nats/{actor-state,actors,backup*,chaos,cluster,deploys,direct-permissions,generated-paths}.test.ts",
-  "test/nats/{half-open,jet-stream-*,outage,overload,permissions,raft-log,schedules}.test.ts",
-  "test/nats/{root-link,server-errors,services,silent-server,versions,watch,workstream*}.test.ts",
-  "test/nats/processes/*.test.ts",
-  "test/cli/secrets.test.ts",
-  "test/operations/dashboard/{application,operating,singletons}.test.ts",
-  "test/operations/observe/services.test.ts",
-  "test/package/{chunks,docstrings,site}.test.ts",
-  "test/postgres/{actor-state,connect-app,evicted-tasks,going-back,inbox-sizes,live,log}.test.ts",
-  "test/postgres/{mixed-releases,moves,record-writes,server-limit,settings,transport,workflows}.test.ts",
-  "test/postgres/{exit-proof,shared-database,silent-peers,tasks-in-sql}.test.ts",
-  "test/schedules/schedules.test.ts",
-  "test/simulation/clients/simulation.test.ts",
-  "test/simulation/{determinism,rollouts,seeds-*}.test.ts",
-  "test/simulation/routes/simulation.test.ts",
-  "test/tasks/{flow-control,large-inputs,late-result,workers}.test.ts",
-  "test/tasks/simulation/simulation.test.ts",
-  "test/testing/{node-paths,planted-bugs,test-actor,test-app-hang,test-app-waits}.test.ts",
-  "test/tree/machine-node/rejected-events.test.ts",
-  "test/tree/node/{deploys,detection,generated-paths,unacknowledged}.test.ts",
-  "test/tree/pools/simulation/simulation.test.ts",
-  "test/tree/protocol/payload.test.ts",
-  "test/tree/supervision/{random-lives,separate-children,separate-exits,separate-load-errors}.test.ts",
-  "test/tree/supervision/{executable,orphans,program-logs,program-output,program-stop,repeated-signals,separate-processes}.test.ts",
-  "test/web/gateway/frameworks.test.ts",
-  "test/workflows/features/{rerun-keys,saga-simulation}.test.ts",
-  "test/workflows/{cancelled-work,places,store}.test.ts",
-  "test/workflows/simulation/simulation.test.ts",
-  "test/workstreams/{fidelity,merge-recovery,stuck}.test.ts",
-];
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** Long seeded runs. `npm test` runs them with `FEW_SEEDS`, and `npm run test:release` with all their seeds. */
-export const SEEDED = [
-  "test/actors/shard/differential.test.ts",
-  "test/machines/barriers/properties.test.ts",
-  "test/machines/workstreams/properties.test.ts",
-  "test/schedules/simulation.test.ts",
-  "test/simulation/seeds-*.test.ts",
-  "test/tree/fuzz/hostile-input.test.ts",
-  "test/tree/machine-node/differential.test.ts",
-];
+function files(patterns: string[]): string[] {
+  return globSync(patterns, { cwd: ROOT, ignore: "**/node_modules" }).toSorted();
+}
 
-export const FEW_SEEDS = { FUZZ_RUNS: "5", SCHEDULE_SEEDS: "1", SEEDS: "4" };
+export function without(all: readonly string[], ...others: (readonly string[])[]): string[] {
+  const excluded = new Set(others.flat());
+  return all.filter((file) => !excluded.has(file));
+}
 
-/** `npm run test:slow` runs a sample of the longest runs, and `npm run test:release` runs them in full. */
-export const SAMPLES = { GENERATED_PATHS: "covering", ROLLBACKS: "latest", RUNS: "100" };
+export const ALL = files(["test/**/*.test.ts"]);
 
-/** The files in real time that `SAMPLES` shortens. */
-export const SAMPLED_IN_REAL_TIME = ["test/compat/{stored-data,task-records}.test.ts"];
+/** `npm run test:mutations`: each plants bugs, and shows that a checker finds them. */
+export const MUTATIONS = ALL.filter((file) => file.endsWith("/mutation-runs.test.ts"));
 
-/** Also in `npm run test:slow`: the public surface, stored data and rolling deploys of earlier releases. */
-export const COMPATIBILITY = [
-  "test/compat/{actor-history,backlog,older-actor-hosts,older-pages,rolling-app,rolling-deploy,stored-data}.test.ts",
-  "test/compat/{mixed-bulk-calls,mixed-failover,older-roots,surface,task-records}.test.ts",
-];
+/** Smoke runs of the benchmarks, demos, examples and installations. */
+const END_TO_END = files([
+  "test/benchmarks/smoke.test.ts",
+  "test/chaos/app/hosts-run.test.ts",
+  "test/cli/{actors-demo,agreement,application,consensus-demo,demo,tasks,workflow}.test.ts",
+  "test/compat/{released-programs,without-stacks}.test.ts",
+  "test/examples/**/*.test.ts",
+  "test/nats/app.test.ts",
+  "test/package/{docs-tutorial,git-url,jest,nest,next,tarball,xstate-types}.test.ts",
+  "test/postgres/{app,backlog,dead-replicas,orms}.test.ts",
+  "test/tree/supervision/recipes.test.ts",
+  "test/web/gateway/page.test.ts",
+]);
 
-/** Slow files for which the gate has no time, even if `SLOW` names them. Only `npm run test:release` runs them. */
-export const LONG = [
+/** Long runs under faults or load, and tours of the dashboard and the command line. */
+const EXHAUSTIVE = files([
   "test/app/{children-outage,slow-folder}.test.ts",
   "test/benchmarks/harness.test.ts",
   "test/cli/{actor-commands,compose,runbook}.test.ts",
@@ -98,27 +50,74 @@ export const LONG = [
   "test/tree/fuzz/floods.test.ts",
   "test/tree/supervision/scale.test.ts",
   "test/web/gateway/current-pages.test.ts",
-];
+]);
 
-/** Also in `npm run test:release`: smoke runs of the benchmarks, mutation runs, demos, examples and installations. */
-export const RELEASE = [
-  "test/**/mutation-runs.test.ts",
-  "test/benchmarks/smoke.test.ts",
-  "test/chaos/app/hosts-run.test.ts",
-  "test/cli/{actors-demo,agreement,application,consensus-demo,demo,tasks,workflow}.test.ts",
-  "test/compat/{released-programs,without-stacks}.test.ts",
-  "test/examples/**/*.test.ts",
-  "test/nats/app.test.ts",
-  "test/package/{docs-tutorial,git-url,jest,nest,next,tarball,xstate-types}.test.ts",
-  "test/postgres/{app,backlog,dead-replicas,orms}.test.ts",
-  "test/tree/supervision/recipes.test.ts",
-  "test/web/gateway/page.test.ts",
-];
+/** The files that only `npm run test:release` runs. */
+export const RELEASE = [...END_TO_END, ...EXHAUSTIVE];
 
 /** The release tests that run the package in their own process and need no internal module. They get the bundle. */
 export const ON_THE_BUNDLE = [
   "test/cli/application.test.ts",
   "test/nats/app.test.ts",
-  "test/postgres/{app,orms}.test.ts",
+  "test/postgres/app.test.ts",
+  "test/postgres/orms.test.ts",
   "test/web/gateway/page.test.ts",
 ];
+
+/** `npm run test:nats-current` runs these against a current nats-server. */
+export const ON_CURRENT_NATS = without(files(["test/nats/**/*.test.ts", "test/cli/doctor*.test.ts"]), END_TO_END);
+
+/** Long seeded runs. The gate runs them with `SAMPLES`, and `npm run test:release` runs them in full. */
+export const SAMPLED = [
+  "test/actors/shard/differential.test.ts",
+  "test/machines/barriers/properties.test.ts",
+  "test/machines/workstreams/properties.test.ts",
+  "test/schedules/simulation.test.ts",
+  "test/tree/fuzz/hostile-input.test.ts",
+  "test/tree/machine-node/differential.test.ts",
+  "test/tree/node/detection.test.ts",
+  "test/tree/node/generated-paths.test.ts",
+];
+
+export const SAMPLES = { FUZZ_RUNS: "5", SCHEDULE_SEEDS: "1", GENERATED_PATHS: "covering", RUNS: "100" };
+
+/** Tests that run processes, servers or connections, or replace the process's timers. */
+const WITH_PROCESSES = files([
+  "test/{benchmarks,cli,compat,nats,operations/dashboard,postgres,web}/**/*.test.ts",
+  "test/app/{children-outage,default-log,folder-restart,singleton-processes}.test.ts",
+  "test/chaos/app/short-run.test.ts",
+  "test/package/{pino,required-programs,site}.test.ts",
+  "test/tree/supervision/{executable,interrupted-waits,orphans,program-*,repeated-signals}.test.ts",
+  "test/tree/supervision/separate-*.test.ts",
+  "test/operations/telemetry/traces.test.ts",
+  "test/tasks/late-result.test.ts",
+  "test/base/time/{batch,long-timers,timing-wheel}.test.ts",
+]);
+
+export const IN_VIRTUAL_TIME = without(ALL, WITH_PROCESSES, END_TO_END, MUTATIONS);
+
+/** The files that `.ci/run` runs. */
+export const GATE = without(ALL, RELEASE, MUTATIONS);
+
+/** A file that takes at most this long is quick. */
+const QUICK_SECONDS = 3;
+
+/** `npm test` has a file of each group, however slow: each folder of `test`, each machine's graph, and each real program. */
+const COVERED = [
+  ...new Set(GATE.map((file) => `test/${file.split("/")[1]}/**/*.test.ts`)),
+  ...GATE.filter((file) => /^test\/(?:machines|tree)\/.*-paths\.test\.ts$/.test(file)),
+  "test/nats/{path-calls,pools,tasks}.test.ts",
+  "test/postgres/{actor-state,log,tasks-in-sql,workflows}.test.ts",
+  "test/operations/dashboard/{application,operating,singletons}.test.ts",
+].map((pattern) => files([pattern]));
+
+/** Selects the files that are quick or not measured yet, and the quickest file of each group. */
+export function selectQuick(candidates: string[], durations: Durations, groups: string[][]): string[] {
+  const secondsOf = (file: string): number => durations[file] ?? 0;
+  const quickestFirst = candidates.toSorted((a, b) => secondsOf(a) - secondsOf(b));
+  const representatives = new Set(groups.map((group) => quickestFirst.find((file) => group.includes(file))));
+  return candidates.filter((file) => secondsOf(file) <= QUICK_SECONDS || representatives.has(file));
+}
+
+/** The files that `npm test` runs. `npm run test:slow` runs the rest of the gate. */
+export const QUICK = selectQuick(GATE, readDurations(), COVERED);
