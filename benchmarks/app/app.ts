@@ -2,15 +2,14 @@
 import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
 import { compiledFolder } from "../harness/child-process.js";
-import { measureCommit, measureCommitCost, measureHeap } from "./backlog.js";
+import { measureCommit, measureHeap } from "./backlog.js";
 import { measureCheckpoints } from "./checkpoints.js";
 import { measureDeploy, measureStall } from "./disruptions.js";
 import { guarded, reportFailure } from "./failures.js";
 import { measureFirstEnqueue } from "./first-enqueue.js";
-import { releasesOf, type Stage } from "./fleet.js";
+import type { Stage } from "./fleet.js";
 import { measureIdle } from "./idle.js";
 import { measureImport } from "./import-cost.js";
-import { PREVIOUS, PREVIOUS_VERSION } from "./previous.js";
 import { FAILURES, measureRecovery } from "./recovery.js";
 import { measureRestart } from "./restart.js";
 import { measureRivals } from "./rivals.js";
@@ -27,7 +26,6 @@ type Part = (stage: Stage, measure: Measure) => Promise<void>;
 const TRANSPORTS = ["PostgreSQL", "NATS"] as const;
 const SET_UPS = [...TRANSPORTS, "JetStream"] as const;
 const VICTIMS = ["root", "standby"] as const;
-const PREVIOUS_ROOT_KILLED = `root of ${PREVIOUS} killed`;
 const REPLICAS = { smoke: [2], short: [2, 5], long: [2, 5, 10] };
 
 /**
@@ -41,15 +39,9 @@ function once(subjectsOf: (stage: Stage) => readonly Subject[]): Part {
   };
 }
 
-/** A part that mostly waits, so the releases are measured at the same time. */
-function sideBySide(take: (stage: Stage) => Promise<readonly Reading[]>): Part {
-  return (stage, measure) => {
-    const subjects = releasesOf(stage).map((release) => {
-      const readings = guarded(release, () => take({ ...stage, release })).measure();
-      return { variant: release, measure: () => readings };
-    });
-    return measure(subjects, { isSlow: true });
-  };
+/** A part that measures only `startApp`. */
+function alone(take: (stage: Stage) => Promise<readonly Reading[]>): Part {
+  return once((stage) => [guarded("startApp", () => take(stage))]);
 }
 
 /** Subjects that mostly wait. Measuring one of them starts all. */
@@ -74,22 +66,18 @@ const PARTS: Readonly<Record<string, Part>> = {
   single: measureSingleTask,
   statements: measureStatements,
   bytes: once((stage) => [3, 16].map((count) => guarded(`${count} replicas`, () => measureBytes(stage, count)))),
-  commit: sideBySide(measureCommit),
-  commits: measureCommitCost,
+  commit: alone(measureCommit),
   transports: once((stage) =>
     REPLICAS[stage.length].flatMap((replicas) =>
       TRANSPORTS.map((transport) => guarded(transport, () => measureTransport(stage, transport, replicas))),
     ),
   ),
   deploy: once((stage) => SET_UPS.map((setUp) => guarded(setUp, () => measureDeploy(stage, setUp)))),
-  kill: once((stage) => [
-    ...Object.entries(FAILURES).map(([name, failure]) => guarded(name, () => measureRecovery(stage, failure))),
-    ...(stage.peers
-      ? [guarded(PREVIOUS_ROOT_KILLED, () => measureRecovery({ ...stage, release: PREVIOUS }, FAILURES["root killed"]))]
-      : []),
-  ]),
+  kill: once((stage) =>
+    Object.entries(FAILURES).map(([name, failure]) => guarded(name, () => measureRecovery(stage, failure))),
+  ),
   stall: once((stage) => VICTIMS.map((role) => guarded(`${role} stalled`, () => measureStall(stage, role)))),
-  idle: sideBySide(measureIdle),
+  idle: alone(measureIdle),
   singletons: once((stage) => [
     ...VICTIMS.map((role) => guarded(`singleton on ${role}`, () => measureHandover(stage, role))),
     ...TRANSPORTS.map((transport) => guarded(`singleton over ${transport}`, () => measureAlias(stage, transport))),
@@ -101,7 +89,7 @@ const PARTS: Readonly<Record<string, Part>> = {
   import: measureImport,
   start: once((stage) => [
     guarded("folder", () => measureStart(stage, "folder")),
-    ...releasesOf(stage).map((release) => guarded(release, () => measureStart({ ...stage, release }, "PostgreSQL"))),
+    guarded("startApp", () => measureStart(stage, "PostgreSQL")),
     guarded("bare Node", () => measureBareStart(stage)),
   ]),
   restart: once((stage) => [guarded("folder", () => measureRestart(stage))]),
@@ -111,16 +99,12 @@ const PARTS: Readonly<Record<string, Part>> = {
     ...(stage.peers ? [guarded("pg-boss", () => measureFirstEnqueue(stage, "pg-boss"))] : []),
   ]),
   // Last, so that the vacuum of its tables disturbs no other part.
-  heap: sideBySide(measureHeap),
+  heap: alone(measureHeap),
 };
 
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 const times = (limit: number, against: string): Goal => ({ of: "ratio", is: ">=", limit, against });
 const atMostTimes = (limit: number, against: string): Goal => ({ of: "ratio", is: "<=", limit, against });
-/** No lower than the same reading of the previous release. */
-const NO_LOWER: Goal = { of: "ratio", is: ">=", limit: 1 };
-/** No higher than the same reading of the previous release. */
-const NO_HIGHER: Goal = { of: "ratio", is: "<=", limit: 1 };
 
 function limitsOf(variants: readonly string[], limits: Readonly<Record<string, number>>): Record<string, Goal> {
   const entries = Object.entries(limits);
@@ -149,39 +133,31 @@ export const app: Bench = {
   baseline: null,
   comparedWith: {
     PostgreSQL: "NATS",
-    startApp: PREVIOUS,
     connectApp: "pg-boss",
     "16 replicas": "3 replicas",
-    "root killed": PREVIOUS_ROOT_KILLED,
   },
   parts: Object.keys(PARTS),
   goals: {
-    "startApp, workflow steps": [times(6.2, "DBOS"), NO_LOWER],
-    "startApp, tasks in bulk": [times(0.6, "pg-boss"), NO_LOWER],
-    "startApp, tasks in bulk with ids": NO_LOWER,
-    "startApp, one task at a time, CPU per task": [atMostTimes(1.4, UNBATCHED), NO_HIGHER],
-    "startApp, 50 ms tasks in 10 slots, CPU per task": [atMostTimes(1, UNBATCHED), NO_HIGHER],
+    "startApp, workflow steps": times(6.2, "DBOS"),
+    "startApp, tasks in bulk": times(0.6, "pg-boss"),
+    "startApp, one task at a time, CPU per task": atMostTimes(1.4, UNBATCHED),
+    "startApp, 50 ms tasks in 10 slots, CPU per task": atMostTimes(1, UNBATCHED),
     "startApp, 50 ms tasks in 100 slots, CPU per task": atMostTimes(0.4, UNBATCHED),
-    "startApp, 10 kB inputs, CPU per task": [atMostTimes(3.5, "pg-boss"), NO_HIGHER],
+    "startApp, 10 kB inputs, CPU per task": atMostTimes(3.5, "pg-boss"),
     "startApp, statements per checkpoint": atMost(1),
     "startApp, checkpoints in one task": times(2, "DBOS"),
     "startApp, 100 kB checkpoints, WAL against size": atMost(1.5),
     "startApp, resume, 10,000 against 1,000 checkpoints": atMost(12),
-    "startApp, no checkpoints, statements per task": NO_HIGHER,
-    "startApp, no checkpoints, tasks in bulk": { ...NO_LOWER, limit: 0.97 },
     "16 replicas, 10 kB task, bytes from the database": { of: "ratio", is: "<=", limit: 1.3 },
     "startApp, commit to handler, p50": atMost(40),
-    "startApp, 20 commits a second, CPU per task": { of: "ratio", is: "<=", limit: 1.05 },
-    "startApp, a million waiting tasks, heap": NO_HIGHER,
     "PostgreSQL, 2 replicas, actor events": { of: "ratio", is: ">=", limit: 0.6 },
     ...limitsOf(SET_UPS, { "deploy, failed calls": 0, "deploy, longest wait": 0.5 }),
     ...limitsOf(["root killed", "standby killed"], recoveryLimits(1, 11)),
     ...limitsOf(["root killed beside a replica"], recoveryLimits(1, 1)),
     ...limitsOf(["root killed behind a pooler", "root frozen"], recoveryLimits(12, 12)),
     ...limitsOf(["root stalled", "standby stalled"], { "shards moved": 0, "tasks interrupted": 0 }),
-    "startApp, idle, statements": [atMost(7), NO_HIGHER],
+    "startApp, idle, statements": atMost(7),
     "startApp, idle, connections": atMost(8),
-    "startApp, idle, CPU": NO_HIGHER,
     ...limitsOf(["singleton on root", "singleton on standby"], {
       "deploy, end to next start": 1,
       "kill, against the task": 1,
@@ -190,7 +166,6 @@ export const app: Bench = {
     "singleton over NATS, alias against full path": { of: "value", is: ">=", limit: 0.9 },
     "20 singletons, idle, statements against none": atMost(1.1),
     "startApp, import, CPU": atMostTimes(9, "bare Node"),
-    "startApp, first answer, beyond bare Node": NO_HIGHER,
     "folder, first task, kill against stop": atMost(1.3),
     ...limitsOf(["testApp"], { "a year of 10 subscriptions": 5 }),
     "connectApp, first enqueue, CPU": { of: "ratio", is: "<=", limit: 1.5 },
@@ -201,12 +176,12 @@ export const app: Bench = {
     "Workflow runs have ten empty steps in a row, and 100 are in flight. DBOS runs them directly, without a queue. For tasks in bulk, two processes each enqueue 10,000 empty tasks in batches of 1,000 while they work, and the time ends when the last completion is stored. With ids, the caller gives each task a random UUID, which the root must look up.",
     "A replica calls create for each task, up to 1,000 at once. A peer gets these jobs in one call. Its variant per job gets one call for each (send or addJob), has the same workers, and runs at most 2,000 jobs in a measurement. pg-boss keeps finished jobs, as a replica does, and Graphile Worker deletes them.",
     "A relay counts the statements per task, and the bytes in both directions, during one load after a warm-up and for a second afterwards. The counts include idle work, and the polls that find the end of the load.",
-    "For checkpoints, one task stores 1,000 small results in a row, or 100 of random text, and one DBOS workflow does the same with runStep. Time and WAL count from the creation to the result. Statements are the mean of 300 checkpoints or of 300 tasks in a row, rounded to a whole number, because the count includes idle work. A resume is the median time in which seven attempts pass their stored checkpoints.",
+    "For checkpoints, one task stores 1,000 small results in a row, or 100 of random text, and one DBOS workflow does the same with runStep. Time and WAL count from the creation to the result. Statements are the mean of 300 checkpoints, rounded to a whole number, because the count includes idle work. A resume is the median time in which seven attempts pass their stored checkpoints.",
     "For the heap, SQL writes a million tasks into the inbox of one replica without workers, which moves them to the backlog.",
     "For tasks in bulk, a replica has 100 slots and a prefetch of 400. pg-boss has two workers in each process, with batches of 1,000, notifications and burst mode. Graphile Worker has a concurrency of 24, a local queue of 500 and batched completions.",
     "CPU per task is that of two processes, which both enqueue and work, and of a PostgreSQL server that nothing else uses. Each variant runs alone, for a warm-up and five measurements. One task at a time means an empty task every 50 ms, so its figure includes the idle work in between; its warm-up is 4,000 single tasks in quick succession. The other loads are enqueued at once: 500 tasks for 10 slots in each process, 2,000 for 100 slots, 1,000 with 10 kB of random text, and 10,000 in bulk.",
     "For CPU per task, Graphile Worker has no batching, which is its default, a concurrency equal to our slots, and a pool of 25. For 10 kB inputs, our replicas and pg-boss have the settings of tasks in bulk. All other rows use the defaults of startApp.",
-    `The variant ${PREVIOUS} is release ${PREVIOUS_VERSION}, built from the repository's history and run by the same programs. The CPU time of the import counts from the start of the process. Commits come at random times, up to 500 ms after the last task, and the wait counts from sending COMMIT.`,
+    "The CPU time of the import counts from the start of the process. Commits come at random times, up to 500 ms after the last task, and the wait counts from sending COMMIT.",
     "For the bytes from the database, the replicas take turns to create a task with 10 kB of random text every 50 ms, and all of them have its handler. A relay counts all that the server sends during 300 tasks, after a warm-up of 150.",
     "The transports are compared with 250 calls in flight in all, and a task's caller waits for its result. All replicas share the machine's cores, so more replicas add cost and no capacity.",
     "In the deploy, each of three replicas makes 25 events, 12.5 tasks and 1.25 workflow runs a second. The old replicas first warm up for 2 s, and the new ones do not. A wait lasts until the event's answer, the task's result or the run's end. The replicas, the starting one and the servers share the machine's cores, so loading a new process alone delays calls.",
@@ -224,7 +199,7 @@ async function stageParts(options: BenchOptions, measure: Measure): Promise<void
   await using nats = await startNatsServer({ jetstream: true });
   const { connectionString } = postgres;
   const isSmoke = options.length === "smoke";
-  const stage: Stage = { ...options, isSmoke, release: "startApp", postgres, connectionString, natsUrl: nats.url };
+  const stage: Stage = { ...options, isSmoke, postgres, connectionString, natsUrl: nats.url };
   for (const [name, part] of Object.entries(PARTS)) {
     if (options.part !== undefined && options.part !== name) continue;
     const startedMs = performance.now();

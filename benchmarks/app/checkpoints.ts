@@ -1,18 +1,15 @@
-/** What checkpoints cost beside DBOS's `runStep`, and what tasks without them cost beside the previous release. */
+/** What checkpoints cost beside DBOS's `runStep`. */
 import { queryOnce } from "../../test/support/postgres-replica.js";
 import type { Measure, Reading, Subject } from "../harness/bench.js";
 import { median } from "../harness/rows.js";
 import { installPeers } from "../peers/moleculer.js";
 import { guarded } from "./failures.js";
-import { Fleet, releasesOf, type Stage } from "./fleet.js";
-import { PREVIOUS, programOf, type Release } from "./previous.js";
+import type { Stage } from "./fleet.js";
 import { Relay } from "./relay.js";
 import { forkRemote, type Remote } from "./remote.js";
-import { measureBulkRate } from "./rivals.js";
 import { withOwnServer } from "./server.js";
-import { TUNED_WORKER } from "./throughput.js";
 
-type Variant = Release | "DBOS";
+type Variant = "startApp" | "DBOS";
 
 export interface CheckpointSettings {
   readonly variant: Variant;
@@ -38,18 +35,17 @@ export async function measureCheckpoints(shared: Stage, measure: Measure): Promi
   if (stage.peers) await installPeers();
   await measureStoring(stage, measure);
   if (stage.isSmoke && stage.part === undefined) return;
-  const variants: readonly Variant[] = stage.peers ? [...releasesOf(stage), "DBOS"] : releasesOf(stage);
+  const variants: readonly Variant[] = stage.peers ? ["startApp", "DBOS"] : ["startApp"];
   await measure(
     variants.map((variant) => guarded(variant, () => statementsOf(stage, variant))),
     { isSlow: true },
   );
-  await measureWithout(stage, measure);
 }
 
 function start(variant: Variant, connectionString: string): Promise<Remote<StoresResults>> {
   schemas += 1;
   const settings: CheckpointSettings = { variant, connectionString, schema: `checkpoints${schemas}` };
-  return forkRemote<StoresResults>(variant === "DBOS" ? PROGRAM : programOf(variant, PROGRAM), settings);
+  return forkRemote<StoresResults>(PROGRAM, settings);
 }
 
 async function measureStoring(stage: Stage, measure: Measure): Promise<void> {
@@ -100,28 +96,8 @@ async function statementsOf({ postgres, operations }: Stage, variant: Variant): 
   await using relay = await Relay.start(postgres);
   await using subject = await start(variant, relay.connectionString);
   const count = operations ?? COUNTED;
-  const readings: Reading[] = [];
-  const countDuring = async (name: string, work: () => Promise<void>): Promise<void> => {
-    const before = relay.statements;
-    await work();
-    readings.push({ case: name, unit: "", value: Math.round((relay.statements - before) / count) });
-  };
   await subject.store(0, 0);
-  if (variant !== PREVIOUS) await countDuring("statements per checkpoint", () => subject.store(count, 0));
-  if (variant === "DBOS") return readings;
-  await countDuring("no checkpoints, statements per task", async () => {
-    for (let left = count; left > 0; left--) await subject.store(0, 0);
-  });
-  return readings;
-}
-
-async function measureWithout(stage: Stage, measure: Measure): Promise<void> {
-  await using current = new Fleet(stage, "PostgreSQL", { worker: TUNED_WORKER });
-  await using previous = new Fleet({ ...stage, release: PREVIOUS }, "PostgreSQL", { worker: TUNED_WORKER });
-  const subjects: Subject[] = [];
-  for (const release of releasesOf(stage)) {
-    const pair = await (release === PREVIOUS ? previous : current).startMany(stage.isSmoke ? 1 : 2);
-    subjects.push(guarded(release, () => measureBulkRate(stage, pair, "no checkpoints, tasks in bulk")));
-  }
-  await measure(subjects);
+  const before = relay.statements;
+  await subject.store(count, 0);
+  return [{ case: "statements per checkpoint", unit: "", value: Math.round((relay.statements - before) / count) }];
 }

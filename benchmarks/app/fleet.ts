@@ -1,7 +1,6 @@
 /** The replicas of one measurement, as an application of their own on the benchmark's servers. */
 import type { Postgres } from "../../test/support/postgres.js";
 import type { BenchOptions } from "../harness/bench.js";
-import { PREVIOUS, programOf, type Release } from "./previous.js";
 import { forkRemote, type Remote } from "./remote.js";
 import { openReplica, type Replica } from "./replica.js";
 import type { ShopSettings } from "./shop.js";
@@ -9,16 +8,9 @@ import type { ShopSettings } from "./shop.js";
 /** What the parts of the benchmark share. */
 export interface Stage extends BenchOptions {
   readonly isSmoke: boolean;
-  /** What the replicas run. */
-  readonly release: Release;
   readonly postgres: Postgres;
   readonly connectionString: string;
   readonly natsUrl: string;
-}
-
-/** The previous release counts as a peer, because it must be built first. */
-export function releasesOf({ peers }: Stage): readonly Release[] {
-  return peers ? ["startApp", PREVIOUS] : ["startApp"];
 }
 
 /** "NATS" stores in PostgreSQL too. */
@@ -42,9 +34,7 @@ export class Fleet implements AsyncDisposable {
 
   /** Starts a replica in a process of its own. */
   fork(settings: Settings = {}, isInContainer = false): Promise<Remote<Replica>> {
-    return this.#add(settings, (all) =>
-      forkRemote<Replica>(programOf(this.#stage.release, PROGRAM), all, isInContainer),
-    );
+    return this.#add(settings, (all) => forkRemote<Replica>(PROGRAM, all, isInContainer));
   }
 
   /** As `fork`, but a smoke run keeps the replica in this process, which is much cheaper. */

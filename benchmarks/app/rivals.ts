@@ -1,9 +1,8 @@
-/** Two replicas on PostgreSQL alone against two of the previous release, and two processes each of DBOS, pg-boss and Graphile Worker. */
+/** Two replicas on PostgreSQL alone against two processes each of DBOS, pg-boss and Graphile Worker. */
 import type { Measure, Reading, Subject } from "../harness/bench.js";
 import { guarded, reportFailure } from "./failures.js";
 import { Fleet, type Stage } from "./fleet.js";
 import { Peers, type PeerSettings } from "./peers.js";
-import { PREVIOUS, type Release } from "./previous.js";
 import type { Replica } from "./replica.js";
 import {
   CHAIN,
@@ -22,8 +21,7 @@ const TASKS_EACH = 10_000;
 
 export async function measureRivals(stage: Stage, measure: Measure): Promise<void> {
   await using fleet = new Fleet(stage, "PostgreSQL", { worker: TUNED_WORKER });
-  await using previous = new Fleet({ ...stage, release: PREVIOUS }, "PostgreSQL", { worker: TUNED_WORKER });
-  const subjects = subjectsOf(stage, "startApp", await fleet.startMany(stage.isSmoke ? 1 : 2));
+  const subjects = subjectsOf(stage, await fleet.startMany(stage.isSmoke ? 1 : 2));
   await using peers = new Peers(stage);
   const addPeer = async (peer: PeerSettings["peer"]): Promise<void> => {
     try {
@@ -34,7 +32,6 @@ export async function measureRivals(stage: Stage, measure: Measure): Promise<voi
     }
   };
   if (stage.peers) {
-    subjects.push(...subjectsOf(stage, PREVIOUS, await previous.startMany(2)));
     await addPeer("DBOS");
     await addPeer("pg-boss");
     await addPeer("Graphile Worker");
@@ -42,12 +39,12 @@ export async function measureRivals(stage: Stage, measure: Measure): Promise<voi
   await measure(subjects);
 }
 
-function subjectsOf(stage: Stage, release: Release, pair: readonly Replica[]): Subject[] {
+function subjectsOf(stage: Stage, pair: readonly Replica[]): Subject[] {
   const withIds = pair.map((replica) => ({ ...replica, enqueue: replica.enqueueWithIds }));
   return [
-    guarded(release, () => steps(stage, pair)),
-    guarded(release, () => measureBulkRate(stage, pair)),
-    guarded(release, () => measureBulkRate(stage, withIds, "tasks in bulk with ids")),
+    guarded("startApp", () => steps(stage, pair)),
+    guarded("startApp", () => measureBulkRate(stage, pair)),
+    guarded("startApp", () => measureBulkRate(stage, withIds, "tasks in bulk with ids")),
   ];
 }
 
@@ -70,7 +67,7 @@ async function steps({ operations }: Stage, pair: readonly RunsWorkflows[]): Pro
   return [{ case: "workflow steps", unit: "steps/s", value: CHAIN.length * totalRate(runs) }];
 }
 
-export async function measureBulkRate(
+async function measureBulkRate(
   { operations }: Stage,
   pair: readonly RunsJobs[],
   name = "tasks in bulk",

@@ -3,7 +3,6 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Reading } from "../harness/bench.js";
-import { median } from "../harness/rows.js";
 import { Fleet, type Stage } from "./fleet.js";
 import { forkRemote } from "./remote.js";
 
@@ -22,7 +21,6 @@ export async function measureStart(stage: Stage, storage: "folder" | "PostgreSQL
   const first = await fleet.start();
   await first.createActors(1);
   await first.stop();
-  const bareMs = median(await bareStarts(stage));
   const times: number[] = [];
   while (times.length < STARTS[stage.length]) {
     const startedMs = performance.now();
@@ -31,8 +29,7 @@ export async function measureStart(stage: Stage, storage: "folder" | "PostgreSQL
     times.push(performance.now() - startedMs);
     await replica.stop();
   }
-  const beyond = (ms: number): Reading => ({ case: "first answer, beyond bare Node", unit: "ms", value: ms - bareMs });
-  return [...times.map(firstAnswer), ...times.map(beyond)];
+  return times.map(firstAnswer);
 }
 
 async function bareStarts({ length }: Stage): Promise<number[]> {

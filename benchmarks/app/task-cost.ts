@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { queryOnce } from "../../test/support/postgres-replica.js";
 import type { Measure, Reading, Subject } from "../harness/bench.js";
 import { guarded } from "./failures.js";
-import { Fleet, releasesOf, type Stage } from "./fleet.js";
+import { Fleet, type Stage } from "./fleet.js";
 import { Peers, type PeerSettings } from "./peers.js";
 import { Relay } from "./relay.js";
 import { serverCpuMicros, withOwnServer } from "./server.js";
@@ -102,9 +102,7 @@ function subjectsOfAll(stage: Stage, groups: readonly Group[], meter: Meter): Su
 
 function subjectsOf(stage: Stage, group: Group, meter: Meter): Subject[] {
   const { peer, load } = group;
-  const subjects = releasesOf(stage).map((release) =>
-    guarded(release, () => measureOurs({ ...stage, release }, group, meter)),
-  );
+  const subjects = [guarded("startApp", () => measureOurs(stage, group, meter))];
   if (!stage.peers) return subjects;
   const variant = peer.batches === false ? UNBATCHED : peer.peer;
   subjects.push(guarded(variant, () => measurePeer(stage, group, meter)));

@@ -1,12 +1,11 @@
 /** The task backlog in PostgreSQL: what a task costs, and what changes when millions wait. */
-import { PREVIOUS } from "../app/previous.js";
 import { startServer } from "../app/server.js";
 import type { Bench, BenchOptions, Goal, Measure } from "../harness/bench.js";
 import { median } from "../harness/rows.js";
 import { BATCHED, measureCost, UNBATCHED } from "./cost.js";
 import { LARGE, measureDepth, measureFairness, SMALL } from "./depth.js";
 import { FEW_KEPT, MANY_KEPT, measureKept } from "./kept.js";
-import { CURRENT, measureRecords, QUERIES } from "./records.js";
+import { measureRecords, QUERIES } from "./records.js";
 import { FEW_RETRIES, MANY_RETRIES, measureRetries } from "./retries.js";
 import { Stage } from "./stage.js";
 
@@ -37,7 +36,6 @@ export const backlog: Bench = {
   baseline: null,
   comparedWith: {
     startApp: BATCHED,
-    [CURRENT]: PREVIOUS,
     [LARGE]: SMALL,
     [MANY_KEPT]: FEW_KEPT,
     [MANY_RETRIES]: FEW_RETRIES,
@@ -53,7 +51,6 @@ export const backlog: Bench = {
     [`${MANY_KEPT}, cold start`]: times(1.3, FEW_KEPT),
     [`${MANY_KEPT}, stats()`]: times(1.3, FEW_KEPT),
     ...Object.fromEntries(QUERIES.map((query) => [`${MANY_KEPT}, ${query}`, times(2, FEW_KEPT)])),
-    [`${CURRENT}, CPU per task`]: times(1.05, PREVIOUS),
     [`${MANY_RETRIES}, delayed`]: atLeast(500_000),
     [`${MANY_RETRIES}, heap`]: times(1.3, FEW_RETRIES),
     "second tenant, tasks that start first, worst": atMost(100),

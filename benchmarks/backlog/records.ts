@@ -1,17 +1,16 @@
-/** What usual queries cost among a million kept tasks, and what their indexes cost each task. */
+/** What usual queries cost among a million kept tasks, and how much WAL a task writes. */
 import { queryOnce } from "../../test/support/postgres-replica.js";
-import { PREVIOUS } from "../app/previous.js";
 import type { Measure, Reading } from "../harness/bench.js";
-import { costOf } from "./cost.js";
 import { FEW_KEPT, keep, MANY_KEPT } from "./kept.js";
 import type { Replica } from "./replica.js";
 import type { Stage } from "./stage.js";
 
-export const CURRENT = "this release";
 export const QUERIES = ["lookup by id", "last minute's tasks", "page of a rare type"] as const;
 
 const CALLS = { smoke: 1, short: 21, long: 101 };
 const INPUT_BYTES = 2_000;
+/** These fill the tables, because empty ones would need fewer full-page writes. */
+const LOADS_BEFORE_WAL = 4;
 
 export async function measureRecords(stage: Stage, measure: Measure): Promise<void> {
   await measureWrites(stage, measure);
@@ -26,14 +25,13 @@ export async function measureRecords(stage: Stage, measure: Measure): Promise<vo
 }
 
 async function measureWrites(stage: Stage, measure: Measure): Promise<void> {
-  const { postgres, tasks, options } = stage;
-  await using current = await stage.startReplica("current");
-  await using previous = options.peers ? await stage.startReplica("previous", {}, PREVIOUS) : null;
-  const subjects = [{ variant: CURRENT, measure: () => costOf(postgres, current, tasks) }];
-  if (previous !== null) subjects.push({ variant: PREVIOUS, measure: () => costOf(postgres, previous, tasks) });
-  await measure(subjects);
+  await using replica = await stage.startReplica("writes");
+  for (let left = LOADS_BEFORE_WAL; left > 0; left--) {
+    await replica.enqueue(stage.tasks);
+    await replica.work(stage.tasks);
+  }
   const wal = async (): Promise<readonly Reading[]> => {
-    const bytes = await current.walPerTask(Math.ceil(tasks / 10), INPUT_BYTES);
+    const bytes = await replica.walPerTask(Math.ceil(stage.tasks / 10), INPUT_BYTES);
     return [{ case: "WAL per task of 2 kB", unit: "kB", value: bytes / 1_000 }];
   };
   await measure([{ variant: "", measure: wal }], { isSlow: true });

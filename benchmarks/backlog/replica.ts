@@ -12,7 +12,7 @@ export interface ReplicaSettings {
   /** Of the application and of its schema. */
   readonly name: string;
   readonly storage: string;
-  /** @default that of the release, with workers as for 1,000 */
+  /** @default that of `startApp`, with workers as for 1,000 */
   readonly windowSize?: number;
   /** Ended tasks are kept for a week, however many they are. */
   readonly keepsTasks?: boolean;
@@ -174,19 +174,6 @@ export async function openReplica({ name, storage, keepsTasks = false, ...backlo
       const [start, committedMs] = [timedStart(), performance.now()];
       await client.query("commit");
       return (await start).ms - committedMs;
-    },
-    /** Commits one task after each pause, and waits until all have started. */
-    commitSteadily: async (count: number, pauseMs: number): Promise<void> => {
-      const done = started.next(count);
-      await using _ = await startWorker();
-      for (let n = 0; n < count; n++) {
-        const pause = sleep(pauseMs);
-        await client.query("begin");
-        await app.tasks.create(job, { n }, { transaction: client });
-        await client.query("commit");
-        await pause;
-      }
-      await done;
     },
     stop: async (): Promise<void> => {
       stopped ??= Promise.all([app.stop(), client.end()]);

@@ -2,7 +2,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Postgres } from "../../test/support/postgres.js";
 import { queryOnce } from "../../test/support/postgres-replica.js";
-import { programOf, type Release } from "../app/previous.js";
 import { forkRemote, PATIENCE_MS, type Remote } from "../app/remote.js";
 import type { BenchOptions } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";
@@ -15,7 +14,7 @@ const TASKS = 20_000;
 /** The rows of one transaction. The root reads them well within the time limit of a call. */
 export const FILL_ROWS = 25_000;
 const POLL_MS = 100;
-/** Other runs use the release's default. */
+/** Other runs use the default. */
 const SMOKE_WINDOW = 4;
 
 export class Stage implements AsyncDisposable {
@@ -24,7 +23,7 @@ export class Stage implements AsyncDisposable {
   readonly isSmoke: boolean;
   /** The tasks of one measurement. The backlogs are multiples of it. */
   readonly tasks: number;
-  /** More tasks than the window of any release holds. */
+  /** More tasks than the window holds. */
   readonly beyondWindow: number;
   readonly #roots = new Map<Size, Remote<Replica>>();
 
@@ -37,18 +36,14 @@ export class Stage implements AsyncDisposable {
   }
 
   /** A smoke run keeps the replica in this process, which is much cheaper, and stops it instead of killing it. */
-  async startReplica(
-    name: string,
-    more: Pick<ReplicaSettings, "keepsTasks"> = {},
-    release: Release = "startApp",
-  ): Promise<Remote<Replica>> {
+  async startReplica(name: string, more: Pick<ReplicaSettings, "keepsTasks"> = {}): Promise<Remote<Replica>> {
     const settings = {
       name,
       storage: this.postgres.connectionString,
       ...(this.isSmoke && { windowSize: SMOKE_WINDOW }),
       ...more,
     };
-    if (!this.isSmoke) return await forkRemote<Replica>(programOf(release, PROGRAM), settings);
+    if (!this.isSmoke) return await forkRemote<Replica>(PROGRAM, settings);
     const replica = await openReplica(settings);
     return { ...replica, [Symbol.asyncDispose]: replica.stop };
   }

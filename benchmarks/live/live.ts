@@ -1,5 +1,4 @@
 /** Live actors: their heap and CPU, their idle cost, calls between replicas, how soon they are found after a move, and rooms. */
-import { PREVIOUS, PREVIOUS_VERSION } from "../app/previous.js";
 import { startServer } from "../app/server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading } from "../harness/bench.js";
 import { measureBroadcasts, measureKill } from "./broadcasts.js";
@@ -7,21 +6,9 @@ import { startIdlePair } from "./idle.js";
 import { measureJoins } from "./joins.js";
 import { measureHeap, measureSend } from "./local.js";
 import { measureReconnects, measureRootChange, type Move } from "./moves.js";
-import { measureNoRooms } from "./no-rooms.js";
 import { measureRemote } from "./remote.js";
 
-const PARTS = [
-  "heap",
-  "send",
-  "remote",
-  "broadcasts",
-  "joins",
-  "kill",
-  "no-rooms",
-  "reconnects",
-  "root",
-  "idle",
-] as const;
+const PARTS = ["heap", "send", "remote", "broadcasts", "joins", "kill", "reconnects", "root", "idle"] as const;
 
 /** A replica polls faster for a minute after its start. */
 const FULL = { actors: 20_000, rounds: 100, remoteMs: 1_000, settleMs: 65_000, windowMs: 7_000 };
@@ -43,7 +30,6 @@ export const live: Bench = {
     "ten times as many": "live actors",
     rooms: "socket.io",
     "rooms on NATS": "socket.io on Redis",
-    "no rooms": PREVIOUS,
   },
   parts: PARTS,
   goals: {
@@ -59,8 +45,6 @@ export const live: Bench = {
     "rooms, broadcasts, rate": { of: "ratio", is: ">=", limit: 1 },
     "rooms, delay during a kill against none": atMost(2),
     "ten times as many, joins, CPU": { of: "ratio", is: "<=", limit: 12 },
-    "no rooms, statements": { of: "ratio", is: "<=", limit: 1.05 },
-    "no rooms, messages": { of: "ratio", is: "<=", limit: 1.05 },
   },
   notes: [
     "The heap is that of 20,000 actors with one timer each, in a replica that is also the root. It includes their handles and the root's list of ids, but no callback on `ended`.",
@@ -71,7 +55,6 @@ export const live: Bench = {
     "Broadcasts go from a client to its room: 500 WebSockets in rooms of 25 on three servers, one at a time for the CPU time and 100 at a time for the rate. Both products have the same plain clients. The CPU time is that of the servers and of what carries their messages: PostgreSQL, NATS or Redis. socket.io runs no machine.",
     "The killed replica is the root, on PostgreSQL with a `failoverMs` of 3,000. A delay lasts until the last member on the other two replicas has the message, at about 100 broadcasts a second for four seconds.",
     "1,000 or 10,000 running actors join one room as fast as they can, while two replicas watch it.",
-    `Without rooms, two replicas on PostgreSQL and NATS start and read 100 actors in seven seconds. ${PREVIOUS} is release ${PREVIOUS_VERSION}. The goal is the same traffic, within 5% for the edges of the window.`,
     "--operations sets the number of actors, of which half reconnect or join. --minutes sets the length of a run of remote events.",
   ],
   stage: measureAll,
@@ -103,7 +86,6 @@ async function measureAll(options: BenchOptions, measure: Measure): Promise<void
   if (wants("broadcasts")) await measureBroadcasts(measure, chat);
   if (wants("joins")) await measureJoins(measure, stage, Math.ceil(actors / 20));
   if (wants("kill")) await measureKill(measure, stage.storage, chat);
-  if (wants("no-rooms")) await measureNoRooms(measure, { postgres, stage, windowMs: sizes.windowMs }, options.peers);
   if (wants("reconnects")) await measureMove(measureReconnects, Math.ceil(actors / 2));
   if (wants("root")) await measureMove(measureRootChange, actors);
   await idle?.measure(measure, sizes);

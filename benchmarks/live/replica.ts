@@ -7,7 +7,6 @@ import { BEAT, connection, cpuMs, type IdRange, idsIn, rateOf } from "./load.js"
 export interface ReplicaSettings {
   readonly name: string;
   readonly storage: string;
-  readonly nats: string | undefined;
   /** Its actors have this in their context. */
   readonly place: string;
 }
@@ -16,8 +15,8 @@ const GETS_IN_FLIGHT = 1_000;
 
 export type Replica = Awaited<ReturnType<typeof openReplica>>;
 
-export async function openReplica({ name, storage, nats, place }: ReplicaSettings) {
-  const app = await startApp({ name, storage, nats, ...(storage !== "memory" && { schema: name }) });
+export async function openReplica({ name, storage, place }: ReplicaSettings) {
+  const app = await startApp({ name, storage, ...(storage !== "memory" && { schema: name }) });
   const devices = app.live.of(liveKind("device", connection, { actorsMax: 10_000_000 }));
   const handles = new Map<string, LiveHandle<typeof connection>>();
 

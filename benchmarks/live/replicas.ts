@@ -1,5 +1,4 @@
 /** The replicas of one application. */
-import { programOf, type Release } from "../app/previous.js";
 import { forkRemote, type Remote } from "../app/remote.js";
 import { together } from "../harness/child-process.js";
 import { openReplica, type Replica, type ReplicaSettings } from "./replica.js";
@@ -9,8 +8,6 @@ let applications = 0;
 
 export interface Stage {
   readonly storage: string;
-  readonly nats?: string;
-  readonly release?: Release;
   /** A smoke run keeps its replicas in this process, which is much cheaper. Otherwise each has its own. */
   readonly isSmoke: boolean;
 }
@@ -26,9 +23,9 @@ export class Replicas implements AsyncDisposable {
 
   /** The first replica is the root. */
   async start(place: string): Promise<Replica> {
-    const { storage, nats, isSmoke, release = "startApp" } = this.#stage;
-    const settings: ReplicaSettings = { name: this.#name, storage, nats, place };
-    const replica = await (isSmoke ? openHere(settings) : forkRemote<Replica>(programOf(release, PROGRAM), settings));
+    const { storage, isSmoke } = this.#stage;
+    const settings: ReplicaSettings = { name: this.#name, storage, place };
+    const replica = await (isSmoke ? openHere(settings) : forkRemote<Replica>(PROGRAM, settings));
     const isFirst = this.#started.push(replica) === 1;
     if ((await replica.isRoot()) !== isFirst) throw new Error("the first replica is not the root");
     return replica;
