@@ -6,6 +6,7 @@ export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
   ["agreement", async () => (await import("./agreement/agreement.js")).agreement],
   ["app", async () => (await import("./app/app.js")).app],
   ["backlog", async () => (await import("./backlog/backlog.js")).backlog],
+  ["builds", async () => (await import("./builds/builds.js")).builds],
   ["commands", async () => (await import("./commands/commands.js")).commands],
   ["consensus", async () => (await import("./consensus/consensus.js")).consensus],
   ["detection", async () => (await import("./detection/detection.js")).detection],

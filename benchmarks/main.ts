@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { type Bench, type Length, type TakenReading, takeReadings } from "./harness/bench.js";
 import { BENCHES } from "./benches.js";
+import { isBuild } from "./builds/modules.js";
 import { type Environment, nodeWarning, readEnvironment, REFERENCE_NODE, toHeader } from "./harness/environment.js";
 import { type Result, withOtherParts } from "./harness/result.js";
 import { readResults, saveResult, writeReport } from "./harness/results.js";
@@ -12,6 +13,7 @@ import { missing, toRows } from "./harness/rows.js";
 import { toTable } from "./harness/table.js";
 
 const USAGE = `Usage: npm run bench -- NAME [--long | --smoke] [--json] [--save] [--runs N] [--operations N] [--minutes N] [--no-peers] [--part NAME,…]
+       npm run bench -- builds [--against FOLDER] …   compares two builds; its ratios have 95% confidence intervals
        npm run bench -- all      measures and saves every benchmark; with --smoke, saves nothing
        npm run bench -- report   regenerates docs/reference/performance.md from the saved results
 
@@ -26,6 +28,7 @@ A benchmark takes about a minute by default. The reference is Node ${REFERENCE_N
   --minutes       the duration of a measurement that goes by time
   --no-peers      leaves out the other products, which would have to be installed
   --part          measures only these parts of a benchmark; with --save, the other parts keep their saved figures
+  --against       a built checkout or an installed package to compare with, instead of the previous release
 
 NATS_SERVER selects the nats-server program. test/support/nats-server-current.sh prints the path of a current one.`;
 
@@ -40,6 +43,7 @@ type Arguments = ReturnType<typeof parse>;
 
 async function main(args: readonly string[]): Promise<void> {
   const options = parse(args);
+  checkAgainst(options);
   if (options.name === undefined) return console.log(`${USAGE}\n\nBenchmarks:\n${await listing()}`);
   if (options.name === "all") return measureAll(options);
   if (options.name === "report") return report();
@@ -74,6 +78,14 @@ async function measureOne(bench: Bench, options: Arguments): Promise<void> {
 function checkPart({ name, parts = [] }: Bench, part: string | undefined): void {
   if (part === undefined || parts.includes(part)) return;
   throw new UsageError(parts.length === 0 ? `${name} has no parts` : `--part must be one of ${parts.join(", ")}`);
+}
+
+function checkAgainst({ against, name, save: isSaved }: Arguments): void {
+  if (against === undefined) return;
+  if (name !== "builds") throw new UsageError("--against is only for the benchmark builds");
+  if (isSaved) throw new UsageError("only a comparison with the previous release can be saved, so leave out --against");
+  if (!isBuild(against))
+    throw new UsageError(`--against must be the folder of a built fractal-tree, got ${JSON.stringify(against)}`);
 }
 
 function toPage({ name, question }: Bench, environment: Environment, table: string): string {
@@ -124,6 +136,7 @@ function parse(args: readonly string[]) {
         operations: { type: "string" },
         minutes: { type: "string" },
         part: { type: "string" },
+        against: { type: "string" },
       },
     });
     if (positionals.length > 1) throw new UsageError("one benchmark at a time");
@@ -137,6 +150,7 @@ function parse(args: readonly string[]) {
       operations: count("--operations", values.operations),
       minutes: positive("--minutes", values.minutes),
       part: values.part,
+      against: values.against,
     };
   } catch (error) {
     throw new UsageError(error instanceof Error ? error.message : String(error));

@@ -15,7 +15,11 @@ interface Call {
 
 /** Forks a program that calls `serveParent`. Make one call at a time. */
 export async function forkRemote<Methods>(module: URL, input: object, isInContainer = false): Promise<Remote<Methods>> {
-  const program = isInContainer ? forkInContainer(module, input) : forkProgram(module, input);
+  return await remoteOf<Methods>(isInContainer ? forkInContainer(module, input) : forkProgram(module, input));
+}
+
+/** Waits until a program that has just been forked calls `serveParent`. */
+export async function remoteOf<Methods>(program: Program): Promise<Remote<Methods>> {
   try {
     const { methods } = (await within(PATIENCE_MS, "a start", program.message())) as { methods: readonly string[] };
     const callOf =

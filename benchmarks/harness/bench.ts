@@ -16,10 +16,14 @@ export interface BenchOptions {
   readonly peers: boolean;
   /** The one of the benchmark's `parts` to measure. @default all */
   readonly part?: string | undefined;
+  /** The folder of the build that `builds` compares with. @default the previous release */
+  readonly against?: string | undefined;
 }
 
 /** One figure of one run. */
 export interface Reading {
+  /** For a subject that measures several variants at once. @default the subject's variant */
+  readonly variant?: string;
   readonly case: string;
   readonly unit: string;
   readonly value: number;
@@ -68,6 +72,8 @@ export interface Bench {
   readonly baseline: string | null;
   /** By variant, which one it is compared with where that is not the baseline. */
   readonly comparedWith?: Readonly<Record<string, string>>;
+  /** The runs are independent samples, so each ratio gets a confidence interval. No run is left out to save time. */
+  readonly hasIntervals?: boolean;
   /** By variant and case as a row names them: "node.command(), 1 in flight, p50". */
   readonly goals: Readonly<Record<string, Goal | readonly Goal[]>>;
   /** What a reader of the results has to know beside the figures. */
@@ -94,7 +100,7 @@ const SHORT_BUDGET_MS = 120_000;
 /** Measures the subjects run by run (A B C A B C …), so that a noisy minute troubles all of them. */
 export async function takeReadings(bench: Bench, options: RunOptions): Promise<readonly TakenReading[]> {
   const taken: TakenReading[] = [];
-  const hasBudget = options.length === "short" && options.runs === null;
+  const hasBudget = options.length === "short" && options.runs === null && bench.hasIntervals !== true;
   const deadlineMs = hasBudget ? performance.now() + SHORT_BUDGET_MS : Infinity;
   await bench.stage(withSmokeSize(bench, options), async (subjects, { isSlow } = { isSlow: false }) => {
     const { runs, warmUps } = repetitions(bench, options, isSlow);
@@ -123,7 +129,7 @@ function repetitions(bench: Bench, { length, runs }: RunOptions, isSlow: boolean
 async function measureOnce(subjects: readonly Subject[]): Promise<readonly TakenReading[]> {
   const readings: TakenReading[] = [];
   for (const { variant, measure } of subjects) {
-    readings.push(...(await measure()).map((reading) => ({ ...reading, variant })));
+    readings.push(...(await measure()).map((reading) => ({ variant, ...reading })));
   }
   return readings;
 }

@@ -497,4 +497,15 @@ export const TOPICS: readonly Topic[] = [
       },
     ],
   },
+  {
+    title: "Comparing two builds",
+    benchmarks: [
+      {
+        name: "builds",
+        method:
+          "This benchmark compares a checkout with the previous release, or with the build in `--against FOLDER`. It needs Linux. For the parts `calls-1`, `calls-128`, `tasks`, `events` and `steps`, both builds do the same work at the same time on one core, so a busy machine slows both alike. Their CPU time includes the servers and the warm-up, but shows no waits. So the builds take turns for `task-latency` and `task-rate`, which need an idle machine. Each run starts new processes, and each ratio has a 95% confidence interval. To resolve a difference of 3%, select a `--part` and raise `--runs` until the interval is within ±0.03.",
+        figures: [],
+      },
+    ],
+  },
 ];

@@ -22,7 +22,7 @@ in turn within the same run. All processes, including servers, share [one machin
 network latency. p50 and p99 are percentiles, and "in flight" is the number of concurrent operations.
 
 No range means one run, or equal runs. In the repository, \`benchmarks/results\` has each result's date,
-commit and repetitions, the comparison with an earlier release, and which of the project's goals were met or missed.`;
+commit and repetitions, and which of the project's goals were met or missed.`;
 
 const HOW_TO_RUN = `To measure your own hardware, run \`npm run bench -- ARGUMENTS\` in a clone of the repository, on an idle machine with
 Node ${REFERENCE_NODE}. Without arguments, the command lists its options. The figures above come from these runs:`;

@@ -1,5 +1,6 @@
 /** From readings to rows: medians, ratios to the baseline, goals. */
 import type { Bench, Goal, TakenReading } from "./bench.js";
+import { estimateRatio, type Interval, type RatioEstimate } from "./statistics.js";
 
 export interface Row {
   readonly bench: string;
@@ -14,6 +15,8 @@ export interface Row {
   readonly against: string | null;
   /** Median over the runs of value / value of the baseline in the same run; null beside a baseline of 0. */
   readonly ratio: number | null;
+  /** The ratio's 95% confidence interval. The ratio is then the geometric mean, and not the median. */
+  readonly interval?: Interval;
   readonly goal: string | null;
   readonly met: boolean | null;
   /** Which part of its goal's floor it reaches, 1 being all of it. */
@@ -23,7 +26,7 @@ export interface Row {
   readonly runs: number;
 }
 
-export type RowSource = Pick<Bench, "name" | "baseline" | "comparedWith" | "goals">;
+export type RowSource = Pick<Bench, "name" | "baseline" | "comparedWith" | "goals" | "hasIntervals">;
 
 /** For each variant and case a row for each of its goals, and one for the baseline if no goal is about that. */
 export function toRows(bench: RowSource, readings: readonly TakenReading[]): readonly Row[] {
@@ -90,7 +93,8 @@ function toRow(bench: RowSource, group: Group, goal: Goal | null, compared: Comp
   const [{ variant, case: reading, unit }] = group as readonly [TakenReading];
   const values = group.map(({ value }) => value);
   const value = median(values);
-  const ratio = compared === null ? null : ratioOf(values, compared.group);
+  const estimate = compared === null ? null : ratioOf(bench, values, compared.group);
+  const ratio = estimate?.ratio ?? null;
   return {
     bench: bench.name,
     case: labelOf(group),
@@ -99,7 +103,7 @@ function toRow(bench: RowSource, group: Group, goal: Goal | null, compared: Comp
     value: rounded(value),
     unit,
     against: compared?.against ?? null,
-    ratio: ratio === null || !Number.isFinite(ratio) ? null : rounded(ratio),
+    ...roundedRatio(estimate),
     goal: goal === null ? null : `${goal.of} ${goal.is} ${goal.limit}`,
     met: goal === null ? null : isMet(goal, goal.of === "ratio" ? ratio : value),
     min: rounded(Math.min(...values)),
@@ -109,8 +113,21 @@ function toRow(bench: RowSource, group: Group, goal: Goal | null, compared: Comp
 }
 
 /** Run by run, so that what slowed a whole run down changes nothing. */
-function ratioOf(values: readonly number[], baseline: Group): number {
-  return median(values.map((each, run) => each / (baseline[run]?.value ?? Number.NaN)));
+function ratioOf({ hasIntervals }: RowSource, values: readonly number[], baseline: Group): RatioEstimate {
+  const ratios = values.map((each, run) => each / (baseline[run]?.value ?? Number.NaN));
+  return hasIntervals === true ? estimateRatio(ratios) : { ratio: median(ratios) };
+}
+
+/** A ratio with an interval keeps three decimals, because the interval may be narrower than 1%. */
+function roundedRatio(estimate: RatioEstimate | null): Pick<Row, "ratio" | "interval"> {
+  if (estimate === null || !Number.isFinite(estimate.ratio)) return { ratio: null };
+  if (estimate.interval === undefined) return { ratio: rounded(estimate.ratio) };
+  const [low, high] = estimate.interval;
+  return { ratio: toThousandths(estimate.ratio), interval: [toThousandths(low), toThousandths(high)] };
+}
+
+function toThousandths(value: number): number {
+  return Number(value.toFixed(3));
 }
 
 /** Returns the labels of the goals that have no row, because the run did not measure them. */

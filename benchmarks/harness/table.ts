@@ -38,13 +38,15 @@ function escaped(cell: string): string {
 }
 
 function toCells(row: Row): readonly string[] {
-  const { case: name, value, min, max, unit, ratio, against, goal } = row;
+  const { case: name, value, min, max, unit, against, goal } = row;
   const range = `${readable(min)} – ${readable(max)}`;
-  return [name, readable(value), range, unit, times(ratio), against ?? "", goal ?? "", verdict(row)];
+  return [name, readable(value), range, unit, times(row), against ?? "", goal ?? "", verdict(row)];
 }
 
-function times(ratio: number | null): string {
-  return ratio === null ? "" : `${readable(ratio)} ×`;
+function times({ ratio, interval }: Row): string {
+  if (ratio === null) return "";
+  if (interval === undefined) return `${readable(ratio)} ×`;
+  return `${ratio.toFixed(3)} × (${interval.map((bound) => bound.toFixed(3)).join(" – ")})`;
 }
 
 /** What can be asked of whoever has a goal beyond its floor. */

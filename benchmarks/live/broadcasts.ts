@@ -1,11 +1,11 @@
 /** Broadcasts to real sockets, against socket.io: their CPU time, their rate, and their delay while a server is killed. */
-import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { startNatsServer } from "../../test/support/nats-server.js";
 import { within } from "../../test/support/within.js";
 import { PATIENCE_MS } from "../app/remote.js";
 import { serverCpuMicros, startServer } from "../app/server.js";
 import type { Measure, Reading, Subject } from "../harness/bench.js";
+import { cpuMicrosOf } from "../harness/cpu-time.js";
 import { quantile } from "../harness/rows.js";
 import { installPeers } from "../peers/moleculer.js";
 import { startRedis } from "../peers/redis.js";
@@ -86,13 +86,6 @@ async function warmSubject(chat: Chat, { variant, setUp, carrierMicros }: Varian
 function fullLoad(chat: Chat, { fullLoadMs }: ChatLoad): Promise<number> {
   const rate = rateOf(idsIn({ from: 0, count: IN_FLIGHT }), fullLoadMs, () => chat.broadcast());
   return within(PATIENCE_MS, "all broadcasts", rate);
-}
-
-/** Of all threads. It needs Linux. */
-function cpuMicrosOf(pid: number): number {
-  const microsOf = (thread: string): number =>
-    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"), 10) / 1_000;
-  return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + microsOf(thread), 0);
 }
 
 export async function measureKill(measure: Measure, storage: string, load: ChatLoad): Promise<void> {

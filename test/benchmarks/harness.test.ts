@@ -164,7 +164,10 @@ describe("runs", () => {
 });
 
 describe("the length of a benchmark", () => {
-  async function progressOf(options: Partial<RunOptions>, { isSlow = false, runMs = 0 } = {}): Promise<string> {
+  async function progressOf(
+    options: Partial<RunOptions>,
+    { isSlow = false, runMs = 0, hasIntervals = false } = {},
+  ): Promise<string> {
     vi.useFakeTimers({ toFake: ["performance"] });
     onTestFinished(() => void vi.useRealTimers());
     const told: string[] = [];
@@ -176,6 +179,7 @@ describe("the length of a benchmark", () => {
       warmUps: 1,
       long: { runs: 3, warmUps: 2 },
       baseline: null,
+      hasIntervals,
       goals: {},
       stage: (_, measure) => measure([subject], { isSlow }),
     };
@@ -200,6 +204,10 @@ describe("the length of a benchmark", () => {
     expect(await progressOf({}, slowMachine)).toBe("warming up, run 1 of 2, out of time after run 1");
     expect(await progressOf({ runs: 2 }, slowMachine)).toBe("warming up, run 1 of 2, run 2 of 2");
     expect(await progressOf({ length: "long" }, slowMachine)).toBe(LONG);
+  });
+
+  it("is never cut if the ratios have intervals", async () => {
+    expect(await progressOf({}, { runMs: 200_000, hasIntervals: true })).toBe("warming up, run 1 of 2, run 2 of 2");
   });
 });
 
@@ -229,6 +237,9 @@ describe("the program", () => {
     [["commands", "--smoke", "--long"], "--smoke and --long exclude each other"],
     [["commands", "--smoke", "--save"], "cannot be saved"],
     [["commands", "--part", "idle"], "commands has no parts"],
+    [["commands", "--against", "."], "--against is only for the benchmark builds"],
+    [["builds", "--against", ".", "--save"], "only a comparison with the previous release can be saved"],
+    [["builds", "--against", "docs"], '--against must be the folder of a built fractal-tree, got "docs"'],
     [["all", "--json"], "--json is for one benchmark"],
   ])("refuses %j with its usage", async (args, message) => {
     const { code, stdout, stderr } = await runProgram(...args);

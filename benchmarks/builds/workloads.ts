@@ -1,0 +1,134 @@
+/** The fixed work on which two builds are compared. It may use only what the previous release also has. */
+import type { App, AppOptions } from "fractal-tree/app";
+import { PATIENCE_MS } from "../app/remote.js";
+import { CHAIN, TUNED_WORKER } from "../app/throughput.js";
+import { PAYLOAD } from "../harness/payload.js";
+import { load } from "./modules.js";
+
+export interface ProcessSettings {
+  readonly workload: string;
+  /** The folder of the build. */
+  readonly folder: string;
+  readonly serverUrl: string;
+  /** The name of the tree or application, and of its schema. */
+  readonly name: string;
+  /** The first replica of an application becomes its root. */
+  readonly isFirst: boolean;
+}
+
+/** Does one process's share of a slice that has `operations` in all. */
+type RunSlice = (operations: number) => Promise<void>;
+
+export interface Workload {
+  readonly name: string;
+  readonly measures: "CPU" | "latency" | "rate";
+  readonly server: "NATS" | "PostgreSQL";
+  readonly processes: 1 | 2;
+  readonly slices: number;
+  /** The operations of one slice. */
+  readonly operations: number;
+  /** Runs in each process. */
+  open(settings: ProcessSettings): Promise<RunSlice>;
+}
+
+const NODES = { server: "NATS", processes: 2 } as const;
+const REPLICAS = { server: "PostgreSQL", processes: 2 } as const;
+
+export const WORKLOADS: readonly Workload[] = [
+  { name: "calls-1", measures: "CPU", ...NODES, slices: 60, operations: 100, open: (each) => openCalls(each, 1) },
+  { name: "calls-128", measures: "CPU", ...NODES, slices: 60, operations: 1_280, open: (each) => openCalls(each, 128) },
+  { name: "tasks", measures: "CPU", ...REPLICAS, slices: 20, operations: 1_000, open: openTasks },
+  // With two replicas, the batches of events differ too much from run to run.
+  { name: "events", measures: "CPU", ...REPLICAS, processes: 1, slices: 25, operations: 400, open: openEvents },
+  { name: "steps", measures: "CPU", ...REPLICAS, slices: 12, operations: 800, open: openSteps },
+  { name: "task-latency", measures: "latency", ...REPLICAS, slices: 20, operations: 10, open: openSingleTasks },
+  { name: "task-rate", measures: "rate", ...REPLICAS, slices: 10, operations: 2_000, open: openTasks },
+];
+
+const ACTORS = 100;
+const RUNS_IN_FLIGHT = 50;
+/** Long enough that no process on the crowded core is taken for dead. */
+const FAILOVER_MS = 60_000;
+
+async function onlyServe(): Promise<void> {}
+
+async function openCalls({ folder, serverUrl, name, isFirst }: ProcessSettings, inFlight: number): Promise<RunSlice> {
+  const { createNode } = await load(folder, "fractal-tree");
+  const { connectNats } = await load(folder, "fractal-tree/nats");
+  const transport = await connectNats({ servers: serverUrl, tree: name });
+  if (isFirst) {
+    await createNode({ path: `${name}.worker`, transport, commands: { echo: (input) => input } }).start();
+    return onlyServe;
+  }
+  const node = createNode({ path: name, transport, children: [{ id: "worker" }] });
+  await node.start();
+  await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+  return (operations) => repeat(operations, inFlight, () => node.command("worker", "echo", PAYLOAD));
+}
+
+async function openTasks(settings: ProcessSettings): Promise<RunSlice> {
+  const app = await openApp(settings, { tasks: { job: () => {} }, parts: { tasks: TUNED_WORKER } });
+  return async (operations) => {
+    const length = Math.ceil(operations / REPLICAS.processes);
+    const tasks = await Promise.all(Array.from({ length }, (_, n) => app.tasks.create({ type: "job", input: { n } })));
+    await Promise.all(tasks.map((task) => task.result));
+  };
+}
+
+/** The root has no handler, so every task takes the same path. */
+async function openSingleTasks(settings: ProcessSettings): Promise<RunSlice> {
+  if (settings.isFirst) {
+    await openApp(settings, {});
+    return onlyServe;
+  }
+  const app = await openApp(settings, { tasks: { job: () => {} } });
+  return (operations) => repeat(operations, 1, async () => (await app.tasks.create({ type: "job" })).result);
+}
+
+async function openEvents(settings: ProcessSettings): Promise<RunSlice> {
+  const { actorKind } = await load(settings.folder, "fractal-tree/app");
+  const { assign, createMachine } = await load(settings.folder, "xstate");
+  const machine = createMachine({
+    context: { count: 0 },
+    on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
+  });
+  const kind = actorKind("counter", machine);
+  const counters = (await openApp(settings, { actors: [kind] })).actors.of(kind);
+  await Promise.all(Array.from({ length: ACTORS }, (_, lane) => counters.create(`counter-${lane}`)));
+  return (operations) => repeat(operations, ACTORS, (lane) => counters.send(`counter-${lane}`, { type: "add" }));
+}
+
+async function openSteps(settings: ProcessSettings): Promise<RunSlice> {
+  const { sequential } = await load(settings.folder, "fractal-tree/workflows");
+  const definitions = [{ name: "chain", steps: sequential(...CHAIN) }];
+  const executors = Object.fromEntries(CHAIN.map((step) => [step, () => 1]));
+  const app = await openApp(settings, { workflows: { definitions, executors } });
+  return (operations) =>
+    repeat(operations / REPLICAS.processes / CHAIN.length, RUNS_IN_FLIGHT, () => app.workflows.run("chain"));
+}
+
+async function openApp(
+  { folder, serverUrl, name }: ProcessSettings,
+  options: Pick<AppOptions, "actors" | "parts" | "tasks" | "workflows">,
+): Promise<App> {
+  const { startApp } = await load(folder, "fractal-tree/app");
+  return await startApp({
+    name,
+    schema: name,
+    storage: serverUrl,
+    failoverMs: FAILOVER_MS,
+    logger: { debug: () => {}, info: () => {}, warn: () => {}, error: (_, message) => console.error(message) },
+    ...options,
+  });
+}
+
+async function repeat(count: number, inFlight: number, operation: (lane: number) => Promise<unknown>): Promise<void> {
+  let started = 0;
+  async function runLane(lane: number): Promise<void> {
+    while (started < count) {
+      started += 1;
+      await operation(lane);
+    }
+  }
+  await Promise.all(Array.from({ length: inFlight }, (_, lane) => runLane(lane)));
+}
