@@ -3,8 +3,8 @@
  *
  * Invariants
  * C1. Its state changes are the eight rules of the protocol's source plus two documented additions, and no others:
- *     a graceful shutdown leads to DISCONNECTED from any state, and CONNECTING → DEGRADED when only joined children are
- *     missing, or the init timeout finds enough children ready.
+ *     a graceful shutdown leads to DISCONNECTED from any state, and CONNECTING → DEGRADED when only joined children or
+ *     the parent of an autonomous node are missing, or the init timeout finds enough children ready.
  * C2. It never acts. What is to be done it emits as `effect.*` events, which the runtime carries out in order; each state
  *     that it enters it emits as `state.entered`.
  * C3. It never reads a clock or a random source: delays come in by input and events.
@@ -28,6 +28,8 @@ export interface CoordinationInput {
   readonly cleanupTimeoutMs: number;
   /** Whether the node has a parent, so that it is complete only while the uplink is open. */
   readonly hasUplink: boolean;
+  /** Whether the node works without its parent, whose absence then never delays or fails it. @default false */
+  readonly isAutonomous?: boolean;
 }
 
 export interface CoordinationContext extends CoordinationInput {
@@ -44,8 +46,14 @@ export interface CoordinationContext extends CoordinationInput {
 }
 
 export type CoordinationEvent =
-  /** Start coordinating: a root's start or retry, or a COORD_INIT from the parent. */
-  | { readonly type: "coordination.requested"; readonly counts: ChildCounts; readonly budgetMs?: number }
+  /** Start coordinating: the start or retry of a root or an autonomous node, or a COORD_INIT from the parent. */
+  | {
+      readonly type: "coordination.requested";
+      readonly counts: ChildCounts;
+      readonly budgetMs?: number;
+      /** False if an autonomous node begins without its parent. @default true */
+      readonly uplinkOpen?: boolean;
+    }
   | { readonly type: "children.changed"; readonly counts: ChildCounts }
   | { readonly type: "uplink.opened" }
   | { readonly type: "uplink.lost" }
@@ -75,14 +83,14 @@ export type CoordinationEffect =
   | { readonly type: "effect.reportUp" }
   /** Tell the parent of the failure, end what is open, then answer with `cleanup.done`. */
   | { readonly type: "effect.cleanUp" }
-  /** A root requests coordination again; a child announces itself to its parent. */
+  /** A root requests coordination again; a child announces itself to its parent. An autonomous node does both. */
   | { readonly type: "effect.retry" };
 
 const RETRY = "retryDelay";
 
 /** Nothing is missing but joined children, which nobody declared: they neither hold a node up nor fail it. */
-function isSubtreeStarted({ counts, thresholds, uplinkOpen, hasUplink }: CoordinationContext): boolean {
-  return isStarted(counts, thresholds) && (uplinkOpen || !hasUplink);
+function isSubtreeStarted({ counts, thresholds, uplinkOpen, hasUplink, isAutonomous }: CoordinationContext): boolean {
+  return isStarted(counts, thresholds) && (uplinkOpen || !hasUplink || isAutonomous === true);
 }
 
 function isChildStarting({ counts }: CoordinationContext): boolean {
@@ -129,7 +137,7 @@ const machineSetup = setup({
     noteUplinkLost: assign({ uplinkOpen: false }),
     noteRequest: assign({
       counts: ({ context, event }) => (event.type === "coordination.requested" ? event.counts : context.counts),
-      uplinkOpen: true,
+      uplinkOpen: ({ event }) => event.type !== "coordination.requested" || event.uplinkOpen !== false,
       initBudgetMs: ({ context, event }) =>
         event.type === "coordination.requested"
           ? Math.min(context.initTimeoutMs, event.budgetMs ?? context.initTimeoutMs)

@@ -6,6 +6,9 @@
  */
 export type Epoch = readonly number[];
 
+/** Stands for the grant of an autonomous node that no parent has admitted yet. It sorts before every real grant. */
+export const NO_GRANT: Epoch = Object.freeze([0]);
+
 /** Digits of the largest number that an epoch may have, 2^53 - 1. */
 const DIGITS = 16;
 
@@ -24,6 +27,15 @@ export function compareEpochs(a: Epoch | string, b: Epoch | string): number {
     if (difference !== 0) return difference;
   }
   return a.length - b.length;
+}
+
+/**
+ * Orders the grants of two processes at one path as their parent will. A process without a grant is the newer one,
+ * because it gets the next grant when it joins.
+ */
+export function compareGrants(a: Epoch, b: Epoch): number {
+  const order = Number(compareEpochs(a, NO_GRANT) === 0) - Number(compareEpochs(b, NO_GRANT) === 0);
+  return order === 0 ? compareEpochs(a, b) : order;
 }
 
 /** Largest first number that anybody may claim to have seen: there must be room above it. */

@@ -237,7 +237,7 @@ export class Registrar {
   }
 
   #header(): Pick<LiveReport, "boot" | "epoch" | "number" | "registration"> {
-    const { boot, epoch } = this.#runtime.core;
+    const { boot, outerEpoch: epoch } = this.#runtime.core;
     return { boot, epoch, number: ++this.#reports, registration: this.#registration };
   }
 

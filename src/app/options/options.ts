@@ -77,6 +77,10 @@ export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
   for (const [part, given] of Object.entries(parts)) record(`parts.${part}`, given ?? {});
   known("parts.backlog", parts.backlog ?? {}, BACKLOG_OPTIONS);
   checkJetStream(parts.jetStream ?? {});
+  for (const part of ["node", "root"] as const) {
+    if (parts[part]?.autonomous !== true) continue;
+    throw new InvalidOptionError(`parts.${part}.autonomous`, true, "left out, because a replica needs its root");
+  }
   atLeast("failoverMs", delay("failoverMs", failoverMs), "three seconds", FAILOVER_MIN_MS);
   // After a crash, the start waits for an election and for the leases of the dead replica.
   const { startTimeoutMs = Math.min(Math.max(60_000, 2 * failoverMs), DELAY_MAX_MS) } = options;

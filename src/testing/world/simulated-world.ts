@@ -9,6 +9,7 @@ import type { Client } from "../../tree/node/client.js";
 import type { Node } from "../../tree/node/node.js";
 import { exitOfEnd } from "../../tree/supervision/exit.js";
 import type { ChildExit, StartContext, StartedChild, Starter } from "../../tree/supervision/starter.js";
+import { sparedNow, whileSparing } from "../../tree/supervision/supervisor-stop.js";
 import type { Transport } from "../../tree/transport/transport.js";
 import { seededRandom } from "./prng.js";
 import { SimulatedClock } from "./simulated-clock.js";
@@ -284,5 +285,8 @@ function hereOf({ transport, clock, random }: SimulatedHost): Here {
 
 /** Asks a node to end, as soon as its process runs. */
 function stopper(node: Node, host: SimulatedHost): (timeoutMs: number) => void {
-  return (timeoutMs) => void host.clock.setTimeout(() => void node.shutdownTree({ timeoutMs }), 1);
+  return (timeoutMs) => {
+    const spared = sparedNow();
+    host.clock.setTimeout(() => void whileSparing(spared, () => node.shutdownTree({ timeoutMs })), 1);
+  };
 }

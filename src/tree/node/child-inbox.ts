@@ -154,6 +154,7 @@ export class ChildInbox implements ChildrenPort {
   refusedAsDuplicate(): void {
     const { path, options } = this.#port.core;
     if (options.epochStore?.isElected === true && !path.includes(".")) return;
+    if (this.#port.core.isAutonomous) return; // Y6
     if (!this.#port.children.isEstablished) this.#port.ending.duplicate();
   }
 

@@ -1,5 +1,6 @@
 /** Makes nodes: the public face over the running parts. */
-import { inheritedLogger } from "../supervision/inherited-settings.js";
+import { inheritedLogger, isSupervised } from "../supervision/inherited-settings.js";
+import { sparedNow } from "../supervision/supervisor-stop.js";
 import type { CoordinationState } from "../../../machines/node/coordination.js";
 import { formatEpoch } from "../../../machines/node/epoch.js";
 import { unlessAborted } from "../../base/async/abort.js";
@@ -49,7 +50,7 @@ import type {
 import { commandOf, type Contract, DESCRIBE, type ServedOperation, type ServiceHandlers } from "./options/contract.js";
 import { assertCode } from "./options/handler-error.js";
 import type { NodeOptions } from "./options/options.js";
-import { resolveNodeOptions } from "./options/resolve-options.js";
+import { resolveNodeOptions, supervisedAutonomyError } from "./options/resolve-options.js";
 import type { ChildCount, ChildInfo } from "./owned-children/child-operations.js";
 import type { SyncedDocument } from "./routing/synchronizer.js";
 import type { TreeOptions, TreeRow, TreeView } from "./view/tree-view.js";
@@ -66,6 +67,7 @@ export function createNode(
   const given = withoutMachines(record("options", options), createNode);
   const logger = given.logger === undefined ? inheritedLogger(given) : null;
   const resolved = resolveNodeOptions(logger === null ? given : { ...given, logger });
+  if (resolved.autonomous && isSupervised(given)) throw supervisedAutonomyError();
   const machine = resolveMachine("", options);
   const runtime = new NodeRuntime(options.path, resolved);
   const node = new RunningNode(runtime);
@@ -185,7 +187,7 @@ export class RunningNode implements Node {
   }
 
   async shutdownTree(options: StopOptions = {}): Promise<void> {
-    await this.#end(options, { reason: "shutdown", why: "shutdown", isTree: true });
+    await this.#end(options, { reason: "shutdown", why: "shutdown", isTree: true, spared: sparedNow() });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,4 +1,5 @@
 /** A running node as seen by code that spans its parts, such as the inboxes. No part imports it. */
+import type { Spared } from "../protocol/messages.js";
 import type { Caller } from "./caller/caller.js";
 import type { Rivalry } from "./children/rivalry.js";
 import type { ClientDesk } from "./clients/client-desk.js";
@@ -22,7 +23,7 @@ export interface NodeParts extends OperatedNode {
   readonly direct: DirectRoutes | null;
   needDirect(): DirectRoutes;
   requestCoordination(budgetMs?: number): void;
-  shutDown(timeoutMs: number, why: string): void;
+  shutDown(timeoutMs: number, why: string, spared: Spared): void;
   /** How many children are in which state has changed. */
   scheduleCounts(): void;
   /** Of the node of a pool: a child may have begun to drain, or been held or released. */

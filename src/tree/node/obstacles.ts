@@ -9,7 +9,7 @@ import type { NodeParts } from "./node-parts.js";
 export interface Health {
   /** It has not ended, runs at most `abandonedHandlersMax` abandoned handlers, and is not locked out of PostgreSQL by an outdated password. A lost parent or server does not count, because a restart would not help. */
   readonly live: boolean;
-  /** It takes calls: it is SYNCHRONIZED or DEGRADED, reaches its parent or can call a direct pool without it, neither drains nor stops, and can run the actors that it hosts. */
+  /** It takes calls: it is SYNCHRONIZED or DEGRADED, reaches its parent (unless it is autonomous or can call a direct pool), neither drains nor stops, and can run the actors that it hosts. */
   readonly ready: boolean;
   /** Why it is not live or not ready, for people; empty while it is both. */
   readonly why: string;
@@ -19,7 +19,7 @@ export function healthOf(node: NodeParts): Health {
   const { core, coordinator, uplink, work } = node;
   if (core.isOver) return { live: false, ready: false, why: "it has ended" };
   if (work.isDraining) return { live: true, ready: false, why: core.isLeaving ? "it is stopping" : "it drains" };
-  const canCall = uplink?.isOpen !== false || node.direct?.hasUsableRoute === true;
+  const canCall = core.isAutonomous || uplink?.isOpen !== false || node.direct?.hasUsableRoute === true;
   const ready = coordinator.isAvailable && core.outage === "" && canCall;
   const why = ready ? whyServicesNotReady(core) : obstaclesOf(node);
   const whyRestart = whyNotLive(core) || (why === "" ? "" : whyServicesNeedRestart(core));

@@ -1,10 +1,11 @@
 /** What comes of what the parent says within its session, and of the session's beginning and end. */
 import { type Epoch, formatEpoch } from "../../../machines/node/epoch.js";
-import { type Message, type SyncFull, type UnknownMessage, VERSION_WITH_ORIGINS } from "../protocol/messages.js";
+import { type Message, SPARED, type Spared, type SyncFull, type UnknownMessage, VERSION_WITH_ORIGINS } from "../protocol/messages.js";
 import type { PeerClock } from "../session/peer-clock.js";
 import { reserveMs } from "../../base/time/reserve.js";
 import type { UplinkPort } from "./parent/uplink.js";
 import { tellParentSession } from "./core/services.js";
+import { supervisedAutonomyError } from "./options/resolve-options.js";
 import type { NodeParts } from "./node-parts.js";
 
 export class ParentInbox implements UplinkPort {
@@ -33,7 +34,7 @@ export class ParentInbox implements UplinkPort {
       case "heartbeat.unsupported":
         return core.drop("parent", "unsupported by the parent");
       case "shutdown.stop":
-        return this.#stop(message.remainingMs, message.reason);
+        return this.#stop(message.remainingMs, message.reason, SPARED[message.spared ?? 0] ?? "autonomous");
       case "shutdown.leaving":
         return this.#left(message.reason);
       case "unknown":
@@ -62,6 +63,9 @@ export class ParentInbox implements UplinkPort {
     this.#port.pulse.quicken();
     this.#port.lease.opened();
     this.#port.incidents?.sessionOpened();
+    // Only a starter of the user's own, which creates the node in another process, gets this far.
+    if (core.isAutonomous && uplink?.isOwned === true)
+      coordinator.send({ type: "fault.raised", reason: supervisedAutonomyError().message });
   }
 
   /**
@@ -87,6 +91,7 @@ export class ParentInbox implements UplinkPort {
 
   /** Without a parent the orphan policy decides what goes on. */
   closed(): void {
+    if (this.#port.core.isAutonomous) this.#port.children.voice.claimRoot(); // Z6
     this.#port.work.parentClosed();
     this.#port.lease.reconsider();
   }
@@ -121,10 +126,10 @@ export class ParentInbox implements UplinkPort {
     if (received !== null) core.emitter.emit("sync.received", received);
   }
 
-  #stop(remainingMs: number, reason: string): void {
+  #stop(remainingMs: number, reason: string, spared: Spared): void {
     // The farewell ends the session, so the parent would drop what follows it, and answer that too.
     if (!this.#port.ending.departure.hasTakenLeave) this.#port.uplink?.send({ kind: "ack.shutdown", seq: 0 });
-    this.#port.shutDown(Math.max(1, remainingMs), reason);
+    this.#port.shutDown(Math.max(1, remainingMs), reason, spared);
   }
 
   #left(reason: string): void {

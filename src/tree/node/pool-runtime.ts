@@ -67,9 +67,9 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
   }
 
   override shutDown(timeoutMs: number, why: string): void {
-    const { isTree, leftMs } = this.#parent.ending.departure; // PN2
+    const { isTree, spared, leftMs } = this.#parent.ending.departure; // PN2
     const withinMs = leftMs === Infinity ? Math.min(timeoutMs, this.core.options.shutdownTimeoutMs) : timeoutMs;
-    void this.ending.departure.begin({ reason: isTree ? "shutdown" : "stopped", why, timeoutMs: withinMs, isTree });
+    void this.ending.departure.begin({ reason: isTree ? "shutdown" : "stopped", why, timeoutMs: withinMs, isTree, spared });
   }
 
   /** Members that finish their work may still call their own pool, so it takes calls for as long as requests. */
@@ -151,9 +151,11 @@ function optionsWithin(parent: ResolvedNodeOptions, membersMax: number): Resolve
     childrenMax: membersMax,
     // A member that FAILED may recover, and answer what it has.
     forgetJoinedAfterMs: parent.failureDetector.deadMs,
+    forgetsAutonomous: true,
     thresholds: NODE_DEFAULTS.thresholds,
     recoveryTimeoutMs: null,
     onOrphaned: "continue",
+    autonomous: false,
     epochStore: null,
   };
 }

@@ -8,6 +8,7 @@
 import type { SupervisionDecision } from "../../../machines/supervision/supervision.js";
 import { type Outcome, refused } from "../calls/call.js";
 import { TICKET_REQUEST } from "../protocol/direct.js";
+import type { Spared } from "../protocol/messages.js";
 import { noteBoots } from "../supervision/boots.js";
 import type { Subscription } from "../transport/transport.js";
 import { BUILT_INS } from "./built-ins.js";
@@ -208,7 +209,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   async start(): Promise<void> {
     if (this.hooks !== null) await this.#callHooks(this.hooks);
     if (this.phase !== "created") return;
-    if (this.uplink === null) this.core.epoch = Object.freeze([await this.#rootEpoch()]); // N1
+    if (this.core.takesOwnEpoch) this.core.epoch = Object.freeze([await this.#rootEpoch()]); // N1
     if (this.phase === "created") this.begin();
   }
 
@@ -224,12 +225,9 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.uplink?.listen();
     this.coordinator.start();
     this.pulse.quicken();
-    if (this.uplink === null) {
-      this.needIncidents().note("root", this.core.path, "a process has begun as the root");
-      this.#rivalRoots = new RivalRoots(this);
-      return this.requestCoordination();
-    }
-    this.uplink.seek();
+    if (this.isRoot) this.needIncidents().note("root", this.core.path, "a process has begun as the root");
+    if (this.core.takesOwnEpoch) this.#rivalRoots = new RivalRoots(this);
+    this.retry();
   }
 
   recordStart(): void {
@@ -263,8 +261,9 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
 
   requestCoordination(budgetMs?: number): void {
     const budget = budgetMs === undefined ? {} : { budgetMs };
+    const alone = this.uplink?.isOpen === false ? { uplinkOpen: false } : {};
     this.children.expectAnew();
-    this.coordinator.send({ type: "coordination.requested", counts: this.counts, ...budget });
+    this.coordinator.send({ type: "coordination.requested", counts: this.counts, ...budget, ...alone });
   }
 
   /** One event for the machine a turn, however many children changed. */
@@ -286,8 +285,8 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
 
   retry(): void {
     if (this.phase !== "running") return;
-    if (this.uplink === null) this.requestCoordination();
-    else this.uplink.seek();
+    this.uplink?.seek();
+    if (this.core.takesOwnEpoch) this.requestCoordination();
   }
 
   entered(change: StateChange): void {
@@ -348,8 +347,8 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   }
 
   /** The parent wants the end of the tree from here down, or its work is done. */
-  shutDown(timeoutMs: number, why: string): void {
-    void this.ending.departure.begin({ reason: "shutdown", why, timeoutMs, isTree: true });
+  shutDown(timeoutMs: number, why: string, spared: Spared = "autonomous"): void {
+    void this.ending.departure.begin({ reason: "shutdown", why, timeoutMs, isTree: true, spared });
   }
 
   stopAccepting(): () => boolean {

@@ -29,7 +29,7 @@ export function sendableText(text: string): string {
 export function estimateField(type: FieldType, value: unknown): number {
   if (type === "bin") return ((value as Uint8Array | undefined)?.length ?? 0) + 5;
   if (type === "acks") return estimateAcks(value as readonly (string | number)[]);
-  if (type === "epoch") return (value as readonly number[]).length * 9 + 3;
+  if (type === "epoch") return ((value as Epoch | undefined)?.length ?? 0) * 9 + 3;
   if (type === "meta") return estimateMeta(value as Meta | null);
   if (type === "origin") return estimateOrigin(value as Origin | null);
   if (type === "text") return estimateOne(sendableText(value as string));

@@ -189,6 +189,8 @@ export const DOWN_MESSAGES = {
     versionMin: uint,
     versionMax: uint,
     ...inspection,
+    /** From an autonomous node: what its own parent has granted it, or `NO_GRANT`. */
+    grant: omittable(epoch),
   }),
 
   /** Opens a session; the answer to one attempt of READY.announce. */
@@ -276,7 +278,12 @@ export const DOWN_MESSAGES = {
   }),
 
   /** Stop this subtree. */
-  "shutdown.stop": unsequenced(Type.SHUTDOWN, 0, { remainingMs: uint, reason: text }),
+  "shutdown.stop": unsequenced(Type.SHUTDOWN, 0, {
+    remainingMs: uint,
+    reason: text,
+    /** Index in `SPARED`: the descendants of the receiver that keep running. */
+    spared: omittable(uint),
+  }),
 
   /** The parent goes; children of others follow their orphan policy. */
   "shutdown.leaving": unsequenced(Type.SHUTDOWN, 1, { reason: text }),
@@ -392,6 +399,7 @@ export const UP_MESSAGES = {
     versionMax: uint,
     ...inspection,
     ...recording,
+    autonomous: omittable(bool),
   }),
 
   "ready.subtree": unsequenced(Type.READY, 1, { state: uint }),
@@ -485,6 +493,10 @@ export const STATES = ["DISCONNECTED", "CONNECTING", "SYNCHRONIZED", "DEGRADED",
 
 /** `ErrorCommand.status` and `CommandReply.status`. */
 export const STATUSES = ["completed", "failed", "cancelled", "timedOut", "notStarted", "unknown"] as const;
+
+/** Which descendants outlive a shutdown: none, the autonomous ones, or all that no node of the subtree has started. */
+export const SPARED = ["none", "autonomous", "unsupervised"] as const;
+export type Spared = (typeof SPARED)[number];
 
 export const REASON_CHILDREN = 1;
 export const REASON_UPLINK = 2;

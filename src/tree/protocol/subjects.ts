@@ -3,7 +3,7 @@
  * wildcard observes a subtree. The payload never names its sender.
  */
 import { CLIENTS_ID, isAmongClients } from "./client-path.js";
-import { lastToken } from "./path.js";
+import { lastToken, parentPath } from "./path.js";
 
 /** The first two tokens of every subject, as a `Transport` has them. */
 export interface Names {
@@ -48,6 +48,14 @@ export function rootSubject(names: Names, path: string): string {
 /** That the node at `path` has ended: told by itself or by its parent, heard by whoever watches it. */
 export function endSubject(names: Names, path: string): string {
   return `${names.namespace}.${names.tree}.end.${path}`;
+}
+
+/**
+ * Where the processes that take their own epoch at `path` learn of each other. An autonomous node uses its `end` subject,
+ * which is the only one that the permissions of every node let it both publish and read.
+ */
+export function claimSubject(names: Names, path: string): string {
+  return parentPath(path) === null ? rootSubject(names, path) : endSubject(names, path);
 }
 
 /** The member id of a node that offers operations directly under its own path, as a group of one. */

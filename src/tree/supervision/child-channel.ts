@@ -2,11 +2,12 @@
  * What a starter and its child in another thread or process say to each other, beside the transport's messages:
  *
  *   child → starter   booted(boots) · hello · started · refused(code, message, stack, details) · ended(reason, last failure) · crashed(message, code, stack?)
- *   starter → child   start(order) · stop(timeoutMs)
+ *   starter → child   start(order) · stop(timeoutMs, spared)
  *
  * The child speaks first, so that nothing is lost while its program loads.
  */
 import type { LogLevel } from "../../base/logging/logger.js";
+import type { Spared } from "../protocol/messages.js";
 import type { PortTransportNames } from "../transport/port-transport.js";
 import type { LastFailure } from "./exit.js";
 import type { TimeLimits } from "./time-limits.js";
@@ -40,7 +41,7 @@ export type FromChild =
 
 export type ToChild =
   | readonly [tag: string, kind: "start", order: StartOrder]
-  | readonly [tag: string, kind: "stop", timeoutMs: number];
+  | readonly [tag: string, kind: "stop", timeoutMs: number, spared?: Spared];
 
 type WithoutTag<T> = T extends readonly [string, ...infer Rest] ? Rest : never;
 

@@ -13,6 +13,8 @@ import { runStarter } from "../../base/start-observer.js";
 import { exitOfStartError, exitOfTold } from "./exit.js";
 import type { InnerStartContext, ProcessInfo, Spawned } from "./spawned.js";
 import type { ChildExit, StartedChild, Starter } from "./starter.js";
+import { whileSparing } from "./supervisor-stop.js";
+import type { Spared } from "../protocol/messages.js";
 
 export interface IncarnationPort {
   readonly starter: Starter;
@@ -32,7 +34,7 @@ export class Incarnation {
   #started: StartedChild | null = null;
   #spawned: Spawned | null = null;
   /** What it was asked for last; null for nothing. */
-  #wish: { readonly timeoutMs: number } | "kill" | null = null;
+  #wish: { readonly timeoutMs: number; readonly spared: Spared } | "kill" | null = null;
 
   readonly #complain: Complain;
   readonly #boots: string[] = [];
@@ -83,8 +85,8 @@ export class Incarnation {
   }
 
   /** Asks it to end in order. */
-  stop(timeoutMs: number): void {
-    if (this.#wish !== "kill") this.#wish = { timeoutMs };
+  stop(timeoutMs: number, spared: Spared): void {
+    if (this.#wish !== "kill") this.#wish = { timeoutMs, spared };
     this.#fulfil();
   }
 
@@ -103,8 +105,9 @@ export class Incarnation {
     const wish = this.#wish;
     if (wish === null) return;
     const child = this.#started ?? this.#spawned;
-    if (child !== null)
-      callUser((each) => (wish === "kill" ? each.kill() : each.stop(wish.timeoutMs)), child, this.#complain);
+    const end = (each: Spawned | StartedChild): void =>
+      wish === "kill" ? each.kill() : whileSparing(wish.spared, () => each.stop(wish.timeoutMs));
+    if (child !== null) callUser(end, child, this.#complain);
     if (this.#started === null)
       this.#abort.abort(withCode(new Error("the start is no longer wanted"), "START_ABORTED")); // I2
   }

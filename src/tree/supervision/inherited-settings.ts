@@ -40,6 +40,11 @@ export function inheritedLogger(place: Place): Logger | null {
   return offerAt(place)?.logger ?? null;
 }
 
+/** Whether a supervisor is starting the node at this place. */
+export function isSupervised(place: Place): boolean {
+  return offerAt(place) !== undefined;
+}
+
 /** Returns undefined for a node without a supervisor. */
 export function inheritedTimeLimits(place: Place): TimeLimits | null | undefined {
   return offerAt(place)?.timeLimits;

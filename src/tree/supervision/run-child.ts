@@ -3,7 +3,7 @@
  *
  * RC1. When the node has ended the thread or process ends: by itself, or after a while regardless of what is left in it.
  * RC2. A process whose parent's process is gone ends in order, unless it is to outlive it; also while its node is made, and
- *     before it was told what to make.
+ *     before it was told what to make. The nodes that others have started below it keep running.
  * RC3. Signals of a terminal are its parent's to answer: a process ignores SIGINT, and its node stops at SIGTERM.
  */
 import { isMainThread, parentPort } from "node:worker_threads";
@@ -16,12 +16,14 @@ import type { Transport } from "../transport/transport.js";
 import { InvalidOptionError, WrongStateError } from "../../base/errors.js";
 import { codeOf, propertyOf, textOf, toError, withCode } from "../../base/mishaps.js";
 import { onceSignal } from "../../base/repeated-signals.js";
+import type { Spared } from "../protocol/messages.js";
 import { encodePayload } from "../protocol/payload.js";
 import { known, optionsOf } from "./program-options.js";
 import { watchOwnGroup } from "./process-group.js";
 import { tellBootsTo } from "./boots.js";
 import { runningSingletons } from "./running-singletons.js";
 import { hasStarterMark } from "./starter-mark.js";
+import { whileSparing } from "./supervisor-stop.js";
 import { watchThreadProcesses } from "./thread-processes.js";
 import { asToChild, EXIT_DEPENDENCY_DOWN, fromChild, type StartOrder } from "./child-channel.js";
 import { codeOfStart, exitOfEnd, isDependencyDown } from "./exit.js";
@@ -98,7 +100,7 @@ export async function runChild(
   const life = new Life();
   const unlisten = channel.listen((received) => {
     const message = asToChild(received);
-    if (message?.[1] === "stop") life.shutDown(message[2], "supervisor");
+    if (message?.[1] === "stop") life.shutDown(message[2], "supervisor", message[3] ?? "autonomous");
   });
   const order = await hello(channel);
   const transport = new PortTransport(channel, order);
@@ -153,9 +155,10 @@ class Life {
     this.#node = node;
   }
 
-  shutDown(timeoutMs: number, reason: string): void {
-    if (this.#node === null) this.#abort.abort(withCode(new Error(reason), "START_ABORTED"));
-    else this.shutdown = this.#node.shutdownTree({ timeoutMs: Math.max(1, timeoutMs), reason });
+  shutDown(timeoutMs: number, reason: string, spared: Spared): void {
+    const node = this.#node;
+    if (node === null) this.#abort.abort(withCode(new Error(reason), "START_ABORTED"));
+    else this.shutdown = whileSparing(spared, () => node.shutdownTree({ timeoutMs: Math.max(1, timeoutMs), reason }));
   }
 
   stop(timeoutMs: number, reason: string): void {
@@ -254,7 +257,7 @@ function watchProcess({ channel, transport, life, order }: Watched): () => void 
     transport.lost();
     if (order.outlivesParent) return;
     exitWithin(ORPHAN_EXIT_MS, life);
-    life.shutDown(ORPHAN_TIMEOUT_MS, "the parent's process is gone");
+    life.shutDown(ORPHAN_TIMEOUT_MS, "the parent's process is gone", "unsupervised");
   };
   process.once("disconnect", orphaned); // RC2
   if (order.outlivesParent) watchOwnGroup();

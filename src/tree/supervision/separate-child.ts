@@ -14,6 +14,7 @@ import { codeOfStart, exitOfEnd } from "./exit.js";
 import { isWithinSingleton } from "./running-singletons.js";
 import type { InnerStartContext, ProcessInfo } from "./spawned.js";
 import type { ChildExit, StartedChild } from "./starter.js";
+import { sparedNow } from "./supervisor-stop.js";
 
 /** How a thread or process ended. */
 export interface RawExit {
@@ -85,7 +86,7 @@ export function startSeparate(
     };
     const stop = (timeoutMs: number): void => {
       isStopping = true;
-      if (isListening) child.post(toChild("stop", timeoutMs));
+      if (isListening) child.post(toChild("stop", timeoutMs, sparedNow()));
       else child.terminate();
     };
     const start = (): void => {

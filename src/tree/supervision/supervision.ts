@@ -23,6 +23,7 @@ import { observerOf } from "../../base/start-observer.js";
 import type { Clock, Random, Timer } from "../../base/time/clock.js";
 import { isManual, setLimit, type UserWork } from "../../base/time/manual-clock.js";
 import { nextStopAtMs } from "./stop-order.js";
+import type { Spared } from "../protocol/messages.js";
 import type { Transport } from "../transport/transport.js";
 import { Adoption } from "./adoption.js";
 import { DecisionWaits } from "./decision-waits.js";
@@ -73,6 +74,8 @@ export interface SupervisionPort {
   shutdown(reason: string): void;
   /** The longest time that a child may take to end, milliseconds. */
   childMs(): number;
+  /** Which descendants outlive a child that is stopped now. */
+  spared(): Spared;
   /** Warns of the child's time limits that cannot be kept, and returns those of its subtree. */
   checkTimeLimits(id: string): TimeLimits | null;
   /** The fencing token of a singleton that this node leads; otherwise null. */
@@ -391,7 +394,7 @@ export class Supervision {
 
   #stop(id: string, timeoutMs: number): void {
     this.#port.tellStop(id, timeoutMs);
-    this.#incarnations.get(id)?.stop(timeoutMs);
+    this.#incarnations.get(id)?.stop(timeoutMs, this.#port.spared());
   }
 
   #exited(id: string, incarnation: Incarnation | Adoption, reported: ChildExit): void {

@@ -279,7 +279,9 @@ const NO_EPOCH: Epoch = [];
 /** The epoch that a message tells of its sender. */
 function epochIn(message: Message | UnknownMessage): Epoch {
   if (message.kind === "ready.announce") return message.epoch;
-  return message.kind === "init.probe" ? message.parentEpoch : NO_EPOCH;
+  if (message.kind !== "init.probe") return NO_EPOCH;
+  const { grant = NO_EPOCH, parentEpoch } = message;
+  return grant.length > 0 ? grant : parentEpoch;
 }
 
 function depth({ path }: NodeEnd): number {

@@ -233,7 +233,7 @@ export class ShardKeeper {
 
   #report(): HostReport {
     const { runtime, store, version, leaseMs } = this.#port;
-    const { boot, epoch } = runtime.core;
+    const { boot, outerEpoch: epoch } = runtime.core;
     const { identity, isVolatile, isCentral, shards } = store;
     const role = { isEligible: this.#isEligible, phase: this.#phase };
     const claims = [...this.slots].flatMap(

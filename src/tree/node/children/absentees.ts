@@ -1,6 +1,7 @@
 /**
  * Joined children without a session, the longest gone first. Nobody declared them, so that nobody says whether they will
- * come back: a worker under a name of its own never does.
+ * come back: a worker under a name of its own never does. An autonomous child is expected back, so by default it is forgotten
+ * only if a newcomer needs its place.
  */
 import type { NodeCore } from "../core/core.js";
 import type { ChildLink } from "./child-link.js";
@@ -17,6 +18,8 @@ export class Absentees {
   readonly #core: NodeCore;
   /** Since when each is gone, or has been offered its first session, milliseconds. */
   readonly #sinceMs = new Map<ChildLink, number>();
+  /** The autonomous children to which no time limit applies. */
+  readonly #kept = new Set<ChildLink>();
 
   constructor(host: AbsenteesHost) {
     this.#host = host;
@@ -25,12 +28,14 @@ export class Absentees {
 
   /** A joined child was added, or its session began or ended. */
   note(link: ChildLink): void {
-    if (link.isOpen) this.#sinceMs.delete(link);
+    if (link.isOpen) this.forget(link);
+    else if (link.isAutonomous && !this.#core.options.forgetsAutonomous) this.#kept.add(link);
     else if (!this.#sinceMs.has(link)) this.#sinceMs.set(link, this.#core.now());
   }
 
   forget(link: ChildLink): void {
     this.#sinceMs.delete(link);
+    this.#kept.delete(link);
   }
 
   /** Forgets those that have not come back for long. Told at each look at the children. */
@@ -45,7 +50,7 @@ export class Absentees {
 
   /** Forgets the one that has been gone longest, so that a newcomer can have its place. */
   makeRoom(): boolean {
-    const link = this.#replaceable;
+    const link = this.#replaceable(this.#sinceMs.keys()) ?? this.#replaceable(this.#kept);
     if (link !== null) this.#host.forget(link);
     return link !== null;
   }
@@ -66,8 +71,7 @@ export class Absentees {
   }
 
   /** Whose place a newcomer can have; null while even the longest gone may just be on its way. */
-  get #replaceable(): ChildLink | null {
-    const [link] = this.#sinceMs.keys();
+  #replaceable([link]: Iterable<ChildLink>): ChildLink | null {
     if (link === undefined || (link.succession.offer !== null && !isOfferOld(link.succession.offer, this.#core.now())))
       return null;
     return link;

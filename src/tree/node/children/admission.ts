@@ -187,7 +187,7 @@ export class Admission {
     return grantEpoch(this.#core.epoch, ++this.#grants);
   }
 
-  #newOffer({ childBoot, attempt }: ReadyAnnounce, epoch: Epoch, version: number): Offer {
+  #newOffer({ childBoot, attempt, autonomous }: ReadyAnnounce, epoch: Epoch, version: number): Offer {
     const session = randomId(this.#core.options.random, 8);
     const offeredAtMs = this.#core.now();
     return {
@@ -198,6 +198,7 @@ export class Admission {
       version,
       broadcastStart: this.#host.broadcaster.seq,
       offeredAtMs,
+      isAutonomous: autonomous === true,
     };
   }
 

@@ -13,6 +13,8 @@ import {
   REASON_DRAINING,
   REASON_HELD,
   REASON_LEAVING,
+  SPARED,
+  type Spared,
   STATES,
   type StatusReport,
   type UnknownMessage,
@@ -81,6 +83,8 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   wanted = true;
   /** It has been ready since it came. */
   proven = false;
+  /** Whether the process of its latest session is autonomous. Such a child is missed even after a graceful leave. */
+  isAutonomous = false;
   boot = "";
   /** The announcement that the latest session answered. */
   attempt = 0;
@@ -189,6 +193,11 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     this.channel?.send(message, sequenced);
   }
 
+  /** Asks the child to shut its subtree down. */
+  sendStop(remainingMs: number, reason: string, spared: Spared): void {
+    this.send({ kind: "shutdown.stop", seq: 0, remainingMs, reason, spared: SPARED.indexOf(spared) });
+  }
+
   /** It has told that an operator holds it. */
   get isHeld(): boolean {
     return this.heldBoot !== "" && this.heldBoot === this.boot;
@@ -221,6 +230,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     const { state, wanted, proven, boot, epoch, session, report, reportAtMs } = this;
     const succession = this.succession.passOn();
     next.heldBoot = this.heldBoot;
+    next.isAutonomous = this.isAutonomous;
     const known = { state, wanted, proven, boot, epoch, session, report, reportAtMs, succession };
     return Object.assign(next, known, { hasHadOthers: true, pool: this.pool, restarts: this.restarts });
   }
@@ -288,7 +298,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     this.state = to;
     this.#port.changed(this, from);
     if (to === "alive") this.proven = true;
-    if (to === "left") this.proven = false;
+    if (to === "left" && !this.isAutonomous) this.proven = false;
   }
 
   noteHeard(): void {

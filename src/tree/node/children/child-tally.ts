@@ -35,8 +35,8 @@ export class ChildTally {
     if (link.critical && !ready) this.#counts.criticalUnavailable += by;
   }
 
-  /** A child that came by itself and is not ready: missed if it was ready before, and did not leave in order. */
+  /** A child that came by itself and is not ready: missed if it was ready before, unless an ordinary node left in order. */
   #countJoined(link: ChildLink, state: LinkState, by: 1 | -1): void {
-    if (link.proven && state !== "left") this.#counts.joinedMissing += by;
+    if (link.proven && (state !== "left" || link.isAutonomous)) this.#counts.joinedMissing += by;
   }
 }

@@ -9,7 +9,7 @@
  */
 import type { LinkState } from "../../../../machines/node/link.js";
 import { type ChildCounts, NO_CHILDREN } from "../../../../machines/node/thresholds.js";
-import type { DownMessage, Message, UnknownMessage } from "../../protocol/messages.js";
+import type { Message, UnknownMessage } from "../../protocol/messages.js";
 import { CLIENTS_ID } from "../../protocol/client-path.js";
 import { childrenSubject, senderId } from "../../protocol/subjects.js";
 import type { Subscription } from "../../transport/transport.js";
@@ -213,13 +213,16 @@ export class Children
     channel.flush();
     link.close("child.left", reason);
     // Its next process may be on its way, and takes over what waits for it.
-    if (!link.listed && !link.succession.isOfferedBeside(link.boot)) this.forget(link);
+    if (!link.listed && !link.isAutonomous && !link.succession.isOfferedBeside(link.boot)) this.forget(link);
   }
 
-  /** Takes an offer back: a process that has accepted it meanwhile is told why nobody answers. */
-  withdraw(link: ChildLink, message: DownMessage): void {
+  /** Tells one child to look for another parent, also a process that may have accepted an offer meanwhile. */
+  sendLeaving(link: ChildLink, reason: string): void {
+    const message = { kind: "shutdown.leaving", seq: 0, reason } as const;
     if (link.succession.offer !== null) this.voice.tell(link.id, message, { session: link.succession.offer.session });
     link.succession.offer = null;
+    link.send(message);
+    link.channel?.flush();
   }
 
   /** Ends all sessions, keeping who the children were. */
@@ -347,6 +350,9 @@ export class Children
     if (displaced) holder.succession.predecessor = { boot, session: channel.session, contested: false };
     const isHandedOver = displaced && this.#handing.canFinish(holder);
     const link = isHandedOver ? this.#replace(holder) : holder;
+    this.#tally?.remove(link);
+    link.isAutonomous = offer.isAutonomous;
+    this.#tally?.add(link);
     link.accept(offer);
     // The child takes no broadcast before it knows that the session is its own.
     link.channel?.acknowledge();

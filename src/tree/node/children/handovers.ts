@@ -90,7 +90,7 @@ export class Handovers {
     const leftMs = deadlineAtMs - core.now();
     if (leftMs <= 0) return link.close("child.died", "it took too long to leave its path"); // HO2
     if (link.isLost) return link.close("child.died", "it fell silent after a newer process had taken its path");
-    link.send({ kind: "shutdown.stop", seq: 0, remainingMs: Math.ceil(leftMs), reason: REASON });
+    link.sendStop(Math.ceil(leftMs), REASON, "autonomous");
     core.wait(() => this.#urge(link, deadlineAtMs), Math.ceil(Math.min(REPEAT_MS, leftMs)));
   }
 

@@ -7,6 +7,7 @@ export interface Offer extends SessionOptions {
   readonly attempt: number;
   readonly epoch: Epoch;
   readonly offeredAtMs: number;
+  readonly isAutonomous: boolean;
 }
 
 /** How long an offer that nobody uses can keep broadcasts from being used, a joining child's place, and later offers. */

@@ -9,10 +9,19 @@
  *
  * Example: `a` (epoch 100) runs, `b` (epoch 200) starts and probes. `a` hears 200 and ends. If the clock of `b` is behind, so
  * that its epoch is 50, `a` answers 100; `b` raises its own to 101 or more and probes again, and `a` ends.
+ *
+ * Two copies of an autonomous node meet in the same way. Such a node has two epochs: its own, from which its children's
+ * derive, and its parent's grant.
+ *
+ * Z4. The own epoch never falls, and no parent changes it. The grant never changes, and no child sees it.
+ * Z5. The copy with the newer grant stays. The parent decides by the same order, and children end no copy (Y6), so two
+ *     verdicts never end both. Z1 and Z3 decide only between copies without a grant.
+ * Z6. A copy that has a session leaves the verdict to its parent, because a rival's probe may be out of date.
+ * Z7. The copy that stays raises its own epoch above the other's, so that children and fenced resources accept it.
  */
-import { compareEpochs, type Epoch, isEpochPossible } from "../../../../machines/node/epoch.js";
+import { compareEpochs, compareGrants, type Epoch, isEpochPossible } from "../../../../machines/node/epoch.js";
 import type { InitProbe } from "../../protocol/messages.js";
-import { rootSubject } from "../../protocol/subjects.js";
+import { claimSubject } from "../../protocol/subjects.js";
 import { type Carried, decodeCarried } from "../../session/frame-letter.js";
 import type { Timer } from "../../../base/time/clock.js";
 import { RateLimit } from "../../../base/time/rate-limit.js";
@@ -26,6 +35,7 @@ export interface RivalRootsPort {
   readonly phase: Phase;
   readonly children: Children;
   readonly rivalry: Rivalry;
+  readonly uplink: { readonly channel: object | null } | null;
   readonly ending: { fenced(epoch: Epoch): void };
 }
 
@@ -49,7 +59,8 @@ export class RivalRoots {
     this.#port = port;
     this.#startedAtMs = core.now();
     this.#answerLimit = new RateLimit(core.options.clock, ANSWER_INTERVAL_MS);
-    this.#subscription = core.listen(rootSubject(core.options.transport, core.path), this.#hear.bind(this));
+    const { transport } = core.options;
+    this.#subscription = transport.subscribe(claimSubject(transport, core.path), this.#hear.bind(this));
     this.#schedule();
   }
 
@@ -71,23 +82,33 @@ export class RivalRoots {
   #hear(carried: Carried): void {
     const { core, phase } = this.#port;
     const decoded = decodeCarried(carried, "down");
-    if (decoded.kind === "malformed") return core.drop(core.path, decoded.reason);
+    // An autonomous node also hears the end notices of its path here.
+    if (decoded.kind === "malformed") return core.isAutonomous ? undefined : core.drop(core.path, decoded.reason);
     for (const message of decoded.frame.messages) {
       if (message.kind !== "init.probe") core.drop(core.path, "no session");
       else if (message.parentBoot !== core.boot && phase === "running") this.#met(message);
     }
   }
 
-  #met({ treeId, parentBoot, parentEpoch }: InitProbe): void {
-    const { core, children } = this.#port;
+  #met({ treeId, parentBoot, parentEpoch, grant = [] }: InitProbe): void {
+    const { core, children, rivalry } = this.#port;
     if (treeId !== core.options.treeId) return core.drop(core.path, "foreign tree");
     if (!isEpochPossible(parentEpoch)) return core.drop(core.path, "impossible epoch");
     const order = compareEpochs(parentEpoch, core.epoch);
     const isNewer = order > 0 || (order === 0 && parentBoot > core.boot); // Z1
-    const isLeftToChildren = children.hasOpen && core.options.epochStore?.isElected !== true;
-    if (isNewer && !isLeftToChildren) return this.#outranked(parentEpoch); // Z2
+    const grantOrder = core.isAutonomous ? compareGrants(grant, core.outerEpoch) : 0; // Z5
+    if (grantOrder > 0 && !this.#leavesVerdict) return this.#port.ending.fenced(parentEpoch);
+    if (grantOrder === 0 && isNewer && !this.#leavesVerdict) return this.#outranked(parentEpoch);
+    if (grantOrder < 0 && order >= 0) rivalry.outrank(parentEpoch); // Z7
     // The other learns of us, and its children do.
     if (this.#answerLimit.allows(parentBoot)) children.voice.probe();
+  }
+
+  /** Whether the children or the parent decide which process stays. */
+  get #leavesVerdict(): boolean {
+    const { core, children, uplink } = this.#port;
+    if (uplink !== null) return uplink.channel !== null; // Z6
+    return children.hasOpen && core.options.epochStore?.isElected !== true; // Z2
   }
 
   #outranked(epoch: Epoch): void {

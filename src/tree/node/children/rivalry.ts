@@ -11,6 +11,8 @@
  *     lost: a root outranks it; any other node was superseded at some time, and ends so that it can be started anew.
  * Y5. Started anew under the same parent it would be older again: the parent hears that a newer one of its own path has
  *     granted that epoch, and the parent's parent, up to the root, which outranks it.
+ * Y6. An autonomous node counts as a root here, except that no child supersedes it: its parent might end the other copy
+ *     at the same time. It probes as in Y4, and the copies settle which one stays (Z5).
  *
  * Example: root P1 has epoch [1000] and child C. P1 is cut off; P2 starts at the same path with the clock at 1200, so epoch
  * [1200], and C attaches to it. The network heals. P1 beats; C refuses it with [1200], which is above [1000]: P1 gives way (Y2).
@@ -26,15 +28,17 @@ import { storedEpoch } from "./root-epoch.js";
 
 export interface RivalryPort {
   readonly core: NodeCore;
-  readonly isRoot: boolean;
   readonly children: Children;
-  readonly ending: { fenced(epoch: Epoch): void };
+  readonly ending: { fenced(epoch: Epoch, explanation?: string): void };
   /** Tells our parent that one with this epoch was seen at its path. */
   readonly uplink: { tellNewerParent(epoch: Epoch): void } | null;
 }
 
 /** Rivals that outrank the same epoch must not meet again. */
 const RAISE_SPREAD = 1_000;
+
+const NO_LONGER_AUTONOMOUS =
+  "its children have their epochs from an autonomous node: if you have removed the option autonomous, restart that node's remote children";
 
 export class Rivalry {
   readonly #port: RivalryPort;
@@ -48,10 +52,12 @@ export class Rivalry {
 
   /** A child names a newer parent; `isCertain` when it obeys it. Returns whether our epoch was raised above that. */
   seen(epoch: Epoch, isCertain: boolean): boolean {
-    if (this.#port.isRoot && !this.#port.children.isEstablished) return this.outrank(epoch); // Y1
-    if (!isCertain) this.#doubt(epoch);
-    else if (compareEpochs(epoch, this.#port.core.epoch) > 0) this.#giveWay(epoch); // Y2
-    else if (this.#port.isRoot) this.outrank(epoch);
+    const { core, children } = this.#port;
+    if (core.takesOwnEpoch && !children.isEstablished) return this.outrank(epoch); // Y1
+    const isNewer = compareEpochs(epoch, core.epoch) > 0;
+    if (!isCertain || (isNewer && core.isAutonomous)) this.#doubt(epoch); // Y6
+    else if (isNewer) this.#giveWay(epoch); // Y2
+    else if (core.takesOwnEpoch) this.outrank(epoch);
     return false;
   }
 
@@ -61,21 +67,23 @@ export class Rivalry {
     if (this.#isWaiting) return;
     this.#isWaiting = true;
     this.#port.children.voice.probe();
-    this.#port.uplink?.tellNewerParent(this.#newest.slice(0, -1));
+    if (!core.takesOwnEpoch) this.#port.uplink?.tellNewerParent(this.#newest.slice(0, -1));
     core.wait(() => this.#decide(), core.options.failureDetector.deadMs); // Y4
   }
 
   #decide(): void {
-    const { core, isRoot } = this.#port;
+    const { core } = this.#port;
     this.#isWaiting = false;
     if (core.isOver || compareEpochs(this.#newest, core.epoch) <= 0) return;
-    if (isRoot) this.outrank(this.#newest);
+    if (core.takesOwnEpoch) this.outrank(this.#newest);
     else this.#giveWay(this.#newest);
   }
 
   #giveWay(epoch: Epoch): void {
     this.#port.uplink?.tellNewerParent(epoch.slice(0, -1)); // Y5
-    this.#port.ending.fenced(epoch);
+    // Epochs have one number for each level below the nearest node that takes its own.
+    const wasAutonomous = epoch.length < this.#port.core.epoch.length;
+    this.#port.ending.fenced(epoch, wasAutonomous ? NO_LONGER_AUTONOMOUS : undefined);
   }
 
   /** Returns whether our epoch is above that one now; a store is asked for it. */

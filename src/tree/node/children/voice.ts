@@ -5,9 +5,8 @@ import {
   PROTOCOL_VERSION_MAX,
   PROTOCOL_VERSION_MIN,
 } from "../../protocol/messages.js";
-import { parentPath } from "../../protocol/path.js";
 import { allBelow } from "../../protocol/sequence.js";
-import { broadcastSubject, downSubject, rootSubject } from "../../protocol/subjects.js";
+import { broadcastSubject, claimSubject, downSubject } from "../../protocol/subjects.js";
 import { frameApart } from "../../session/frame-letter.js";
 import type { NodeCore } from "../core/core.js";
 import type { ChildLink } from "./child-link.js";
@@ -27,12 +26,12 @@ export class Voice {
     if (this.#core.isClient) return;
     this.#core.tap?.carried(this.#core.path, allBelow(this.#core.path), [this.#probeMessage()]);
     this.#probeOn(broadcastSubject(this.#core.options.transport, this.#core.path));
-    if (parentPath(this.#core.path) === null) this.claimRoot();
+    if (this.#core.takesOwnEpoch) this.claimRoot();
   }
 
-  /** Lets other roots of our path know that we are there. */
+  /** Lets other roots or autonomous nodes of our path know that we are there. */
   claimRoot(): void {
-    this.#probeOn(rootSubject(this.#core.options.transport, this.#core.path));
+    this.#probeOn(claimSubject(this.#core.options.transport, this.#core.path));
   }
 
   /** Asks one child to announce itself. */
@@ -67,6 +66,7 @@ export class Voice {
       versionMin: PROTOCOL_VERSION_MIN,
       versionMax: PROTOCOL_VERSION_MAX,
       inspected: this.#core.options.inspect !== null,
+      ...(this.#core.isAutonomous && { grant: this.#core.outerEpoch }),
     };
   }
 }

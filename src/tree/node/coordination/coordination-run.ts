@@ -11,7 +11,7 @@ import type { ResolvedNodeOptions } from "../options/options.js";
 
 export type CoordinationActor = Actor<typeof coordinationMachine>;
 
-type MachineOptions = Omit<CoordinationInput, "hasUplink">;
+type MachineOptions = Omit<CoordinationInput, "hasUplink" | "isAutonomous"> & Pick<ResolvedNodeOptions, "autonomous">;
 
 /** Carries out what the machine emits. */
 export interface EffectPort {
@@ -23,7 +23,8 @@ export interface EffectPort {
 /** Selects the machine's input from a node's options. The input becomes the context, which inspectors show. */
 export function coordinationInput(options: MachineOptions, hasUplink: boolean): CoordinationInput {
   const { thresholds, initTimeoutMs, recoveryTimeoutMs, cleanupTimeoutMs } = options;
-  return { thresholds, initTimeoutMs, recoveryTimeoutMs, cleanupTimeoutMs, hasUplink };
+  const input = { thresholds, initTimeoutMs, recoveryTimeoutMs, cleanupTimeoutMs, hasUplink };
+  return hasUplink && options.autonomous ? { ...input, isAutonomous: true } : input;
 }
 
 export class CoordinationRun {

@@ -156,7 +156,8 @@ export class Coordinator {
     if (state === "CONNECTING" && this.#core.options.isInitTimeoutSet) this.#extendIfHeld(atMs);
     if (from === state) this.#enteredAtMs = atMs;
     if (from === state) return;
-    if (from === "SYNCHRONIZED" && atMs - this.#enteredAtMs >= this.#stableMs()) this.#retryDelayMs = 0;
+    const wasWell = from === "SYNCHRONIZED" || (from === "DEGRADED" && this.#core.isAutonomous);
+    if (wasWell && atMs - this.#enteredAtMs >= this.#stableMs()) this.#retryDelayMs = 0;
     this.state = state;
     this.#early?.cancel();
     if (this.isAvailable || failure !== null) this.#early = null;

@@ -2,7 +2,7 @@
 import { defaultLogOf } from "./default-log.js";
 import { safeLine } from "../../../base/logging/safe-text.js";
 import type { CoordinationEvent } from "../../../../machines/node/coordination.js";
-import type { Epoch } from "../../../../machines/node/epoch.js";
+import { type Epoch, NO_GRANT } from "../../../../machines/node/epoch.js";
 import { createDetector, type Detector } from "../../../../machines/node/failure-detector.js";
 import { improve, worsen } from "../../../../machines/node/local-health.js";
 import { LostAnswers } from "../../calls/lost-answers.js";
@@ -80,6 +80,8 @@ export class NodeCore {
   commander: string | null = null;
   /** The node's incarnation; empty before it was granted one. */
   epoch: Epoch = [];
+  /** What a parent has granted; empty before that. It equals `epoch` unless the node takes its own. */
+  grant: Epoch = this.epoch;
   /** This process's claim to the path: new at every start. */
   readonly boot: string;
   readonly emitter: NodeEmitter;
@@ -124,9 +126,25 @@ export class NodeCore {
     return new KeepingLogger(this);
   }
 
+  /** Whether the node has a parent, and works without it. */
+  get isAutonomous(): boolean {
+    return this.options.autonomous && this.parentPath !== null;
+  }
+
+  /** Whether the node is a root to its children: it takes its epoch from the clock or a store, and starts by itself. */
+  get takesOwnEpoch(): boolean {
+    return this.options.autonomous || this.parentPath === null;
+  }
+
+  /** The epoch by which the parent, watchers and the root's directories tell the processes at this path apart. */
+  get outerEpoch(): Epoch {
+    if (!this.isAutonomous || this.epoch.length === 0) return this.epoch;
+    return this.grant.length === 0 ? NO_GRANT : this.grant;
+  }
+
   /** Why even a running child cannot join; empty once the node has an epoch, from which it derives its children's. */
   get whyNoChildJoins(): string {
-    if (this.epoch.length > 0 || this.parentPath === null) return "";
+    if (this.epoch.length > 0 || this.takesOwnEpoch) return "";
     return `${this.path} admits no child until its parent ${this.parentPath} has admitted it`;
   }
 

@@ -12,6 +12,7 @@ import type { EndReason } from "../core/events.js";
 import type { Hooks } from "../core/hooks.js";
 import type { OwnedChildren } from "../owned-children/owned-children.js";
 import type { Uplink } from "../parent/uplink.js";
+import { SPARED, type Spared } from "../../protocol/messages.js";
 import { reserveMs } from "../../../base/time/reserve.js";
 import { isReachable, type Patience, shutdownChildren, untilHeard, untilTrue, withDeadline } from "./shutdown.js";
 
@@ -22,6 +23,8 @@ export interface DepartureOptions {
   readonly timeoutMs: number;
   /** Shut down everything below too. */
   readonly isTree: boolean;
+  /** With `isTree`, the descendants that keep running. @default "autonomous" */
+  readonly spared?: Spared;
 }
 
 export interface DeparturePort {
@@ -70,6 +73,8 @@ export class Departure {
   why = "";
   /** Everything below is to end, too. */
   isTree = false;
+  /** The descendants that keep running. Of several shutdowns, the one that spares the fewest counts. */
+  spared: Spared = "autonomous";
   /** The parent was told that the node has ended. */
   hasTakenLeave = false;
   #startedAtMs = 0;
@@ -90,11 +95,14 @@ export class Departure {
     }
     if (this.#running === null) this.#startedAtMs = core.now();
     if (this.#running === null) this.why = options.why;
-    this.isTree ||= options.isTree;
+    const { isTree, spared = "autonomous" } = options;
+    const endsMore = isTree && (!this.isTree || SPARED.indexOf(spared) < SPARED.indexOf(this.spared));
+    if (endsMore) this.spared = spared;
+    this.isTree ||= isTree;
     this.#setDeadline(options.timeoutMs);
     this.#running ??= this.#run(options).then(() => this.#end.untilEnded(0));
     this.#port.owned.halt();
-    if (options.isTree) this.#tree ??= this.#shutdownTree(options.why);
+    if (endsMore) this.#tree = this.#shutdownTree(options.why);
     return this.#running;
   }
 
@@ -119,7 +127,7 @@ export class Departure {
     const { core, owned } = this.#port;
     const deadlineAtMs = core.now() + core.options.shutdownTimeoutMs;
     const patience = this.#patience(() => Math.min(deadlineAtMs, this.#deadlineAtMs));
-    return shutdownChildren(core, [link], { patience, reason: "terminated", ...owned.shutdownOrder() });
+    return shutdownChildren(core, [link], { patience, reason: "terminated", spared: "autonomous", ...owned.shutdownOrder() });
   }
 
   #setDeadline(timeoutMs: number): void {
@@ -168,9 +176,15 @@ export class Departure {
 
   /** Background work may still call the children, so it gets half of the time first. */
   #shutdownTree(why: string): Promise<void> {
-    const shutDown = (): Promise<void> => this.#shutdown(why, () => true);
+    const shutDown = (): Promise<void> => this.#shutdown(why, (link) => !this.#spares(link));
     if (this.#background === null) return shutDown();
     return withDeadline(this.#port.core, this.#background, this.#halfPatience()).then(shutDown);
+  }
+
+  #spares({ id, isAutonomous, isOpen, succession }: ChildLink): boolean {
+    if (this.spared === "none" || this.#port.owned.has(id)) return false;
+    if (this.spared === "unsupervised") return true;
+    return (isOpen && isAutonomous) || succession.offer?.isAutonomous === true;
   }
 
   async #shutdown(why: string, concerns: (link: ChildLink) => boolean): Promise<void> {
@@ -178,7 +192,7 @@ export class Departure {
     const isConcerned = (link: ChildLink): boolean => owned.isActive(link.id) || isReachable(link, core);
     const links = Array.from(children.everyone()).filter((link) => isConcerned(link) && concerns(link));
     if (links.length > 0)
-      await shutdownChildren(core, links, { patience: this.#workPatience(), reason: why, ...owned.shutdownOrder() });
+      await shutdownChildren(core, links, { patience: this.#workPatience(), reason: why, spared: this.spared, ...owned.shutdownOrder() });
     if (!owned.hasActive) return;
     const { supervision } = owned;
     supervision.killAll("the node's time to end is over");
@@ -252,6 +266,7 @@ export class Departure {
     for (const link of children.open()) link.channel?.flush();
     if (this.#tree === null && !core.isClient)
       children.broadcaster.publish({ kind: "shutdown.leaving", seq: 0, reason: why });
+    else for (const link of children.all()) if (this.#spares(link)) children.sendLeaving(link, why);
     uplink?.retire();
     if (!uplink?.channel) return;
     const isOwing = uplink.channel.acknowledgedSeq < uplink.channel.sentSeq;

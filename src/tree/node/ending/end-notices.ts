@@ -84,7 +84,7 @@ export class EndNotices {
 
   /** The node itself has ended. Nothing is repeated any more. One that was refused never held the path. */
   ended(end: EndReason, texts: { readonly why: string; readonly failure: string | null }, sessions: OwnSessions): void {
-    const { path, epoch } = this.#core;
+    const { path, outerEpoch: epoch } = this.#core;
     const atMs = this.#core.now();
     for (const told of this.#told.values()) this.#publish(told, atMs); // EN3
     this.#told.clear();

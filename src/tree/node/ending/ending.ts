@@ -6,6 +6,7 @@ import { type Epoch, formatEpoch } from "../../../../machines/node/epoch.js";
 import { NODE_FAILED } from "../../../../machines/state/legacy-wording.js";
 import { DuplicatePathError, NodeFencedError } from "../../../base/errors.js";
 import { emitAsWarning } from "../../../base/mishaps.js";
+import type { Spared } from "../../protocol/messages.js";
 import { isDependencyDown } from "../../supervision/exit.js";
 import type { EndReason, Fault } from "../core/events.js";
 import { HOOKS_MIN_MS } from "../core/hooks.js";
@@ -63,6 +64,11 @@ export class Ending implements End {
     return this.#departure?.childMs ?? Infinity;
   }
 
+  /** Which descendants outlive the children that this node stops. */
+  get spared(): Spared {
+    return this.#departure?.spared ?? "autonomous";
+  }
+
   /** A hook of its start failed. Resolves when what was open is closed. */
   async notStarted(error: unknown): Promise<void> {
     this.finish(isDependencyDown(error) ? "dependencyDown" : "failed");
@@ -114,10 +120,11 @@ export class Ending implements End {
     uplink?.end();
   }
 
-  fenced(epoch: Epoch): void {
-    const { core, uplink } = this.#port;
+  fenced(epoch: Epoch, advice?: string): void {
+    const { core, uplink, children } = this.#port;
+    if (core.isAutonomous && !core.isOver) children.voice.claimRoot(); // Z7
     const isElected = uplink === null ? core.options.epochStore?.isElected === true : uplink.electedRootBoot !== null;
-    if (!isElected) return this.#stopLoudly("fenced", new NodeFencedError(core.path, formatEpoch(epoch)));
+    if (!isElected) return this.#stopLoudly("fenced", new NodeFencedError(core.path, formatEpoch(epoch), advice));
     const explanation = "a newer root has taken over, as happens after a stall or a network partition";
     // The root warns for its pools too.
     const level = uplink === null ? "warn" : "info";

@@ -11,6 +11,7 @@ import type { ChildLink } from "../children/child-link.js";
 import type { NodeCore } from "../core/core.js";
 import type { ShutdownOrder } from "../owned-children/owned-children.js";
 import type { Uplink } from "../parent/uplink.js";
+import type { Spared } from "../../protocol/messages.js";
 import { nextStopAtMs } from "../../supervision/stop-order.js";
 import { reserveMs } from "../../../base/time/reserve.js";
 
@@ -38,6 +39,7 @@ export function isReachable(link: ChildLink, core: NodeCore): boolean {
 export interface ShutdownOptions extends ShutdownOrder {
   readonly patience: Patience;
   readonly reason: string;
+  readonly spared: Spared;
 }
 
 /** Shuts the children down; resolves when all have answered, are gone, or the time is over. */
@@ -64,7 +66,7 @@ export async function shutdownChildren(
 function shutdownChild(
   core: NodeCore,
   link: ChildLink,
-  { patience, reason }: Pick<ShutdownOptions, "patience" | "reason">,
+  { patience, reason, spared }: ShutdownOptions,
 ): Promise<void> {
   return new Promise((resolve) => {
     let forget: (() => void) | null = null;
@@ -77,7 +79,7 @@ function shutdownChild(
         return resolve();
       }
       const childMs = Math.max(0, Math.floor(remainingMs - reserveMs(remainingMs))); // SD1
-      link.send({ kind: "shutdown.stop", seq: 0, remainingMs: childMs, reason });
+      link.sendStop(childMs, reason, spared);
       forget = patience.wait(step, Math.min(link.isOpen ? REPEAT_MS : POLL_MS, Math.ceil(remainingMs)));
     };
     link.onClosed = () => {

@@ -475,11 +475,12 @@ export class Executor implements AlarmPort {
 
   /**
    * No other process can take a replica's path or its children, so their calls of the user's handlers need no word from the
-   * root. The runtime's own operations, such as those of durable actors, still do.
+   * root. The runtime's own operations, such as those of durable actors, still do. An autonomous node is a root to its
+   * subtree, and a root needs no lease.
    */
   #needsNoLease({ name, origin }: Call): boolean {
     const { options, path } = this.#core;
-    if (!options.supervision.isOfReplica || name.startsWith("ft.")) return false;
+    if (!options.autonomous && (!options.supervision.isOfReplica || name.startsWith("ft."))) return false;
     return origin?.caller === path || origin?.caller?.startsWith(`${path}.`) === true;
   }
 
@@ -499,7 +500,7 @@ export class Executor implements AlarmPort {
         if (entry.deadlineAtMs <= nowMs) this.#finish(entry, EXPIRED);
         else if (this.#hasRoom(entry.call)) {
           if (!this.#mayRun(nowMs, entry.call)) {
-            if (!this.#core.options.supervision.isOfReplica)
+            if (!this.#core.options.supervision.isOfReplica && !this.#core.options.autonomous)
               return this.#refuseDirect(this.#queue.values(), AWAITS_PARENT);
             this.#refuseDirect([entry], AWAITS_PARENT);
             isUrgentLeft ||= entry.call.urgent;

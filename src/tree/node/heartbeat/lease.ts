@@ -84,9 +84,10 @@ export class Lease {
     core.troubled();
     // The silence was ours: the parent gets its time to answer.
     uplink.forgive(core.now());
+    const calls = core.isAutonomous ? "calls from outside its subtree" : "calls";
     core.log.warn(
       { event: "node.stalled", path: core.path },
-      `node ${core.path} stalled, and starts no calls until its parent confirms that it was not replaced; look for a blocked event loop or a paused process`,
+      `node ${core.path} stalled, and starts no ${calls} until its parent confirms that it was not replaced; look for a blocked event loop or a paused process`,
     );
     this.#ask();
   }

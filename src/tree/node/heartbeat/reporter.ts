@@ -143,7 +143,7 @@ export function countSubtree(children: Children, isAvailable: boolean): { nodes:
   let nodes = 1;
   let available = isAvailable ? 1 : 0;
   for (const link of children.all()) {
-    if (link.report === null || link.state === "left") continue;
+    if (link.report === null || (link.state === "left" && !link.isAutonomous)) continue;
     nodes = Math.min(REPORTED_NODES_MAX, nodes + link.report.nodes);
     if (link.isAttached) available = Math.min(REPORTED_NODES_MAX, available + link.report.available);
   }

@@ -19,6 +19,7 @@ export const NODE_DEFAULTS = {
   handoverMs: 30_000,
   onFailed: "recover",
   onOrphaned: "continue",
+  autonomous: false,
   concurrency: 256,
   queueMax: 1_024,
   linkQueueMax: 4_096,

@@ -23,7 +23,7 @@ export type OrphanPolicy =
 /** What a node does once it has FAILED and cleaned up. */
 export type FailurePolicy = "recover" | "end";
 
-/** Gives a root its epoch, so that clocks do not matter. */
+/** Gives a root or an autonomous node its epoch, so that clocks do not matter. */
 export interface EpochStore {
   /** A number above every number given before for this path, and at least `atLeast`. */
   next(path: string, atLeast: number): Promise<number> | number;
@@ -70,7 +70,8 @@ export interface NodeOptions {
   readonly childrenMax?: number;
   /**
    * How long a joined child that vanished without a graceful leave counts as missing, in milliseconds. Then it is
-   * forgotten, and joins as a new child if it comes back. @default 300_000
+   * forgotten, and joins as a new child if it comes back. An autonomous child is forgotten only if you set this option.
+   * @default 300_000
    */
   readonly forgetJoinedAfterMs?: number;
   /** The most clients that a root has at one time. 0 rejects all. @default 10_000 */
@@ -169,6 +170,17 @@ export interface NodeOptions {
    */
   readonly onOrphaned?: OrphanPolicy;
   /**
+   * Lets the node start, supervise and serve its subtree without its parent. Meanwhile it is DEGRADED, and ready.
+   *
+   * When an ancestor stops or fails, the node waits for the next parent; `shutdownTree` still ends it. Its parent
+   * remembers it while it is offline. Locks, the store and tasks stay at the root, and wait while that is out of reach.
+   *
+   * A supervised child and a replica cannot be autonomous, and `onOrphaned` must be `"continue"`.
+   *
+   * @default false
+   */
+  readonly autonomous?: boolean;
+  /**
    * How many command handlers run at once. Request handlers have the same limit. A handler that outlives its call counts
    * until it ends, for at most one grace period. @default 256
    */
@@ -193,7 +205,7 @@ export interface NodeOptions {
    * that the platform restarts the process. @default 100
    */
   readonly abandonedHandlersMax?: number;
-  /** Where a root takes its epoch from. @default the wall clock, raised above any epoch that its children have seen */
+  /** Where a root or an autonomous node takes its epoch from. @default the wall clock, raised above any epoch that its children have seen */
   readonly epochStore?: EpochStore;
   /**
    * A level such as `"info"`, for pino's JSON lines on stdout, or your own logger. `"silent"` logs nothing. Supervised
@@ -242,6 +254,8 @@ export interface ResolvedNodeOptions extends Completed {
   readonly localIntervalMs: number;
   /** Whether the user has set `initTimeoutMs`, which then also limits the starts of supervised children. */
   readonly isInitTimeoutSet: boolean;
+  /** Whether the user has set `forgetJoinedAfterMs`, which then also applies to autonomous children. */
+  readonly forgetsAutonomous: boolean;
   readonly epochStore: EpochStore | null;
   readonly logger: Logger | null;
   readonly telemetry: Instruments | null;

@@ -78,6 +78,7 @@ export const NODE_OPTIONS = {
   handoverMs: nullable(delayOrNone, NODE_DEFAULTS.handoverMs),
   onFailed: nullable(word(["recover", "end"]), NODE_DEFAULTS.onFailed),
   onOrphaned: nullable(word(["continue", "pause", "stop"]), NODE_DEFAULTS.onOrphaned),
+  autonomous: nullable(flag, NODE_DEFAULTS.autonomous),
   concurrency: nullable(positiveInteger, NODE_DEFAULTS.concurrency),
   queueMax: nullable(positiveInteger, NODE_DEFAULTS.queueMax),
   linkQueueMax: nullable(positiveInteger, NODE_DEFAULTS.linkQueueMax),
@@ -108,6 +109,12 @@ export function resolveNodeOptions(options: NodeOptions): ResolvedNodeOptions {
   return shared ?? resolveAnew(options);
 }
 
+/** The error for a supervised child that has the option `autonomous`. */
+export function supervisedAutonomyError(): InvalidOptionError {
+  const rule = "left out for a supervised child, which ends with its supervisor; start the node in a process of its own";
+  return new InvalidOptionError("autonomous", true, rule);
+}
+
 /** Adds what follows from several options to the table's results. */
 function resolveAnew(options: GivenOptions): ResolvedNodeOptions {
   const { transport, clock = realClock } = options;
@@ -123,6 +130,7 @@ function resolveAnew(options: GivenOptions): ResolvedNodeOptions {
     failureDetector: toDelays("failureDetector", options.failureDetector, preset.failureDetector),
     localIntervalMs: localIntervalMs(heartbeat),
     isInitTimeoutSet: options.initTimeoutMs !== undefined,
+    forgetsAutonomous: typeof options.forgetJoinedAfterMs === "number",
     telemetry: resolveTelemetry(options.telemetry, clock),
   };
   assertRelations(resolved);
@@ -173,5 +181,7 @@ function assertRelations(options: ResolvedNodeOptions): void {
     const rule = `> heartbeat.maxMs + failureDetector.pauseMs (${suspicionMs})`;
     throw new InvalidOptionError("failureDetector.deadMs", failureDetector.deadMs, rule);
   }
+  if (options.autonomous && options.onOrphaned !== "continue")
+    throw new InvalidOptionError("onOrphaned", options.onOrphaned, '"continue" for an autonomous node');
   boundedText("treeId", treeId, 64);
 }

@@ -12,6 +12,7 @@ import type {
   SupervisionDecision,
 } from "../../../../machines/supervision/supervision.js";
 import { textOf, toError } from "../../../base/mishaps.js";
+import type { Spared } from "../../protocol/messages.js";
 import { inheritedTimeLimits } from "../../supervision/inherited-settings.js";
 import { Supervision, type SupervisionPort } from "../../supervision/supervision.js";
 import type { TimeLimits } from "../../supervision/time-limits.js";
@@ -38,7 +39,7 @@ export interface OwnedChildrenPort extends SingletonsPort {
   /** The thread or process of a child has exited, in which these nodes lived. */
   exited(link: ChildLink | undefined, boots: readonly string[]): void;
   /** The longest time that a child may take to end, milliseconds: the node's own is limited while it ends. */
-  readonly ending: { readonly childMs: number };
+  readonly ending: { readonly childMs: number; readonly spared: Spared };
   /** What starts a child that was declared with this starter. */
   starterFor(id: string, declared: Starter): Starter;
 }
@@ -172,18 +173,14 @@ export class OwnedChildren {
   /** The node has FAILED: children of others look for a recovered parent; its own are still to be told to end. */
   leaveOthers(reason: string): void {
     const { children } = this.#port;
-    const leaving = { kind: "shutdown.leaving", seq: 0, reason } as const;
     if (!this.hasActive) {
-      children.broadcaster.publish(leaving);
+      children.broadcaster.publish({ kind: "shutdown.leaving", seq: 0, reason });
       return children.disconnect(reason);
     }
     for (const link of children.all()) {
       if (this.isActive(link.id)) continue;
-      children.withdraw(link, leaving);
-      if (!link.isOpen) continue;
-      link.send(leaving);
-      link.channel?.flush();
-      link.close("child.died", reason);
+      children.sendLeaving(link, reason);
+      if (link.isOpen) link.close("child.died", reason);
     }
   }
 
@@ -262,6 +259,7 @@ export class OwnedChildren {
         }),
       shutdown: (reason) => this.#port.shutDown(core.options.shutdownTimeoutMs, reason),
       childMs: () => this.#port.ending.childMs,
+      spared: () => this.#port.ending.spared,
       checkTimeLimits: (id) => {
         const child = this.#ownerships?.get(id);
         const isAddedLater = (this.supervision.machine.get(id)?.trial ?? null) !== null;
@@ -288,8 +286,7 @@ export class OwnedChildren {
   }
 
   #tellStop(id: string, timeoutMs: number): void {
-    const message = { kind: "shutdown.stop", seq: 0, remainingMs: timeoutMs, reason: "supervisor" } as const;
-    this.#withLink(id, (link) => link.send(message));
+    this.#withLink(id, (link) => link.sendStop(timeoutMs, "supervisor", this.#port.ending.spared));
   }
 
   #linkEnded(link: ChildLink): void {

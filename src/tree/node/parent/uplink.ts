@@ -333,12 +333,13 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
       treeId: this.core.options.treeId,
       childBoot: this.core.boot,
       attempt,
-      epoch: this.core.epoch,
+      epoch: this.core.grant,
       parentEpoch,
       versionMin: PROTOCOL_VERSION_MIN,
       versionMax: PROTOCOL_VERSION_MAX,
       inspected: this.core.options.inspect !== null,
       ...(this.core.tap?.isRecording === true && { recorded: true }),
+      autonomous: this.core.isAutonomous,
     });
   }
 
@@ -418,7 +419,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
   }
 
   #fenced(epoch: Epoch): void {
-    if (compareEpochs(epoch, this.core.epoch) <= 0) return this.core.drop(this.#parentPath, "stale epoch");
+    if (compareEpochs(epoch, this.core.grant) <= 0) return this.core.drop(this.#parentPath, "stale epoch");
     if (this.#rivals.isOfAnotherParent(epoch)) return this.core.drop(this.#parentPath, "fenced by another parent");
     this.#port.superseded(epoch);
   }
@@ -469,7 +470,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
   #faultOf({ attempt, epoch, parentEpoch, version }: InitOpen): string | null {
     if (!this.#announcer.isSeeking || attempt !== this.#announcer.attempt) return "stale offer"; // U2
     // Made by another parent before this process had an epoch: it keeps the one it has.
-    const own = this.core.epoch;
+    const own = this.core.grant;
     if (own.length > 0 && compareEpochs(epoch, own) !== 0) return "stale offer";
     // No parent could ever outrank it.
     if (!isEpochPossible(parentEpoch)) return "impossible epoch";
@@ -490,7 +491,8 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     this.#broadcastSession = message.broadcastSession;
     this.isOwned = message.owned;
     this.session = message.session;
-    this.core.epoch = message.epoch;
+    this.core.grant = message.epoch;
+    if (!this.core.takesOwnEpoch) this.core.epoch = message.epoch;
     this.#isSilent = false;
     this.#refusal = "";
     this.#detector = this.isLocal ? UNJUDGED : createDetector(this.core.now(), 0);

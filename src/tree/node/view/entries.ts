@@ -36,7 +36,7 @@ export function ownEntry({ core, coordinator, reporter }: EntriesPort): ViewEntr
     reporter.present;
   const problem = coordinator.isAvailable ? "" : sendableText(coordinator.failure ?? "");
   const load = [running, queued, 0, progress, 0, localHealth] as const;
-  return ["", "alive", core.epoch, problem, profile, children, state, reasons, 0, ...load, nodes, available];
+  return ["", "alive", core.outerEpoch, problem, profile, children, state, reasons, 0, ...load, nodes, available];
 }
 
 export function childEntry({ owned }: EntriesPort, link: ChildLink, nowMs: number): ViewEntry {

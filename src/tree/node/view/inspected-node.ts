@@ -110,7 +110,7 @@ class InspectedNode implements RunningNode {
     if (core.isClient) return;
     this.#endNotices = transport.subscribe(endSubject(transport, core.path), (payload) => {
       const notice = decodeEndNotice(payload);
-      if (notice !== null && compareEpochs(notice.epoch, core.epoch) !== 0) this.repeatSoon();
+      if (notice !== null && compareEpochs(notice.epoch, core.outerEpoch) !== 0) this.repeatSoon();
     });
   }
 
