@@ -6,7 +6,10 @@ import type { Node, NodeExtension } from "./tree/node/node.js";
 import type { NodeOptions } from "./tree/node/options/options.js";
 
 /**
- * Creates a node; `start` makes it take part.
+ * Creates a node of the tree. The node does nothing until you call its `start`.
+ *
+ * The `path` gives its place: `shop` is a root, and `shop.orders` joins `shop` over the `transport`. A node with a
+ * parent starts its `children` and takes calls once that parent has admitted it, or at once if it is `autonomous`.
  *
  * @example
  * ```ts

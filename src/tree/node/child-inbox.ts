@@ -9,6 +9,7 @@ import {
   type ErrorNode,
   type Message,
   STATES,
+  type StatusData,
   type StatusReport,
   type UnknownMessage,
 } from "../protocol/messages.js";
@@ -51,7 +52,7 @@ export class ChildInbox implements ChildrenPort {
       case "status.syncRequest":
         return this.#port.work.childHas(link, message.version);
       case "status.data":
-        return this.#data(link, message.data);
+        return this.#data(link, message);
       case "status.incidents":
         return this.#port.needIncidents().receive(link, message.data);
       case "status.leaving":
@@ -192,8 +193,11 @@ export class ChildInbox implements ChildrenPort {
     link.close("child.failed", reason);
   }
 
-  #data(link: ChildLink, data: Uint8Array): void {
+  #data(link: ChildLink, { data, isState = false }: StatusData): void {
+    // The state of a process that a newer one has replaced is out of date.
+    if (isState && this.#port.children.get(link.id) !== link) return;
     try {
+      if (isState) link.reported = decodePayload(new Uint8Array(data), "data");
       this.#port.core.emitter.emit("child.reported", { id: link.id, data: decodePayload(data, "data") });
     } catch {
       this.#port.core.drop(link.id, "garbled data");

@@ -5,13 +5,7 @@ import type { CoordinationState } from "../../../machines/node/coordination.js";
 import { formatEpoch } from "../../../machines/node/epoch.js";
 import { unlessAborted } from "../../base/async/abort.js";
 import { withDeadline } from "../../base/async/deadline.js";
-import {
-  CommandError,
-  InvalidOptionError,
-  NodeEndedError,
-  PayloadTooLargeError,
-  WrongStateError,
-} from "../../base/errors.js";
+import { CommandError, InvalidOptionError, NodeEndedError, WrongStateError } from "../../base/errors.js";
 import {
   abortSignal,
   atLeast,
@@ -23,7 +17,7 @@ import {
   warnUnlessKnown,
 } from "../../base/option-checks.js";
 import { sendableText } from "../protocol/fields.js";
-import { encodePayload } from "../protocol/payload.js";
+import { encodeKept, encodePayload } from "../protocol/payload.js";
 import type { Clock } from "../../base/time/clock.js";
 import { type NodeWatch, watchNode, type WatchOptions } from "../watch/watch.js";
 import type { Caller } from "./caller/caller.js";
@@ -291,9 +285,7 @@ export class RunningNode implements Node {
   }
 
   report(data: unknown): void {
-    const bytes = encodePayload(data, "data");
-    const maxBytes = this.#runtime.core.maxBodyBytes();
-    if (bytes.length > maxBytes) throw new PayloadTooLargeError(bytes.length, maxBytes);
+    const bytes = this.#runtime.core.fitting(encodePayload(data, "data"));
     const channel = this.#runtime.uplink?.channel;
     if (!channel) return;
     if (channel.sentSeq - channel.acknowledgedSeq >= this.#runtime.core.options.linkQueueMax)
@@ -301,9 +293,14 @@ export class RunningNode implements Node {
     channel.send({ kind: "status.data", seq: 0, data: bytes });
   }
 
+  setReported(state: unknown): void {
+    const { core, reporter } = this.#runtime;
+    reporter.setReported(core.fitting(encodeKept(state, "state")));
+  }
+
   synchronize(document: unknown): number {
     if (this.#runtime.phase === "ended") throw new NodeEndedError(this.path, "create a new one");
-    return this.#runtime.work.synchronizer.publish(document);
+    return this.#runtime.work.documents.publish(document);
   }
 
   children(): readonly ChildView[] {

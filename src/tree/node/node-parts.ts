@@ -28,6 +28,8 @@ export interface NodeParts extends OperatedNode {
   scheduleCounts(): void;
   /** Of the node of a pool: a child may have begun to drain, or been held or released. */
   membersChanged?(): void;
+  /** Of the node of a pool: a new version of its document has arrived. */
+  passOnDocument?(news: { readonly isChanged: boolean }): void;
   /** Of the node of a direct pool: the key with which its members verify tickets. */
   readonly ticketKey?: Uint8Array | undefined;
 }

@@ -105,7 +105,10 @@ export interface Node extends Calls, AsyncDisposable {
    * ```
    */
   readonly actor: NodeActor;
-  /** The incarnation; empty before it was granted. Grows with each restart, also as text: a fencing token. */
+  /**
+   * The node's fencing token, which grows with each restart, also when compared as a string. A root or an autonomous
+   * node takes it at its start. For other nodes it is empty until their parent has admitted them.
+   */
   readonly epoch: string;
   /** The time by which the node lives: the process's own, or a simulated one. */
   readonly clock: Clock;
@@ -152,17 +155,21 @@ export interface Node extends Calls, AsyncDisposable {
   onStop(name: string, hook: Hook): () => void;
   /**
    * Takes part in the tree; resolves when the node listens. Wait for `until("SYNCHRONIZED")` before using it.
+   * An autonomous node also works while it is DEGRADED, and is never SYNCHRONIZED without its parent.
    * `timeoutMs` and `signal` end only the wait: call `stop` to cancel the start.
    *
    * @throws NodeNotStartedError when a hook of `onStart` fails: the node has then ended; WrongStateError
    */
   start(options?: WaitOptions): Promise<void>;
   /**
-   * Leaves in order: finishes accepted work and its own calls, tells parent and children, ends. Children of others go on.
-   * Idempotent. Whoever makes calls without end, such as a server, is to stop first.
+   * Stops the node gracefully. It finishes the calls that it has accepted or made, stops its supervised children, and
+   * notifies its parent. Calling it again is harmless. First stop any code that keeps making calls, such as a server.
    *
-   * A handler of the node may wait for it: there it resolves as soon as nothing new is accepted, and the node ends when the
-   * handler has answered. So do `shutdownTree` and `drain`.
+   * Children that were started elsewhere keep running. A supervised child ends with its whole subtree, except for
+   * autonomous nodes, which wait for their next parent.
+   *
+   * A handler of the node may await the stop. There it resolves as soon as the node accepts no new calls, and the node
+   * ends when the handler has answered. The same holds for `shutdownTree` and `drain`.
    *
    * If the transport is disconnected and results of calls are still unsent, the stop waits for the connection until
    * shortly before its deadline.
@@ -173,7 +180,10 @@ export interface Node extends Calls, AsyncDisposable {
    * ```
    */
   stop(options?: StopOptions): Promise<void>;
-  /** Shuts down everything below, children in reverse order of start, then this node. Idempotent. */
+  /**
+   * Shuts down every connected node below this one, including autonomous nodes, and then this node. Children end in the
+   * reverse order of their start. Calling it again is harmless.
+   */
   shutdownTree(options?: StopOptions): Promise<void>;
   /**
    * Finishes accepted calls and its own that have begun, and refuses new ones from others; the node stays in the tree.
@@ -237,7 +247,8 @@ export interface Node extends Calls, AsyncDisposable {
   /** What a node below serves, with schemas where they are known. Rejects as `command` does. */
   describe(target: string, options?: WaitOptions): Promise<readonly ServedOperation[]>;
   /**
-   * Sends data of the node's own to its parent, which sees it as `child.reported`. Lost if there is no parent now.
+   * Sends one value to the parent, which gets the event `child.reported`. The value is lost if the node has no parent
+   * now. Use `setReported` for a state that the parent must learn after an outage.
    *
    * @throws CommandError OVERLOADED while `linkQueueMax` messages wait for the parent's acknowledgement,
    * UnsupportedPayloadError, PayloadTooLargeError
@@ -249,11 +260,42 @@ export interface Node extends Calls, AsyncDisposable {
    */
   report(data: unknown): void;
   /**
-   * Gives the children a new version of the shared document; returns the version.
+   * Sets the state that this node reports to its parent. Only the latest state counts. It is sent within 100 ms, and
+   * again whenever the node joins a parent, so you can call this before `start` and while the node is offline.
    *
-   * The direct children get the event `sync.received`, and keep the latest document in `synced`.
+   * The parent gets the event `child.reported`, and keeps the state in `child(id).reported`. Nothing is stored on disk.
+   *
+   * @throws UnsupportedPayloadError, PayloadTooLargeError
+   *
+   * @example
+   * ```ts
+   * node.setReported({ firmware: "1.4.0", alarms: [] }); // at the parent: parent.child("s17")?.reported
+   * ```
+   */
+  setReported(state: unknown): void;
+  /**
+   * Gives each direct child its own document, and returns the new version. The function is called with the id of each
+   * connected child, and again whenever a child connects. It must return the document, not a promise.
+   *
+   * A child whose document is unchanged gets only the version, and no `sync.received` event. If the function throws, or
+   * its result cannot be sent, the error is logged and that child keeps its old document and version.
    *
    * @throws NodeEndedError
+   *
+   * @example
+   * ```ts
+   * node.synchronize((id) => ({ price: id === "s17" ? 35 : 40 })); // at each child: child.synced?.document
+   * ```
+   */
+  synchronize(documentOf: (id: string) => unknown): number;
+  /**
+   * Gives all direct children the same document, and returns its version. A child that is offline gets the latest
+   * document when it connects.
+   *
+   * Each child gets the event `sync.received`, and keeps the document in `synced`. Pass the version as a command's
+   * `minSyncVersion` to make the command wait for the document.
+   *
+   * @throws NodeEndedError, UnsupportedPayloadError, PayloadTooLargeError
    *
    * @example
    * ```ts

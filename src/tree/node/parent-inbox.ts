@@ -1,6 +1,13 @@
 /** What comes of what the parent says within its session, and of the session's beginning and end. */
 import { type Epoch, formatEpoch } from "../../../machines/node/epoch.js";
-import { type Message, SPARED, type Spared, type SyncFull, type UnknownMessage, VERSION_WITH_ORIGINS } from "../protocol/messages.js";
+import {
+  type Message,
+  SPARED,
+  type Spared,
+  type SyncFull,
+  type UnknownMessage,
+  VERSION_WITH_ORIGINS,
+} from "../protocol/messages.js";
 import type { PeerClock } from "../session/peer-clock.js";
 import { reserveMs } from "../../base/time/reserve.js";
 import type { UplinkPort } from "./parent/uplink.js";
@@ -60,6 +67,7 @@ export class ParentInbox implements UplinkPort {
       // A node that became available has told it.
       if (!coordinator.isAvailable) this.#port.reporter.send();
     }
+    this.#port.reporter.reported?.flush();
     this.#port.pulse.quicken();
     this.#port.lease.opened();
     this.#port.incidents?.sessionOpened();
@@ -120,9 +128,12 @@ export class ParentInbox implements UplinkPort {
   #synced(message: SyncFull): void {
     const { core, reporter, work } = this.#port;
     const { synchronizer } = work;
-    if (!synchronizer.take(message)) return;
+    const news = synchronizer.take(message);
+    if (news === "nothing") return;
     reporter.schedule();
-    const { received } = synchronizer;
+    const isChanged = news === "document";
+    this.#port.passOnDocument?.({ isChanged });
+    const received = isChanged ? synchronizer.received : null;
     if (received !== null) core.emitter.emit("sync.received", received);
   }
 

@@ -44,7 +44,6 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
     this.#direct = issuer === null ? null : new DirectPool(this.#members, issuer, pool.options);
     pool.members = this.#members;
     pool.tickets = this.#direct;
-    this.core.emitter.on("sync.received", () => this.work.synchronizer.follow(parent.work.synchronizer));
     // Its parent, which is superseded with it, tells of that.
     this.core.emitter.on("node.fenced", () => {});
   }
@@ -66,10 +65,21 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
     this.core.options.clock.defer(() => this.#review());
   }
 
+  passOnDocument(news: { readonly isChanged: boolean }): void {
+    const { bytes, receivedVersion } = this.work.synchronizer;
+    if (bytes !== null) this.work.documents.passOn(bytes, receivedVersion, news);
+  }
+
   override shutDown(timeoutMs: number, why: string): void {
     const { isTree, spared, leftMs } = this.#parent.ending.departure; // PN2
     const withinMs = leftMs === Infinity ? Math.min(timeoutMs, this.core.options.shutdownTimeoutMs) : timeoutMs;
-    void this.ending.departure.begin({ reason: isTree ? "shutdown" : "stopped", why, timeoutMs: withinMs, isTree, spared });
+    void this.ending.departure.begin({
+      reason: isTree ? "shutdown" : "stopped",
+      why,
+      timeoutMs: withinMs,
+      isTree,
+      spared,
+    });
   }
 
   /** Members that finish their work may still call their own pool, so it takes calls for as long as requests. */

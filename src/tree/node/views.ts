@@ -25,6 +25,8 @@ export interface ChildView {
   readonly ageMs: number | null;
   /** Commands sent to it or waiting for it. */
   readonly pending: number;
+  /** The child's latest state from `setReported`, also while the child is offline. Treat it as read-only. */
+  readonly reported?: unknown;
 }
 
 export interface ChildStatus {
@@ -42,6 +44,7 @@ export interface ChildStatus {
   readonly available: number;
   /** Lifeguard's score of its own troubles, 0 to 7. */
   readonly localHealth: number;
+  /** The version of this node's `synchronize` that the child has; 0 for none. */
   readonly syncVersion: number;
 }
 
@@ -75,6 +78,7 @@ export function childView(link: ChildLink, nowMs: number): ChildView {
     status: report === null ? null : toStatus(report),
     ageMs: report === null ? null : nowMs - reportAtMs,
     pending: link.pending + (link.pool?.size ?? 0),
+    ...(link.reported !== undefined && { reported: link.reported }),
   };
 }
 

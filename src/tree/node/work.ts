@@ -15,6 +15,7 @@ import type { Commands } from "./options/commands.js";
 import { type Contract, contractsOf, type ServiceHandlers } from "./options/contract.js";
 import { BuiltInLane, type BuiltInLanePort, isBuiltIn } from "./routing/built-in-lane.js";
 import { CallsHere } from "./routing/calls-here.js";
+import { ChildDocuments } from "./routing/child-documents.js";
 import { CommandRouter, type CommandRouterPort } from "./routing/command-router.js";
 import type { SingletonAliases } from "./routing/singleton-aliases.js";
 import { Requests } from "./routing/requests.js";
@@ -37,6 +38,7 @@ export class Work implements Workload {
   #here: CallsHere | null = null;
   #requests: Requests | null = null;
   #synchronizer: Synchronizer | null = null;
+  #documents: ChildDocuments | null = null;
   /** Null until a built-in operation comes by. */
   lane: BuiltInLane | null = null;
   /** Null unless the node is a replica of an application. */
@@ -58,7 +60,11 @@ export class Work implements Workload {
   }
 
   get synchronizer(): Synchronizer {
-    return (this.#synchronizer ??= new Synchronizer(this.#port.core, this.#port.children));
+    return (this.#synchronizer ??= new Synchronizer(this.#port.core));
+  }
+
+  get documents(): ChildDocuments {
+    return (this.#documents ??= new ChildDocuments(this.#port.core, this.#port.children));
   }
 
   get router(): CommandRouter {
@@ -142,7 +148,7 @@ export class Work implements Workload {
 
   /** The version of our own document that the children are to have; 0 for none. */
   get version(): number {
-    return this.#synchronizer?.version ?? 0;
+    return this.#documents?.version ?? 0;
   }
 
   /** Commands of the parent are under way, or several requests to it. */
@@ -157,7 +163,7 @@ export class Work implements Workload {
 
   /** A child says which version of our document it has. */
   childHas(link: ChildLink, version: number): void {
-    this.#synchronizer?.childHas(link, version);
+    this.#documents?.childHas(link, version);
   }
 
   /** A session with the parent was opened; another parent process counts its documents anew. */

@@ -258,7 +258,12 @@ export const DOWN_MESSAGES = {
   /** Presents the ticket for the calls that follow in this direct session. */
   "command.ticket": sequenced(Type.COMMAND, 3, { ...ticket }),
 
-  "sync.full": sequenced(Type.SYNC, 0, { version: uint, document: bin }),
+  "sync.full": sequenced(Type.SYNC, 0, {
+    version: uint,
+    document: bin,
+    /** Above 0, `document` is empty and stands for the document of this earlier version. */
+    unchangedSince: omittable(uint),
+  }),
 
   "heartbeat.beat": unsequenced(Type.HEARTBEAT, 0, {
     /** Promise of the next sign of life, milliseconds. */
@@ -353,7 +358,11 @@ export const UP_MESSAGES = {
   "status.cancelRequest": sequenced(Type.STATUS, 5, { requestId: id }),
 
   /** Data of the child's own, for its parent. */
-  "status.data": sequenced(Type.STATUS, 6, { data: bin }),
+  "status.data": sequenced(Type.STATUS, 6, {
+    data: bin,
+    /** The data is the child's reported state, which the parent keeps. */
+    isState: omittable(bool),
+  }),
 
   /** Incidents of the child's subtree: a payload with a list of `Incident`. */
   "status.incidents": sequenced(Type.STATUS, 8, { data: bin }),
@@ -400,6 +409,8 @@ export const UP_MESSAGES = {
     ...inspection,
     ...recording,
     autonomous: omittable(bool),
+    /** The sender understands `unchangedSince` in SYNC.full. */
+    takesUnchanged: omittable(bool),
   }),
 
   "ready.subtree": unsequenced(Type.READY, 1, { state: uint }),
@@ -453,6 +464,7 @@ export type CommandRun = MessageOf<"command.run">;
 export type CommandReply = MessageOf<"command.reply">;
 export type SyncFull = MessageOf<"sync.full">;
 export type HeartbeatAcks = MessageOf<"heartbeat.acks">;
+export type StatusData = MessageOf<"status.data">;
 export type StatusReport = MessageOf<"status.report">;
 export type StatusRequest = MessageOf<"status.request">;
 export type StatusCall = MessageOf<"status.call">;

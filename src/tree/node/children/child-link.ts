@@ -95,6 +95,10 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   endedWhy = "";
   report: StatusReport | null = null;
   reportAtMs = 0;
+  /** The latest state that a process of this path has given to `setReported`. */
+  reported: unknown = undefined;
+  /** Whether the child takes a new version of its document without the document. */
+  takesUnchanged = false;
   /** Called once the session ends: a shutdown waits for it. */
   onClosed: (() => void) | null = null;
   /** Called for each frame of its session. Set by a pool that waits to hear from this member again. */
@@ -230,6 +234,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     const { state, wanted, proven, boot, epoch, session, report, reportAtMs } = this;
     const succession = this.succession.passOn();
     next.heldBoot = this.heldBoot;
+    next.reported = this.reported;
     next.isAutonomous = this.isAutonomous;
     const known = { state, wanted, proven, boot, epoch, session, report, reportAtMs, succession };
     return Object.assign(next, known, { hasHadOthers: true, pool: this.pool, restarts: this.restarts });
@@ -255,6 +260,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     this.boot = offer.boot;
     this.attempt = offer.attempt;
     this.epoch = offer.epoch;
+    this.takesUnchanged = offer.takesUnchanged;
     this.requestsTaken = 0;
     this.broadcastAck = offer.broadcastStart;
     this.isLocal = core.isLocal(offer.boot);

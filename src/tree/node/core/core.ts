@@ -6,6 +6,7 @@ import { type Epoch, NO_GRANT } from "../../../../machines/node/epoch.js";
 import { createDetector, type Detector } from "../../../../machines/node/failure-detector.js";
 import { improve, worsen } from "../../../../machines/node/local-health.js";
 import { LostAnswers } from "../../calls/lost-answers.js";
+import { PayloadTooLargeError } from "../../../base/errors.js";
 import { codeOf, surface, textOf, toError } from "../../../base/mishaps.js";
 import { OwnCalls } from "./own-calls.js";
 import { userCodeObserver } from "../../../base/user-code-observer.js";
@@ -347,6 +348,13 @@ export class NodeCore {
   /** Bytes that one message's payload may have: the transport's maximum less everything around it. */
   maxBodyBytes(): number {
     return this.options.transport.maxPayloadBytes - FRAME_OVERHEAD_BYTES;
+  }
+
+  /** Returns the payload if one message can carry it. @throws PayloadTooLargeError */
+  fitting(payload: Uint8Array): Uint8Array {
+    const maxBytes = this.maxBodyBytes();
+    if (payload.length > maxBytes) throw new PayloadTooLargeError(payload.length, maxBytes);
+    return payload;
   }
 
   troubled(): void {

@@ -83,7 +83,7 @@ export interface NodeEvents {
    * this process: its node is over.
    */
   "child.exited": ChildExited;
-  /** A child reported data of its own. */
+  /** A child has called `report`, or its state from `setReported` has arrived. */
   "child.reported": { readonly id: string; readonly data: unknown };
   /** The parent's document arrived. */
   "sync.received": { readonly version: number; readonly document: unknown };

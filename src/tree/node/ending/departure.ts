@@ -31,6 +31,7 @@ export interface DeparturePort {
   readonly core: NodeCore;
   readonly children: Children;
   readonly uplink: Uplink | null;
+  readonly reporter: { readonly reported: { flush(): void } | null };
   /** The node has started: others may know of it. */
   readonly isStarted: boolean;
   /** From now on only requests from below are accepted. Returns what tells whether all that had begun has ended. */
@@ -127,7 +128,12 @@ export class Departure {
     const { core, owned } = this.#port;
     const deadlineAtMs = core.now() + core.options.shutdownTimeoutMs;
     const patience = this.#patience(() => Math.min(deadlineAtMs, this.#deadlineAtMs));
-    return shutdownChildren(core, [link], { patience, reason: "terminated", spared: "autonomous", ...owned.shutdownOrder() });
+    return shutdownChildren(core, [link], {
+      patience,
+      reason: "terminated",
+      spared: "autonomous",
+      ...owned.shutdownOrder(),
+    });
   }
 
   #setDeadline(timeoutMs: number): void {
@@ -192,7 +198,12 @@ export class Departure {
     const isConcerned = (link: ChildLink): boolean => owned.isActive(link.id) || isReachable(link, core);
     const links = Array.from(children.everyone()).filter((link) => isConcerned(link) && concerns(link));
     if (links.length > 0)
-      await shutdownChildren(core, links, { patience: this.#workPatience(), reason: why, spared: this.spared, ...owned.shutdownOrder() });
+      await shutdownChildren(core, links, {
+        patience: this.#workPatience(),
+        reason: why,
+        spared: this.spared,
+        ...owned.shutdownOrder(),
+      });
     if (!owned.hasActive) return;
     const { supervision } = owned;
     supervision.killAll("the node's time to end is over");
@@ -270,6 +281,7 @@ export class Departure {
     uplink?.retire();
     if (!uplink?.channel) return;
     const isOwing = uplink.channel.acknowledgedSeq < uplink.channel.sentSeq;
+    this.#port.reporter.reported?.flush();
     if (reason === "shutdown") uplink.send({ kind: "complete.shutdown", seq: 0 });
     else uplink.send({ kind: "status.leaving", seq: 0, reason: why });
     this.hasTakenLeave = true;

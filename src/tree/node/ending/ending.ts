@@ -114,7 +114,8 @@ export class Ending implements End {
   }
 
   #leaveFailed(reason: string, fault: Fault | null): void {
-    const { uplink } = this.#port;
+    const { uplink, reporter } = this.#port;
+    reporter.reported?.flush();
     uplink?.send({ kind: "error.node", seq: 0, reason, dependencyDown: fault?.dependencyDown === true });
     uplink?.channel?.flush();
     uplink?.end();

@@ -63,11 +63,7 @@ export async function shutdownChildren(
   await withDeadline(core, Promise.all(ends), patience); // SD3
 }
 
-function shutdownChild(
-  core: NodeCore,
-  link: ChildLink,
-  { patience, reason, spared }: ShutdownOptions,
-): Promise<void> {
+function shutdownChild(core: NodeCore, link: ChildLink, { patience, reason, spared }: ShutdownOptions): Promise<void> {
   return new Promise((resolve) => {
     let forget: (() => void) | null = null;
     // An older process of a path has somebody who waits for its end already.

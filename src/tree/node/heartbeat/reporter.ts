@@ -14,6 +14,7 @@ import type { Children } from "../children/children.js";
 import type { Coordinator } from "../coordination/coordinator.js";
 import type { NodeCore } from "../core/core.js";
 import type { Uplink } from "../parent/uplink.js";
+import { ReportedState } from "./reported-state.js";
 
 /** Subtree news travel upward at most this often: a flapping leaf must not keep every level above it busy. */
 const NEWS_DELAY_MS = 100;
@@ -48,6 +49,8 @@ export class Reporter {
   #toldProgress = 0;
   /** What the parent is promised for the next sign of life, milliseconds. */
   promiseMs: number;
+  /** Null until the user calls `setReported`. */
+  reported: ReportedState | null = null;
 
   constructor(port: ReporterPort) {
     this.#port = port;
@@ -73,6 +76,13 @@ export class Reporter {
   /** A report; a sequenced one must be acknowledged. */
   send(options: { readonly sequenced: boolean } = { sequenced: false }): void {
     this.#port.uplink?.send(this.#report(), options.sequenced);
+  }
+
+  setReported(state: Uint8Array): void {
+    const { core, uplink } = this.#port;
+    if (uplink === null) return;
+    this.reported ??= new ReportedState(core, uplink);
+    this.reported.set(state);
   }
 
   /** A report that is also the heartbeat. */

@@ -119,7 +119,7 @@ export interface FanOutOptions extends Omit<CommandOptions, "commandId"> {
   readonly until?: "all" | "first" | { readonly quorum: number };
 }
 
-/** The outcomes of a fan-out: `await` it for all of them, or iterate over them as they come. */
+/** The outcomes of a fan-out: await `outcomes` for all of them, or use `for await` to get each as it arrives. */
 export interface FanOut<Output = unknown, Errors = unknown> extends AsyncIterable<CommandOutcome<Output, Errors>> {
   /**
    * All outcomes in order of arrival. With `until: "first"` or a quorum it rejects with QUORUM_IMPOSSIBLE when too many
@@ -192,8 +192,11 @@ export interface Calls {
   /**
    * Runs one command at several nodes in parallel, or with `"*"` at all children that are ready.
    *
-   * For `"*"` one message goes to all, if all are ready and a process that was replaced or taken for dead can do no harm:
-   * there was none, or the command is `idempotent`. Otherwise each child is sent its own.
+   * The result is not a promise. Await its `outcomes`, or iterate over it with `for await`.
+   *
+   * `"*"` leaves out children that are offline, whereas a list has an outcome for each of its targets. For `"*"`, one
+   * message reaches all children if all are ready. Once a child was replaced or declared dead, that also needs
+   * `idempotent`. Otherwise each child gets its own message.
    *
    * @throws InvalidPathError, InvalidOptionError, UnsupportedPayloadError, PayloadTooLargeError
    *

@@ -111,7 +111,8 @@ export function resolveNodeOptions(options: NodeOptions): ResolvedNodeOptions {
 
 /** The error for a supervised child that has the option `autonomous`. */
 export function supervisedAutonomyError(): InvalidOptionError {
-  const rule = "left out for a supervised child, which ends with its supervisor; start the node in a process of its own";
+  const rule =
+    "left out for a supervised child, which ends with its supervisor; start the node in a process of its own";
   return new InvalidOptionError("autonomous", true, rule);
 }
 

@@ -1,0 +1,71 @@
+/**
+ * The state that a node's user has given to `setReported`, on its way to the parent.
+ *
+ * RPS1. Each session gets the latest state, and never the same state twice in a row.
+ * RPS2. States do not queue up on a slow link. Once many bytes are unacknowledged, the latest state waits for them.
+ */
+import type { Channel } from "../../session/channel.js";
+import type { NodeCore } from "../core/core.js";
+import type { Uplink } from "../parent/uplink.js";
+
+/** Changes within this time travel together, in milliseconds. */
+const DELAY_MS = 50;
+const UNACKNOWLEDGED_BYTES_MAX = 16_384;
+/** What a message takes beside its payload, roughly. */
+const ENVELOPE_BYTES = 64;
+
+interface Sent {
+  readonly session: string;
+  readonly state: Uint8Array;
+  readonly seq: number;
+  /** The bytes of the states that were sent since all earlier ones were acknowledged. */
+  readonly bytesInFlight: number;
+}
+
+export class ReportedState {
+  readonly #core: NodeCore;
+  readonly #uplink: Uplink;
+  #state: Uint8Array | null = null;
+  #sent: Sent | null = null;
+  #isScheduled = false;
+
+  constructor(core: NodeCore, uplink: Uplink) {
+    this.#core = core;
+    this.#uplink = uplink;
+  }
+
+  set(state: Uint8Array): void {
+    this.#state = state;
+    this.#schedule();
+  }
+
+  /** Sends the state now, unless the session has it. Call it when a session begins, and before the node ends one. */
+  flush(): void {
+    const { channel } = this.#uplink;
+    const state = this.#state;
+    if (channel === null || state === null) return;
+    if (this.#sent?.session === channel.session && Buffer.compare(this.#sent.state, state) === 0) return; // RPS1
+    const bytesInFlight = this.#bytesInFlight(channel) + state.length + ENVELOPE_BYTES;
+    channel.send({ kind: "status.data", seq: 0, data: state, isState: true });
+    this.#sent = { session: channel.session, state, seq: channel.sentSeq, bytesInFlight };
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#uplink.channel === null) return;
+    this.#isScheduled = true;
+    this.#core.wait(() => this.#sendIfRoom(), DELAY_MS);
+  }
+
+  #sendIfRoom(): void {
+    this.#isScheduled = false;
+    const { channel } = this.#uplink;
+    if (this.#core.isOver || channel === null) return;
+    if (this.#bytesInFlight(channel) > UNACKNOWLEDGED_BYTES_MAX) this.#schedule(); // RPS2
+    else this.flush();
+  }
+
+  #bytesInFlight({ session, acknowledgedSeq }: Channel): number {
+    const sent = this.#sent;
+    return sent?.session === session && sent.seq > acknowledgedSeq ? sent.bytesInFlight : 0;
+  }
+}

@@ -1,0 +1,165 @@
+/**
+ * The parent's side of COORD_SYNC: the documents that a node gives its children, and what each child has.
+ *
+ * DO1. Only the latest version matters. Several changes within one event-loop iteration are sent once.
+ * DO2. A child's own document travels only in that child's session, and is made again for each session.
+ * DO3. A child whose own document is unchanged gets only the new version number, so that `minSyncVersion` works there.
+ * DO4. A child for which no document can be made gets nothing, and keeps its document and its version.
+ */
+import { digestOf } from "../../../base/digest.js";
+import { coalesced } from "../../../base/time/turns.js";
+import { NOTHING } from "../../protocol/fields.js";
+import type { SyncFull } from "../../protocol/messages.js";
+import { encodeKept } from "../../protocol/payload.js";
+import type { ChildLink } from "../children/child-link.js";
+import type { Children } from "../children/children.js";
+import type { NodeCore } from "../core/core.js";
+
+interface EncodedDocument {
+  readonly bytes: Uint8Array;
+  readonly digest: string;
+}
+
+/** One document for all children, or a function that makes one for each. */
+type Source = EncodedDocument | ((id: string) => EncodedDocument);
+
+/** The last document that a child was sent in full. Its bytes are not kept, because each child may have its own. */
+interface SentDocument {
+  readonly digest: string;
+  readonly version: number;
+  readonly boot: string;
+  /** The session whose later messages arrive after the document. Null for a broadcast, which they can overtake. */
+  readonly session: string | null;
+  /** A child that reports at least this version has the document. */
+  readonly provingVersion: number;
+}
+
+/** The last update that was made for a child, whether or not anything was sent. */
+interface Handled {
+  readonly session: string;
+  readonly version: number;
+  readonly revision: number;
+}
+
+export class ChildDocuments {
+  /** The version that the children are to have; 0 before the first document. */
+  version = 0;
+  readonly #core: NodeCore;
+  readonly #children: Children;
+  readonly #schedulePush: () => void;
+  readonly #handled = new WeakMap<ChildLink, Handled>();
+  readonly #sent = new WeakMap<ChildLink, SentDocument>();
+  #source: Source | null = null;
+  /** Counts the sources. A pool can get two under one version, in two sessions with its parent. */
+  #revision = 0;
+
+  constructor(core: NodeCore, children: Children) {
+    this.#core = core;
+    this.#children = children;
+    this.#schedulePush = coalesced(core.options.clock, () => this.#push()); // DO1
+  }
+
+  /**
+   * Gives the children a new document, or each child the result of a function.
+   *
+   * @returns the new version
+   * @throws UnsupportedPayloadError, PayloadTooLargeError
+   */
+  publish(document: unknown): number {
+    const source: Source = typeof document === "function" ? (id) => this.#encode(document(id)) : this.#encode(document);
+    this.#replace(source, this.version + 1);
+    return this.version;
+  }
+
+  /** Gives the members of a pool the document that the pool has received, under the same version. */
+  passOn(bytes: Uint8Array, version: number, { isChanged }: { readonly isChanged: boolean }): void {
+    const document = { bytes, digest: digestOf(bytes) };
+    this.#replace(isChanged ? document : () => document, version);
+  }
+
+  #replace(source: Source, version: number): void {
+    this.#source = source;
+    this.#revision++;
+    this.version = version;
+    this.#schedulePush();
+  }
+
+  /** Call it whenever a child says which version it has. */
+  childHas(link: ChildLink, version: number): void {
+    if (version < this.version || typeof this.#source === "function") this.#update(link); // DO2
+  }
+
+  #encode(document: unknown): EncodedDocument {
+    const bytes = this.#core.fitting(encodeKept(document, "document"));
+    return { bytes, digest: digestOf(bytes) };
+  }
+
+  #push(): void {
+    const source = this.#source;
+    if (this.#core.isOver || source === null) return;
+    const links = [...this.#children.open()];
+    if (typeof source === "function" || links.length <= 1 || !this.#children.broadcaster.hasRoom) {
+      for (const link of links) this.#update(link);
+      return;
+    }
+    for (const link of links) {
+      this.#noteSent(link, source, null);
+      this.#noteHandled(link);
+    }
+    this.#children.broadcaster.send(this.#message(source.bytes));
+  }
+
+  /** Brings one child up to the latest version, once in each session. */
+  #update(link: ChildLink): void {
+    const source = this.#source;
+    const handled = this.#handled.get(link);
+    if (!link.isOpen || source === null) return;
+    if (handled?.session === link.session && handled.revision === this.#revision) return;
+    if (typeof source === "function") this.#sendOwn(link, source);
+    else this.#sendFull(link, source);
+    this.#noteHandled(link);
+  }
+
+  #sendOwn(link: ChildLink, documentOf: (id: string) => EncodedDocument): void {
+    let document: EncodedDocument;
+    try {
+      document = documentOf(link.id);
+    } catch (error) {
+      return this.#core.complain(`making the document of child ${link.id}`, error); // DO4
+    }
+    const sent = this.#sent.get(link);
+    // A child of 0.6.0 learns a version only with its document.
+    if (!link.takesUnchanged || sent?.digest !== document.digest || !hasReceived(link, sent))
+      return this.#sendFull(link, document);
+    link.send({ ...this.#message(NOTHING), unchangedSince: sent.version }); // DO3
+  }
+
+  #sendFull(link: ChildLink, document: EncodedDocument): void {
+    this.#noteSent(link, document, link.session);
+    link.send(this.#message(document.bytes));
+  }
+
+  #noteSent(link: ChildLink, { digest }: EncodedDocument, session: string | null): void {
+    const { version } = this;
+    const before = this.#sent.get(link);
+    const isRepeat = before?.boot === link.boot && this.#handled.get(link)?.version === version;
+    // The function may have given the child another document under the same version, in an earlier session.
+    const isAmbiguous = isRepeat && (before.digest !== digest || before.provingVersion > version);
+    const provingVersion = isAmbiguous ? version + 1 : version;
+    this.#sent.set(link, { digest, version, boot: link.boot, session, provingVersion });
+  }
+
+  #noteHandled(link: ChildLink): void {
+    this.#handled.set(link, { session: link.session, version: this.version, revision: this.#revision });
+  }
+
+  #message(document: Uint8Array): SyncFull {
+    return { kind: "sync.full", seq: 0, version: this.version, document };
+  }
+}
+
+/** Whether the child has the document by the time that the next message of its session arrives. */
+function hasReceived({ session, boot, hasReported, report }: ChildLink, sent: SentDocument): boolean {
+  if (sent.session === session) return true;
+  return sent.boot === boot && hasReported && report !== null && report.syncVersion >= sent.provingVersion;
+}
