@@ -1,0 +1,105 @@
+import { beforeEach, expect, it } from "vitest";
+import { pool } from "../../../src/index.js";
+import { loggerFrom } from "../../../src/base/logging/logger.js";
+import { documentsOf, Fleet, type Options } from "./fleet-kit.js";
+
+const LARGE = "7".repeat(50_000);
+let fleet: Fleet;
+beforeEach(() => void (fleet = new Fleet()));
+
+async function tree(options: Options = {}) {
+  const hq = fleet.node("hq", options);
+  const a = fleet.node("hq.a", { commands: { ping: () => "pong" } });
+  const b = fleet.node("hq.b", { commands: { ping: () => "pong" } });
+  await fleet.run();
+  const publish = async (documentOf: (id: string) => unknown) => {
+    const version = hq.synchronize(documentOf);
+    await fleet.run();
+    return version;
+  };
+  return { hq, a, b, publish, got: [documentsOf(a), documentsOf(b)] };
+}
+
+it("sends only the changed document, and gives every child the version", async () => {
+  const { hq, a, publish, got } = await tree();
+  await publish((id) => id + LARGE);
+  const waiting = hq.fanOut("*", "ping", null, { minSyncVersion: 2 }).outcomes;
+  const bytes = await fleet.bytesOf(hq, () => publish((id) => id.replace("b", "c") + LARGE));
+  expect(Math.round(bytes / LARGE.length)).toBe(1);
+  expect(got).toEqual([[`a${LARGE}`], [`b${LARGE}`, `c${LARGE}`]]);
+  expect([a.synced?.version, hq.child("a")?.status?.syncVersion]).toEqual([2, 2]);
+  expect(await fleet.settle(waiting)).toMatchObject([{ status: "completed" }, { status: "completed" }]);
+});
+
+it.each<[string, () => unknown]>([
+  ["throws", () => JSON.parse("{")],
+  ["returns too much", () => "7".repeat(2_000_000)],
+  ["returns a promise", async () => 1],
+])("leaves one child behind if the function %s for it", async (_, fail) => {
+  const errors: unknown[] = [];
+  const logger = loggerFrom((level) => (_fields, message) => void (level === "error" && errors.push(message)));
+  const { hq, a, publish, got } = await tree({ logger });
+  await publish(() => "old");
+  const minSyncVersion = await publish((id) => (id === "a" ? fail() : "new"));
+  const outcome = await fleet.settle(hq.tryCommand("a", "ping", null, { minSyncVersion, timeoutMs: 5_000 }));
+  expect([outcome.status, hq.child("a")?.status?.syncVersion]).toEqual(["notStarted", 1]);
+  expect(got).toEqual([["old"], ["old", "new"]]);
+  expect(errors).toEqual([expect.stringContaining("the document of child a")]);
+  await publish(() => "old");
+  expect(a.synced).toMatchObject({ version: 3, document: "old" });
+});
+
+it("makes the document again at a new session, and sends it only if it differs", async () => {
+  const { hq, a, b, publish, got } = await tree();
+  const documents: Record<string, string> = { a: LARGE, b: "old" };
+  await publish((id) => documents[id]);
+  fleet.cut([hq], [a, b]);
+  await fleet.run(60_000);
+  documents["b"] = "new";
+  expect(await fleet.bytesOf(hq, () => fleet.heal())).toBeLessThan(LARGE.length);
+  expect(got).toEqual([[LARGE], ["old", "new"]]);
+});
+
+it("sends an unchanged document whose first copy was lost with its session", async () => {
+  const { hq, a, publish } = await tree();
+  await publish(() => "old");
+  fleet.cut([hq], [a]);
+  await publish(() => "new");
+  await fleet.run(60_000);
+  await publish(() => "new");
+  await fleet.heal();
+  expect(a.synced).toMatchObject({ version: 3, document: "new" });
+});
+
+it("sends an unchanged document to a new process", async () => {
+  const { a, publish } = await tree();
+  await publish((id) => id);
+  fleet.host(a).kill();
+  const next = fleet.node("hq.a");
+  await fleet.run();
+  expect(next.synced?.document).toBe("a");
+});
+
+it("alternates with a shared document, which is sent even if it is unchanged", async () => {
+  const { hq, publish, got } = await tree();
+  for (let round = 0; round < 2; round++) {
+    hq.synchronize("a");
+    await fleet.run();
+    await publish((id) => id);
+  }
+  expect(got).toEqual([
+    ["a", "a"],
+    ["a", "b", "a", "b"],
+  ]);
+});
+
+it("gives a pool's members the pool's document, once", async () => {
+  const { hq, publish } = await tree({ children: [pool("tills")] });
+  const members = ["x", "y"].map((id) => fleet.node(`hq.tills.${id}`, { commands: { ping: () => "pong" } }));
+  const got = members.map(documentsOf);
+  await fleet.run();
+  await publish((id) => id);
+  const minSyncVersion = await publish((id) => id);
+  expect(got).toEqual([["tills"], ["tills"]]);
+  expect(await fleet.settle(hq.command("tills", "ping", null, { minSyncVersion }))).toBe("pong");
+});
