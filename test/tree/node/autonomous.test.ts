@@ -54,6 +54,23 @@ describe("without its parent", () => {
     expect(ran).toEqual(["call", "request", "itself"]);
   });
 
+  it("counts its recovery timeout from the loss of a child", async () => {
+    const node = site({ children: [{ id: "till" }], recoveryTimeoutMs: 10_000 });
+    const till = fleet.node("hq.site.till");
+    await fleet.run(9_000);
+    const failed = node.until("FAILED", { timeoutMs: 30_000 }).then(() => node.clock.now());
+    const leftAtMs = node.clock.now();
+    await fleet.settle(till.stop());
+    expect((await fleet.settle(failed)) - leftAtMs).toBeCloseTo(10_000, -3);
+  });
+
+  it("is shown to an inspector as autonomous, with its states", async () => {
+    const snapshots: unknown[] = [];
+    site({ inspect: (event) => void (event.type === "@xstate.snapshot" && snapshots.push(event.snapshot)) });
+    await fleet.run();
+    expect(snapshots.at(-1)).toMatchObject({ value: "DEGRADED", context: { isAutonomous: true, uplinkOpen: false } });
+  });
+
   it("keeps a request for the root until the root is there", async () => {
     const node = site();
     await fleet.run();

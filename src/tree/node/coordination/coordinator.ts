@@ -7,6 +7,7 @@ import {
   type CoordinationState,
   type DegradedReason,
   degradedReasons,
+  isSubtreeStarted,
 } from "../../../../machines/node/coordination.js";
 import type { ChildCounts } from "../../../../machines/node/thresholds.js";
 import type { NodeCore } from "../core/core.js";
@@ -107,7 +108,15 @@ export class Coordinator {
 
   send(event: CoordinationEvent): void {
     if (event.type === "fault.raised") this.#failure = this.#raised = event.reason;
+    const mayWait = this.#mayStayDegraded;
     this.#run.send(event);
+    // The recovery timeout counts from the loss of something that the node needs, not from an earlier, harmless one.
+    if (mayWait && this.state === "DEGRADED" && !this.#mayStayDegraded) this.#run.send({ type: "time.excused" });
+  }
+
+  /** Whether the node has a recovery timeout, and lacks only joined children or a parent that it can do without. */
+  get #mayStayDegraded(): boolean {
+    return this.state === "DEGRADED" && this.#core.options.recoveryTimeoutMs !== null && isSubtreeStarted(this.context);
   }
 
   /** The transport is, or was, cut off: no attempt fails for that, however long it takes. */
