@@ -22,6 +22,9 @@ async function runAll(paths: readonly NodeTestPath[]): Promise<void> {
 
 test.for<[string, Options]>([
   ["remote children", { children }],
+  ["autonomy", { path: "hq.north.shop", autonomous: true, children }],
+  ["autonomy and supervised children", { path: "hq.shop", autonomous: true, children: supervised }],
+  ["autonomy and a recovery timeout", { path: "hq.shop", autonomous: true, children, recoveryTimeoutMs: 50 }],
   ["one child", { children: [{ id: "mail", remote: true }] }],
   ["supervised children", { children: supervised }],
   ["one_for_all", { children: supervised, supervision: { strategy: "one_for_all" } }],
@@ -209,4 +212,11 @@ test("mistakes in the arguments are named", () => {
   expect(() => nodePaths(create, { states: { READY: () => {} } as never })).toThrow("READY");
   expect(() => nodePaths(create, { standIns: { post: {} } })).toThrow("post");
   expect(() => nodePaths(shop({}), { states: { DEGRADED: () => {} } })).toThrow("never rests in DEGRADED");
+});
+
+test("an autonomous node starts, fails and recovers before it has a parent", () => {
+  const descriptions = nodePaths(shop({ path: "hq.shop", autonomous: true })).map(({ description }) => description);
+  expect(descriptions).toContain(
+    "start → DEGRADED, fail → FAILED, clean up → DISCONNECTED, retry → DEGRADED, parent appears → SYNCHRONIZED",
+  );
 });

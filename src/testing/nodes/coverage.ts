@@ -1,6 +1,6 @@
 /** Selects the paths through a node's model that become tests. */
 import { explore, type Model, nearest, pathTo } from "../model-graph.js";
-import { describeStep, describeVisit, type NodeModel, type Step, type Visit } from "./model.js";
+import { describeStep, describeVisit, isAlone, type NodeModel, type Step, type Visit } from "./model.js";
 import type { ModelChild } from "./options.js";
 
 /**
@@ -22,7 +22,13 @@ export function describePath(path: readonly Visit[]): string {
 
 function transitionOf({ previous, step, entered }: Visit): string {
   const from = previous?.snapshot.value;
-  return [from, previous?.step.type === "loseParent", describeStep(step, from), ...entered].join();
+  return [
+    from,
+    previous?.step.type === "loseParent",
+    previous !== null && isAlone(previous.snapshot),
+    describeStep(step, from),
+    ...entered,
+  ].join();
 }
 
 /** Adds the recovery. A setback of a SYNCHRONIZED node then happens again, because user code may survive only one. */
@@ -54,7 +60,7 @@ function recoveryFrom(model: NodeModel, initial: Visit): Visit | undefined {
 }
 
 function isRecoveryStep({ type }: Step): boolean {
-  return type === "cleanUp" || type === "retry" || type === "join" || type === "regainParent";
+  return type === "cleanUp" || type === "retry" || type === "join" || type === "regainParent" || type === "findParent";
 }
 
 /** Children of one kind help a recovery equally, so the search tries only the first of them. */

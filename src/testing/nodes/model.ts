@@ -6,7 +6,7 @@ import {
   coordinationMachine,
   type CoordinationState,
 } from "../../../machines/node/coordination.js";
-import { type ChildCounts, NO_CHILDREN } from "../../../machines/node/thresholds.js";
+import { type ChildCounts, isStarted, NO_CHILDREN } from "../../../machines/node/thresholds.js";
 import { nextBackoffMs } from "../../../machines/supervision/backoff.js";
 import { coordinationInput } from "../../tree/node/coordination/coordination-run.js";
 import type { ResolvedNodeOptions } from "../../tree/node/options/options.js";
@@ -16,7 +16,7 @@ import type { ModelChild } from "./options.js";
 
 export type Step =
   | { readonly type: "create" | "start" | "timeout" | "fail" | "cleanUp" | "retry" | "stop" }
-  | { readonly type: "loseParent" | "regainParent" | "sync" }
+  | { readonly type: "loseParent" | "regainParent" | "findParent" | "sync" }
   | { readonly type: "join" | "leave" | "crash" | "die"; readonly child: ModelChild };
 
 type Snapshot = SnapshotFrom<typeof coordinationMachine>;
@@ -46,12 +46,18 @@ export function detectionMaxMs({ failureDetector, heartbeat }: ResolvedNodeOptio
   return 2 * (failureDetector.deadMs + failureDetector.pauseMs + heartbeat.maxMs);
 }
 
+/** Whether an autonomous node lacks its parent. In the model, it begins each attempt without one. */
+export function isAlone({ context }: Snapshot): boolean {
+  return context.isAutonomous === true && !context.uplinkOpen;
+}
+
 export function describeStep(step: Step, from: CoordinationState | undefined): string {
   if ("child" in step) return `${step.child.id} ${CHILD_VERBS[step.type]}`;
   if (step.type === "timeout") return from === "CONNECTING" ? "init timeout" : "recovery timeout";
   if (step.type === "sync") return "parent sends a document";
   if (step.type === "loseParent") return "parent leaves";
   if (step.type === "regainParent") return "parent returns";
+  if (step.type === "findParent") return "parent appears";
   return step.type === "cleanUp" ? "clean up" : step.type;
 }
 
@@ -82,7 +88,7 @@ export class NodeModel implements Model<Visit, Step> {
     const children = this.#children.map(
       ({ id, critical, isSupervised }, place) => `${isSupervised ? id : ""} ${critical} ${statuses[place]}`,
     );
-    return [snapshot.value, hasRestarted, step.type === "loseParent", ...children.toSorted()].join();
+    return [snapshot.value, hasRestarted, step.type === "loseParent", isAlone(snapshot), ...children.toSorted()].join();
   }
 
   stepsOf(visit: Visit): readonly Step[] {
@@ -91,13 +97,18 @@ export class NodeModel implements Model<Visit, Step> {
     if (visit.previous === null) return [{ type: "start" }];
     if (visit.step.type === "stop" || visit.step.type === "sync") return [];
     if (visit.step.type === "loseParent") {
-      const reconnectsInTime = recoveryTimeoutMs === null || recoveryTimeoutMs > PROBE_ANSWER_MAX_MS;
+      const reconnectsInTime =
+        isAlone(visit.snapshot) || recoveryTimeoutMs === null || recoveryTimeoutMs > PROBE_ANSWER_MAX_MS;
       return reconnectsInTime ? [{ type: "regainParent" }, { type: "stop" }] : [{ type: "stop" }];
     }
     if (state === "FAILED") return [{ type: "cleanUp" }, { type: "stop" }];
     if (state === "DISCONNECTED") return onFailed === "end" ? [] : [{ type: "retry" }, { type: "stop" }];
     const steps = this.#children.flatMap((child) => this.#stepsOfChild(child, visit));
-    const hasTimeout = state === "CONNECTING" || (state === "DEGRADED" && recoveryTimeoutMs !== null);
+    const { counts, thresholds } = visit.snapshot.context;
+    const lacksOnlyParent = isAlone(visit.snapshot) && isStarted(counts, thresholds);
+    if (lacksOnlyParent) steps.push({ type: "findParent" });
+    const hasTimeout =
+      state === "CONNECTING" || (state === "DEGRADED" && recoveryTimeoutMs !== null && !lacksOnlyParent);
     // The supervisor's own timeout would end a start that is held for so long.
     if (hasTimeout && this.#nextToStart(visit) === undefined) steps.push({ type: "timeout" });
     if (this.#hasParent && state === "SYNCHRONIZED" && onOrphaned !== "stop") steps.push({ type: "loseParent" });
@@ -172,7 +183,7 @@ export class NodeModel implements Model<Visit, Step> {
     const statuses = this.#children.map((child, place) =>
       this.#statusAfter(previous, step, child, previous.statuses[place] as ChildStatus),
     );
-    const event = eventOf(step, previous.snapshot.value, this.#countsOf(statuses));
+    const event = eventOf(step, previous.snapshot, this.#countsOf(statuses));
     // A silent child is suspect before it is dead, and counts meanwhile as one that has left.
     const suspected = step.type === "die" ? this.next(previous, { ...step, type: "leave" }) : null;
     const { snapshot, entered: last } = this.#transition((suspected ?? previous).snapshot, event);
@@ -234,11 +245,11 @@ function count(statuses: readonly ChildStatus[], wanted: ChildStatus): number {
   return statuses.filter((status) => status === wanted).length;
 }
 
-function eventOf({ type }: Step, from: CoordinationState, counts: ChildCounts): CoordinationEvent {
+function eventOf({ type }: Step, { value: from, context }: Snapshot, counts: ChildCounts): CoordinationEvent {
   switch (type) {
     case "start":
     case "retry":
-      return { type: "coordination.requested", counts };
+      return { type: "coordination.requested", counts, uplinkOpen: context.isAutonomous !== true };
     case "timeout":
       return { type: coordinationMachine.states[from]?.after[0]?.eventType } as CoordinationEvent;
     case "fail":
@@ -248,6 +259,7 @@ function eventOf({ type }: Step, from: CoordinationState, counts: ChildCounts): 
     case "loseParent":
       return { type: "uplink.lost" };
     case "regainParent":
+    case "findParent":
       return { type: "uplink.opened" };
     case "stop":
       return { type: "shutdown.requested" };

@@ -79,7 +79,7 @@ export class TestTree {
   async begin(step: Step): Promise<void> {
     switch (step.type) {
       case "start":
-        await this.#startAncestors(this.node.path);
+        if (!this.core.isAutonomous) await this.#startAncestors(this.node.path);
         return this.finish(this.node.start());
       case "join":
         return this.#join(step.child);
@@ -94,9 +94,12 @@ export class TestTree {
       case "fail":
         return this.node.fail("nodePaths has called fail()");
       case "cleanUp":
+        if (this.core.isAutonomous) void this.#parent?.stop();
         return this.#removeRemoteChildren();
       case "loseParent":
         return void this.#parent?.stop();
+      case "findParent":
+        return this.#parent === null ? this.#startAncestors(this.node.path) : this.#replaceParent();
       case "regainParent":
         return this.#replaceParent();
       case "stop":
