@@ -1,13 +1,15 @@
 /** Runs a command of the form `fractal-tree NOUN VERB …`, such as `task retry`. */
 import type { RunExplanation } from "../../../machines/workflows/views.js";
-import type { Kind } from "../../operations/observe/explanations.js";
+import type { Explanation, Kind } from "../../operations/observe/explanations.js";
 import type { Window } from "../../operations/observe/lists.js";
 import type { ActionName, ActionParams, Done } from "../../operations/observe/model.js";
 import { LIMIT_MAX } from "../../operations/observe/params.js";
 import type { Source } from "../../operations/observe/source.js";
+import { unrevealedState } from "../../operations/observe/words.js";
 import { formatTable } from "../format.js";
 import { TEXT, UnknownArgumentError, UsageError, wholeNumber } from "../usage.js";
 import { withCommands } from "./advice.js";
+import { payloadLines } from "./machine-text.js";
 import { printable, printLines, toJson } from "./text.js";
 import { type Visit, VISIT_OPTIONS } from "./visit.js";
 
@@ -121,7 +123,13 @@ export async function printExplanation(here: Visit, { json }: Output, kind: Kind
   const explanation = await here.observer.read("explain", { kind, id }, { payloads: true });
   const remedy = kind === "run" ? (explanation.facts as RunExplanation).remedy : undefined;
   const lines = explanation.lines.map((line) => withCommands(line, kind === "run" ? id : undefined, remedy));
-  printLines(json === true ? [toJson({ kind, id, ...explanation, lines })] : lines);
+  printLines(json === true ? [toJson({ kind, id, ...explanation, lines })] : [...lines, ...reportedLines(explanation)]);
+}
+
+function reportedLines({ reported }: Explanation): readonly string[] {
+  if (reported === undefined) return [];
+  if (reported.value === null) return [`reported state: ${unrevealedState(reported.bytes)}`];
+  return payloadLines("reported state", reported.value);
 }
 
 /** Prints a table, or one JSON array. */

@@ -6,6 +6,7 @@ import { elections } from "../../coordination/elections/elections.js";
 import { locks } from "../../coordination/locks/locks.js";
 import { heirsOf } from "./agreement.js";
 import { explainNode } from "./node-explanation.js";
+import type { ShownReported } from "./nodes.js";
 import { param } from "./params.js";
 import { retryWarning } from "./retry-warning.js";
 import { reading, type Source } from "./source.js";
@@ -18,6 +19,8 @@ export interface Explanation {
   readonly lines: readonly string[];
   /** What they were made from. */
   readonly facts: unknown;
+  /** A node's reported state. It is not among the lines, because the rules for payloads apply to it. */
+  readonly reported?: ShownReported;
 }
 
 const EXPLAIN = {

@@ -4,7 +4,7 @@ import type { CallUnderWay, NodeDetail } from "../../tree/node/operating/node-op
 import type { TreeRow } from "../../tree/node/view/tree-view.js";
 import type { Incident } from "../../tree/protocol/incident.js";
 import { parentPath, pathBelow } from "../../tree/protocol/path.js";
-import { NODE_READINGS, readNode } from "./nodes.js";
+import { NODE_READINGS, readWithParent, type ShownReported } from "./nodes.js";
 import { findAlias } from "./singleton-alias.js";
 import type { Source } from "./source.js";
 import { holdOf, stateOf } from "./words.js";
@@ -15,6 +15,7 @@ const BELOW_MAX = 20;
 
 interface NodeExplanation {
   readonly lines: readonly string[];
+  readonly reported?: ShownReported;
   readonly facts: {
     readonly rows: readonly TreeRow[];
     readonly detail: NodeDetail | null;
@@ -32,8 +33,8 @@ export async function explainNode(source: Source, path: string): Promise<NodeExp
     const lines = [`no replica runs the singleton ${path}`, ...alias.rows.map(lineOfRow)];
     return { lines, facts: { rows: alias.rows, detail: null, incidents: [] } };
   }
-  const { lines, facts } = await explainPath(source, alias.path);
-  return { lines: [`${path} is an alias of ${alias.path}`, ...lines], facts };
+  const { lines, ...rest } = await explainPath(source, alias.path);
+  return { lines: [`${path} is an alias of ${alias.path}`, ...lines], ...rest };
 }
 
 /** Leaves time for the other reads. */
@@ -43,9 +44,9 @@ function hurry(source: Source): Source {
 
 async function explainPath(source: Source, path: string): Promise<NodeExplanation> {
   const hurried = hurry(source);
-  const [rows, { detail, unseen }, all] = await Promise.all([
+  const [rows, { detail, unseen, reported }, all] = await Promise.all([
     rowsAbout(hurried, path),
-    readNode(source, path),
+    readWithParent(source, path),
     // The rest is worth telling where the root is older, or forbids this.
     NODE_READINGS.incidents.read(hurried, { path }).catch(() => []),
   ]);
@@ -63,7 +64,8 @@ async function explainPath(source: Source, path: string): Promise<NodeExplanatio
     below.length > BELOW_MAX ? `${below.length - BELOW_MAX} more nodes below it are unhealthy` : "",
     ...incidents.map(lineOfIncident),
   ];
-  return { lines: lines.filter(Boolean), facts: { rows: rows.slice(0, 1 + BELOW_MAX), detail, incidents } };
+  const facts = { rows: rows.slice(0, 1 + BELOW_MAX), detail, incidents };
+  return { lines: lines.filter(Boolean), facts, ...(reported && { reported }) };
 }
 
 function lineOfRow(row: TreeRow): string {
@@ -74,9 +76,10 @@ function lineOfIncident({ atMs, path, by, text }: Incident): string {
   return `${new Date(atMs).toISOString()} ${by || path}: ${text}`;
 }
 
-function linesOfDetail({ hold, calls, totals, concurrency }: NodeDetail): readonly string[] {
+function linesOfDetail({ hold, calls, totals, concurrency, autonomous }: NodeDetail): readonly string[] {
   const isFull = hold === null && totals.queued > 0 && totals.running >= (concurrency ?? Infinity);
   return [
+    autonomous ? "it is autonomous, and keeps running without its parent" : "",
     hold === null ? "" : `it is held ${holdOf(hold)}: release it to let commands start`,
     isFull ? `its concurrency of ${concurrency} is used up by ${named(calls, "running")}` : "",
     totals.sent > 0 ? `it waits for answers to ${named(calls, "sent")}` : "",

@@ -3,6 +3,7 @@ import { CommandError, InvalidOptionError, WrongStateError } from "../../base/er
 import { isReservedName } from "../../tree/protocol/direct.js";
 import { type NodeAction, type NodeDetail, nodeOperations } from "../../tree/node/operating/node-operations.js";
 import type { Operation } from "../../tree/node/options/operation.js";
+import { lastToken, parentPath } from "../../tree/protocol/path.js";
 import { param } from "./params.js";
 import { type Payload, payload } from "./payloads.js";
 import { action, reading, type Source } from "./source.js";
@@ -14,6 +15,14 @@ export interface NodeReading {
   readonly unseen: string;
   /** The process of an `executable` or `childProcess`. Its supervisor reports it, also before it is ready. */
   readonly program?: ShownProgram;
+  /** The node's state from `setReported`. Its parent knows it, also while the node is offline. */
+  readonly reported?: ShownReported;
+}
+
+export interface ShownReported {
+  readonly bytes: number;
+  /** Null unless the state is small, and the node or its parent has `revealPayloads`. */
+  readonly value: Payload | null;
 }
 
 /** The payloads are null unless the supervisor has `revealPayloads`. */
@@ -27,12 +36,8 @@ export interface ShownProgram {
 
 export const NODE_READINGS = {
   node: reading({ path: param.path }, async (source, { path }): Promise<NodeReading> => {
-    const [{ detail, unseen }, program] = await Promise.all([readNode(source, path), readProgram(source, path)]);
-    return {
-      detail: detail && { ...detail, operations: await callableAt(source, detail) },
-      unseen,
-      ...(program && { program }),
-    };
+    const { detail, ...rest } = await readWithParent(source, path);
+    return { detail: detail && { ...detail, operations: await callableAt(source, detail) }, ...rest };
   }),
 
   incidents: reading({ path: param.optional(param.path) }, (source, { path = source.root }) =>
@@ -59,17 +64,34 @@ export const NODE_ACTIONS = {
   ),
 };
 
-/** Leaves out the arguments and output of the node's programs, which only `readProgram` marks as payloads. */
 export async function readNode(source: Source, path: string): Promise<NodeReading> {
-  const { detail, unseen } = await askDetail(source, path);
-  const programs = detail?.programs?.map((each) => ({ path: each.path, name: each.name, pid: each.pid }));
-  return { detail: detail && { ...detail, ...(programs && { programs }) }, unseen };
+  return withoutPayloads(await askDetail(source, path));
 }
 
-async function readProgram(source: Source, path: string): Promise<ShownProgram | undefined> {
-  if (!path.includes(".")) return undefined;
-  const { detail } = await askDetail(source, path.slice(0, path.lastIndexOf(".")));
-  const program = detail?.programs?.find((each) => each.path === path);
+/** As `readNode`, with the node's program and reported state, which its parent knows. */
+export async function readWithParent(source: Source, path: string): Promise<NodeReading> {
+  const above = parentPath(path);
+  const [own, parent] = await Promise.all([
+    askDetail(source, path, { reportedOf: "" }),
+    above === null ? null : askDetail(source, above, { reportedOf: lastToken(path) }),
+  ]);
+  const program = programOf(parent?.detail, path);
+  const states = [own, parent].flatMap((each) => each?.detail?.reported ?? []);
+  const state = states.find(({ value }) => value !== undefined) ?? states[0];
+  const reported = state && { bytes: state.bytes, value: payload(state.value, "reported") };
+  return { ...withoutPayloads(own), ...(program && { program }), ...(reported && { reported }) };
+}
+
+/** Leaves out the users' data, which is not marked as payloads in a node's answer. */
+function withoutPayloads({ detail, unseen }: NodeReading): NodeReading {
+  if (detail === null) return { detail, unseen };
+  const { reported: _reported, ...rest } = detail;
+  const programs = detail.programs?.map((each) => ({ path: each.path, name: each.name, pid: each.pid }));
+  return { detail: { ...rest, ...(programs && { programs }) }, unseen };
+}
+
+function programOf(parent: NodeDetail | null | undefined, path: string): ShownProgram | undefined {
+  const program = parent?.programs?.find((each) => each.path === path);
   if (program === undefined) return undefined;
   const { name, pid, args, output } = program;
   return {
@@ -82,10 +104,10 @@ async function readProgram(source: Source, path: string): Promise<ShownProgram |
 }
 
 /** A silent node leaves time to say so. */
-async function askDetail(source: Source, path: string): Promise<NodeReading> {
+async function askDetail(source: Source, path: string, input?: { readonly reportedOf: string }): Promise<NodeReading> {
   const within = { ...source.within, timeoutMs: Math.ceil(source.within.timeoutMs / 2) };
   try {
-    return { detail: await ask({ ...source, within }, path, nodeOperations.detail, undefined), unseen: "" };
+    return { detail: await ask({ ...source, within }, path, nodeOperations.detail, input), unseen: "" };
   } catch (error) {
     if (!(error instanceof CommandError || error instanceof WrongStateError)) throw error;
     return { detail: null, unseen: error.message };

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { pool } from "../../../src/index.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
+import { nodeProblems } from "../../../src/operations/observe/problems/nodes.js";
 import { locks, tasks } from "../../../src/services.js";
 import { operatedTree } from "../../tree/node/operated-tree.js";
 import { hostedTree } from "../../coordination/kit.js";
@@ -96,4 +97,35 @@ test("an action that arrives after the close has no effect", async () => {
   await world.failure(new Observer(a, { signal: AbortSignal.abort() }).act("task.cancel", { id }, ADA));
   await world.run(100);
   expect((await world.settle(tasks(a).explain(id))).state).toBe("waiting");
+});
+
+test.for([
+  ["the parent", true, false],
+  ["the node", false, true],
+  ["neither", false, false],
+] as const)("shows a reported state only as a payload, if %s reveals it", async ([, atParent, atNode]) => {
+  const { world, observer } = await stage({ b: { revealPayloads: atParent } });
+  const site = world.node({ path: "shop.b.site", autonomous: true, revealPayloads: atNode });
+  site.setReported({ alarm: "freezer", pin: 1234 });
+  await world.up(site);
+  const explain = (payloads: false | { hide: string[] }) =>
+    world.settle(observer.read("explain", { kind: "node", id: site.path }, { payloads }));
+  const shown = { kind: "shown", value: { alarm: "freezer", pin: "[hidden]" } };
+  expect((await explain({ hide: ["pin"] })).reported?.value).toEqual(atParent || atNode ? shown : null);
+  expect(JSON.stringify(await explain(false))).not.toContain("freezer");
+});
+
+test.for(["kill", "stop"])("shows an autonomous node as missing after a %s, with its last state", async (end) => {
+  const { world, web, observer } = await stage({ b: { revealPayloads: true } });
+  const site = world.node({ path: "shop.b.site", autonomous: true });
+  site.setReported("freezer warm");
+  await world.up(site);
+  await world.run(1_000);
+  if (end === "kill") world.kill(site);
+  else await world.settle(site.stop());
+  await world.run(365_000);
+  const explained = await world.settle(observer.read("explain", { kind: "node", id: site.path }, { payloads: true }));
+  expect(explained.lines[0]).toContain("missing, last heard 6 min ago");
+  expect(explained.reported?.value).toEqual({ kind: "shown", value: "freezer warm" });
+  expect(nodeProblems(await world.settle(web.tree("shop")), [], 0)).toMatchObject([{ link: ["node", site.path] }]);
 });

@@ -93,6 +93,8 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   session = "";
   /** Why that is over, or why there was none yet, as far as that is known. */
   endedWhy = "";
+  /** When it was last heard in a session that is over. */
+  lastHeardAtMs = 0;
   report: StatusReport | null = null;
   reportAtMs = 0;
   /** The latest state that a process of this path has given to `setReported`. */
@@ -284,6 +286,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
 
   /** Ends the session; `event` says why. Calls of a child that failed are kept: the same process will come back. */
   close(event: "child.died" | "child.failed" | "child.left", why: string): void {
+    if (this.isOpen) this.lastHeardAtMs = Math.floor(this.heardAtMs);
     this.#port.core.closeSession(this.id, this.channel);
     this.channel = null;
     this.detector = null;

@@ -34,6 +34,11 @@ export class ReportedState {
     this.#uplink = uplink;
   }
 
+  /** The latest state, encoded. */
+  get state(): Uint8Array | null {
+    return this.#state;
+  }
+
   set(state: Uint8Array): void {
     this.#state = state;
     this.#schedule();

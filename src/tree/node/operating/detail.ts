@@ -1,9 +1,10 @@
 /** One node in detail, read from its parts when somebody asks. */
 import { hostname } from "node:os";
 import { formatEpoch } from "../../../../machines/node/epoch.js";
+import { propertyOf } from "../../../base/mishaps.js";
 import type { CallEntry } from "../../calls/call-entry.js";
 import { sendableText } from "../../protocol/fields.js";
-import { encodePayload } from "../../protocol/payload.js";
+import { decodePayload, encodePayload, UNDEFINED_PAYLOAD } from "../../protocol/payload.js";
 import type { ProcessInfo } from "../../supervision/spawned.js";
 import type { ChildLink } from "../children/child-link.js";
 import { abandonedHandlersOf } from "../core/abandoned-handlers.js";
@@ -20,10 +21,11 @@ const CALLS_MAX = 50;
 const ABANDONED_MAX = 20;
 const ARGS_MAX = 50;
 const OUTPUT_LENGTH = 2_000;
+const REPORTED_BYTES_MAX = 16_384;
 
 type Lists = "children" | "calls" | "operations" | "events";
 
-export function detailOf(node: OperatedNode): NodeDetail {
+export function detailOf(node: OperatedNode, input?: unknown): NodeDetail {
   const { core, children, work } = node;
   const operations = describeHandlers(work.executor.handlers);
   const totals = { children: children.size, operations: operations.length, running: 0, queued: 0, sent: 0, unsent: 0 };
@@ -38,6 +40,7 @@ export function detailOf(node: OperatedNode): NodeDetail {
     ...abandonedOf(node),
     ...slotsOf(node),
     ...programsOf(node, links),
+    ...reportedOf(node, propertyOf(input, "reportedOf")),
     totals,
     children: [],
     calls: [],
@@ -77,7 +80,19 @@ function conditionOf(node: OperatedNode): Omit<NodeDetail, Lists | "totals"> {
     pool: node.pool !== undefined,
     strategy: supervision.strategy,
     whyNot: whyNot(node),
+    ...(core.isAutonomous && { autonomous: true }),
   };
+}
+
+/** `id` is that of a child, or empty for the node itself. */
+function reportedOf({ core, children, reporter }: OperatedNode, id: unknown): Pick<NodeDetail, "reported"> {
+  if (typeof id !== "string") return {};
+  const own = reporter.reported?.state ?? UNDEFINED_PAYLOAD;
+  const value = id === "" ? decodePayload(own, "state") : children.get(id)?.reported;
+  if (value === undefined) return {};
+  const bytes = encodePayload(value, "state").length;
+  const isShown = core.options.revealPayloads && bytes <= Math.min(REPORTED_BYTES_MAX, core.maxBodyBytes() / 5);
+  return { reported: isShown ? { bytes, value } : { bytes } };
 }
 
 function slotsOf({ core }: OperatedNode): Pick<NodeDetail, "heldSlots"> {

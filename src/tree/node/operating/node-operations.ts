@@ -56,6 +56,10 @@ export interface NodeDetail extends Pick<TreeRow, "path" | "state" | "reasons" |
     /** The last lines of an `executable`. */
     readonly output?: { readonly stdout: string; readonly stderr: string };
   }[];
+  /** Present for a node with the option `autonomous`. */
+  readonly autonomous?: true;
+  /** The reported state that a tool has asked for. `value` needs `revealPayloads`, and must fit into the answer. */
+  readonly reported?: { readonly bytes: number; readonly value?: unknown };
   /** How many there are, listed or not: lists are also cut to what one message carries. */
   readonly totals: Readonly<Record<"children" | "operations" | CallUnderWay["state"], number>>;
   /** For each action, why it would do nothing now; empty if it would. Who may act is decided when somebody does. */

@@ -1,4 +1,5 @@
 /** What a node tells of itself and of each child to whoever looks: all of it is known to it anyway. */
+import { spokenDuration } from "../../../../machines/state/spoken-duration.js";
 import { sendableText } from "../../protocol/fields.js";
 import { STATES } from "../../protocol/messages.js";
 import { SINGLETON_ROLES, type SingletonRole, type ViewEntry } from "../../protocol/view.js";
@@ -17,6 +18,7 @@ export interface EntriesPort {
 
 /** Finer steps would make a change of every beat that is a little late. */
 const LAG_STEP_MS = 100;
+const MINUTE_MS = 60_000;
 
 const NOTHING_REPORTED = {
   reasons: 0,
@@ -48,7 +50,7 @@ export function childEntry({ owned }: EntriesPort, link: ChildLink, nowMs: numbe
     link.id,
     link.state,
     link.epoch,
-    link.isOpen ? "" : sendableText(absenceOf(link, role)),
+    link.isOpen ? "" : sendableText(absenceOf(link, role, nowMs)),
     link.report?.profile ?? 0,
     report.children,
     report.state,
@@ -66,11 +68,18 @@ export function childEntry({ owned }: EntriesPort, link: ChildLink, nowMs: numbe
   return role === undefined ? entry : [...entry, SINGLETON_ROLES.indexOf(role)];
 }
 
-function absenceOf({ endedWhy, whyNoSession }: ChildLink, role: SingletonRole | undefined): string {
+function absenceOf(link: ChildLink, role: SingletonRole | undefined, nowMs: number): string {
+  const { endedWhy, whyNoSession, isAutonomous, lastHeardAtMs } = link;
+  if (isAutonomous) return `missing, last heard ${roughDuration(nowMs - lastHeardAtMs)} ago: ${whyNoSession}`;
   // Only viewers of 0.3.0 show this text.
   if (role === "standby") return "its replica stands by for this singleton";
   if (role === "withdrawn") return endedWhy || "it was stopped on this replica";
   return whyNoSession;
+}
+
+/** Counts whole minutes, because each change of an entry is sent to every viewer. */
+function roughDuration(ms: number): string {
+  return ms < MINUTE_MS ? "less than a minute" : spokenDuration(ms - (ms % MINUTE_MS));
 }
 
 function lagMsOf({ detector, isLocal }: ChildLink, nowMs: number): number {

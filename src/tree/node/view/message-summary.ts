@@ -40,5 +40,6 @@ export function smallPayloadOf(message: Message): Uint8Array | undefined {
 
 function payloadOf(message: Message): Payload | undefined {
   if ("input" in message) return message.input;
+  if (message.kind === "status.data" && message.isState === true) return message.data;
   return "output" in message ? message.output : undefined;
 }

@@ -2,13 +2,14 @@
 import "./node.css";
 import type { NodeAction, NodeDetail } from "../../../../tree/node/operating/node-operations.js";
 import type { TreeRow } from "../../../../tree/node/view/tree-view.js";
-import { epochText, isOfApplication, runsMachine } from "../../../observe/words.js";
+import type { ShownReported } from "../../../observe/nodes.js";
+import { epochText, isOfApplication, runsMachine, unrevealedState } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { duration } from "../format.js";
 import { ActionButton } from "../parts/action.js";
 import { Badge, Card, Facts, Heading, Notice, Stats } from "../parts/layout.js";
 import { Ancestors, StateBadge, titled } from "../parts/node-state.js";
-import { Explanation, Loaded } from "../parts/reading.js";
+import { Explanation, Loaded, PayloadView } from "../parts/reading.js";
 import { href, type Route } from "../router.js";
 import { tree } from "../tree.js";
 import { Locks } from "./agreement.js";
@@ -24,7 +25,7 @@ const MEANINGS: Readonly<Record<NodeAction, string>> = {
   recover: "The node tries to reconnect to its missing children.",
   drain: "The node finishes what it has accepted, and rejects new calls until it is restarted.",
   restart:
-    "Its supervisor stops the node gracefully and starts it again. All nodes below it stop too, including those that it did not start.",
+    "Its supervisor stops the node gracefully and starts it again. All nodes below it stop too, including those that it did not start, unless they are autonomous.",
 };
 
 export function NodeScreen({ id: path }: Route) {
@@ -40,6 +41,7 @@ export function NodeScreen({ id: path }: Route) {
           <>
             {row && <StateBadge row={row} />}
             {row?.singleton && <Badge>Singleton</Badge>}
+            {detail?.autonomous && <Badge>Autonomous</Badge>}
             {row?.held && <Badge tone="warning">Held</Badge>}
             {row?.draining && <Badge tone="warning">Draining</Badge>}
             <Ancestors path={path} screen="node" />
@@ -50,6 +52,7 @@ export function NodeScreen({ id: path }: Route) {
       </Heading>
       {row && <Load row={row} />}
       {live.value?.program && <Program program={live.value.program} />}
+      {live.value?.reported && <Reported reported={live.value.reported} />}
       <div class="columns">
         {row && <Statechart row={row} />}
         <Card title="Explanation" tools={<a href={href("incidents", "", { path })}>Its incidents</a>}>
@@ -129,6 +132,16 @@ function Inside({ detail }: { detail: NodeDetail }) {
       </div>
       <Events detail={detail} />
     </>
+  );
+}
+
+function Reported({ reported: { bytes, value } }: { reported: ShownReported }) {
+  return (
+    <Card title="Reported state">
+      <div class="padded">
+        {value ? <PayloadView payload={value} /> : <span class="muted">{unrevealedState(bytes)}</span>}
+      </div>
+    </Card>
   );
 }
 
