@@ -21,6 +21,7 @@ export type { NodeTestPath } from "./nodes/node-paths.js";
 export type { NodeCheck, NodeTestOptions, NodeUnderTest } from "./nodes/options.js";
 export type { RunOptions, SimulatedClockOptions } from "./world/simulated-clock.js";
 export type { SimulatedHost } from "./world/simulated-host.js";
+export type { LinkTraffic } from "./world/throttled-link.js";
 export type { NetworkFaults, NetworkOptions, NetworkStats, SimulatedHostOptions } from "./world/simulated-network.js";
 export type { Here, ShakeOptions, SimulatedWorldOptions, WorldFault } from "./world/simulated-world.js";
 export type { Invariant, Violation } from "./simulation/journal.js";

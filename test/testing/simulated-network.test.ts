@@ -124,8 +124,32 @@ describe("SimulatedNetwork", () => {
     expect(clock.pending).toBe(0);
   });
 
+  it.each([
+    ["a", { sentBytes: 12, receivedBytes: 0 }],
+    ["b", { sentBytes: 0, receivedBytes: 12 }],
+  ])("queues messages at the throttled link of %s", async (name, expected) => {
+    const { clock, network, heard, send } = setUp();
+    const traffic = network.throttle([name], 4);
+    send(3);
+    await clock.advance(2_900);
+    expect([heard, traffic]).toEqual([["0", "1"], expected]);
+    await clock.advance(200);
+    expect(heard).toEqual(["0", "1", "2"]);
+  });
+
+  it("carries a broadcast over a shared link once, and messages behind the link not at all", async () => {
+    const { clock, network, b, heard, send } = setUp();
+    network.host("c").transport.subscribe("s.x", (payload) => heard.push(text(payload)));
+    const traffic = network.throttle(["b", "c"], 4);
+    send(1);
+    b.transport.publish("s.x", bytes("near"));
+    await clock.advance(1_100);
+    expect([heard, traffic]).toEqual([["near", "near", "0", "0"], { sentBytes: 0, receivedBytes: 4 }]);
+  });
+
   it("refuses impossible faults", () => {
     const { network } = setUp();
+    expect(() => network.throttle(["a"], 0)).toThrow("bytesPerSecond must be a number > 0, got 0");
     expect(() => network.setFaults({ drop: 1.5 })).toThrow("faults.drop must be a probability from 0 to 1, got 1.5");
     expect(() => network.setFaults({ minDelayMs: 9, maxDelayMs: 3 })).toThrow(
       "faults.maxDelayMs must be >= minDelayMs",

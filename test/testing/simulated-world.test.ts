@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { createNode, type EndReason } from "../../src/index.js";
 import { SimulatedWorld } from "../../src/testing/index.js";
 
@@ -19,6 +19,33 @@ it("kills a process and restarts it under its name", async () => {
   world.restart("orders");
   expect(await world.until(isWhole, { withinMs: 5_000 })).toBe(true);
   expect(world.node("orders").epoch).not.toBe(epoch);
+});
+
+const FAULTS: Record<string, (world: SimulatedWorld, name: string) => unknown> = {
+  partition: ({ network }, name) => network.partition(["shop"], [name]),
+  cut: (world, name) => world.network.cut([name], [world.host("shop").name]),
+  hold: ({ network }, name) => network.hold(name),
+  throttle: ({ network }, name) => network.throttle([name], 1),
+};
+
+it.each(Object.entries(FAULTS))("%s takes the name of a process, and outlasts its restart", async (_, inject) => {
+  const { world, isWhole } = pair(1);
+  expect(await world.until(isWhole, { withinMs: 5_000 })).toBe(true);
+  inject(world, "orders");
+  expect(await world.until(() => !isWhole(), { withinMs: 5_000 })).toBe(true);
+  world.restart("orders");
+  expect(await world.until(isWhole, { withinMs: 20_000 })).toBe(false);
+});
+
+it.each(Object.entries(FAULTS))("%s warns once of a name that matches no process", async (_, inject) => {
+  using warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  const { world } = pair(1);
+  for (const name of ["ordres", "ordres", "orders", "stock"]) inject(world, name);
+  world.process("stock", (here) => createNode({ path: "shop.stock", ...here }));
+  await world.run(1);
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('"ordres"'), "FractalTreeWarning", "TEST_UNKNOWN_PROCESS"],
+  ]);
 });
 
 it("does the same faults for the same seed, and others for another", async () => {

@@ -8,9 +8,11 @@
  */
 import type { Clock, Random } from "../../base/time/clock.js";
 import { InvalidOptionError } from "../../base/errors.js";
+import { WARNING_NAME } from "../../base/mishaps.js";
 import type { SimulatedClock } from "./simulated-clock.js";
 import { nearPatternsOf, patternsOf } from "../../tree/transport/subscriptions.js";
 import { SimulatedHost } from "./simulated-host.js";
+import { type LinkTraffic, ThrottledLink } from "./throttled-link.js";
 
 /** What may happen to a message between two hosts. */
 export interface NetworkFaults {
@@ -64,6 +66,11 @@ interface Message {
   readonly payload: Uint8Array;
 }
 
+interface Delivery {
+  readonly to: SimulatedHost;
+  readonly message: Message;
+}
+
 const NO_FAULTS: Required<NetworkFaults> = {
   drop: 0,
   duplicate: 0,
@@ -87,6 +94,10 @@ export class SimulatedNetwork {
   readonly #holds = new Map<string, (() => void)[]>();
   /** When the last message of each ordered pair arrives, to keep their order. */
   readonly #lastArrivalMs = new Map<string, number>();
+  /** The throttled links, by the name of a host or process behind them. */
+  readonly #links = new Map<string, ThrottledLink>();
+  /** The names of all hosts and processes so far, and the unknown names that were warned of. */
+  readonly #names = new Set<string>();
   #faults: Required<NetworkFaults>;
 
   constructor(options: NetworkOptions) {
@@ -118,22 +129,25 @@ export class SimulatedNetwork {
       send: (subject, payload, hintSubject) => this.#send(host, subject, payload, hintSubject),
       listens: (subject, isListening) => this.#listens(host, subject, isListening),
     });
+    for (const known of namesOf(host)) this.#names.add(known);
     return host;
   }
 
-  /** Cuts the hosts of `from` off from those of `to`, in this direction only. */
+  /** Cuts the processes of `from` off from those of `to`, in this direction only, also after they restart. */
   cut(from: readonly string[], to: readonly string[]): void {
+    this.#warnOfUnknown([...from, ...to]);
     for (const a of from) for (const b of to) this.#cuts.add(pair(a, b));
   }
 
-  /** Cuts two groups off from each other. */
+  /** Cuts two groups of processes off from each other, also after they restart. */
   partition(some: readonly string[], others: readonly string[]): void {
     this.cut(some, others);
     this.cut(others, some);
   }
 
-  /** Keeps back whatever a host sends or is sent; the returned function delivers all of it at once. */
+  /** Keeps back whatever a process sends or is sent; the returned function delivers all of it at once. */
   hold(name: string): () => void {
+    this.#warnOfUnknown([name]);
     const held: (() => void)[] = [];
     this.#holds.set(name, held);
     return () => {
@@ -142,22 +156,80 @@ export class SimulatedNetwork {
     };
   }
 
+  /**
+   * Puts the named processes behind one shared link that carries `bytesPerSecond` in each direction, and returns its
+   * counters. Messages among them do not cross it. The link outlasts restarts and `heal`; another call replaces it.
+   *
+   * @throws InvalidOptionError
+   */
+  throttle(names: readonly string[], bytesPerSecond: number): LinkTraffic {
+    if (!(bytesPerSecond > 0)) throw new InvalidOptionError("bytesPerSecond", bytesPerSecond, "a number > 0");
+    this.#warnOfUnknown(names);
+    const link = new ThrottledLink(this.#options.clock, bytesPerSecond);
+    for (const name of names) this.#links.set(name, link);
+    return link.traffic;
+  }
+
   /** Ends all cuts and partitions. */
   heal(): void {
     this.#cuts.clear();
   }
 
+  /** Waits for a microtask, because a test may set a fault just before it adds the process. */
+  #warnOfUnknown(names: readonly string[]): void {
+    if (names.every((name) => this.#names.has(name))) return;
+    queueMicrotask(() => {
+      for (const name of names) {
+        if (this.#names.has(name)) continue;
+        this.#names.add(name);
+        const message = `no simulated process is named ${JSON.stringify(name)}, so its network fault has no effect until one is added`;
+        process.emitWarning(message, WARNING_NAME, "TEST_UNKNOWN_PROCESS");
+      }
+    });
+  }
+
   #send(from: SimulatedHost, subject: string, payload: Uint8Array, hintSubject: string | undefined): void {
     this.stats.sent++;
     let hasListener = false;
+    const throttled: Delivery[] = [];
     for (const pattern of this.#tails > 0 ? patternsOf(subject) : nearPatternsOf(subject)) {
       for (const to of this.#listening.get(pattern) ?? []) {
         if (!to.isReachable) continue;
         hasListener = true;
-        this.#carry(from, to, { pattern, subject, payload });
+        const isDirect = entryOf(this.#links, from) === entryOf(this.#links, to);
+        if (isDirect || this.#isCut(from, to)) this.#carry(from, to, { pattern, subject, payload });
+        else throttled.push({ to, message: { pattern, subject, payload: new Uint8Array(payload) } });
       }
     }
+    if (throttled.length > 0) this.#upload(from, throttled, subject.length + payload.length);
     if (hintSubject !== undefined && this.#givesHint(hasListener)) this.#hintLater(from, hintSubject);
+  }
+
+  /** A message crosses each link once, however many processes listen beyond it. */
+  #upload(from: SimulatedHost, deliveries: readonly Delivery[], bytes: number): void {
+    const link = entryOf(this.#links, from);
+    if (link === undefined) this.#download(from, deliveries, bytes);
+    else link.carry("sentBytes", bytes, () => this.#download(from, deliveries, bytes));
+  }
+
+  #download(from: SimulatedHost, deliveries: readonly Delivery[], bytes: number): void {
+    const byLink = new Map<ThrottledLink | undefined, Delivery[]>();
+    for (const delivery of deliveries) {
+      const link = entryOf(this.#links, delivery.to);
+      const group = byLink.get(link) ?? [];
+      group.push(delivery);
+      byLink.set(link, group);
+    }
+    for (const [link, group] of byLink) {
+      const arrive = (): void => group.forEach(({ to, message }) => this.#carry(from, to, message));
+      if (link === undefined) arrive();
+      else link.carry("receivedBytes", bytes, arrive);
+    }
+  }
+
+  #isCut(from: SimulatedHost, to: SimulatedHost): boolean {
+    if (this.#cuts.size === 0) return false;
+    return namesOf(from).some((a) => namesOf(to).some((b) => this.#cuts.has(pair(a, b))));
   }
 
   #givesHint(hasListener: boolean): boolean {
@@ -184,7 +256,7 @@ export class SimulatedNetwork {
   #carry(from: SimulatedHost, to: SimulatedHost, message: Message): void {
     const { random } = this.#options;
     const isLocal = from === to;
-    if (!isLocal && (this.#cuts.has(pair(from.name, to.name)) || random() < this.#faults.drop)) {
+    if (!isLocal && (this.#isCut(from, to) || random() < this.#faults.drop)) {
       this.stats.dropped++;
       return;
     }
@@ -198,7 +270,7 @@ export class SimulatedNetwork {
     const arrivalMs = this.#arrivalMs(clock, from, to);
     const copy = new Uint8Array(payload);
     const arrive = (): void => {
-      const held = this.#holds.get(to.name) ?? this.#holds.get(from.name);
+      const held = entryOf(this.#holds, to) ?? entryOf(this.#holds, from);
       if (held !== undefined) held.push(arrive);
       else if (to.deliver(pattern, subject, copy)) this.stats.delivered++;
     };
@@ -214,6 +286,17 @@ export class SimulatedNetwork {
     this.#lastArrivalMs.set(key, arrivalMs);
     return arrivalMs;
   }
+}
+
+/** A `SimulatedWorld` names each start of the process `shop` as a host, such as `shop@3`. */
+function namesOf({ name }: SimulatedHost): readonly [host: string, process: string] {
+  return [name, name.replace(/@\d+$/, "")];
+}
+
+function entryOf<Entry>(byName: ReadonlyMap<string, Entry>, host: SimulatedHost): Entry | undefined {
+  if (byName.size === 0) return undefined;
+  const [hostName, processName] = namesOf(host);
+  return byName.get(hostName) ?? byName.get(processName);
 }
 
 function pair(from: string, to: string): string {
