@@ -1,5 +1,5 @@
 /** How each example of a release is run, and what it must print. */
-import { writeFile } from "node:fs/promises";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, vi } from "vitest";
 import { temporaryFolder } from "../package/user-shell.js";
@@ -35,8 +35,13 @@ function printing(output: string | RegExp): Check {
   return async (start) => expect(await start().ended()).toMatch(output);
 }
 
-const post = (url: string, body: object): Promise<Response> =>
-  fetch(url, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
+interface AgentJob {
+  readonly state: string;
+  readonly agents: readonly { readonly taskId: string; readonly proposal?: { readonly toolCallId: string } }[];
+}
+
+const send = (method: string, url: string, body: object): Promise<Response> =>
+  fetch(url, { method, headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
 
 /** By the example's path in `examples`, without `.ts`. */
 export const EXAMPLES: Readonly<Record<string, Check>> = {
@@ -89,9 +94,9 @@ export const EXAMPLES: Readonly<Record<string, Check>> = {
   async "order-service/service"(start) {
     const service = start({ PORT: "0" });
     const url = await service.printed(/(?<=listens on )\S+/);
-    expect((await post(`${url}/orders`, { id: "a", email: "a@example.org", cents: 500 })).status).toBe(202);
+    expect((await send("POST", `${url}/orders`, { id: "a", email: "a@example.org", cents: 500 })).status).toBe(202);
     await service.printed(/\/charges .*cents: 500/s);
-    const scanned = await post(`${url}/orders/a/scans`, { id: "1", type: "scanned" });
+    const scanned = await send("POST", `${url}/orders/a/scans`, { id: "1", type: "scanned" });
     expect(await scanned.json()).toMatchObject({ value: "moving" });
     expect((await fetch(`${url}/orders/a`, { method: "DELETE" })).status).toBe(200);
     await service.printed(/\/refunds .*cents: 500/s);
@@ -112,6 +117,22 @@ export const EXAMPLES: Readonly<Record<string, Check>> = {
     const url = await server.printed(/http:\S+/);
     // It prints its address just before it handles signals, and answers only afterwards.
     expect((await fetch(`${url}/unknown`)).status).toBe(404);
+    await server.ended("SIGTERM");
+  },
+
+  async "agent/server"(start) {
+    await using data = await temporaryFolder();
+    const file = join(data.folder, "files/a.txt");
+    await mkdir(join(data.folder, "files"));
+    await writeFile(file, "hello");
+    const server = start({ PORT: "0", DATA: data.folder });
+    const url = await server.printed(/(?<=listening on )\S+/);
+    const job = async (): Promise<AgentJob> => (await (await fetch(`${url}/jobs/1`)).json()) as AgentJob;
+    await send("PUT", `${url}/jobs/1`, { tenant: "acme", files: ["a.txt"] });
+    const agent = await vi.waitUntil(async () => (await job()).agents.find(({ proposal }) => proposal), PATIENTLY);
+    await send("POST", `${url}/approvals`, { taskId: agent.taskId, toolCallId: agent.proposal?.toolCallId });
+    await vi.waitUntil(async () => (await job()).state === "done", PATIENTLY);
+    expect(await readFile(file, "utf8")).toBe("HELLO");
     await server.ended("SIGTERM");
   },
 

@@ -1,4 +1,6 @@
 /** Follows the pages of released manuals that hold complete programs, and compares the output with what they show. */
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { expect, vi } from "vitest";
 import type { CodeBlock } from "../../docs/site/code-blocks.js";
 import { unexpectedStderr } from "../support/failure-warnings.js";
@@ -11,7 +13,9 @@ import type { RunningProgram } from "./running-program.js";
 
 export interface Page {
   readonly blocks: readonly CodeBlock[];
-  /** Starts Node.js in the folder of the page's compiled blocks. */
+  /** The folder of the page's compiled blocks. */
+  readonly folder: string;
+  /** Starts Node.js in `folder`. */
   readonly node: (args: readonly string[], variables?: NodeJS.ProcessEnv) => RunningProgram;
 }
 
@@ -28,6 +32,8 @@ export function readersOf(name: string, blocks: readonly CodeBlock[]): readonly 
   if (name === "docs/getting-started" && has("server.ts")) readers.push(serveFromFolder);
   if (name === "docs/operations/production" && has("server.ts")) readers.push(answerProbes);
   if (name === "README" && has("main.mts")) readers.push(runReadme);
+  if (name === "README" && has("parent.mts")) readers.push(traceParentAndChild);
+  if (name === "README" && has("order.mts")) readers.push(payOrder);
   if (/^docs\/(?:guides|reference)\/(?:workflows|handoff)$/.test(name)) readers.push(printPromisedLines);
   if (blocks.some(isTest)) readers.push(passTests);
   return readers;
@@ -119,6 +125,25 @@ async function runReadme({ blocks, node }: Page): Promise<void> {
     const tree = node([QUIET, "tree.mjs"]);
     expect(await tree.ended()).toBe("DEGRADED\nSYNCHRONIZED\nDISCONNECTED\n");
   }
+}
+
+async function traceParentAndChild({ blocks, folder, node }: Page): Promise<void> {
+  await using server = await startNatsServer();
+  // The programs name the default port, where a developer's own server may listen.
+  for (const file of [join(folder, "parent.mjs"), join(folder, "child.mjs")]) {
+    const code = await readFile(file, "utf8");
+    await writeFile(file, code.replace(":4222", `:${server.port}`));
+  }
+  const trace = blocks.flatMap(({ code }) => code.match(/^\S+ → \S+: COORD_.*/gm) ?? []);
+  expect(trace).not.toEqual([]);
+  const parent = node(["parent.mjs"]);
+  for (const line of trace) await parent.printed(`"${line}"`);
+  await parent.ended("SIGINT");
+}
+
+async function payOrder({ node }: Page): Promise<void> {
+  expect(await node(["order.mjs"]).ended()).toBe("unpaid\n");
+  expect(await node(["order.mjs"]).ended()).toBe("paid\n");
 }
 
 /** The blocks run in one process, and their `// →` comments say what they print. */

@@ -60,10 +60,13 @@ for (const programs of releases) {
   for (const page of programs.pages) {
     const blocks = programs.blocksOf(page);
     const code = blocks.filter(({ language }) => language === "ts").map((block) => block.code);
+    const compiled = join(programs.compiled, page);
     const node = (args: readonly string[], variables: NodeJS.ProcessEnv = {}): RunningProgram =>
-      new RunningProgram(join(programs.compiled, page), args, variables);
+      new RunningProgram(compiled, args, variables);
     for (const read of readersOf(page, blocks)) {
-      testOnce(programs, `${page}.md works (${read.name})`, read.name + code.join(""), () => read({ blocks, node }));
+      testOnce(programs, `${page}.md works (${read.name})`, read.name + code.join(""), () =>
+        read({ blocks, folder: compiled, node }),
+      );
     }
   }
 }

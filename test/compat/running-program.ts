@@ -8,6 +8,9 @@ import { PATIENTLY } from "../support/patience.js";
 /** Variables that would point a program at a developer's own server, or colour its output. */
 const NOT_INHERITED = /^(?:NATS_URL|DATABASE_URL|PROVIDER_URL|STORAGE|FORCE_COLOR)$/;
 
+/** What the MCP server of the agent example writes to stderr when it starts. */
+const MCP_BANNER = /^(?:Secure MCP Filesystem Server running|Client does not support MCP Roots,) .*\n/gm;
+
 export class RunningProgram {
   static readonly #all = new Set<RunningProgram>();
   readonly #child: ChildProcessWithoutNullStreams;
@@ -35,7 +38,7 @@ export class RunningProgram {
   async ended(signal?: "SIGINT" | "SIGTERM"): Promise<string> {
     if (signal !== undefined) this.#child.kill(signal);
     const [code] = await this.#closed;
-    if (code !== 0 || unexpectedStderr(this.#name, this.#stderr) !== "")
+    if (code !== 0 || unexpectedStderr(this.#name, this.#stderr.replaceAll(MCP_BANNER, "")) !== "")
       assert.fail(`exit code ${String(code)}\n${this.#stderr}${this.#stdout}`);
     return this.#stdout;
   }
