@@ -40,6 +40,7 @@ function kindOf({ actorKind, sendToActor }: Release, isLast: boolean, started: (
 it.for([
   ["current", PREVIOUS],
   [PREVIOUS, "current"],
+  ["d39edd44", "current"],
   ["ca6f2a5a", "current"],
   ["14d962d3", "current"],
   ["ffb50437", "current"],

@@ -1,16 +1,19 @@
-/** Bulk calls, lists and counts between replicas of the previous release and of this one. */
+/** Bulk calls, lists and counts between replicas of this release and of the previous one, or of 0.5.0 (d39edd44). */
 import { expect, it } from "vitest";
-import { startApp } from "../../src/app.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { loadRelease, PREVIOUS } from "./releases.js";
 
-it.each(["previous", "current"])("work under a root of the %s release", async (rootRelease) => {
-  const previous = (await loadRelease(PREVIOUS)).startApp;
-  const [startRoot, startOther] = rootRelease === "previous" ? [previous, startApp] : [startApp, previous];
+it.for([
+  [PREVIOUS, "current"],
+  ["current", PREVIOUS],
+  ["d39edd44", "current"],
+  ["current", "d39edd44"],
+] as const)("work under a root of %s, from a replica of %s", async ([rootRelease, otherRelease]) => {
+  const [ofRoot, ofOther] = await Promise.all([loadRelease(rootRelease), loadRelease(otherRelease)]);
   await using postgres = await startPostgres(await findPostgres());
   const options = { name: "shop", storage: postgres.connectionString };
-  await using root = await startRoot(options);
-  await using other = await startOther(options);
+  await using root = await ofRoot.startApp(options);
+  await using other = await ofOther.startApp(options);
   const { tasks } = other;
   await Promise.all(Array.from({ length: 1_500 }, () => root.tasks.create({ type: "mail" })));
 

@@ -8,6 +8,7 @@ import { loadRelease, PREVIOUS } from "./releases.js";
 it.for([
   [PREVIOUS, "current"],
   ["current", PREVIOUS],
+  ["current", "d39edd44"],
   ["current", "ca6f2a5a"],
   ["current", "14d962d3"],
 ] as const)("a host of %s applies the options and filters of a client of %s", async ([hostRelease, clientRelease]) => {

@@ -1,4 +1,4 @@
-/** A process rejects a root that is older than the previous release, and a root still serves older clients. */
+/** A process rejects a root that is older than 0.5.0, and a root still serves older clients. */
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { RELEASE } from "../../src/base/release.js";
@@ -40,7 +40,7 @@ test.for(OLDER)("under a root of %s, the services reject with an error that name
   await expect(current.workstreams(node).open("docs")).rejects.toMatchObject(TOO_OLD);
 });
 
-test.for([PREVIOUS, ...OLDER])("a client of %s creates and runs a task under this root", async (name) => {
+test.for([PREVIOUS, "d39edd44", ...OLDER])("a client of %s creates and runs a task under this root", async (name) => {
   const older = await loadRelease(name);
   const queue = older.tasks(await childUnder(current, older));
   await queue.work({ echo: ({ input }) => input });

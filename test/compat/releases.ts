@@ -13,8 +13,8 @@ import { entryPointsOf, importAll, type Release } from "./entry-points.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** The latest release, 0.5.0. */
-export const PREVIOUS = "d39edd44";
+/** The latest release, 0.6.0. */
+export const PREVIOUS = "60b15800";
 
 /** Whether this run tests a rollback to the release. `ROLLBACKS=latest` leaves out the earlier ones. */
 export function isRollbackTested(release: string): boolean {

@@ -17,7 +17,7 @@ function idsOf(type: string): readonly string[] {
   return ["a", "b", "c"].map((letter) => `${type}-${letter}`);
 }
 
-const RELEASES = [PREVIOUS, "ca6f2a5a", "14d962d3", "ffb50437"].filter(isRollbackTested);
+const RELEASES = [PREVIOUS, "d39edd44", "ca6f2a5a", "14d962d3", "ffb50437"].filter(isRollbackTested);
 
 test.for(RELEASES)("from %s, back and forth again, unfinished tasks run once, and ended ones stay", async (name) => {
   const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(name)]);

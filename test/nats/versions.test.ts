@@ -35,6 +35,7 @@ async function start(version: Version, options: Omit<NodeOptions, "transport">):
 
 const RELEASES = [
   PREVIOUS,
+  "d39edd44",
   "ca6f2a5a",
   "14d962d3",
   "ffb50437",

@@ -163,22 +163,25 @@ it("reads few rows of large tables with the plans that it has made for empty one
   expect(rows[0]?.count).toBeLessThan(100);
 });
 
-it.for(["older", "newer"])(
-  "runs large inputs beside a replica of the previous release while the %s one is the root",
-  async (root) => {
-    const older = (await loadRelease(PREVIOUS)).startApp;
-    const [startRoot, startWorker] = root === "older" ? [older, startApp] : [startApp, older];
-    const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
-    const options = { name: "shop", storage: server.connectionString, schema: root, logger };
-    await using first = await startRoot(options);
-    await using second = await startWorker({
-      ...options,
-      tasks: { echo: ({ input }) => input },
-      parts: { tasks: { slots: 100 } },
-    });
-    const inputs = Array.from({ length: 100 }, (_, place) => `${place} `.padEnd(10_000, "x"));
-    const created = await Promise.all(inputs.map((input) => second.tasks.create({ type: "echo", input })));
-    expect(await Promise.all(created.map(({ result }) => result))).toEqual(inputs);
-    expect(first.isRoot).toBe(true);
-  },
-);
+// Release 0.5.0 (d39edd44) does not say how much a root may attach to an answer.
+it.for([
+  [PREVIOUS, "older"],
+  [PREVIOUS, "newer"],
+  ["d39edd44", "older"],
+  ["d39edd44", "newer"],
+] as const)("runs large inputs beside a replica of %s while the %s one is the root", async ([release, root]) => {
+  const older = (await loadRelease(release)).startApp;
+  const [startRoot, startWorker] = root === "older" ? [older, startApp] : [startApp, older];
+  const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
+  const options = { name: "shop", storage: server.connectionString, schema: `${root}_${release}`, logger };
+  await using first = await startRoot(options);
+  await using second = await startWorker({
+    ...options,
+    tasks: { echo: ({ input }) => input },
+    parts: { tasks: { slots: 100 } },
+  });
+  const inputs = Array.from({ length: 100 }, (_, place) => `${place} `.padEnd(10_000, "x"));
+  const created = await Promise.all(inputs.map((input) => second.tasks.create({ type: "echo", input })));
+  expect(await Promise.all(created.map(({ result }) => result))).toEqual(inputs);
+  expect(first.isRoot).toBe(true);
+});

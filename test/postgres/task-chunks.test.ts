@@ -138,8 +138,13 @@ test("after the actor has moved, a new run continues the offsets", async () => {
   expect(await all).toEqual(["0:0:before", "1:1:after"]);
 });
 
-test("a host of the previous release drops the chunks, and gets the result", async () => {
-  const { all, warnings } = await apart(({ emit }) => emit({ type: "token" }), await loadRelease(PREVIOUS));
+test("a host of the previous release passes the chunks on", async () => {
+  const { all } = await apart(({ emit }) => emit({ type: "token" }), await loadRelease(PREVIOUS));
+  expect(await all).toEqual(["0:0:token"]);
+});
+
+test("a host of 0.5.0 drops the chunks, and gets the result", async () => {
+  const { all, warnings } = await apart(({ emit }) => emit({ type: "token" }), await loadRelease("d39edd44"));
   expect(await all).toEqual([]);
   expect(warnings.filter(({ event }) => event === "task.chunksLost")).toEqual([]);
 });

@@ -40,7 +40,10 @@ it("a repeated survey carries no executors in either direction", async () => {
   expect(relay.bytesFromServer + relay.bytesToServer - before).toBeLessThan(JSON.stringify(types).length);
 });
 
-it.each(["current", PREVIOUS])("a survey sees a peer of the release %s join, change and expire", async (name) => {
+/** A peer of 0.5.0 (d39edd44) stores no digest. */
+const RELEASES = ["current", PREVIOUS, "d39edd44"];
+
+it.each(RELEASES)("a survey sees a peer of the release %s join, change and expire", async (name) => {
   const { pool } = countedPool(server.connectionString);
   const options = { pool, schema: `beside_${name}`, leaseMs };
   await using state = postgresState(options);
