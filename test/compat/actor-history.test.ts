@@ -1,10 +1,10 @@
-/** Release 13405a03 knows no history. It shares a storage with this one, and backs it up, without harm to it. */
+/** Release 13405a03 knows no history. It shares a storage with this one, without harm to it. */
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { ActorState } from "../../src/actors.js";
 import type { Release } from "./entry-points.js";
 import { stopPostgres, writeDump } from "./postgres-dumps.js";
-import { loadRelease } from "./releases.js";
+import { loadRelease, PREVIOUS } from "./releases.js";
 import { dataFolder } from "./stored-formats.js";
 import { finishHistory, withOrders, writeHistory } from "./stored-history.js";
 
@@ -75,7 +75,7 @@ test("0.4.0 reads and continues a history with isHandled, in a log and in Postgr
   );
 });
 
-test.for(["current", "13405a03"])("a backup and restore by %s keep the history", async (release) => {
+test.for(["current", PREVIOUS])("a backup and restore by %s keep the history", async (release) => {
   const { backupLog, restoreLog } = await loadRelease(release);
   await using data = await dataFolder();
   const [source, target] = [current.memoryLog(), current.memoryLog()];

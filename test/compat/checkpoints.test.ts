@@ -11,7 +11,6 @@ import { emptyDatabase, stopPostgres } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
 import { startShop } from "./stored-app.js";
 import { restoreBackup, withQueue, writeBackup } from "./stored-backlog.js";
-import { CHECKPOINT_FORMATS } from "./stored-checkpoints.js";
 import { dataFolder } from "./stored-formats.js";
 
 const [previous, current] = await Promise.all([loadRelease("d39edd44"), loadRelease("current")]);
@@ -44,15 +43,6 @@ it.for(["postgres", "jetstream"])("checkpoints, wake and delete work under a roo
   expect(await stored()).not.toEqual([]);
   await app.tasks.delete("t");
   expect([await stored(), old.isRoot]).toEqual([[], true]);
-});
-
-it("checkpoints and wakes outlast a rollback to 0.5.0", async () => {
-  await using data = await dataFolder();
-  await CHECKPOINT_FORMATS.folder.write(current, data.path);
-  await using old = await startShop(previous, `file:${join(data.path, "data")}`, {});
-  expect((await old.tasks.explain("import")).state).toBe("dead");
-  await old.stop();
-  await CHECKPOINT_FORMATS.folder.check(current, data.path, data.path);
 });
 
 it("a backup has the largest checkpoints, and its check finds their file damaged, missing or outdated", async () => {

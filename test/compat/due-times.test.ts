@@ -1,8 +1,8 @@
-/** Snoozed and rescheduled tasks, after a rollback to release 0.4.0. */
+/** Snoozed and rescheduled tasks, after a rollback to the previous release. */
 import { afterAll, expect, test } from "vitest";
 import { snooze, type Tasks } from "../../src/services.js";
 import { stopPostgres, writeDump } from "./postgres-dumps.js";
-import { loadRelease } from "./releases.js";
+import { loadRelease, PREVIOUS } from "./releases.js";
 import { withQueue } from "./stored-backlog.js";
 import { dataFolder } from "./stored-formats.js";
 
@@ -31,7 +31,7 @@ async function leaveDelayed(queue: Tasks): Promise<void> {
 }
 
 test("after a rollback, each snoozed and rescheduled task runs once, when it is due", async () => {
-  const [latest, previous] = await Promise.all([loadRelease("current"), loadRelease("ca6f2a5a")]);
+  const [latest, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
   await using data = await dataFolder();
   await writeDump(data.path, async (connectionString) => {
     await withQueue(latest, connectionString, leaveDelayed);

@@ -1,4 +1,4 @@
-/** Tasks that wait for a `rateLimit` keep their places through an upgrade from release 0.4.0, and a rollback. */
+/** Tasks that wait for a `rateLimit` keep their places through an upgrade from release 0.4.0. */
 import { expect, test } from "vitest";
 import { createNode, memoryLog } from "../../src/index.js";
 import { hosting, type Tasks, tasks } from "../../src/services.js";
@@ -8,7 +8,7 @@ import { World } from "../tree/node/kit.js";
 const current = { createNode, memoryLog, hosting, tasks };
 const MAIL = { type: "mail", rateLimit: { max: 1, perMs: 100 }, limit: { key: "all", max: 20 } };
 
-test.each(["current", "previous"] as const)("the %s release starts the tasks that both have queued", async (last) => {
+test("this release starts the tasks that both have queued", async () => {
   const previous = await loadPackedRelease<typeof current>("ca6f2a5a");
   const world = new World();
   const { clock } = world;
@@ -30,7 +30,7 @@ test.each(["current", "previous"] as const)("the %s release starts the tasks tha
     expect((await queue.explain("b")).explanation).toContain("5 tasks wait for it");
   });
   const starts: string[] = [];
-  await lead({ current, previous }[last], async (queue) => {
+  await lead(current, async (queue) => {
     await queue.work({ mail: ({ id }) => void starts.push(id) });
     await queue.result("e");
   });

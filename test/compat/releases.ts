@@ -16,11 +16,6 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** The latest release, 0.6.0. */
 export const PREVIOUS = "60b15800";
 
-/** Whether this run tests a rollback to the release. `ROLLBACKS=latest` leaves out the earlier ones. */
-export function isRollbackTested(release: string): boolean {
-  return release === PREVIOUS || process.env["ROLLBACKS"] !== "latest";
-}
-
 /**
  * Unpacks a tarball, once for all test files, and returns the package's folder. It lies below this package so that it
  * finds its dependencies, and in a node_modules folder so that Vitest does not transform it.

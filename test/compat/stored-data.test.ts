@@ -7,15 +7,8 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { Release } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
-import { isRollbackTested, loadRelease } from "./releases.js";
-import {
-  ACTOR_FORMATS,
-  dataFolder,
-  FORMATS_BEFORE_LAYOUT_5,
-  originOf,
-  STORED_FORMATS,
-  type StoredFormat,
-} from "./stored-formats.js";
+import { loadRelease, PREVIOUS } from "./releases.js";
+import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat } from "./stored-formats.js";
 import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CHECKPOINT_FORMATS } from "./stored-checkpoints.js";
@@ -53,9 +46,6 @@ const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.
 const FROZEN_CHECKPOINTS = fileURLToPath(new URL("frozen-checkpoints", import.meta.url));
 const FROZEN_TYPED_VALUES = fileURLToPath(new URL("frozen-typed-values", import.meta.url));
 
-/** It has rate limits, but not layout 5 of the tasks, in whose lines a task now waits for one. */
-const BEFORE_LAYOUT_5 = "13405a03";
-
 let current: Release;
 beforeAll(async () => void (current = await loadRelease("current")));
 afterAll(stopPostgres);
@@ -76,11 +66,11 @@ async function checkArchive(format: StoredFormat, archive: string): Promise<void
   await format.check(current, data.path, origin.folder);
 }
 
-async function checkRollback(format: StoredFormat, release: string): Promise<void> {
+async function checkRollback(format: StoredFormat): Promise<void> {
   await using data = await dataFolder();
   await format.write(current, data.path);
   setWallClock(Date.now() + (format.checkAfterMs ?? 0));
-  await format.check(await loadRelease(release), data.path, data.path);
+  await format.check(await loadRelease(PREVIOUS), data.path, data.path);
 }
 
 describe.for(Object.entries(STORED_FORMATS))("%s", ([name, format]) => {
@@ -90,24 +80,13 @@ describe.for(Object.entries(STORED_FORMATS))("%s", ([name, format]) => {
     await expect(checkArchive(format, join(FROZEN, release, `${name}.tar.gz`))).resolves.toBeUndefined();
   });
 
-  test.for(releases.filter(isRollbackTested))(
-    "opens whole in release %s, if no newer feature was used",
-    async (release) => {
-      const sample = release === BEFORE_LAYOUT_5 ? (FORMATS_BEFORE_LAYOUT_5[name] ?? format) : format;
-      await expect(checkRollback(sample, release)).resolves.toBeUndefined();
+  test.runIf(releases.includes(PREVIOUS))(
+    "opens whole in the previous release, if no newer feature was used",
+    async () => {
+      await expect(checkRollback(format)).resolves.toBeUndefined();
     },
   );
 });
-
-test.for([BEFORE_LAYOUT_5].filter(isRollbackTested))(
-  "release %s rejects a log in which a task waits for its rateLimit",
-  async (release) => {
-    const format = STORED_FORMATS["schedules-raft"];
-    expect.assert(format !== undefined);
-    const cause = { code: "LOG_TOO_NEW", what: "tasks", version: 5 };
-    await expect(checkRollback(format, release)).rejects.toMatchObject({ cause });
-  },
-);
 
 describe.for(Object.entries(ACTOR_FORMATS))("actors in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_ACTORS))("continue from the frozen %s", async (name) => {
@@ -200,11 +179,19 @@ describe.for(Object.entries(TYPED_VALUE_FORMATS))("runs with dates, bytes and bi
   test.for(readdirSync(FROZEN_TYPED_VALUES))("continue from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_TYPED_VALUES, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
+
+  test("continue in the previous release", async () => {
+    await expect(checkRollback(format)).resolves.toBeUndefined();
+  });
 });
 
 describe.for(Object.entries(CHECKPOINT_FORMATS))("tasks with checkpoints and wakes in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_CHECKPOINTS))("continue from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_CHECKPOINTS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+
+  test("continue in the previous release", async () => {
+    await expect(checkRollback(format)).resolves.toBeUndefined();
   });
 });
 

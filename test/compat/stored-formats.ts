@@ -14,7 +14,7 @@ import { finishActors, writeActors } from "./stored-actors.js";
 import { appInFolder, appInPostgres } from "./stored-app.js";
 import { finishRuns, writeRuns } from "./stored-runs.js";
 import { finishSagas, writeSagas } from "./stored-sagas.js";
-import { finishSchedules, type LimitedBy, SCHEDULES_LOG, writeSchedules } from "./stored-schedules.js";
+import { finishSchedules, SCHEDULES_LOG, writeSchedules } from "./stored-schedules.js";
 import { finishServices, ROOTS, writeServices } from "./stored-services.js";
 
 export interface StoredFormat {
@@ -122,11 +122,11 @@ const sagasInPostgres: StoredFormat = {
   check: async (api, folder) => withDatabase(api, await loadDump(folder), finishSagas),
 };
 
-function schedulesOn(withLog: WithLog, limitedBy: LimitedBy): StoredFormat {
+function schedulesOn(withLog: WithLog): StoredFormat {
   return {
     checkAfterMs: TIMER_MS,
-    write: (api, folder) => withLog(api, folder, (log) => writeSchedules(api, log, limitedBy)),
-    check: (api, folder) => withLog(api, folder, (log) => finishSchedules(api, log, limitedBy)),
+    write: (api, folder) => withLog(api, folder, (log) => writeSchedules(api, log)),
+    check: (api, folder) => withLog(api, folder, (log) => finishSchedules(api, log)),
   };
 }
 
@@ -161,13 +161,13 @@ const actorsInPostgres: StoredFormat = {
 const MEMBER = { member: "a", members: ["a"] };
 
 /** Backup files of schedules and actors, and the folder of a Raft cluster with an id that was restored from one. */
-const backups = (limitedBy: LimitedBy): StoredFormat => ({
+const backups: StoredFormat = {
   checkAfterMs: TIMER_MS,
   async write(api, folder) {
     await using source = await dataFolder();
     const fileOf = (name: string): string => join(folder, `${name}.backup`);
     await withRaft(api, source.path, async (log) => {
-      await writeSchedules(api, log, limitedBy);
+      await writeSchedules(api, log);
       await withLogActors(api, log, writeActors);
       const actorLogs = api.actorLogNames(["order", "ledger"], { shards: ACTOR_SHARDS });
       for (const name of [SCHEDULES_LOG, ...actorLogs]) await api.backupLog(name, { log, file: fileOf(name) });
@@ -179,7 +179,7 @@ const backups = (limitedBy: LimitedBy): StoredFormat => ({
     const files = (await readdir(folder)).filter((name) => name.endsWith(".backup")).map((name) => join(folder, name));
     await api.restoreRaftFolder(files, { dir: join(folder, "raft") });
     await withRaft(api, folder, async (log) => {
-      await finishSchedules(api, log, limitedBy);
+      await finishSchedules(api, log);
       await withLogActors(api, log, finishActors);
     });
     const cluster = await readFile(join(folder, "cluster"), "utf8");
@@ -189,9 +189,9 @@ const backups = (limitedBy: LimitedBy): StoredFormat => ({
       transport: api.memoryTransport(),
       ...MEMBER,
     });
-    await finishSchedules(api, log, limitedBy);
+    await finishSchedules(api, log);
   },
-});
+};
 
 const guardFiles: StoredFormat = {
   async write(api, folder) {
@@ -210,17 +210,6 @@ const guardFiles: StoredFormat = {
 /** The keys name the archives in frozen-actors. */
 export const ACTOR_FORMATS = { raft: actorsOn(withRaft), postgres: actorsInPostgres } as const;
 
-function rateLimitedFormats(limitedBy: LimitedBy): Readonly<Record<string, StoredFormat>> {
-  return {
-    "schedules-raft": schedulesOn(withRaft, limitedBy),
-    "schedules-jetstream": schedulesOn(withJetStream, limitedBy),
-    backups: backups(limitedBy),
-  };
-}
-
-/** The samples in which a task waits for its `rateLimit`, without that task. It needs layout 5 of the tasks. */
-export const FORMATS_BEFORE_LAYOUT_5 = rateLimitedFormats("reader");
-
 /** The keys name the frozen archives. A sample must fit every release that has its archive, so new features get new samples. */
 export const STORED_FORMATS: Readonly<Record<string, StoredFormat>> = {
   raft: servicesOn(withRaft),
@@ -230,8 +219,10 @@ export const STORED_FORMATS: Readonly<Record<string, StoredFormat>> = {
   "actors-raft": ACTOR_FORMATS.raft,
   "actors-jetstream": actorsOn(withJetStream),
   "actors-postgres": ACTOR_FORMATS.postgres,
+  "schedules-raft": schedulesOn(withRaft),
+  "schedules-jetstream": schedulesOn(withJetStream),
   "sagas-postgres": sagasInPostgres,
-  ...rateLimitedFormats("writer"),
+  backups,
   "app-folder": appInFolder,
   "app-postgres": appInPostgres,
 };

@@ -11,28 +11,24 @@ export const SCHEDULES_LOG = "office";
 
 const LONG_MS = 10 * 86_400_000;
 const RATE_LIMIT = { key: "partner", max: 1, perMs: LONG_MS };
-const LIMITED = { id: "limited", type: "call", rateLimit: RATE_LIMIT };
 const DEBOUNCE = { key: "page-9", delayMs: LONG_MS };
 const echo = ({ input }: { readonly input: unknown }): unknown => input;
 
-/** Who creates the task that waits for the rate limit, which the writer has used up. */
-export type LimitedBy = "writer" | "reader";
-
-export function writeSchedules(api: Release, log: Log, limitedBy: LimitedBy): Promise<void> {
+export function writeSchedules(api: Release, log: Log): Promise<void> {
   return asRoot(api, { log, root: SCHEDULES_LOG }, async (root) => {
     await using flows = api.workflows(root);
     await writeSagas(api, flows);
-    await writeHeldTasks(api, root, limitedBy);
+    await writeHeldTasks(api, root);
     await declareSchedules(api, root, flows);
   });
 }
 
 /** Call it `TIMER_MS` after the writing. */
-export function finishSchedules(api: Release, log: Log, limitedBy: LimitedBy): Promise<void> {
+export function finishSchedules(api: Release, log: Log): Promise<void> {
   return asRoot(api, { log, root: SCHEDULES_LOG }, async (root) => {
     await using flows = api.workflows(root);
     await finishSagas(flows);
-    await finishHeldTasks(api, root, limitedBy);
+    await finishHeldTasks(api, root);
     await checkSchedules(api, root, flows);
   });
 }
@@ -76,12 +72,12 @@ async function checkSchedules(api: Release, root: Node, flows: Workflows): Promi
   await until(async () => (await tasks.list()).some(({ id }) => id.startsWith("paused@")));
 }
 
-async function writeHeldTasks(api: Release, root: Node, limitedBy: LimitedBy): Promise<void> {
+async function writeHeldTasks(api: Release, root: Node): Promise<void> {
   const tasks = api.tasks(root);
   await using worker = await tasks.work({ call: echo, flaky: () => Promise.reject(new Error("busy")) });
   await tasks.create({ id: "allowed", type: "call", rateLimit: RATE_LIMIT });
   await tasks.result("allowed", WAIT);
-  if (limitedBy === "writer") await tasks.create(LIMITED);
+  await tasks.create({ id: "limited", type: "call", rateLimit: RATE_LIMIT });
   await tasks.create({
     id: "retrying",
     type: "flaky",
@@ -96,11 +92,10 @@ async function writeHeldTasks(api: Release, root: Node, limitedBy: LimitedBy): P
   await tasks.create({ id: "paused", type: "sync", input: "synced" });
 }
 
-async function finishHeldTasks(api: Release, root: Node, limitedBy: LimitedBy): Promise<void> {
+async function finishHeldTasks(api: Release, root: Node): Promise<void> {
   const tasks = api.tasks(root);
   await using worker = await tasks.work({ call: echo, flaky: echo, sync: echo });
   assert.equal(await tasks.result("retrying", WAIT), 2);
-  if (limitedBy === "reader") await tasks.create(LIMITED);
   assertMatches(await tasks.explain("limited"), { state: "limited" });
   const debounced = await tasks.create({ type: "index", debounce: DEBOUNCE });
   assertMatches(await api.stores(root).get("debounced"), { value: debounced.id });

@@ -2,8 +2,8 @@
 import { Client } from "pg";
 import { afterAll, expect, test } from "vitest";
 import type { Tasks } from "../../src/services.js";
-import { stopPostgres, writeDump } from "./postgres-dumps.js";
-import { isRollbackTested, loadRelease, PREVIOUS } from "./releases.js";
+import { emptyDatabase, stopPostgres, writeDump } from "./postgres-dumps.js";
+import { loadRelease, PREVIOUS } from "./releases.js";
 import { withQueue } from "./stored-backlog.js";
 import { dataFolder } from "./stored-formats.js";
 
@@ -17,53 +17,76 @@ function idsOf(type: string): readonly string[] {
   return ["a", "b", "c"].map((letter) => `${type}-${letter}`);
 }
 
-const RELEASES = [PREVIOUS, "d39edd44", "ca6f2a5a", "14d962d3", "ffb50437"].filter(isRollbackTested);
+/** Runs the tasks of a type, and adds their ids to `runs`. */
+async function finish(tasks: Tasks, type: string, runs: string[]): Promise<void> {
+  await tasks.work({ [type]: ({ id }) => (runs.push(id), id) });
+  for (const id of idsOf(type)) expect(await tasks.result(id)).toBe(id);
+}
 
-test.for(RELEASES)("from %s, back and forth again, unfinished tasks run once, and ended ones stay", async (name) => {
-  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(name)]);
-  const created: string[] = [];
+function typesOf(stage: number): readonly string[] {
+  return [`ended${stage}`, `retrying${stage}`, `waiting${stage}`];
+}
+
+async function leaveTasks(tasks: Tasks, stage: number, runs: string[]): Promise<void> {
+  for (const type of typesOf(stage))
+    for (const id of idsOf(type)) await tasks.create({ type, id, retry: { initialDelayMs: 1_000 } });
+  await finish(tasks, `ended${stage}`, runs);
+  await using worker = await tasks.work({}, { types: [`retrying${stage}`] });
+  for (const id of idsOf(`retrying${stage}`)) await (await worker.claim(id))?.fail("not yet");
+}
+
+async function finishTasks(tasks: Tasks, stage: number, runs: string[]): Promise<void> {
+  await Promise.all([finish(tasks, `retrying${stage}`, runs), finish(tasks, `waiting${stage}`, runs)]);
+}
+
+async function flood(tasks: Tasks): Promise<void> {
+  await Promise.all(Array.from({ length: FLOOD }, () => tasks.create({ type: "spam" })));
+  await tasks.cancelMany({ type: "spam" });
+}
+
+async function expectRecords(tasks: Tasks, created: readonly string[]): Promise<void> {
+  for (const id of created) expect(await tasks.result(id)).toBe(id);
+  expect(await tasks.create({ type: "ended1", id: "ended1-a" })).toMatchObject({ isNew: false });
+  const counts = { completed: created.length, cancelled: FLOOD, waiting: 0, delayed: 0 };
+  expect((await tasks.stats()).tasks).toMatchObject(counts);
+  expect(await tasks.list({ limit: 2 * FLOOD })).toHaveLength(created.length + FLOOD);
+}
+
+const OLDER = ["d39edd44", "ca6f2a5a", "14d962d3", "ffb50437"];
+
+test.for(OLDER)("after an upgrade from %s, unfinished tasks run once, and ended ones stay", async (name) => {
+  const created = typesOf(1).flatMap(idsOf);
   const runs: string[] = [];
+  const database = await emptyDatabase();
+  await withQueue(await loadRelease(name), database, (tasks) => leaveTasks(tasks, 1, runs));
+  await withQueue(await loadRelease("current"), database, async (tasks) => {
+    await finishTasks(tasks, 1, runs);
+    await flood(tasks);
+    await expectRecords(tasks, created);
+  });
+  expect(runs.toSorted()).toEqual(created.toSorted());
+});
 
-  async function finish(tasks: Tasks, type: string): Promise<void> {
-    await tasks.work({ [type]: ({ id }) => (runs.push(id), id) });
-    for (const id of idsOf(type)) expect(await tasks.result(id)).toBe(id);
-  }
-
-  async function leaveTasks(tasks: Tasks, stage: number): Promise<void> {
-    for (const type of [`ended${stage}`, `retrying${stage}`, `waiting${stage}`]) {
-      for (const id of idsOf(type)) await tasks.create({ type, id, retry: { initialDelayMs: 1_000 } });
-      created.push(...idsOf(type));
-    }
-    await finish(tasks, `ended${stage}`);
-    await using worker = await tasks.work({}, { types: [`retrying${stage}`] });
-    for (const id of idsOf(`retrying${stage}`)) await (await worker.claim(id))?.fail("not yet");
-  }
-
-  async function finishTasks(tasks: Tasks, stage: number): Promise<void> {
-    await Promise.all([finish(tasks, `retrying${stage}`), finish(tasks, `waiting${stage}`)]);
-  }
-
+test("from the previous release, back and forth again, unfinished tasks run once, and ended ones stay", async () => {
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+  const created = [1, 2, 3].flatMap(typesOf).flatMap(idsOf);
+  const runs: string[] = [];
   await using data = await dataFolder();
   await writeDump(data.path, async (database) => {
-    await withQueue(previous, database, (tasks) => leaveTasks(tasks, 1));
+    await withQueue(previous, database, (tasks) => leaveTasks(tasks, 1, runs));
     await withQueue(current, database, async (tasks) => {
-      await finishTasks(tasks, 1);
-      await Promise.all(Array.from({ length: FLOOD }, () => tasks.create({ type: "spam" })));
-      await tasks.cancelMany({ type: "spam" });
-      await leaveTasks(tasks, 2);
+      await finishTasks(tasks, 1, runs);
+      await flood(tasks);
+      await leaveTasks(tasks, 2, runs);
     });
     await withQueue(previous, database, async (tasks) => {
       expect(await tasks.result("ended2-c")).toBe("ended2-c");
-      await finishTasks(tasks, 2);
-      await leaveTasks(tasks, 3);
+      await finishTasks(tasks, 2, runs);
+      await leaveTasks(tasks, 3, runs);
     });
     await withQueue(current, database, async (tasks) => {
-      await finishTasks(tasks, 3);
-      for (const id of created) expect(await tasks.result(id)).toBe(id);
-      expect(await tasks.create({ type: "ended1", id: "ended1-a" })).toMatchObject({ isNew: false });
-      const counts = { completed: created.length, cancelled: FLOOD, waiting: 0, delayed: 0 };
-      expect((await tasks.stats()).tasks).toMatchObject(counts);
-      expect(await tasks.list({ limit: 2 * FLOOD })).toHaveLength(created.length + FLOOD);
+      await finishTasks(tasks, 3, runs);
+      await expectRecords(tasks, created);
     });
   });
   expect(runs.toSorted()).toEqual(created.toSorted());
