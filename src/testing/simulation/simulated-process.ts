@@ -4,6 +4,7 @@
  */
 import { exitOfEnd } from "../../tree/supervision/exit.js";
 import type { ChildExit, StartedChild, Starter } from "../../tree/supervision/starter.js";
+import { sparedNow, whileSparing } from "../../tree/supervision/supervisor-stop.js";
 import { isLiving, type SimulatedProcess } from "./process.js";
 import type { SimulatedHost } from "../world/simulated-host.js";
 
@@ -58,7 +59,10 @@ function run(tree: Forks, owner: SimulatedProcess, child: SimulatedProcess): Sta
   };
   return {
     exited,
-    stop: (timeoutMs) => tell(() => void node.shutdownTree({ timeoutMs, reason: "supervisor" })),
+    stop: (timeoutMs) => {
+      const spared = sparedNow();
+      tell(() => void whileSparing(spared, () => node.shutdownTree({ timeoutMs, reason: "supervisor" })));
+    },
     kill: () => tree.kill(child),
   };
 }

@@ -16,6 +16,7 @@ import { seededRandom } from "../world/prng.js";
 import { SimulatedClock } from "../world/simulated-clock.js";
 import type { SimulatedHost } from "../world/simulated-host.js";
 import { SimulatedNetwork } from "../world/simulated-network.js";
+import { whileSparing } from "../../tree/supervision/supervisor-stop.js";
 import { type HandlerRun, Journal } from "./journal.js";
 import { canHandOver, type PlannedNode, type TreePlan } from "./plan.js";
 import { isLiving, type SimulatedProcess, type Span } from "./process.js";
@@ -352,9 +353,8 @@ export class SimulatedTree implements Forks {
       const { clock } = child.host;
       const give = (): void => this.kill(child);
       clock.setTimeout(() => {
-        void child.node
-          .shutdownTree({ timeoutMs: ORPHAN_SHUTDOWN_MS, reason: "the parent's process is gone" })
-          .then(give);
+        const options = { timeoutMs: ORPHAN_SHUTDOWN_MS, reason: "the parent's process is gone" };
+        void whileSparing("unsupervised", () => child.node.shutdownTree(options)).then(give);
       }, this.random() * 20);
       clock.setTimeout(give, ORPHAN_LIMIT_MS);
     }
