@@ -1,12 +1,13 @@
 /** The known bugs of the simulators still fit the sources. */
 import { readFile } from "node:fs/promises";
 import { expect, it } from "vitest";
+import { FLEET_MUTATIONS } from "./fleet/mutations.js";
 import { applyEdit } from "./mutations/mutation.js";
 import { MUTATIONS } from "./mutations/run-mutations.js";
 import { APP_MUTATIONS } from "../chaos/app/mutations.js";
 import { AGREEMENT_MUTATIONS } from "../coordination/simulation/mutations/run-mutation.js";
 
-const ALL = [...MUTATIONS, ...AGREEMENT_MUTATIONS, ...APP_MUTATIONS];
+const ALL = [...MUTATIONS, ...FLEET_MUTATIONS, ...AGREEMENT_MUTATIONS, ...APP_MUTATIONS];
 
 it("mutations have names of their own and say what is wrong", () => {
   expect(new Set(ALL.map(({ name }) => name)).size).toBe(ALL.length);

@@ -1,5 +1,6 @@
-/** Runs the seeds that it is sent, one at a time, and tells how each went. */
+/** Runs a tree and a fleet for each seed that it is sent, and reports how they went. */
 import { simulate } from "fractal-tree/testing";
+import { simulateFleet } from "./fleet/fleet-run.js";
 
 export interface SeedOrder {
   readonly seed: number;
@@ -22,9 +23,12 @@ export interface SeedReport {
   readonly recoveryMs: number;
 }
 
-process.on("message", (order: SeedOrder) => {
-  void simulate(order).then(({ seed, broken, steps, nodes, calls, handovers, recoveryMs }) => {
-    const report: SeedReport = { seed, broken, steps, nodes, calls, handovers, recoveryMs };
-    return process.send?.(report);
-  });
-});
+async function run(order: SeedOrder): Promise<SeedReport> {
+  const { seed, broken, steps, nodes, calls, handovers, recoveryMs } = await simulate(order);
+  const tree = { seed, broken, steps, nodes, calls, handovers, recoveryMs };
+  if (broken.length > 0) return tree;
+  const fleet = await simulateFleet(seed);
+  return { ...tree, broken: fleet.broken, steps: steps + fleet.steps };
+}
+
+process.on("message", (order: SeedOrder) => void run(order).then((report) => process.send?.(report)));

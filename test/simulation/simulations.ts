@@ -13,6 +13,7 @@ import { WORKFLOWS } from "../workflows/simulation/simulation.js";
 import { WORKSTREAMS } from "../workstreams/simulation/simulation.js";
 import { CLIENTS } from "./clients/simulation.js";
 import { explain } from "./explain.js";
+import { FLEET } from "./fleet/simulation.js";
 import type { MutationResult, MutationRun } from "./mutations/hunt.js";
 import type { Mutation } from "./mutations/mutation.js";
 import { MUTATIONS, runMutation } from "./mutations/run-mutations.js";
@@ -32,23 +33,24 @@ export interface Simulation {
 }
 
 export const TREES: Simulation = {
-  what: "trees",
+  what: "a tree and a fleet for each seed",
   program: new URL("seed-worker.ts", import.meta.url),
   compiled: "test/simulation/seed-worker.js",
-  mutations: MUTATIONS,
-  runMutation,
+  mutations: [...MUTATIONS, ...FLEET.mutations],
+  runMutation: (mutation, options) =>
+    FLEET.mutations.includes(mutation) ? FLEET.runMutation(mutation, options) : runMutation(mutation, options),
   tell: async (seed, nodes) => {
     const result = await shrink({ seed, nodes });
-    const isGood = result.broken.length === 0;
-    const text = isGood
-      ? `seed ${seed} broke nothing: ${result.nodes} nodes, ${result.steps} steps`
-      : explain(result, nodes);
-    return { text, isGood };
+    if (result.broken.length > 0) return { text: explain(result, nodes), isGood: false };
+    const fleet = await FLEET.tell(seed, nodes);
+    if (!fleet.isGood) return fleet;
+    return { text: `seed ${seed} broke nothing: ${result.nodes} nodes, ${result.steps} steps`, isGood: true };
   },
 };
 
 /** By their flags. */
 export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
+  fleet: FLEET,
   pools: POOLS,
   routes: ROUTES,
   tasks: BOARDS,

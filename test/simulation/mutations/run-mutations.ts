@@ -1,6 +1,7 @@
 /** Known bugs of trees, and what has to notice them. */
 import { build } from "esbuild";
 import { simulate } from "fractal-tree/testing";
+import { simulateFleet } from "../fleet/fleet-run.js";
 import { COORDINATION_MUTATIONS } from "./coordination.js";
 import { hunt, type MutationResult, type MutationRun, type Simulator } from "./hunt.js";
 import type { Mutation } from "./mutation.js";
@@ -15,7 +16,7 @@ const trees: Simulator = {
     const entryPoints = ["machines/**/*.ts", "src/**/*.ts"];
     await build({ absWorkingDir: folder, entryPoints, outbase: ".", outdir: "dist", target: "node20" });
   },
-  isGood: async (seed, nodes) => (await simulate({ seed, nodes })).broken.length === 0,
+  isGood: async (seed, nodes) => (await simulate({ seed, nodes })).broken.length === 0 && (await simulateFleet(seed)).broken.length === 0,
 };
 
 export function runMutation(mutation: Mutation, options: MutationRun = {}): Promise<MutationResult> {
