@@ -266,9 +266,9 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 40,
     edits: [
       {
-        file: "src/tree/node/routing/synchronizer.ts",
-        find: "if (version < this.#version) this.#send(link);",
-        replace: "if (version > this.#version) this.#send(link);",
+        file: "src/tree/node/routing/child-documents.ts",
+        find: "if (version < this.version ||",
+        replace: "if (version > this.version ||",
       },
     ],
   },

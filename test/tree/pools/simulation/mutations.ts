@@ -24,8 +24,8 @@ const BUGS = [
     "pool-ends-members",
     "a parent that stops takes the members with it",
     "src/tree/node/pool-runtime.ts",
-    "withinMs, isTree }",
-    "withinMs, isTree: true }",
+    "      isTree,",
+    "      isTree: true,",
   ],
   [
     "pool-denies-begun-calls",
