@@ -1,4 +1,5 @@
 /** What can happen to one member of a fleet. */
+import { ChildRunningError } from "../../../src/index.js";
 import { lastToken } from "../../../src/tree/protocol/path.js";
 import { type Fleet, isRunning, type Member } from "./fleet.js";
 import { hasOwnMachine } from "./plan.js";
@@ -54,8 +55,9 @@ function restartSupervised(fleet: Fleet, member: Member, fault: "crash" | "stop"
   const supervisor = fleet.parentOf(member);
   // A child stays stopped if `restartChild` fails, as it does while a declared grandchild is away.
   const restart = (): void => {
-    if (supervisor === undefined || !isRunning(supervisor) || fleet.at(member.plan.path).length > 0) return;
-    supervisor.node.restartChild(id).catch(() => supervisor.host.clock.setTimeout(restart, 1_000));
+    supervisor?.node.restartChild(id).catch((error: unknown) => {
+      if (!(error instanceof ChildRunningError)) supervisor.host.clock.setTimeout(restart, 1_000);
+    });
   };
   if (fault === "crash" && member.plan.kind === "childProcess") member.host.kill();
   else void supervisor?.node.terminateChild(id).then(restart, restart);

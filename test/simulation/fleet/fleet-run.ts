@@ -8,13 +8,13 @@ import { Documents } from "./documents.js";
 import { Fleet, isRunning, type Member } from "./fleet.js";
 import { childrenOf, hasOwnMachine } from "./plan.js";
 import { Reports } from "./reports.js";
-import { absence, ancestorsGo, offline, type Scenario, storm, twoCopies } from "./scenarios.js";
+import { absence, ancestorsGo, bootRace, offline, type Scenario, storm, twoCopies } from "./scenarios.js";
 
 export interface FleetReport extends SeedReport {
   readonly journal: readonly string[];
 }
 
-const SCENARIOS = [offline, offline, twoCopies, twoCopies, twoCopies, ancestorsGo, ancestorsGo, storm, storm, absence];
+const SCENARIOS = [offline, offline, twoCopies, twoCopies, twoCopies, bootRace, ancestorsGo, storm, storm, absence];
 const SCENARIOS_PER_SEED = 3;
 
 const NETWORKS: readonly NetworkFaults[] = [

@@ -4,7 +4,7 @@ import { defectsOf, expectUntouched, STABLE_MS } from "./checks.js";
 import { inject, suffer } from "./faults.js";
 import { type Fleet, isRunning, type Machine, type Member } from "./fleet.js";
 import { isWithin } from "./plan.js";
-import { ZONE_LINKS } from "./zones.js";
+import { type Zone, ZONE_LINKS } from "./zones.js";
 
 /** `site` is an autonomous node at any level. A returned check runs once the fleet is whole again. */
 export type Scenario = (fleet: Fleet, site: Member) => Promise<(() => void) | null>;
@@ -90,6 +90,28 @@ function expectSurvivorAbove(fleet: Fleet, copies: readonly Member[]): () => voi
       if (node.epoch <= heardEpoch) fleet.history.breaks("two-epochs", `${name} stays at ${node.epoch}, and the loser had ${heardEpoch}`);
   };
 }
+
+/** Two copies boot, and one stalls. By the time that it reads the other's claims, a parent may have come and gone. */
+export const bootRace: Scenario = async (fleet, site) => {
+  const { dice, clock, zones } = fleet;
+  const { path } = site.plan;
+  const zone = dice.pick(["hub", "east"]);
+  const moveSite = (to: Zone): void => fleet.machinesWithin(path).forEach(({ name }) => zones.move(name, to));
+  moveSite(zone);
+  await suffer(fleet, site, ["crash"]);
+  await clock.advance(dice.durationMs(200));
+  fleet.install(site.plan, zone);
+  await clock.advance(dice.pick([0, dice.durationMs(400)]));
+  const resume = inject(fleet, dice.pick(fleet.at(path)), dice.pick(["pause", "pause", "hold", "fail", "disconnect"]));
+  moveSite("hub");
+  await clock.advance(dice.durationMs(5_000));
+  if (dice.chance(0.6)) moveSite("east");
+  await clock.advance(dice.durationMs(40_000));
+  fleet.history.note("the fault ends");
+  resume();
+  await clock.advance(dice.durationMs(5_000));
+  return null;
+};
 
 /** Ancestors of the site are stopped, restarted by their supervisors, fail or crash. */
 export const ancestorsGo: Scenario = async (fleet, site) => {
