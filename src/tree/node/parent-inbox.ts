@@ -99,7 +99,6 @@ export class ParentInbox implements UplinkPort {
 
   /** Without a parent the orphan policy decides what goes on. */
   closed(): void {
-    if (this.#port.core.isAutonomous) this.#port.children.voice.claimRoot(); // Z6
     this.#port.work.parentClosed();
     this.#port.lease.reconsider();
   }

@@ -16,7 +16,8 @@
  * Z4. The own epoch never falls, and no parent changes it. The grant never changes, and no child sees it.
  * Z5. The copy with the newer grant stays. The parent decides by the same order, and children end no copy (Y6), so two
  *     verdicts never end both. Z1 and Z3 decide only between copies without a grant.
- * Z6. A copy that has a session leaves the verdict to its parent, because a rival's probe may be out of date.
+ * Z6. A probe may be out of date: its sender may have ended, or got a grant since. So an outranked copy waits, probes, and
+ *     ends only if the same rival then still outranks it. With a parent it waits for `deadMs`, to let the parent decide.
  * Z7. The copy that stays raises its own epoch above the other's, so that children and fenced resources accept it.
  */
 import { compareEpochs, compareGrants, type Epoch, isEpochPossible } from "../../../../machines/node/epoch.js";
@@ -35,7 +36,7 @@ export interface RivalRootsPort {
   readonly phase: Phase;
   readonly children: Children;
   readonly rivalry: Rivalry;
-  readonly uplink: { readonly channel: object | null } | null;
+  readonly uplink: { readonly isOpen: boolean } | null;
   readonly ending: { fenced(epoch: Epoch): void };
 }
 
@@ -45,6 +46,17 @@ const CLAIM_INTERVAL_MS = 60_000;
 const STARTING_MS = 5_000;
 /** Between answers to one rival, milliseconds. */
 const ANSWER_INTERVAL_MS = 1_000;
+/** Longer than `ANSWER_INTERVAL_MS`, so that a rival answers each question. */
+const QUESTION_INTERVAL_MS = 1_500;
+const QUESTIONS_MAX = 3;
+
+/** A copy whose probe has outranked this autonomous node, and which has yet to confirm that. */
+interface Rival {
+  readonly boot: string;
+  /** The highest own epoch that was claimed meanwhile. */
+  epoch: Epoch;
+  questions: number;
+}
 
 export class RivalRoots {
   readonly #port: RivalRootsPort;
@@ -52,6 +64,7 @@ export class RivalRoots {
   readonly #startedAtMs: number;
   readonly #subscription: Subscription;
   #hasRaised = false;
+  #rival: Rival | null = null;
   #timer: Timer | null = null;
 
   constructor(port: RivalRootsPort) {
@@ -97,25 +110,52 @@ export class RivalRoots {
     const order = compareEpochs(parentEpoch, core.epoch);
     const isNewer = order > 0 || (order === 0 && parentBoot > core.boot); // Z1
     const grantOrder = core.isAutonomous ? compareGrants(grant, core.outerEpoch) : 0; // Z5
-    if (grantOrder > 0 && !this.#leavesVerdict) return this.#port.ending.fenced(parentEpoch);
-    if (grantOrder === 0 && isNewer && !this.#leavesVerdict) return this.#outranked(parentEpoch);
-    if (grantOrder < 0 && order >= 0) rivalry.outrank(parentEpoch); // Z7
+    if (grantOrder > 0) this.#giveWay(parentBoot, parentEpoch);
+    else if (grantOrder === 0 && isNewer && !this.#leavesVerdict) return this.#outranked(parentBoot, parentEpoch);
+    else if (core.isAutonomous && order >= 0) rivalry.outrank(parentEpoch); // Z7
     // The other learns of us, and its children do.
-    if (this.#answerLimit.allows(parentBoot)) children.voice.probe();
+    if (!core.isOver && this.#answerLimit.allows(parentBoot)) children.voice.probe();
   }
 
-  /** Whether the children or the parent decide which process stays. */
+  /** Whether the children decide which process stays. */
   get #leavesVerdict(): boolean {
-    const { core, children, uplink } = this.#port;
-    if (uplink !== null) return uplink.channel !== null; // Z6
-    return children.hasOpen && core.options.epochStore?.isElected !== true; // Z2
+    const { core, children } = this.#port;
+    return !core.isAutonomous && children.hasOpen && core.options.epochStore?.isElected !== true; // Z2
   }
 
-  #outranked(epoch: Epoch): void {
+  #outranked(boot: string, epoch: Epoch): void {
     const { core, rivalry } = this.#port;
     const isStarting = core.now() - this.#startedAtMs < STARTING_MS;
-    if (this.#hasRaised || !isStarting) return this.#port.ending.fenced(epoch);
+    if (this.#hasRaised || !isStarting) return this.#giveWay(boot, epoch);
     this.#hasRaised = true; // Z3
     rivalry.outrank(epoch);
+  }
+
+  #giveWay(boot: string, epoch: Epoch): void {
+    const { core, uplink, ending } = this.#port;
+    const known = this.#rival;
+    if (!core.isAutonomous || (known?.boot === boot && known.questions > 0)) return ending.fenced(epoch);
+    if (known !== null) {
+      if (compareEpochs(epoch, known.epoch) > 0) known.epoch = epoch;
+      return;
+    }
+    const rival = { boot, epoch, questions: 0 };
+    this.#rival = rival;
+    const delayMs = uplink?.isOpen === true ? core.options.failureDetector.deadMs : QUESTION_INTERVAL_MS;
+    core.wait(() => this.#question(rival), delayMs); // Z6
+  }
+
+  /** Asks the rival to claim the path again. If it never does, this copy stays. */
+  #question(rival: Rival): void {
+    const { core, children, rivalry, phase } = this.#port;
+    if (core.isOver || phase !== "running") return;
+    if (rival.questions === QUESTIONS_MAX) {
+      this.#rival = null;
+      if (compareEpochs(rival.epoch, core.epoch) >= 0) rivalry.outrank(rival.epoch); // Z7
+      return;
+    }
+    rival.questions++;
+    children.voice.claimRoot();
+    core.wait(() => this.#question(rival), QUESTION_INTERVAL_MS);
   }
 }

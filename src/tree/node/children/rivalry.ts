@@ -45,6 +45,8 @@ export class Rivalry {
   #newest: Epoch = [];
   #isWaiting = false;
   #isAsking = false;
+  /** The highest number that was needed, also while the store was being asked for a lower one. */
+  #needed = 0;
 
   constructor(port: RivalryPort) {
     this.#port = port;
@@ -90,18 +92,21 @@ export class Rivalry {
   outrank(epoch: Epoch): boolean {
     const { epochStore, random } = this.#port.core.options;
     const above = (epoch[0] ?? 0) + 1;
+    this.#needed = Math.max(this.#needed, above);
     if (epochStore === null) this.#raise(above + Math.floor(random() * RAISE_SPREAD)); // Y3
-    else if (!this.#isAsking) void this.#ask(epochStore, above);
+    else if (!this.#isAsking) void this.#ask(epochStore);
     return epochStore === null;
   }
 
   /** Never rejects: the child that names the newer parent does so again. */
-  async #ask(store: EpochStore, above: number): Promise<void> {
+  async #ask(store: EpochStore): Promise<void> {
     const { core } = this.#port;
     this.#isAsking = true;
     try {
-      const given = await storedEpoch(store, core.path, above);
-      if (!core.isOver) this.#raise(given);
+      do {
+        const given = await storedEpoch(store, core.path, this.#needed);
+        if (!core.isOver) this.#raise(given);
+      } while (!core.isOver && this.#needed > (core.epoch[0] ?? 0));
     } catch (error) {
       const fields = { event: "epoch.notRaised", path: core.path, err: toError(error) };
       core.log.error(
@@ -110,6 +115,7 @@ export class Rivalry {
       );
     }
     this.#isAsking = false;
+    this.#needed = 0;
   }
 
   #raise(to: number): void {
