@@ -1,5 +1,6 @@
 /** The rules for autonomous nodes that hold at every moment, whatever the scenario. */
 import type { Fleet, Member } from "./fleet.js";
+import { childrenOf } from "./plan.js";
 
 export function watchAutonomy(fleet: Fleet): void {
   const grants = new Map<string, string>();
@@ -10,6 +11,7 @@ export function watchAutonomy(fleet: Fleet): void {
       grants.set(boot, first);
       if (epoch !== first) fleet.history.breaks("two-epochs", `the grant of ${id} went from ${first} to ${epoch}`);
     });
+    if (member.plan.kind === "remote") watchDevice(fleet, member);
     if (member.plan.kind !== "autonomous") return;
     watchEpoch(fleet, member);
     watchEnd(fleet, member);
@@ -25,6 +27,14 @@ function watchEpoch({ history }: Fleet, { node, name }: Member): void {
   };
   node.on("state.changed", check);
   node.on("child.changed", check);
+}
+
+/** No remote device has a second copy or a supervised parent, so only the scenario may end one. */
+function watchDevice({ history, plans }: Fleet, member: Member): void {
+  if (childrenOf(plans, member.plan.path).length > 0) return;
+  member.node.on("node.ended", ({ reason }) => {
+    if (!member.isDismissed) history.breaks("restarts-nothing", `${member.name} has ended (${reason})`);
+  });
 }
 
 function watchEnd(fleet: Fleet, member: Member): void {

@@ -80,7 +80,8 @@ async function split(fleet: Fleet, site: Member): Promise<void> {
 function expectSurvivorAbove(fleet: Fleet, copies: readonly Member[]): () => void {
   let heardEpoch = "";
   for (const loser of copies) {
-    loser.node.on("node.fenced", () => {
+    loser.node.on("state.changed", () => {
+ if (isRunning(loser)) return;
       const isConnected = copies.every(({ machine }) => fleet.zones.areConnected(machine.name, loser.machine.name));
       if (isConnected && fleet.network.faults.drop === 0) heardEpoch = loser.node.epoch;
     });

@@ -50,3 +50,40 @@ it("raises the survivor's epoch when the stores of both copies gave the same", a
   await fleet.heal();
   expect(living(...copies).map(({ epoch }) => Number(epoch))).toEqual([8]);
 });
+
+it("outranks an epoch of which it hears while its store is busy", async () => {
+  const next = (_: string, atLeast: number): Promise<number> =>
+    new Promise((resolve) => void fleet.world.clock.setTimeout(() => resolve(atLeast), 20_000));
+  const survivor = site({ epochStore: { next } });
+  await fleet.run(30_000);
+  for (const epoch of [10, 20]) {
+    const visitor = site({ epochStore: { next: () => epoch } });
+    await fleet.run(100);
+    fleet.host(visitor).kill();
+    await fleet.run(8_000);
+  }
+  await fleet.run(40_000);
+  expect(Number(survivor.epoch)).toBe(21);
+});
+
+it("hands over a device that the parent does not know of yet", async () => {
+  fleet.node("hq");
+  const older = site();
+  await fleet.run();
+  const device = fleet.node("hq.site.till");
+  await fleet.run(20);
+  const newer = site();
+  await fleet.run();
+  expect([await older.ended, device.state, newer.child("till")?.link]).toEqual(["shutdown", "SYNCHRONIZED", "alive"]);
+});
+
+it("outranks the copy from which the parent hands the path over", async () => {
+  const hq = fleet.node("hq");
+  const older = site();
+  await fleet.run();
+  const newer = site({ epochStore: { next: (_, atLeast) => atLeast } });
+  fleet.cut([newer], [hq, older]);
+  await fleet.run();
+  await fleet.heal();
+  expect([await older.ended, newer.epoch > older.epoch]).toEqual(["shutdown", true]);
+});
