@@ -68,7 +68,10 @@ export class Documents {
     const arrivals = this.#arrivals.get(child);
     let ranWith: unknown = null;
     const command = parent.node.command(id, "syncVersion", null, { minSyncVersion: version, timeoutMs: 800 });
-    void command.then((result) => (ranWith = result), () => {});
+    void command.then(
+      (result) => (ranWith = result),
+      () => {},
+    );
     return () => {
       const hasFailed = typeof entries.get(address) === "string";
       const isCounted = parent.node.child(id)?.status?.syncVersion === version;

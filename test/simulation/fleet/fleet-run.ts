@@ -36,7 +36,16 @@ export async function simulateFleet(seed: number): Promise<FleetReport> {
   process.off("warning", uncaught);
   process.off("unhandledRejection", uncaught);
   const { broken, journal, longestWaitMs: recoveryMs } = history;
-  return { seed, broken, journal, recoveryMs, steps: clock.steps, nodes: plans.length, calls: run.changes, handovers: 0 };
+  return {
+    seed,
+    broken,
+    journal,
+    recoveryMs,
+    steps: clock.steps,
+    nodes: plans.length,
+    calls: run.changes,
+    handovers: 0,
+  };
 }
 
 class FleetRun {

@@ -135,7 +135,9 @@ export class Fleet {
   #record({ name, node, plan, machine }: Member): void {
     const note = (event: string): void => this.history.note(`${name} ${event}`.replaceAll(/\b0+(?=\d)/g, ""));
     note(`starts on ${machine.name} (${plan.kind}, ${plan.epochs})`);
-    node.on("state.changed", ({ state, reasons, failure }) => note(`[${node.epoch}] is ${state} ${failure ?? reasons.join()}`));
+    node.on("state.changed", ({ state, reasons, failure }) =>
+      note(`[${node.epoch}] is ${state} ${failure ?? reasons.join()}`),
+    );
     node.on("child.changed", ({ id, state, epoch }) => note(`sees ${id} [${epoch}] ${state}`));
     node.on("node.fenced", ({ error }) => note(`[${node.epoch}] is fenced: ${error.message}`));
     node.on("node.ended", ({ reason }) => note(`has ended: ${reason}`));

@@ -24,6 +24,14 @@ export const FLEET_MUTATIONS: readonly Mutation[] = [
     find: "rivalry.outrank(parentEpoch); // Z7",
     replace: "void rivalry;",
   }),
+  {
+    ...known("outdated-claim-believed", "a copy gives way to a claim that its rival has not confirmed", {
+      file: "src/tree/node/children/rival-roots.ts",
+      find: "known?.boot === boot && known.questions > 0",
+      replace: "uplink?.isOpen !== true || (known?.questions ?? 0) > 0",
+    }),
+    withinSeeds: 600,
+  },
   known("stop-ends-sites", "a supervisor's stop ends autonomous descendants", {
     file: "src/tree/node/create-node.ts",
     find: "spared: sparedNow()",

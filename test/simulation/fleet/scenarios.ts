@@ -81,14 +81,15 @@ function expectSurvivorAbove(fleet: Fleet, copies: readonly Member[]): () => voi
   let heardEpoch = "";
   for (const loser of copies) {
     loser.node.on("state.changed", () => {
- if (isRunning(loser)) return;
+      if (isRunning(loser)) return;
       const isConnected = copies.every(({ machine }) => fleet.zones.areConnected(machine.name, loser.machine.name));
       if (isConnected && fleet.network.faults.drop === 0) heardEpoch = loser.node.epoch;
     });
   }
   return () => {
     for (const { node, name } of copies.filter(isRunning))
-      if (node.epoch <= heardEpoch) fleet.history.breaks("two-epochs", `${name} stays at ${node.epoch}, and the loser had ${heardEpoch}`);
+      if (node.epoch <= heardEpoch)
+        fleet.history.breaks("two-epochs", `${name} stays at ${node.epoch}, and the loser had ${heardEpoch}`);
   };
 }
 
@@ -137,7 +138,10 @@ export const absence: Scenario = async (fleet, site) => {
   if (parent !== undefined && isRunning(parent)) {
     const child = parent.node.child(id);
     if (!String(child?.reported).startsWith(`${site.name} `) || parent.node.state === "SYNCHRONIZED")
-      history.breaks("remembered", `${parent.name} is ${parent.node.state}, and has ${JSON.stringify(child)} for ${id}`);
+      history.breaks(
+        "remembered",
+        `${parent.name} is ${parent.node.state}, and has ${JSON.stringify(child)} for ${id}`,
+      );
     else if (dice.chance(0.3)) retire(fleet, parent, id);
   }
   boot();

@@ -16,7 +16,8 @@ const trees: Simulator = {
     const entryPoints = ["machines/**/*.ts", "src/**/*.ts"];
     await build({ absWorkingDir: folder, entryPoints, outbase: ".", outdir: "dist", target: "node20" });
   },
-  isGood: async (seed, nodes) => (await simulate({ seed, nodes })).broken.length === 0 && (await simulateFleet(seed)).broken.length === 0,
+  isGood: async (seed, nodes) =>
+    (await simulate({ seed, nodes })).broken.length === 0 && (await simulateFleet(seed)).broken.length === 0,
 };
 
 export function runMutation(mutation: Mutation, options: MutationRun = {}): Promise<MutationResult> {
