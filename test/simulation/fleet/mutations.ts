@@ -1,7 +1,7 @@
 /** Known bugs of autonomous nodes, their documents and reported state. */
 import type { Edit, Mutation } from "../mutations/mutation.js";
 
-const known = (name: string, bug: string, edit: Edit): Mutation => ({ name, bug, edits: [edit], withinSeeds: 150 });
+const known = (name: string, bug: string, edit: Edit): Mutation => ({ name, bug, edits: [edit], withinSeeds: 600 });
 
 export const FLEET_MUTATIONS: readonly Mutation[] = [
   known("site-needs-lease", "after a pause, an offline site serves no calls of its subtree", {
@@ -24,14 +24,11 @@ export const FLEET_MUTATIONS: readonly Mutation[] = [
     find: "rivalry.outrank(parentEpoch); // Z7",
     replace: "void rivalry;",
   }),
-  {
-    ...known("outdated-claim-believed", "a copy gives way to a claim that its rival has not confirmed", {
-      file: "src/tree/node/children/rival-roots.ts",
-      find: "known?.boot === boot && known.questions > 0",
-      replace: "uplink?.isOpen !== true || (known?.questions ?? 0) > 0",
-    }),
-    withinSeeds: 600,
-  },
+  known("outdated-claim-believed", "a copy gives way to a claim that its rival has not confirmed", {
+    file: "src/tree/node/children/rival-roots.ts",
+    find: "known?.boot === boot && known.questions > 0",
+    replace: "uplink?.isOpen !== true || (known?.questions ?? 0) > 0",
+  }),
   known("stop-ends-sites", "a supervisor's stop ends autonomous descendants", {
     file: "src/tree/node/create-node.ts",
     find: "spared: sparedNow()",

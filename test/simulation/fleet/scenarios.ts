@@ -80,10 +80,14 @@ async function split(fleet: Fleet, site: Member): Promise<void> {
 function expectSurvivorAbove(fleet: Fleet, copies: readonly Member[]): () => void {
   let heardEpoch = "";
   for (const loser of copies) {
-    loser.node.on("state.changed", () => {
-      if (isRunning(loser)) return;
+    const noteLoss = (): void => {
       const isConnected = copies.every(({ machine }) => fleet.zones.areConnected(machine.name, loser.machine.name));
       if (isConnected && fleet.network.faults.drop === 0) heardEpoch = loser.node.epoch;
+    };
+    loser.node.on("node.fenced", noteLoss);
+    loser.node.on("node.ended", ({ reason }) => {
+      const isHandover = reason === "shutdown";
+      if (isHandover) noteLoss();
     });
   }
   return () => {
