@@ -105,7 +105,7 @@ function saysSomething(value: unknown): boolean {
 }
 
 /** Fields of type bin that hold raw bytes, and no MessagePack payload. */
-const RAW_FIELDS: ReadonlySet<string> = new Set(["signature", "ticketKey"]);
+const RAW_FIELDS: ReadonlySet<string> = new Set(["signature", "ticketKey", "chunk", "head"]);
 
 function tell(name: string, type: FieldType, value: unknown): string {
   if (type !== "bin") return value === null ? "nil" : JSON.stringify(value);

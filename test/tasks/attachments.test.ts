@@ -4,6 +4,7 @@ import { omittedFrom } from "../../machines/tasks/omitted-values.js";
 import { Reads } from "../../src/coordination/client/reads.js";
 import { createNode, type Node } from "../../src/index.js";
 import { type RunningTask, tasks } from "../../src/services.js";
+import { bodyBytes, isLeadingPart, isPart } from "../../src/tree/protocol/parts.js";
 import { encodePayload } from "../../src/tree/protocol/payload.js";
 import { ENGINES } from "../coordination/engines.js";
 import { hostedTree } from "../coordination/kit.js";
@@ -16,6 +17,17 @@ const echo = ({ input }: RunningTask): unknown => input;
 const inputsOf = (count: number): string[] => Array.from({ length: count }, (_, n) => `${n}${LARGE}`);
 
 afterEach(() => void vi.restoreAllMocks());
+
+/** The sizes of the large messages on subjects with this ending, whether or not they were split. */
+function largeBodies(world: World, ending = ""): number[] {
+  return world.wire
+    .filter(({ subject }) => subject.endsWith(ending))
+    .flatMap(({ frame }) => frame?.messages ?? [])
+    .filter((message) => message.kind !== "unknown")
+    .filter((message) => !isLeadingPart(message))
+    .map((message) => bodyBytes(message) + (isPart(message) ? message.offset : 0))
+    .filter((bytes) => bytes > LARGE.length);
+}
 
 /** The tasks wait before the worker starts, so their assignments come in answers. */
 async function drain(world: World, creator: Node, worker: Node, count: number, slots: number): Promise<void> {
@@ -53,15 +65,15 @@ test("a creator that runs its own task does not get the input back", async () =>
   await world.settle(tasks(a).work({ echo: () => 1 }));
   const { result } = await world.settle(tasks(a).create({ type: "echo", input: LARGE }));
   await world.settle(result);
-  expect(world.wire.filter(({ payload }) => payload.length > LARGE.length)).toHaveLength(1);
+  expect(largeBodies(world)).toHaveLength(1);
 });
 
 test("an answer has the inputs that fit into the flow window, and the worker reads the rest", async () => {
   const { world, a, b } = await hostedTree();
   await drain(world, a, b, 100, 100);
-  const first = world.wire.find(({ subject, payload }) => subject.endsWith("down.shop.b") && payload.length > 10_000);
-  expect(first?.payload.length).toBeGreaterThan(60_000);
-  expect(first?.payload.length).toBeLessThan(80_000);
+  const [first] = largeBodies(world, "down.shop.b");
+  expect(first).toBeGreaterThan(60_000);
+  expect(first).toBeLessThan(80_000);
 });
 
 test("tasks pass a hop whose messages are too small for the attachments", async () => {

@@ -288,8 +288,7 @@ export class RunningNode implements Node {
     const bytes = this.#runtime.core.fitting(encodePayload(data, "data"));
     const channel = this.#runtime.uplink?.channel;
     if (!channel) return;
-    if (channel.sentSeq - channel.acknowledgedSeq >= this.#runtime.core.options.linkQueueMax)
-      throw overloaded(this.path);
+    if (channel.unacknowledgedCount >= this.#runtime.core.options.linkQueueMax) throw overloaded(this.path);
     channel.send({ kind: "status.data", seq: 0, data: bytes });
   }
 

@@ -10,11 +10,18 @@ import type { Payload } from "./payload.js";
 
 /** Versions that this implementation speaks. */
 export const PROTOCOL_VERSION_MIN = 1;
-export const PROTOCOL_VERSION_MAX = 3;
+export const PROTOCOL_VERSION_MAX = 4;
 /** From this version on a peer says who made a call, and takes calls for nodes elsewhere. */
 export const VERSION_WITH_ORIGINS = 2;
 /** From this version on a peer checks the ticket requests that it relays, and takes direct calls. */
 export const VERSION_WITH_ROUTES = 3;
+/** From this version on a peer joins the parts of large messages, and answers pings. */
+export const VERSION_WITH_PARTS = 4;
+
+/** The version of a direct session with a peer that has sent this `versionMax`. */
+export function directVersionWith(versionMax = 0): number {
+  return Math.min(PROTOCOL_VERSION_MAX, Math.max(VERSION_WITH_ROUTES, versionMax));
+}
 
 /** Message types: down 1 to 5, up 6 to 10. */
 export const Type = {
@@ -179,6 +186,27 @@ const recording = {
   recorded: omittable(bool),
 };
 
+const part = {
+  /** Where `chunk` begins in the message's body. */
+  offset: uint,
+  chunk: bin,
+  /** In the last part: a frame with the message, whose body is empty. */
+  head: optional(bin),
+  /** With `head`: the time since it was encoded, which a call has lost. */
+  ageMs: optional(uint),
+};
+
+const ping = {
+  number: uint,
+  /** This is the answer to the ping with that number. */
+  isEcho: bool,
+};
+
+const directVersion = {
+  /** The newest version that the sender speaks. 0.6.0 leaves it out, and speaks version 3. */
+  versionMax: omittable(uint),
+};
+
 /** The kinds that travel down. */
 export const DOWN_MESSAGES = {
   /** A starting parent calls the children that are there; also sent to one child whose session it does not know. */
@@ -231,6 +259,7 @@ export const DOWN_MESSAGES = {
     attempt: uint,
     ...ticket,
     ...inspection,
+    ...directVersion,
   }),
 
   "command.run": sequenced(Type.COMMAND, 0, {
@@ -265,6 +294,9 @@ export const DOWN_MESSAGES = {
     unchangedSince: omittable(uint),
   }),
 
+  /** A part of any large message; see `parts.ts`. */
+  "sync.part": sequenced(Type.SYNC, 2, part),
+
   "heartbeat.beat": unsequenced(Type.HEARTBEAT, 0, {
     /** Promise of the next sign of life, milliseconds. */
     nextInMs: uint,
@@ -281,6 +313,9 @@ export const DOWN_MESSAGES = {
     /** Sessions, each before the number that a frame of it would acknowledge. */
     acks,
   }),
+
+  /** Its echo shows that everything sent before it has arrived or is lost. */
+  "heartbeat.ping": unsequenced(Type.HEARTBEAT, 4, ping),
 
   /** Stop this subtree. */
   "shutdown.stop": unsequenced(Type.SHUTDOWN, 0, {
@@ -305,6 +340,8 @@ export const UP_MESSAGES = {
   "ack.frame": unsequenced(Type.ACK, 0, {}),
 
   "ack.shutdown": unsequenced(Type.ACK, 1, {}),
+
+  "ack.ping": unsequenced(Type.ACK, 2, ping),
 
   /** How the sender and its subtree are, and its promise of the next sign of life. */
   "status.report": unsequenced(Type.STATUS, 0, {
@@ -367,6 +404,8 @@ export const UP_MESSAGES = {
   /** Incidents of the child's subtree: a payload with a list of `Incident`. */
   "status.incidents": sequenced(Type.STATUS, 8, { data: bin }),
 
+  "status.part": sequenced(Type.STATUS, 9, part),
+
   "error.command": sequenced(Type.ERROR, 0, {
     commandId: id,
     ...failure,
@@ -423,6 +462,7 @@ export const UP_MESSAGES = {
     /** Calls that may be unanswered at one time. */
     window: uint,
     ...inspection,
+    ...directVersion,
   }),
 
   "complete.command": sequenced(Type.COMPLETE, 0, { commandId: id, output: payload, ...routeOffer, ...lateHandler }),
@@ -463,6 +503,8 @@ export type InitConnect = MessageOf<"init.connect">;
 export type CommandRun = MessageOf<"command.run">;
 export type CommandReply = MessageOf<"command.reply">;
 export type SyncFull = MessageOf<"sync.full">;
+export type Part = MessageOf<"sync.part" | "status.part">;
+export type Ping = MessageOf<"heartbeat.ping" | "ack.ping">;
 export type HeartbeatAcks = MessageOf<"heartbeat.acks">;
 export type StatusData = MessageOf<"status.data">;
 export type StatusReport = MessageOf<"status.report">;

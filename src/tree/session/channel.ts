@@ -2,7 +2,8 @@
  * One session's reliable exchange with one peer, the same on both ends of a link.
  *
  * H1. Sequenced messages are delivered in order and once; unsequenced ones as they come, possibly never or twice.
- * H2. What one turn of the event loop sends leaves in one frame, unless it is too large for the transport, or very much.
+ * H2. What one turn of the event loop sends leaves in one frame, unless it is too large for the transport or for
+ *     the `SendWindow`, or very much. A message that is too large for the window travels in parts.
  * H3. What was lost is repeated; see `RetransmittingSender`.
  * H4. What waits for an acknowledgement is bounded: beyond it the session ends.
  * H5. Between peers of one thread nothing is lost: what was written is taken for acknowledged once the turn is over, and is
@@ -17,11 +18,27 @@ import { turnMs } from "../../base/time/turns.js";
 import { surface } from "../../base/mishaps.js";
 import { abridged } from "../protocol/abridged.js";
 import { UNSEQUENCED } from "../protocol/layouts.js";
-import type { Frame, Message, UnknownMessage } from "../protocol/messages.js";
+import {
+  type Frame,
+  type Message,
+  type Part,
+  type Ping,
+  type UnknownMessage,
+  VERSION_WITH_PARTS,
+} from "../protocol/messages.js";
+import {
+  bodyBytes,
+  isLeadingPart,
+  isPart,
+  MESSAGE_PARTS_MAX,
+  PART_CHUNK_BYTES,
+  PartJoiner,
+  split,
+} from "../protocol/parts.js";
 import { Alarm, type AlarmPort } from "../../base/time/alarm.js";
 import { EarlyMessages } from "./early-messages.js";
 import { FrameLetter } from "./frame-letter.js";
-import { asWritten, delayed, isCall, Lateness } from "./lateness.js";
+import { asWritten, delayed, isTimed, Lateness } from "./lateness.js";
 import {
   LocalSender,
   isQuestion,
@@ -51,7 +68,11 @@ export interface ChannelPort {
   awaitAck?(channel: Channel, atMs: number): void;
   /** Whether other calls over this link are under way, so that a message has company if it waits. */
   isBusy(): boolean;
-  /** A message is sent again, because the peer has not acknowledged it. */
+  /** Bytes of broadcast bodies that the peer has not acknowledged. */
+  readonly broadcastBytes?: number;
+  /** The peer has answered the ping with this number. */
+  onEcho?(ping: number): void;
+  /** The peer has not acknowledged a message in time. */
   onRetransmit?(): void;
   /** The peer acknowledged or granted credit. */
   onHeader?(frame: Frame): void;
@@ -79,6 +100,9 @@ const FRAME_TTL_MS = 10_000;
 
 /** An acknowledgement takes less, but where something is wrong. */
 const UNANSWERED_MIN_MS = 250;
+
+/** These end a session's work, so they must not overtake messages that wait for the window. */
+const CLOSING_KINDS: ReadonlySet<Message["kind"]> = new Set(["shutdown.stop", "shutdown.leaving", "error.node"]);
 
 /** What all channels share that have nothing to send; never written to. */
 const NOTHING_OUTGOING: Message[] = [];
@@ -123,6 +147,9 @@ export class Channel implements AlarmPort, SequenceSenderPort {
   /** Made for the first message that is to be acknowledged. */
   #alarm: Alarm | null = null;
   #isOverrun = false;
+  #pings = 0;
+  /** Made for the first part. */
+  #joiners: { readonly unicast: PartJoiner; readonly broadcast: PartJoiner } | null = null;
 
   constructor(port: ChannelPort, { version, session, broadcastStart }: SessionOptions) {
     this.#port = port;
@@ -150,15 +177,65 @@ export class Channel implements AlarmPort, SequenceSenderPort {
     return this.#sender?.unacknowledged ?? [];
   }
 
-  /** Sends by the end of this turn. `sequenced` overrides what the kind does by default. */
+  /** The number of unacknowledged messages, where one that was split counts once. */
+  get unacknowledgedCount(): number {
+    return this.#underWay - (this.#sender?.extraParts ?? 0);
+  }
+
+  get bytesInFlight(): number {
+    return this.#sender?.window?.bytesInFlight ?? 0;
+  }
+
+  get broadcastBytes(): number {
+    return this.#port.broadcastBytes ?? 0;
+  }
+
+  get takesParts(): boolean {
+    return this.version >= VERSION_WITH_PARTS;
+  }
+
+  /** Sends by the end of this turn, if the window allows. `sequenced` overrides what the kind does by default. */
   send(message: Message, sequenced = !UNSEQUENCED.has(message.kind)): void {
     if (this.#closed) return;
-    if (sequenced) {
-      const sender = (this.#sender ??= this.#newSender());
-      if (!sender.hasRoom) return this.#overrun(); // H4
-      sender.take(message);
-    }
+    if (sequenced) return this.#sendSequenced(message);
+    if (CLOSING_KINDS.has(message.kind)) this.#sender?.releaseAll?.();
     this.#enqueue(message);
+  }
+
+  #sendSequenced(message: Message): void {
+    const sender = (this.#sender ??= this.#newSender());
+    if (!sender.hasRoom) return this.#overrun(); // H4
+    if (!this.#needsParts(message)) return sender.take(message);
+    for (const part of split(message, MESSAGE_PARTS_MAX - (sender.extraParts ?? 0), this.clock)) sender.take(part);
+  }
+
+  #needsParts(message: Message): boolean {
+    const bytes = bodyBytes(message);
+    if (bytes <= PART_CHUNK_BYTES || bytes <= this.#frameBytes) return false;
+    return this.takesParts && estimateBytes(message) <= this.#port.maxPayloadBytes;
+  }
+
+  /** The bytes of bodies that one frame may have. */
+  get #frameBytes(): number {
+    return this.#port.isLocal ? Infinity : (this.#sender?.window?.frameBytes ?? PART_CHUNK_BYTES);
+  }
+
+  /** Asks for an echo, and returns the ping's number; null if the peer answers no pings. */
+  ping(): number | null {
+    if (!this.takesParts) return null;
+    this.#pings++;
+    this.#sendPing(this.#pings, false);
+    return this.#pings;
+  }
+
+  #sendPing(number: number, isEcho: boolean): void {
+    this.forward({ kind: this.#port.ackKind === "ack.frame" ? "ack.ping" : "heartbeat.ping", seq: 0, number, isEcho });
+  }
+
+  #pinged({ number, isEcho }: Ping): void {
+    if (!isEcho) return this.#sendPing(number, true);
+    this.#sender?.echoed?.(number);
+    this.#port.onEcho?.(number);
   }
 
   /** Sends an unsequenced message now: nothing that comes with it in this turn is expected. */
@@ -168,7 +245,7 @@ export class Channel implements AlarmPort, SequenceSenderPort {
     else this.#write([message]);
   }
 
-  /** Sends a message that carries its own place in another sequence: the refill of a broadcast. */
+  /** Sends a message as it is: one that already has its number, such as the refill of a broadcast. */
   forward(message: Message): void {
     if (!this.#closed) this.#enqueue(message);
   }
@@ -198,7 +275,8 @@ export class Channel implements AlarmPort, SequenceSenderPort {
     this.#holdAnswers();
     try {
       this.#sender?.heard?.();
-      const lateMs = this.#latenessOf(frame);
+      // The first parts of a call must not make the lateness of its last part seem usual.
+      const lateMs = frame.messages.some(isLeadingPart) ? 0 : this.#latenessOf(frame);
       for (const message of frame.messages) {
         if (message.seq === 0 || this.#isConfirmed) this.#handle(delayed(message, lateMs)); // H6
       }
@@ -262,6 +340,12 @@ export class Channel implements AlarmPort, SequenceSenderPort {
     while (this.#outgoing.length > 0) this.#write(this.#takeBatch());
   }
 
+  /** Like `flush`, and ignores the window: the session is about to end. */
+  flushAll(): void {
+    this.#sender?.releaseAll?.();
+    this.flush();
+  }
+
   close(): void {
     this.#closed = true; // H7
     this.#sender?.close();
@@ -322,7 +406,7 @@ export class Channel implements AlarmPort, SequenceSenderPort {
       this.#sender?.written(lastSeq, nowMs);
       this.#askedAtMs ??= nowMs;
     }
-    const isWorthKeeping = lastSeq !== 0 && !isLocal && !messages.some(isCall);
+    const isWorthKeeping = lastSeq !== 0 && !isLocal && !messages.some(isTimed);
     if (!this.#port.publish(frame, isWorthKeeping ? FRAME_TTL_MS : 0)) this.#abridge(messages);
   }
 
@@ -353,9 +437,15 @@ export class Channel implements AlarmPort, SequenceSenderPort {
     if (this.#outgoing.length === 1) return this.#takeAll();
     let bytes = FRAME_OVERHEAD_BYTES;
     let count = 0;
+    let bodies = 0;
+    const bodiesMax = this.#frameBytes;
+    const { maxPayloadBytes } = this.#port;
     while (count < this.#outgoing.length && count < FRAME_MESSAGES_MAX) {
-      bytes += estimateBytes(this.#outgoing[count] as Message);
-      if (count > 0 && bytes > this.#port.maxPayloadBytes) break;
+      const message = this.#outgoing[count] as Message;
+      const body = bodyBytes(message);
+      bytes += estimateBytes(message);
+      bodies += body;
+      if (count > 0 && (bytes > maxPayloadBytes || (body > 0 && bodies > bodiesMax))) break;
       count++;
     }
     return count < this.#outgoing.length ? this.#outgoing.splice(0, count) : this.#takeAll();
@@ -394,10 +484,20 @@ export class Channel implements AlarmPort, SequenceSenderPort {
   /** What goes wrong with one message must not cost those that came with it. */
   #deliver(message: Message | UnknownMessage): void {
     try {
-      this.#port.deliver(message);
+      const { kind } = message;
+      if (kind === "heartbeat.ping" || kind === "ack.ping") this.#pinged(message);
+      else if (isPart(message)) this.#join(message);
+      else this.#port.deliver(message);
     } catch (error) {
       surface(error);
     }
+  }
+
+  #join(part: Part): void {
+    this.#joiners ??= { unicast: new PartJoiner(), broadcast: new PartJoiner() };
+    const whole = (part.seq < 0 ? this.#joiners.broadcast : this.#joiners.unicast).add(part);
+    if (whole !== null) this.#port.deliver(delayed(whole, part.ageMs)); // H6
+    else if (!isLeadingPart(part)) this.#port.drop("incomplete message");
   }
 
   #keep(message: Message | UnknownMessage, ahead: number): void {
@@ -410,9 +510,8 @@ export class Channel implements AlarmPort, SequenceSenderPort {
   }
 
   /** Of the sender. */
-  repeat(message: Message): void {
+  timedOut(): void {
     this.#port.onRetransmit?.();
-    this.#enqueue(message);
   }
 
   #oweAck(): void {

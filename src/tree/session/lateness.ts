@@ -6,6 +6,7 @@
  * as that of a paused virtual machine does; but what came before an outage is known when it ends.
  */
 import type { CommandRun, Message, StatusCall, StatusRequest, UnknownMessage } from "../protocol/messages.js";
+import { isPart } from "../protocol/parts.js";
 
 /** So long the fastest frame counts; twice as long at most, but for the first frame after a silence. */
 const FASTEST_COUNTS_MS = 2_000;
@@ -39,9 +40,14 @@ export function asWritten(nowMs: number): number | undefined {
 }
 
 /** Whether somebody waits for what the message brings about, and may give up. */
-export function isCall(message: Message | UnknownMessage): message is CommandRun | StatusRequest | StatusCall {
+function isCall(message: Message | UnknownMessage): message is CommandRun | StatusRequest | StatusCall {
   const { kind } = message;
   return kind === "command.run" || kind === "status.request" || kind === "status.call";
+}
+
+/** Whether the message says how much time is left, which would be wrong if it were sent late. */
+export function isTimed(message: Message): boolean {
+  return isCall(message) || isPart(message);
 }
 
 /**
@@ -49,6 +55,8 @@ export function isCall(message: Message | UnknownMessage): message is CommandRun
  * tells by itself what is left now.
  */
 export function delayed(message: Message | UnknownMessage, lateMs: number): Message | UnknownMessage {
-  if (lateMs === 0 || !isCall(message) || !Object.hasOwn(message, "deadlineMs")) return message;
+  if (lateMs === 0) return message;
+  if (isPart(message)) return { ...message, ageMs: message.ageMs + lateMs };
+  if (!isCall(message) || !Object.hasOwn(message, "deadlineMs")) return message;
   return { ...message, deadlineMs: Math.max(0, message.deadlineMs - lateMs) };
 }

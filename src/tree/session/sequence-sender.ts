@@ -8,26 +8,41 @@
  * A timeout starts the doubling again, unless the peer then acknowledges the last batch, which was only slow.
  * Otherwise a round trip above 200 ms would fill a gap two messages at a time, while all newer messages wait behind it.
  *
- * A large message is repeated no sooner than a slow link would need to carry it, nor before twice the time that the
- * previous large message took: several sessions may share the link, and their copies would fill it.
+ * That holds for small messages. Large ones may still be crossing a slow link, so `LossRepair` repeats them. They also
+ * wait for the `SendWindow`, and later messages wait behind them.
  *
  * Example: messages 1 to 7 leave in one frame, which is lost. After 200 ms number 1 is sent again. The peer acknowledges 1, so 2
  * and 3 follow at once; it acknowledges 3, and 4 to 7 follow. Had the peer stayed silent, number 1 would have come again after
  * 400, 800, … and at last every 5,000 ms.
  */
-import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import type { Clock } from "../../base/time/clock.js";
 import { isOver, presentTurn } from "../../base/time/turns.js";
-import { estimateBytes } from "../protocol/codec.js";
 import type { Message, UnknownMessage } from "../protocol/messages.js";
+import { bodyBytes, isLeadingPart, wholeOf } from "../protocol/parts.js";
+import {
+  isCheapToRepeat,
+  LossRepair,
+  type RepairedSequence,
+  RETRANSMIT_MIN_MS,
+  retransmitPauseMs,
+} from "./loss-repair.js";
+import { SendWindow } from "./send-window.js";
 import { Unacknowledged } from "./unacknowledged.js";
 
 export interface SequenceSenderPort {
   readonly clock: Clock;
   /** Calls `wake` at this time at the latest. */
   wakeAt(atMs: number): void;
-  /** Sends a message once more. */
-  repeat(message: Message): void;
+  /** The peer joins parts and answers pings. */
+  readonly takesParts: boolean;
+  /** Bytes of broadcast bodies that the peer has not acknowledged. */
+  readonly broadcastBytes: number;
+  /** Returns the ping's number; null if the peer answers no pings. */
+  ping(): number | null;
+  /** Sends a message that has its number. */
+  forward(message: Message): void;
+  /** An acknowledgement is overdue. */
+  timedOut(): void;
 }
 
 export interface SequenceSender {
@@ -41,8 +56,14 @@ export interface SequenceSender {
   readonly unacknowledged: readonly Message[];
   /** Another message can be kept. */
   readonly hasRoom: boolean;
-  /** Numbers a message and keeps it. */
+  readonly window?: SendWindow;
+  /** Unacknowledged parts that do not end a message. */
+  readonly extraParts?: number;
+  /** Numbers a message, keeps it, and sends it as soon as the window allows. */
   take(message: Message): void;
+  /** Sends everything that waits for the window. */
+  releaseAll?(): void;
+  echoed?(ping: number): void;
   /** From now on this message is repeated in place of the one that has its number. */
   replace?(message: Message): void;
   /** A frame was written in which this is the last of our numbers. */
@@ -57,22 +78,18 @@ export interface SequenceSender {
   close(): void;
 }
 
-const RETRANSMIT_MIN_MS = 200;
-const RETRANSMIT_MAX_MS = 5_000;
-/** The speed of a slow link. */
-const RETRANSMIT_BYTES_PER_MS = 50;
-/** A larger message outlasts the shortest pause on such a link. */
-const LARGE_BYTES = RETRANSMIT_MIN_MS * RETRANSMIT_BYTES_PER_MS;
-/** The pause for a peer that speaks is that much shorter: half a second at most. */
-const HEARD_DIVISOR = 10;
 /** Messages that are sent again at once while a gap is being filled. */
 const RETRANSMITTED_MAX = 64;
 /** Messages that wait for an acknowledgement. Credit, and the bound of reports, keep an honest peer far below it. */
 const UNACKED_MAX = 65_536;
 
 /** To a peer that may be anywhere. */
-export class RetransmittingSender implements SequenceSender {
+export class RetransmittingSender implements SequenceSender, RepairedSequence {
   sentSeq = 0;
+  /** Later messages wait for the window. */
+  releasedSeq = 0;
+  extraParts = 0;
+  readonly window: SendWindow;
   readonly #port: SequenceSenderPort;
   readonly #unacked = new Unacknowledged();
   /** When the oldest message was last written; null while none was. */
@@ -86,13 +103,12 @@ export class RetransmittingSender implements SequenceSender {
   #recoverCount = 1;
   /** The messages that were sent again after the latest partial acknowledgement. */
   #batch: { readonly lastSeq: number; readonly count: number } | null = null;
-  /** Since when the oldest message has waited for its acknowledgement; null unless it is large. */
-  #largeSinceMs: number | null = null;
-  /** How long the previous large message waited. */
-  #largeWaitedMs = 0;
+  /** Exists from a timeout of a large message until everything is acknowledged. */
+  #repair: LossRepair | null = null;
 
   constructor(port: SequenceSenderPort) {
     this.#port = port;
+    this.window = new SendWindow(port.clock);
   }
 
   get acknowledgedSeq(): number {
@@ -104,7 +120,7 @@ export class RetransmittingSender implements SequenceSender {
   }
 
   get unacknowledged(): readonly Message[] {
-    return this.#unacked.first(Infinity);
+    return this.#unacked.first(Infinity).map(wholeOf);
   }
 
   get hasRoom(): boolean {
@@ -114,49 +130,86 @@ export class RetransmittingSender implements SequenceSender {
   take(message: Message): void {
     message.seq = ++this.sentSeq;
     this.#unacked.push(message);
+    if (isLeadingPart(message)) this.extraParts++;
+    if (this.releasedSeq === this.sentSeq - 1) this.#releaseIfAdmitted(message);
+  }
+
+  #releaseAdmitted(): void {
+    while (this.releasedSeq < this.sentSeq) {
+      if (!this.#releaseIfAdmitted(this.messageAt(this.releasedSeq + 1))) return;
+    }
+  }
+
+  /** A full window ends with a ping, whose echo acknowledges without the usual delay. */
+  #releaseIfAdmitted(message: Message): boolean {
+    const bytes = bodyBytes(message);
+    const isAdmitted = this.window.admits(bytes) || !this.answersPings;
+    if (isAdmitted) this.#release(message, bytes);
+    else this.ping();
+    return isAdmitted;
+  }
+
+  releaseAll(): void {
+    while (this.releasedSeq < this.sentSeq) {
+      const message = this.messageAt(this.releasedSeq + 1);
+      this.#release(message, bodyBytes(message));
+    }
+  }
+
+  #release(message: Message, bytes: number): void {
+    this.releasedSeq++;
+    this.window.bytesInFlight += bytes;
+    this.#port.forward(message);
   }
 
   replace(message: Message): void {
+    if (message.seq <= this.acknowledgedSeq) return;
+    this.window.bytesInFlight += bodyBytes(message) - bodyBytes(this.messageAt(message.seq));
     this.#unacked.replace(message);
   }
 
   written(_lastSeq: number, nowMs: number): void {
     if (this.#writtenAtMs !== null || this.#unacked.size === 0) return;
     this.#writtenAtMs = nowMs;
-    const transferMs = this.#transferMs;
-    if (transferMs > 0) this.#largeSinceMs ??= nowMs;
-    this.#pauseMs = Math.max(this.#delayMs, transferMs);
+    this.#pauseMs = retransmitPauseMs(this.#timeouts);
     this.#port.wakeAt(nowMs + this.#pauseMs);
   }
 
-  acknowledge(seq: number): void {
-    if (!this.#unacked.acknowledge(seq)) return this.heard();
-    if (this.#largeSinceMs !== null) this.#largeWaitedMs = this.#port.clock.now() - this.#largeSinceMs;
-    this.#largeSinceMs = null;
+  acknowledge(claimedSeq: number): void {
+    const seq = Math.min(claimedSeq, this.releasedSeq);
+    if (seq <= this.acknowledgedSeq) return this.heard();
+    this.#forget(seq);
     this.#timeouts = 0;
     this.#writtenAtMs = null;
-    if (this.#unacked.size > 0) this.#goOn(seq);
+    if (this.#unacked.size === 0) {
+      this.#repair = null;
+      return;
+    }
+    this.#repair?.advanced(this.#port.clock.now());
+    this.#goOn(seq);
+    this.#releaseAdmitted();
+  }
+
+  #forget(untilSeq: number): void {
+    let bytes = 0;
+    for (const message of this.#unacked.first(untilSeq - this.acknowledgedSeq)) {
+      bytes += bodyBytes(message);
+      if (this.extraParts > 0 && isLeadingPart(message)) this.extraParts--;
+    }
+    this.window.acknowledged(bytes);
+    this.#unacked.acknowledge(untilSeq);
   }
 
   heard(): void {
-    if (this.#writtenAtMs === null) return;
-    const pauseMs = Math.max(RETRANSMIT_MIN_MS, this.#delayMs / HEARD_DIVISOR, this.#transferMs);
+    if (this.#writtenAtMs === null || this.#timeouts === 0) return;
+    const pauseMs = retransmitPauseMs(this.#timeouts, true);
     if (pauseMs >= this.#pauseMs) return;
     this.#pauseMs = pauseMs;
     this.#port.wakeAt(this.#writtenAtMs + pauseMs);
   }
 
-  /** The pause for a peer that stays silent: doubled each time. */
-  get #delayMs(): number {
-    return exponentialDelayMs(RETRANSMIT_MIN_MS, RETRANSMIT_MAX_MS, this.#timeouts);
-  }
-
-  /** How long the oldest message may be in transit; 0 unless it is large. Earlier copies would only queue behind it. */
-  get #transferMs(): number {
-    const { oldest } = this.#unacked;
-    const bytes = oldest === null ? 0 : estimateBytes(oldest);
-    if (bytes <= LARGE_BYTES) return 0;
-    return Math.min(RETRANSMIT_MAX_MS, Math.max(bytes / RETRANSMIT_BYTES_PER_MS, 2 * this.#largeWaitedMs));
+  echoed(ping: number): void {
+    this.#repair?.echoed(ping, this.#port.clock.now());
   }
 
   /** A partial acknowledgement names the next gap. */
@@ -179,8 +232,8 @@ export class RetransmittingSender implements SequenceSender {
   reconnected(): void {
     if (this.#unacked.size === 0) return;
     this.#timeouts = 0;
-    this.#largeSinceMs = null;
     this.#recover();
+    this.#repair?.reconnected(this.#port.clock.now());
   }
 
   wake(nowMs: number): number {
@@ -188,16 +241,20 @@ export class RetransmittingSender implements SequenceSender {
     const dueAtMs = this.#writtenAtMs + this.#pauseMs;
     if (nowMs < dueAtMs) return dueAtMs;
     this.#timeouts += 1;
+    this.#port.timedOut();
     this.#recover();
     return Infinity;
   }
 
   close(): void {
     this.#unacked.clear();
+    this.releasedSeq = this.sentSeq;
+    this.extraParts = 0;
+    this.#repair = null;
   }
 
   #recover(): void {
-    this.#recoverUntil = this.sentSeq;
+    this.#recoverUntil = this.releasedSeq;
     this.#recoverCount = 1;
     this.#retransmit();
   }
@@ -205,9 +262,40 @@ export class RetransmittingSender implements SequenceSender {
   /** Once they are written, the next time is due. */
   #retransmit(): void {
     this.#writtenAtMs = null;
-    for (const message of this.#unacked.first(this.#recoverCount)) {
-      if (message.seq <= this.#recoverUntil) this.#port.repeat(message);
-    }
+    const batch = this.#unacked.first(this.#recoverCount).filter(({ seq }) => seq <= this.#recoverUntil);
+    const isCheap = this.#repair?.isRepeating !== true && isCheapToRepeat(batch, this);
+    if (isCheap) return batch.forEach((message) => this.repeat(message));
+    const nowMs = this.#port.clock.now();
+    this.#recoverUntil = 0;
+    this.#repair ??= new LossRepair(this);
+    this.#repair.suspect(nowMs);
+    this.written(this.releasedSeq, nowMs);
+  }
+
+  // Of the repair
+
+  get ownBytes(): number {
+    return this.window.bytesInFlight;
+  }
+
+  get otherBytes(): number {
+    return this.#port.broadcastBytes;
+  }
+
+  get answersPings(): boolean {
+    return this.#port.takesParts;
+  }
+
+  messageAt(seq: number): Message {
+    return this.#unacked.at(seq);
+  }
+
+  repeat(message: Message): void {
+    this.#port.forward(message);
+  }
+
+  ping(): number | null {
+    return this.#port.ping();
   }
 }
 
@@ -251,6 +339,7 @@ export class LocalSender implements SequenceSender {
   take(message: Message): void {
     message.seq = ++this.sentSeq;
     if (isQuestion(message)) this.#question = message;
+    this.#port.forward(message);
   }
 
   written(lastSeq: number): void {

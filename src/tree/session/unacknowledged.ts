@@ -21,6 +21,11 @@ export class Unacknowledged {
     return this.#messages.slice(0, count);
   }
 
+  /** The message with this number, which must be unacknowledged. */
+  at(seq: number): Message {
+    return this.#messages[seq - (this.#messages[0]?.seq ?? 0)] as Message;
+  }
+
   /** Its number is the one after the latest. */
   push(message: Message): void {
     this.#messages.push(message);

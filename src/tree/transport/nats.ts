@@ -6,7 +6,7 @@
  * NA2. `connected` follows what the client reports and turns false as soon as the client suspects the connection.
  * NA3. An error of the connection, or of one subscription, is reported to `onError` and never thrown into the runtime.
  * NA4. A subscription that the server refuses is tried again, so that a node is not deaf once its permissions are mended.
- * NA5. A server that owes an answer for seconds counts as disconnected until it answers: the client itself notices after 15 s,
+ * NA5. A server that owes an answer for seconds counts as disconnected until it is heard: the client itself notices after 15 s,
  *      and until then its silence would be taken for that of others. If the client knows another server, it moves there.
  * NA6. No error of the server is dropped: see `ServerErrors`.
  * NA7. The status "no responders" arrives on any one matching subscription. It goes to `onNoListener`, never to a subscriber.
@@ -176,6 +176,8 @@ export class NatsTransport implements Transport {
   #connected: boolean;
   /** Counts received messages for a connection that has no `stats`. */
   #delivered = 0;
+  /** The connection is open, and counts as lost only because the server owes an answer. */
+  #isSilent = false;
   #bytesSincePing = 0;
   #maxPayloadBytes = SERVER_DEFAULT_MAX_PAYLOAD_BYTES;
   /** Nothing gets through any more. */
@@ -271,6 +273,7 @@ export class NatsTransport implements Transport {
   #shut(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#isSilent = false;
     this.#subscriptions.clear();
     this.#outbox.clear();
     this.#stopRetryTimer();
@@ -312,6 +315,8 @@ export class NatsTransport implements Transport {
   #receiver(set: ListenerSet): (error: Error | null, message: NatsMessageLike) => void {
     return (error, message) => {
       this.#delivered++;
+      // On a slow link the answer may be far behind this message.
+      if (this.#isSilent && error === null) this.#reconnected(); // NA5
       // Refused: the client has dropped it, and reports the error as a status too.
       if (error !== null) return this.#subscriptionRefused(set);
       const { data, subject } = message;
@@ -413,6 +418,7 @@ export class NatsTransport implements Transport {
       destroySocket(this.#connection);
     }
     this.#disconnected();
+    this.#isSilent = !knowsAnotherServer(this.#connection);
   }
 
   /** Unanswered pings: the client drops the connection and dials again. */
@@ -429,12 +435,14 @@ export class NatsTransport implements Transport {
   }
 
   #disconnected(): void {
+    this.#isSilent = false;
     if (!this.#connected) return;
     this.#connected = false;
     this.#connectionListeners.notify(false);
   }
 
   #reconnected(): void {
+    this.#isSilent = false;
     this.#check.end();
     if (this.#connected || this.#connection.isClosed()) return;
     this.#subscribeMissing();

@@ -68,12 +68,12 @@ describe("a foreign child", () => {
     const shop = world.node({ path: "shop", children: [{ id: "raw" }] });
     await shop.start();
     const raw = new RawChild(world, "shop.raw");
-    raw.announce(4, 9);
+    raw.announce(5, 9);
     await world.run(100);
     expect([raw.session, shop.child("raw")?.link]).toEqual(["", "absent"]);
     expect(shop.status.dropped).toMatchObject({ "protocol version": 1 });
     expect(shop.health.why).toContain(
-      "it speaks protocol versions 4 to 9, and shop 1 to 3: update fractal-tree at shop",
+      "it speaks protocol versions 5 to 9, and shop 1 to 4: update fractal-tree at shop",
     );
     // One that also speaks ours is welcome.
     raw.announce(1, 9);
@@ -183,7 +183,7 @@ describe("a foreign parent", () => {
       const grant = ["local", "raw", [5], childBoot, attempt, "s", [5, 1], version, "cast", 0, 10_000, 800, 0, false];
       return rawFrame({ messages: [[1, 1, 0, ...grant]] });
     };
-    world.broker.publish("ft.local.down.shop.a", offer(4));
+    world.broker.publish("ft.local.down.shop.a", offer(5));
     await world.run(10);
     expect([a.state, a.status.dropped]).toEqual(["DISCONNECTED", { "protocol version": 1 }]);
     world.broker.publish("ft.local.down.shop.a", offer(1));

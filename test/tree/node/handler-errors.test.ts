@@ -160,6 +160,9 @@ describe("details that do not arrive", () => {
       [() => middle.command("eu", "large"), eu],
       [() => middle.request("large"), shop],
     ] as const) {
+      // Once the link has proved fast, the error is sent whole.
+      await world.failure(call());
+      await world.run(100);
       const process = world.processOf(answering);
       const failure = world.failure(call(), 5_000);
       process.passes = () => false;

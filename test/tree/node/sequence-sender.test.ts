@@ -6,7 +6,15 @@ import { RetransmittingSender } from "../../../src/tree/session/sequence-sender.
 /** Returns a function that lets the timeout pass, acknowledges `seq`, and returns how many messages that repeats. */
 function slowPeerAfter(messages: number): (seq: number) => number {
   let repeated = 0;
-  const sender = new RetransmittingSender({ clock: realClock, wakeAt: () => {}, repeat: () => void repeated++ });
+  const sender = new RetransmittingSender({
+    clock: realClock,
+    wakeAt: () => {},
+    takesParts: true,
+    broadcastBytes: 0,
+    ping: () => 1,
+    timedOut: () => {},
+    forward: () => void repeated++,
+  });
   while (sender.sentSeq < messages) sender.take({ kind: "ack.frame", seq: 0 });
   return (seq) => {
     sender.written(messages, 0);

@@ -5,32 +5,35 @@
  *     was forgotten since concerned other children, whose sessions were open then: an empty message takes its place.
  * B2. Children acknowledge broadcasts in whatever they send upward.
  * B3. What all open children acknowledged is forgotten, and the log is bounded.
+ * B4. A large message is broadcast in parts, all at once, so that a slow child delays no other.
  */
 import { estimateBytes, FRAME_OVERHEAD_BYTES } from "../../protocol/codec.js";
 import type { Message } from "../../protocol/messages.js";
+import { bodyBytes, MESSAGE_PARTS_MAX, PART_CHUNK_BYTES, split } from "../../protocol/parts.js";
 import { allBelow } from "../../protocol/sequence.js";
 import { broadcastSubject } from "../../protocol/subjects.js";
 import { Acknowledger, type AcknowledgerPort } from "../../session/acknowledger.js";
 import type { Channel } from "../../session/channel.js";
 import { broadcastFrame } from "../../session/frame-letter.js";
-import { isCall } from "../../session/lateness.js";
+import { isTimed } from "../../session/lateness.js";
 import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
 import { type Clock, randomId } from "../../../base/time/clock.js";
 import type { NodeCore, Outlet } from "../core/core.js";
 import type { ChildLink } from "./child-link.js";
+import { type BroadcastLog, Refill } from "./refill.js";
 
 /** Broadcasts kept for refilling. */
 const LOG_MAX = 1_024;
 /** So many of them before anyone looks, besides the refills, which can be forgotten. */
 const LOG_UNCHECKED = 16;
 const REFILL_MS = 200;
-/** Broadcasts that a child is sent again at once, at most. */
-const REFILLED_MAX = 64;
 const FRAME_TTL_MS = 10_000;
 
 interface Sent {
   readonly message: Message;
   readonly sentAtMs: number;
+  /** Of the bodies of all earlier broadcasts. */
+  readonly bytesBefore: number;
 }
 
 /** The children whose session is open. */
@@ -42,7 +45,7 @@ export interface BroadcasterPort {
   open(): Iterable<ChildLink>;
 }
 
-export class Broadcaster implements AcknowledgerPort, AlarmPort {
+export class Broadcaster implements AcknowledgerPort, AlarmPort, BroadcastLog {
   /** Names this parent's broadcast sequence; new at each start. */
   readonly session: string;
   lastSentMs = -Infinity;
@@ -50,6 +53,7 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort {
   readonly #outlet: Outlet;
   readonly #port: BroadcasterPort;
   #seq = 0;
+  #bytes = 0;
   /** Unacknowledged broadcasts, oldest first; the last one has number `#seq`. */
   #log: Sent[] = [];
   readonly #refills = new Alarm(this);
@@ -99,15 +103,35 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort {
 
   /** Publishes in sequence: every child whose session is open gets it, once. */
   send(message: Message): void {
+    if (!this.#needsParts(message)) return this.#append(message);
+    for (const part of split(message, MESSAGE_PARTS_MAX, this.clock)) this.#append(part); // B4
+  }
+
+  /** One child of 0.6.0 is enough to keep the message whole. */
+  #needsParts(message: Message): boolean {
+    if (bodyBytes(message) <= PART_CHUNK_BYTES || estimateBytes(message) > this.maxPayloadBytes) return false;
+    const links = [...this.#port.open()];
+    return links.some(({ isLocal }) => !isLocal) && links.every(({ channel }) => channel?.takesParts === true);
+  }
+
+  /** Bytes of the bodies that were broadcast after this number. */
+  bytesAfter(seq: number): number {
+    if (seq >= this.#seq) return 0;
+    const next = this.#entry(seq + 1) ?? this.#log[0];
+    return next === undefined ? 0 : this.#bytes - next.bytesBefore;
+  }
+
+  #append(message: Message): void {
     message.seq = -++this.#seq;
-    this.#log.push({ message, sentAtMs: this.#core.now() });
-    this.#write(message, isCall(message) ? 0 : FRAME_TTL_MS);
+    this.#log.push({ message, sentAtMs: this.#core.now(), bytesBefore: this.#bytes });
+    this.#bytes += bodyBytes(message);
+    this.#write(message, isTimed(message) ? 0 : FRAME_TTL_MS);
     this.#refills.coverUntil(this.#core.now() + REFILL_MS);
   }
 
   /** A session was opened: sends what was broadcast since it was offered. */
   catchUp(link: ChildLink): void {
-    for (let seq = link.broadcastAck + 1; seq <= this.#seq; seq++) link.channel?.forward(this.#at(seq)); // B1
+    for (let seq = link.broadcastAck + 1; seq <= this.#seq; seq++) link.channel?.forward(this.messageAt(seq)); // B1
     if (link.broadcastAck < this.#seq) this.#refills.coverUntil(this.#core.now() + REFILL_MS);
   }
 
@@ -131,32 +155,24 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort {
     return [...acknowledger.takeAlong(roomBytes), message];
   }
 
-  /** Sends each child that is behind the oldest broadcast that it misses. */
+  /** Looks after each child that is behind. */
   wake(nowMs: number): number {
-    const acknowledged = this.#leastAck((link) => this.#refill(link, 1, nowMs));
+    const acknowledged = this.#leastAck((link) => this.#refill(link, nowMs));
     this.#forget(acknowledged);
     return acknowledged < this.#seq ? nowMs + REFILL_MS : Infinity;
   }
 
-  /** A child has got what it was sent again. What it still misses follows at once, twice as many each time. */
-  refilled(link: ChildLink): void {
-    this.#refill(link, Math.min(REFILLED_MAX, 2 * link.refills), this.#core.now());
+  #refill(link: ChildLink, nowMs: number): void {
+    if (link.channel === null || !this.isOverdue(link.broadcastAck + 1, nowMs)) return;
+    link.refill ??= new Refill(this, link, link.channel);
+    link.refill.check(nowMs);
   }
 
-  /** Sends again so many of the broadcasts that a child misses, the oldest first; none that was sent only just now. */
-  #refill(link: ChildLink, most: number, nowMs: number): void {
-    link.refills = 0;
-    while (link.refills < most && this.#isOverdue(link.broadcastAck + link.refills + 1, nowMs)) {
-      link.refills++;
-      link.channel?.forward(this.#at(link.broadcastAck + link.refills));
-    }
-  }
-
-  #isOverdue(seq: number, nowMs: number): boolean {
+  isOverdue(seq: number, nowMs: number): boolean {
     return seq <= this.#seq && (this.#entry(seq)?.sentAtMs ?? -Infinity) <= nowMs - REFILL_MS;
   }
 
-  #at(seq: number): Message {
+  messageAt(seq: number): Message {
     return this.#entry(seq)?.message ?? { kind: "heartbeat.ack", seq: -seq }; // B1
   }
 

@@ -28,6 +28,7 @@ import { type NodeCore, type Outlet, UNJUDGED } from "../core/core.js";
 import { deathEvidenceOf } from "../core/death-evidence.js";
 import { toCommandRun } from "./command-run.js";
 import type { Offer } from "./offer.js";
+import type { Refill } from "./refill.js";
 import type { Speaker } from "./expected-speakers.js";
 import { Succession } from "./succession.js";
 import type { PoolEntrance } from "./pool-entrance.js";
@@ -41,8 +42,8 @@ export interface ChildLinkPort {
   readonly broadcaster: {
     /** What a channel owes is due at this time, unless something else tells it. */
     awaitAck(channel: Channel, atMs: number): void;
-    /** It has got broadcasts that it was sent again. */
-    refilled(link: ChildLink): void;
+    /** Bytes of the bodies that were broadcast after this number. */
+    bytesAfter(seq: number): number;
   };
   /** Upward requests that we take from this child in all. */
   requestCredit(link: ChildLink): number;
@@ -59,8 +60,8 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   /** Takes the calls for the child itself, if that is a pool. */
   pool: PoolEntrance | null = null;
   broadcastAck = 0;
-  /** Broadcasts that it missed and was last sent again at once. */
-  refills = 0;
+  /** Null unless a broadcast is overdue. */
+  refill: Refill | null = null;
   readonly id: string;
   readonly #outlet: Outlet;
   /** Another process has had a session with us: it may still take itself for the child, and hear broadcasts. */
@@ -265,6 +266,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     this.takesUnchanged = offer.takesUnchanged;
     this.requestsTaken = 0;
     this.broadcastAck = offer.broadcastStart;
+    this.refill = null;
     this.isLocal = core.isLocal(offer.boot);
     this.detector = this.isLocal ? UNJUDGED : createDetector(core.now(), core.options.heartbeat.minMs);
     const { version, session: opened } = offer;
@@ -289,6 +291,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     if (this.isOpen) this.lastHeardAtMs = Math.floor(this.heardAtMs);
     this.#port.core.closeSession(this.id, this.channel);
     this.channel = null;
+    this.refill = null;
     this.detector = null;
     this.endedWhy = why;
     this.#mayLinger = event !== "child.left";
@@ -409,7 +412,16 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
 
   #broadcastsAcknowledged(seq: number): void {
     this.broadcastAck = seq;
-    if (this.refills > 0) this.#port.broadcaster.refilled(this);
+    this.refill?.advanced(this.#port.core.now());
+    if (this.refill?.isDone === true) this.refill = null;
+  }
+
+  get broadcastBytes(): number {
+    return this.#port.broadcaster.bytesAfter(this.broadcastAck);
+  }
+
+  onEcho(ping: number): void {
+    this.refill?.repair.echoed(ping, this.#port.core.now());
   }
 
   onRetransmit(): void {

@@ -11,13 +11,14 @@ import { CallTable, type CallTablePort } from "../../calls/call-table.js";
 import { outcomeIn, saysHandlerRuns } from "../../calls/call.js";
 import {
   type CompleteCommand,
+  directVersionWith,
   type ErrorCommand,
   type Frame,
   type Message,
+  PROTOCOL_VERSION_MAX,
   type ReadySession,
   type Ticket,
   type UnknownMessage,
-  VERSION_WITH_ROUTES,
 } from "../../protocol/messages.js";
 import { Channel, type ChannelPort, silenceOf } from "../../session/channel.js";
 import { frameApart, type FrameLetter } from "../../session/frame-letter.js";
@@ -106,9 +107,9 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
   }
 
   open(message: ReadySession): void {
-    const { session, window } = message;
+    const { session, window, versionMax } = message;
     this.#core.tap?.carried(this.#port.path, this.#core.path, [message]);
-    this.channel = new Channel(this, { version: VERSION_WITH_ROUTES, session, broadcastStart: 0 }); // DC1
+    this.channel = new Channel(this, { version: directVersionWith(versionMax), session, broadcastStart: 0 }); // DC1
     this.#noteHeard();
     for (const ticket of this.#tickets.values()) this.#present(ticket);
     this.calls.opened({ sameExecutor: false });
@@ -246,7 +247,10 @@ export class CallerSession implements ChannelPort, CallTablePort, AlarmPort {
   #connect(): void {
     const { boot: callerBoot, options } = this.#core;
     const connect = { kind: "init.connect", seq: 0, callerBoot, attempt: this.attempt, ...this.#firstTicket } as const;
-    this.publish(frameApart([{ ...connect, inspected: options.inspect !== null }]), 0);
+    this.publish(
+      frameApart([{ ...connect, inspected: options.inspect !== null, versionMax: PROTOCOL_VERSION_MAX }]),
+      0,
+    );
   }
 
   #present(ticket: Ticket): void {

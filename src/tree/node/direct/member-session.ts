@@ -9,14 +9,7 @@
  */
 import { idWithin } from "../../calls/call-ids.js";
 import { type Call, type CallSink, type Outcome, refused } from "../../calls/call.js";
-import {
-  type CommandRun,
-  type Frame,
-  type Message,
-  type Ticket,
-  type UnknownMessage,
-  VERSION_WITH_ROUTES,
-} from "../../protocol/messages.js";
+import type { CommandRun, Frame, Message, Ticket, UnknownMessage } from "../../protocol/messages.js";
 import { rememberLatest } from "../../../base/remember-latest.js";
 import { Channel, type ChannelPort } from "../../session/channel.js";
 import type { FrameLetter } from "../../session/frame-letter.js";
@@ -46,6 +39,8 @@ export interface Connection {
   readonly caller: string;
   readonly callerBoot: string;
   readonly attempt: number;
+  /** Of the protocol that both speak. */
+  readonly version: number;
   /** On which its frames arrive. */
   readonly subject: string;
   readonly outlet: Outlet;
@@ -75,7 +70,7 @@ export class MemberSession implements ChannelPort {
     this.#core = port.core;
     this.heardAtMs = port.core.now();
     const session = randomId(port.core.options.random, 12);
-    this.channel = new Channel(this, { version: VERSION_WITH_ROUTES, session, broadcastStart: 0 });
+    this.channel = new Channel(this, { version: connection.version, session, broadcastStart: 0 });
   }
 
   get clock(): Clock {

@@ -5,7 +5,13 @@
  * DM2. Only a valid ticket opens a session. Sessions are bounded, and forgotten after ten silent minutes.
  */
 import type { Outcome } from "../../calls/call.js";
-import type { Frame, InitConnect, UpMessage } from "../../protocol/messages.js";
+import {
+  directVersionWith,
+  type Frame,
+  type InitConnect,
+  PROTOCOL_VERSION_MAX,
+  type UpMessage,
+} from "../../protocol/messages.js";
 import { isPath } from "../../protocol/path.js";
 import { directAnswerSubject, directCallSubject } from "../../protocol/subjects.js";
 import { type Carried, decodeCarried, frameApart } from "../../session/frame-letter.js";
@@ -99,7 +105,7 @@ export class MemberSessions implements MemberSessionPort, AlarmPort {
   close(reason: string): void {
     this.leave(reason);
     for (const session of this.#byId.values()) {
-      session.channel.flush();
+      session.channel.flushAll();
       this.forget(session);
     }
     this.#subscription.unsubscribe();
@@ -146,7 +152,8 @@ export class MemberSessions implements MemberSessionPort, AlarmPort {
     if (reason !== null) return this.#tell(caller, { kind: "error.connect", seq: 0, callerBoot, attempt, reason });
     if (known !== undefined) this.forget(known);
     const outlet = this.core.outlet(this.#answerSubject(caller));
-    const session = new MemberSession(this, { caller, callerBoot, attempt, subject, outlet }); // DM1
+    const version = directVersionWith(message.versionMax);
+    const session = new MemberSession(this, { caller, callerBoot, attempt, version, subject, outlet }); // DM1
     this.#byId.set(session.channel.session, session);
     this.#byProcess.set(processKey(caller, callerBoot), session);
     this.#alarm.coverUntil(session.heardAtMs + FORGET_AFTER_MS);
@@ -168,7 +175,16 @@ export class MemberSessions implements MemberSessionPort, AlarmPort {
   #confirm({ connection: { caller, callerBoot, attempt }, channel: { session } }: MemberSession): void {
     const { core, window } = this;
     const inspected = core.options.inspect !== null;
-    const message: UpMessage = { kind: "ready.session", seq: 0, callerBoot, attempt, session, window, inspected };
+    const message: UpMessage = {
+      kind: "ready.session",
+      seq: 0,
+      callerBoot,
+      attempt,
+      session,
+      window,
+      inspected,
+      versionMax: PROTOCOL_VERSION_MAX,
+    };
     core.tap?.carried(core.path, caller, [message]);
     this.#tell(caller, message);
   }

@@ -274,7 +274,7 @@ export class Departure {
 
   async #takeLeave(reason: EndReason, why: string): Promise<void> {
     const { core, children, uplink } = this.#port;
-    for (const link of children.open()) link.channel?.flush();
+    for (const link of children.open()) link.channel?.flushAll();
     if (this.#tree === null && !core.isClient)
       children.broadcaster.publish({ kind: "shutdown.leaving", seq: 0, reason: why });
     else for (const link of children.all()) if (this.#spares(link)) children.sendLeaving(link, why);

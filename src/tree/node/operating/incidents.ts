@@ -103,8 +103,7 @@ export class Incidents {
     const { core, uplink } = this.#port;
     const channel = uplink?.channel;
     if (this.#untold.size === 0 || !channel || !core.options.transport.connected) return;
-    if (channel.version < VERSION_WITH_ORIGINS || channel.sentSeq - channel.acknowledgedSeq >= UNACKNOWLEDGED_MAX)
-      return;
+    if (channel.version < VERSION_WITH_ORIGINS || channel.unacknowledgedCount >= UNACKNOWLEDGED_MAX) return;
     const data = encodePayload(fittingLast([...this.#untold], core.maxBodyBytes()), "data");
     this.#untold.clear();
     channel.send({ kind: "status.incidents", seq: 0, data });

@@ -10,6 +10,7 @@ import { coordinationMachine } from "../../../../machines/node/coordination.js";
 import { compareEpochs } from "../../../../machines/node/epoch.js";
 import { decodeEndNotice } from "../../protocol/end-notice.js";
 import type { Message } from "../../protocol/messages.js";
+import { withoutParts } from "../../protocol/parts.js";
 import { rootOf } from "../../protocol/path.js";
 import { endSubject } from "../../protocol/subjects.js";
 import type { Subscription } from "../../transport/transport.js";
@@ -64,7 +65,7 @@ class InspectedNode implements RunningNode {
     tree.add(core, this.#actor);
     core.tap = {
       carried: (from, to, messages) => {
-        for (const message of messages) if (message.kind !== "unknown") this.#carried(from, to, message);
+        for (const message of withoutParts(messages)) if (message.kind !== "unknown") this.#carried(from, to, message);
       },
       stepped: () => {},
     };

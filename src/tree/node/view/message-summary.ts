@@ -7,7 +7,7 @@ import { type Payload, payloadBytes } from "../../protocol/payload.js";
 const PAYLOAD_MAX_BYTES = 2_048;
 
 export function isHeartbeat(kind: string): boolean {
-  return kind === "status.report" || kind === "ack.frame" || kind.startsWith("heartbeat.");
+  return kind === "status.report" || kind === "ack.frame" || kind === "ack.ping" || kind.startsWith("heartbeat.");
 }
 
 /** The actor that stands for a path in an inspector. All clients of one name are one actor. */

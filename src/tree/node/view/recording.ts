@@ -11,6 +11,7 @@ import type { CoordinationEvent } from "../../../../machines/node/coordination.j
 import { InvalidOptionError } from "../../../base/errors.js";
 import { sendableText } from "../../protocol/fields.js";
 import type { Message, UnknownMessage } from "../../protocol/messages.js";
+import { withoutParts } from "../../protocol/parts.js";
 import { encodePayload } from "../../protocol/payload.js";
 import {
   EVENTS_MAX,
@@ -104,7 +105,7 @@ class Recording implements Tap {
 
   carried(from: string, to: string, messages: readonly (Message | UnknownMessage)[]): void {
     this.#inspector?.carried(from, to, messages);
-    for (const message of messages) {
+    for (const message of withoutParts(messages)) {
       if (message.kind !== "unknown" && this.#takes(message)) this.#noteMessage(from, to, message);
     }
   }

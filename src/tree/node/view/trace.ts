@@ -2,6 +2,7 @@
 import { traceLoggerOf } from "../../../base/logging/resolve-logger.js";
 import type { NodeCore } from "../core/core.js";
 import { labelOf } from "../../protocol/message-label.js";
+import { withoutParts } from "../../protocol/parts.js";
 import { callIdOf, detailOf } from "./message-summary.js";
 
 export function traceMessages(core: NodeCore): void {
@@ -15,7 +16,7 @@ export function traceMessages(core: NodeCore): void {
       inspector?.carried(from, to, messages);
       batch += 1;
       const frame = { path, from, to, batch, batchSize: messages.length };
-      for (const message of messages) {
+      for (const message of withoutParts(messages)) {
         if (message.kind === "unknown") continue;
         const operation = "name" in message ? message.name : undefined;
         const summary = { ...frame, kind: message.kind, operation, callId: callIdOf(message) };

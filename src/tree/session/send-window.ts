@@ -1,0 +1,52 @@
+/**
+ * Sizes frames, and the bytes in flight, by what the peer has recently acknowledged in a quarter of a second.
+ *
+ * A slow link therefore holds a short queue, and heartbeats and other sessions get through. On a fast link the limits
+ * grow with each round trip, and soon limit nothing. They also grow for a peer that is only distant or busy, because its
+ * acknowledgements come in bursts.
+ */
+import { type Clock, NEVER_MS } from "../../base/time/clock.js";
+import { PART_CHUNK_BYTES } from "../protocol/parts.js";
+import { SMALL_BODY_BYTES } from "./loss-repair.js";
+
+const RATE_SAMPLE_MS = 250;
+/** After so long without a sample, the link may have become slower. */
+const RATE_VALID_MS = 10_000;
+const WINDOW_FRAMES = 3;
+
+export class SendWindow {
+  /** Bytes of bodies that were sent and are not acknowledged. */
+  bytesInFlight = 0;
+  readonly #clock: Clock;
+  #sampleAtMs = NEVER_MS;
+  #sampleBytes = 0;
+  #previousBytes = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The bytes of bodies that one frame may have. */
+  get frameBytes(): number {
+    if (this.#clock.now() - this.#sampleAtMs > RATE_VALID_MS) return PART_CHUNK_BYTES;
+    return Math.max(PART_CHUNK_BYTES, this.#sampleBytes, this.#previousBytes);
+  }
+
+  /** Whether a message with a body of this size may be sent now. */
+  admits(bytes: number): boolean {
+    return bytes <= SMALL_BODY_BYTES || this.bytesInFlight < WINDOW_FRAMES * this.frameBytes;
+  }
+
+  acknowledged(bytes: number): void {
+    this.bytesInFlight -= bytes;
+    if (bytes <= SMALL_BODY_BYTES) return;
+    const nowMs = this.#clock.now();
+    const ageMs = nowMs - this.#sampleAtMs;
+    if (ageMs > RATE_SAMPLE_MS) {
+      this.#previousBytes = ageMs > RATE_VALID_MS ? 0 : this.#sampleBytes;
+      this.#sampleBytes = 0;
+      this.#sampleAtMs = nowMs;
+    }
+    this.#sampleBytes += bytes;
+  }
+}

@@ -1,0 +1,34 @@
+import { expect, test } from "vitest";
+import { SimulatedClock } from "../../../src/testing/world/simulated-clock.js";
+import type { Message, Part } from "../../../src/tree/protocol/messages.js";
+import { MESSAGE_PARTS_MAX, PART_CHUNK_BYTES, PartJoiner, split, wholeOf } from "../../../src/tree/protocol/parts.js";
+
+const document = Uint8Array.from({ length: PART_CHUNK_BYTES + 5 }, (_, place) => place % 251);
+const message: Message = { kind: "sync.full", seq: 0, version: 7, document };
+const [first, second, last] = split(message, 3, new SimulatedClock()) as [Part, Part, Part];
+const endless = Array.from({ length: MESSAGE_PARTS_MAX }, (_, place) => ({
+  ...first,
+  offset: place * PART_CHUNK_BYTES,
+}));
+
+test.each<[string, Part[]]>([
+  ["no beginning", [second, last]],
+  ["a gap", [first, last]],
+  ["no end", [first, second]],
+  ["a garbled head", [first, second, { ...last, head: Uint8Array.of(0xc1) }]],
+  ["a head of the other direction", [first, second, { ...last, kind: "status.part" }]],
+  ["an oversized chunk", [{ ...first, chunk: document }, last]],
+  ["too many parts", [...endless, { ...last, offset: MESSAGE_PARTS_MAX * PART_CHUNK_BYTES }]],
+])("a message with %s is dropped, and the next one is joined", (_, parts) => {
+  const joiner = new PartJoiner();
+  expect(parts.some((part) => joiner.add(part) !== null)).toBe(false);
+  expect([first, second, last].map((part) => joiner.add(part))).toEqual([null, null, message]);
+});
+
+test("a message stays whole if it needs too many parts", () => {
+  expect(split(message, 2, new SimulatedClock())).toEqual([message]);
+});
+
+test("the last part stands for the message among the unacknowledged ones", () => {
+  expect(wholeOf(last)).toBe(message);
+});
