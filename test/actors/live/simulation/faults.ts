@@ -95,12 +95,15 @@ export class Faults {
         network.cut([name], [other.name]);
         return () => network.heal();
       case "isolate":
-        // Also from the replicas that have yet to start.
         network.partition(
           [name],
-          Array.from({ length: this.#fleet.all.length + 10 }, (_, place) => `r${place + 1}`),
+          this.#fleet.all.map((member) => member.name),
         );
-        return () => network.heal();
+        this.#fleet.isolated = name;
+        return () => {
+          this.#fleet.isolated = null;
+          network.heal();
+        };
       default:
         this.#fleet.storage.cutUntilMs = clock.now() + forMs;
         return () => {};

@@ -39,6 +39,8 @@ export class Fleet {
   readonly storage: Connection = { cutUntilMs: 0 };
   onServing: (member: Member) => void = ignore;
   onKilled: (member: Member) => void = ignore;
+  /** The replica that is cut off from all others, also from those that start meanwhile. */
+  isolated: string | null = null;
   readonly #stage: Stage;
   readonly #server: SimulatedServer;
   readonly #actors = memoryActors();
@@ -59,6 +61,7 @@ export class Fleet {
     const name = `r${this.all.length + 1}`;
     const wallSkewMs = dice.pick(SKEWS_MS);
     const host = world.network.host(name, { wallSkewMs });
+    if (this.isolated !== null) world.network.partition([this.isolated], [name]);
     const { clock, random } = host;
     const transport = linkBytesPerMs === undefined ? host.transport : narrowLink(host, linkBytesPerMs);
     const given = { name: "sim", storage: "memory", failoverMs, clock, shutdownTimeoutMs: failoverMs };
