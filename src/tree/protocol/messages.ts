@@ -17,6 +17,8 @@ export const VERSION_WITH_ORIGINS = 2;
 export const VERSION_WITH_ROUTES = 3;
 /** From this version on a peer joins the parts of large messages, and answers pings. */
 export const VERSION_WITH_PARTS = 4;
+/** From this version on a child understands `unchangedSince` in SYNC.full. */
+export const VERSION_WITH_UNCHANGED = 4;
 
 /** The version of a direct session with a peer that has sent this `versionMax`. */
 export function directVersionWith(versionMax = 0): number {
@@ -448,8 +450,6 @@ export const UP_MESSAGES = {
     ...inspection,
     ...recording,
     autonomous: omittable(bool),
-    /** The sender understands `unchangedSince` in SYNC.full. */
-    takesUnchanged: omittable(bool),
   }),
 
   "ready.subtree": unsequenced(Type.READY, 1, { state: uint }),

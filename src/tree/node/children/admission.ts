@@ -187,7 +187,7 @@ export class Admission {
     return grantEpoch(this.#core.epoch, ++this.#grants);
   }
 
-  #newOffer({ childBoot, attempt, autonomous, takesUnchanged }: ReadyAnnounce, epoch: Epoch, version: number): Offer {
+  #newOffer({ childBoot, attempt, autonomous }: ReadyAnnounce, epoch: Epoch, version: number): Offer {
     const session = randomId(this.#core.options.random, 8);
     const offeredAtMs = this.#core.now();
     return {
@@ -199,7 +199,6 @@ export class Admission {
       broadcastStart: this.#host.broadcaster.seq,
       offeredAtMs,
       isAutonomous: autonomous === true,
-      takesUnchanged: takesUnchanged === true,
     };
   }
 

@@ -19,6 +19,7 @@ import {
   type StatusReport,
   type UnknownMessage,
   VERSION_WITH_ORIGINS,
+  VERSION_WITH_UNCHANGED,
 } from "../../protocol/messages.js";
 import { downSubject } from "../../protocol/subjects.js";
 import { Channel, type ChannelPort, silenceOf } from "../../session/channel.js";
@@ -100,8 +101,6 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   reportAtMs = 0;
   /** The latest state that a process of this path has given to `setReported`. */
   reported: unknown = undefined;
-  /** Whether the child takes a new version of its document without the document. */
-  takesUnchanged = false;
   /** Called once the session ends: a shutdown waits for it. */
   onClosed: (() => void) | null = null;
   /** Called for each frame of its session. Set by a pool that waits to hear from this member again. */
@@ -130,6 +129,11 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
 
   get takesUrgent(): boolean {
     return (this.channel?.version ?? 0) >= VERSION_WITH_ORIGINS;
+  }
+
+  /** Whether the child takes a new version of its document without the document. */
+  get takesUnchanged(): boolean {
+    return (this.channel?.version ?? 0) >= VERSION_WITH_UNCHANGED;
   }
 
   /** A session is open, whether or not its subtree is ready. */
@@ -263,7 +267,6 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     this.boot = offer.boot;
     this.attempt = offer.attempt;
     this.epoch = offer.epoch;
-    this.takesUnchanged = offer.takesUnchanged;
     this.requestsTaken = 0;
     this.broadcastAck = offer.broadcastStart;
     this.refill = null;

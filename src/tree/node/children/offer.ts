@@ -8,7 +8,6 @@ export interface Offer extends SessionOptions {
   readonly epoch: Epoch;
   readonly offeredAtMs: number;
   readonly isAutonomous: boolean;
-  readonly takesUnchanged: boolean;
 }
 
 /** How long an offer that nobody uses can keep broadcasts from being used, a joining child's place, and later offers. */

@@ -340,7 +340,6 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
       inspected: this.core.options.inspect !== null,
       ...(this.core.tap?.isRecording === true && { recorded: true }),
       autonomous: this.core.isAutonomous,
-      takesUnchanged: true,
     });
   }
 
