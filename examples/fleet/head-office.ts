@@ -1,0 +1,98 @@
+/** Head office. Its registry says which sites exist, and which settings each should have. */
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { createNode, type Node, type Transport } from "fractal-tree";
+import { z } from "zod";
+import { Settings, SiteState } from "./contract.js";
+import { fileEpochStore, load, save } from "./files.js";
+
+const Overrides = Settings.partial().strict();
+const Registry = z.strictObject({ defaults: Settings.strict(), sites: z.record(z.string(), Overrides) });
+type Registry = z.infer<typeof Registry>;
+
+export class HeadOffice {
+  readonly node: Node;
+  readonly #file: string;
+  #registry: Registry;
+
+  constructor(transport: Transport, folder: string) {
+    this.#file = join(folder, "registry.json");
+    const registry = load(this.#file, Registry);
+    if (registry === null) throw new Error(`${this.#file} is missing`);
+    this.#registry = registry;
+    this.node = createNode({
+      path: "hq",
+      transport,
+      epochStore: fileEpochStore(join(folder, "epoch.json")),
+      children: Object.keys(registry.sites).map((id) => ({ id })),
+      acceptJoining: false,
+      // Offline sites neither delay the start nor fail the node.
+      initTimeoutMs: 1,
+      thresholds: { failed: { count: Number.MAX_SAFE_INTEGER } },
+    });
+    this.#publish();
+  }
+
+  /** The site's latest state, or undefined if this process has received no valid one. */
+  stateOf(id: string): SiteState | undefined {
+    return SiteState.safeParse(this.node.child(id)?.reported).data;
+  }
+
+  alarms(): string[] {
+    return this.node.children().flatMap(({ id }) => this.stateOf(id)?.alarms.map((alarm) => `${id}.${alarm}`) ?? []);
+  }
+
+  /** Changes settings in the registry. An offline site gets them when it returns. */
+  change(edit: (registry: Registry) => void): void {
+    const registry = structuredClone(this.#registry);
+    edit(registry);
+    save(this.#file, Registry.parse(registry));
+    this.#registry = registry;
+    this.#publish();
+  }
+
+  /** Installs a firmware wave by wave. It rolls back the first wave with a failure, halts, and returns the failures. */
+  async rollOut(firmware: string, waves: readonly (readonly string[])[], timeoutMs = 60_000): Promise<string[]> {
+    for (const wave of waves) {
+      const unknown = wave.find((id) => this.node.child(id) === undefined);
+      if (unknown !== undefined) return [`${unknown}: not in the registry`];
+      const before = this.#registry.sites;
+      this.#setFirmware(wave, () => firmware);
+      const outcomes = await Promise.all(wave.map((id) => this.#failureOf(id, timeoutMs)));
+      const failures = outcomes.filter((failure) => failure !== null);
+      if (failures.length === 0) continue;
+      this.#setFirmware(wave, (id) => before[id]?.firmware);
+      return failures;
+    }
+    return [];
+  }
+
+  #setFirmware(ids: readonly string[], firmwareOf: (id: string) => string | undefined): void {
+    this.change(({ sites }) => {
+      for (const id of ids) sites[id] = { ...sites[id], firmware: firmwareOf(id) };
+    });
+  }
+
+  /** Waits until the site has applied or rejected its current settings. */
+  async #failureOf(id: string, timeoutMs: number): Promise<string | null> {
+    const { clock } = this.node;
+    const deadlineMs = clock.now() + timeoutMs;
+    while (clock.now() < deadlineMs) {
+      const { applied, rejected } = this.stateOf(id) ?? {};
+      if (isDeepStrictEqual(applied, this.#settingsOf(id))) return null;
+      if (rejected && isDeepStrictEqual(rejected.document, this.#settingsOf(id))) return `${id}: ${rejected.reason}`;
+      await new Promise<void>((resolve) => void clock.setTimeout(resolve, 100));
+    }
+    return `${id}: no report within ${timeoutMs} ms`;
+  }
+
+  #settingsOf(id: string): Settings {
+    const { defaults, sites } = this.#registry;
+    const { priceCents = defaults.priceCents, firmware = defaults.firmware } = sites[id] ?? {};
+    return { priceCents, firmware };
+  }
+
+  #publish(): void {
+    this.node.synchronize((id) => this.#settingsOf(id));
+  }
+}
