@@ -12,6 +12,7 @@ export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
   ["detection", async () => (await import("./detection/detection.js")).detection],
   ["distance", async () => (await import("./distance/distance.js")).distance],
   ["fanout", async () => (await import("./fanout/fanout.js")).fanout],
+  ["fleet", async () => (await import("./fleet/fleet.js")).fleet],
   ["gateway", async () => (await import("./gateway/gateway.js")).gateway],
   ["heartbeats", async () => (await import("./heartbeats/heartbeats.js")).heartbeats],
   ["live", async () => (await import("./live/live.js")).live],

@@ -498,6 +498,29 @@ export const TOPICS: readonly Topic[] = [
     ],
   },
   {
+    title: "Fleets",
+    benchmarks: [
+      {
+        name: "fleet",
+        method:
+          "Head office and its autonomous sites are simulated in virtual time. Bytes are those of the frames and subjects on each site's link, in both directions, without the overhead of NATS, TCP and TLS. The hub's restart is a partition of 30 s that also disconnects head office. CPU time includes the sites and the simulator.",
+        figures: [
+          ["Bytes for a document of 230 kB at 256 kbit/s, to its size", "230 kB, bytes to size"],
+          ["The same for 900 kB", "900 kB, bytes to size"],
+          ["Documents sent for one changed override among 1,000 sites", "one override, documents to changes"],
+          ["Bytes for that change, per site", "one override, bytes per site"],
+          ["Devices restarted by a day offline", "offline, restarts"],
+          ["Devices restarted by a restart of the hub", "hub restart, restarts"],
+          ["Devices restarted by a deploy of head office", "deploy, restarts"],
+          ["Bytes until a restarted head office has all states, 1,000 sites to 100", "ten times the sites, bytes"],
+          ["CPU time for the same", "ten times the sites, CPU"],
+          ["An idle site", "idle, default heartbeat"],
+          ["An idle site with a heartbeat of 60 s", "idle, slow heartbeat"],
+        ],
+      },
+    ],
+  },
+  {
     title: "Comparing two builds",
     benchmarks: [
       {
