@@ -139,7 +139,7 @@ export class Channel implements AlarmPort, SequenceSenderPort {
   #wakesAtMs: number | null = null;
   /** Somebody else waits for that. */
   isAckAwaited = false;
-  /** The peer does not understand it when others tell it. */
+  /** The peer gets its acknowledgements in its own frames, never in a broadcast. */
   isAckedAlone = false;
   /** Calls that the peer takes in all; never shrinks. */
   peerCredit = 0;

@@ -104,6 +104,19 @@ describe("each by a frame of its own are told", () => {
     expect(world.sent("heartbeat.acks", { sinceMs })).toEqual([]);
   });
 
+  test("autonomous children, however many", async () => {
+    const world = new World();
+    const shop = world.node({ path: "shop" });
+    const sites = Array.from({ length: 100 }, (_, n) => world.node({ path: `shop.s${n}`, autonomous: true }));
+    await Promise.all([shop, ...sites].map((node) => node.start()));
+    await world.run(2_000);
+    const sinceMs = world.nowMs;
+    for (const site of sites) site.setReported("news");
+    await world.run(2_000);
+    expect(world.sent("heartbeat.acks", { sinceMs })).toHaveLength(0);
+    expect(world.sent("heartbeat.ack", { sinceMs })).toHaveLength(100);
+  });
+
   test("who may ask more than it was told", async () => {
     const world = new World();
     const ends = gate();

@@ -274,6 +274,8 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     this.detector = this.isLocal ? UNJUDGED : createDetector(core.now(), core.options.heartbeat.minMs);
     const { version, session: opened } = offer;
     this.channel = new Channel(this, { version, session: opened, broadcastStart: 0 });
+    // A broadcast would carry the acknowledgements of all sites across the link of each.
+    this.channel.isAckedAlone = offer.isAutonomous;
     this.#isReady = false;
     this.hasReported = false;
     this.#calls?.suspend();
