@@ -20,7 +20,7 @@ const HEADER = { version: 1, session: "q3JkT0aZ", ack: 1, broadcastAck: 0, credi
 function createRuns(): readonly CoordinationRun[] {
   const thresholds = { degraded: { count: 1 }, failed: { fraction: 1 } };
   const times = { initTimeoutMs: 120_000, recoveryTimeoutMs: null, cleanupTimeoutMs: 5_000 };
-  const options = { thresholds, ...times, clock: realClock, inspect: null };
+  const options = { thresholds, ...times, clock: realClock, autonomous: false, inspect: null };
   return Array.from({ length: leaves }, (_, i) => {
     return new CoordinationRun(`root.n${i}`, options, true, { emitted: () => {} });
   });
