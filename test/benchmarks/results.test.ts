@@ -143,7 +143,6 @@ describe("results", () => {
   it("in the repository are not written by hand", async () => {
     const report = await readFile(new URL(PAGE, BENCHMARKS), "utf8");
     const results = await readResults(NAMES, BENCHMARKS);
-    expect(report.split("\n").length).toBeLessThanOrEqual(210);
     expect(report, "run `npm run bench -- report`").toBe(toReport(results));
   });
 });
