@@ -18,6 +18,7 @@ export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
   ["live", async () => (await import("./live/live.js")).live],
   ["nodes", async () => (await import("./nodes/nodes.js")).nodes],
   ["overhead", async () => (await import("./overhead/overhead.js")).overhead],
+  ["overload", async () => (await import("./overload/overload.js")).overload],
   ["recovery", async () => (await import("./recovery/recovery.js")).recovery],
   ["routes", async () => (await import("./routes/routes.js")).routes],
   ["soak", async () => (await import("./soak/soak.js")).soak],

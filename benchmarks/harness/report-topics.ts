@@ -1,5 +1,7 @@
 /** The content of the performance page: each benchmark's method in brief, and the rows that the page quotes. */
 import { perJob } from "../app/throughput.js";
+import { goodputCase, toCurve } from "../overload/curve.js";
+import type { Row } from "./rows.js";
 
 /** A label for readers, the `case` of a saved row, and the cases that it is compared with, by their labels. */
 export type Figure = readonly [label: string, row: string, others?: Readonly<Record<string, string>>];
@@ -9,12 +11,21 @@ export interface Summary {
   readonly name: string;
   readonly method: string;
   readonly figures: readonly Figure[];
+  /** An SVG, which is saved beside the page under the benchmark's name. */
+  readonly picture?: { readonly description: string; readonly draw: (rows: readonly Row[]) => string };
 }
 
 export interface Topic {
   readonly title: string;
   readonly benchmarks: readonly Summary[];
 }
+
+/** A reading of the benchmark `overload`, compared with the same reading of other variants. */
+function underOverload(label: string, reading: string, own: string, others: readonly string[] = []): Figure {
+  return [label, `${own}, ${reading}`, Object.fromEntries(others.map((other) => [other, `${other}, ${reading}`]))];
+}
+
+const OVERLOADED_PEERS = ["Moleculer", "Moleculer with a queue of 20", "NATS queue group"];
 
 /** A reading of `startApp`, compared with the same reading of other variants, by their labels. */
 function ofStartApp(label: string, reading: string, variants: Readonly<Record<string, string>> = {}): Figure {
@@ -493,6 +504,34 @@ export const TOPICS: readonly Topic[] = [
           ["Heap per leaf, 100,000 leaves", "100,000 leaves, heap per leaf"],
           ["Time until 100,000 leaves are ready", "100,000 leaves, creation to SYNCHRONIZED"],
           ["CPU of an idle tree of 10,000 leaves", "10,000 leaves, CPU of the idle tree"],
+        ],
+      },
+    ],
+  },
+  {
+    title: "Overload",
+    benchmarks: [
+      {
+        name: "overload",
+        method:
+          "Calls arrive at a fixed multiple of the capacity for 12 s, of which the last 8 s count, and then at 0.7 times for up to 20 s. A recovery near 19 deadlines therefore means that the service did not recover. Each service has four slots, handlers that wait for 100 ms, a deadline of 1 s, and room for 1,024 waiting calls; Moleculer uses its bulkhead. Its queue of 20 is sized by hand to fit the deadline. Calls cross a NATS server, with all nodes in one process. The actor is a live actor, and the runs are stored in memory and have no deadline.",
+        picture: { description: "Answers in time against the offered load", draw: toCurve },
+        figures: [
+          underOverload(
+            "Answers in time through three levels, at twice the capacity",
+            goodputCase(2),
+            "three levels",
+            OVERLOADED_PEERS,
+          ),
+          underOverload("The same at five times", goodputCase(5), "three levels", OVERLOADED_PEERS),
+          underOverload("At twice, with exponentially distributed durations", goodputCase(2), "varying durations"),
+          underOverload("A pool at five times", goodputCase(5), "pool", ["direct pool"]),
+          underOverload("Deadlines until that pool fails no more calls", "load 5, recovery to deadline", "pool", [
+            "direct pool",
+            ...OVERLOADED_PEERS,
+          ]),
+          underOverload("A hot actor at twice its capacity", goodputCase(2), "hot actor"),
+          underOverload("Runs with a child that complete, at three times", goodputCase(3), "workflows"),
         ],
       },
     ],

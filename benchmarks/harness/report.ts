@@ -55,7 +55,10 @@ function toSection(topic: Topic, results: ReadonlyMap<string, Result>): readonly
   });
   const table = cells.length === 0 ? [] : [markdownTable(COLUMNS, cells, new Set(["Median (range)"]))];
   const methods = topic.benchmarks.map((each) => listItem(toMethod(each, results.get(each.name))));
-  return [`## ${topic.title}`, ...table, methods.join("\n")];
+  const pictures = topic.benchmarks.flatMap(({ name, picture }) =>
+    picture && cells.length > 0 ? `![${picture.description}](${name}.svg)` : [],
+  );
+  return [`## ${topic.title}`, ...pictures, ...table, methods.join("\n")];
 }
 
 /** Returns one table row, or none if the figure was not measured. */

@@ -1,6 +1,7 @@
 /** Saves the latest readings in `results/`, and generates the performance page from them. */
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { toReport } from "./report.js";
+import { TOPICS } from "./report-topics.js";
 import type { Result } from "./result.js";
 
 const FOLDER = new URL("../", import.meta.url);
@@ -28,9 +29,13 @@ export async function readResults(names: readonly string[], folder = FOLDER): Pr
   return results.filter((each) => each !== null);
 }
 
-/** Regenerates `docs/reference/performance.md`. */
+/** Regenerates `docs/reference/performance.md` and its pictures. */
 export async function writeReport(results: readonly Result[], folder = FOLDER): Promise<void> {
   await writeFile(new URL("../docs/reference/performance.md", folder), toReport(results));
+  for (const { name, picture } of TOPICS.flatMap(({ benchmarks }) => benchmarks)) {
+    const rows = results.find((result) => result.name === name)?.rows;
+    if (picture && rows) await writeFile(new URL(`../docs/reference/${name}.svg`, folder), picture.draw(rows));
+  }
 }
 
 async function readResult(name: string, folder: URL): Promise<Result | null> {

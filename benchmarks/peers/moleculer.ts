@@ -29,9 +29,16 @@ interface Moleculer {
 }
 
 /** As it comes, but silent; JSON is the faster one of its serializers. Without servers it is alone. */
-export function createBroker(servers: string | null, nodeID: string): Broker {
+export function createBroker(servers: string | null, nodeID: string, options: object = {}): Broker {
   const { ServiceBroker } = require("moleculer") as Moleculer;
-  return new ServiceBroker({ nodeID, namespace: "bench", transporter: servers, serializer: "JSON", logger: false });
+  return new ServiceBroker({
+    nodeID,
+    namespace: "bench",
+    transporter: servers,
+    serializer: "JSON",
+    logger: false,
+    ...options,
+  });
 }
 
 /** @throws Error that says what to run */

@@ -1,0 +1,78 @@
+/** How much a service still answers when callers ask more than it can do, and how soon it recovers. */
+import { startNatsServer } from "../../test/support/nats-server.js";
+import type { Bench, Goal, Reading } from "../harness/bench.js";
+import { together } from "../harness/child-process.js";
+import { installPeers } from "../peers/moleculer.js";
+import { goodputCase, LOADS } from "./curve.js";
+import { type Phases, runTrial, type Service } from "./open-loop.js";
+import { moleculer, queueGroup } from "./peer-services.js";
+import { HANDLER_MS, hotActor, type Place, poolOfMembers, runsWithChild, threeLevels } from "./services.js";
+
+type Start = (place: Place) => Promise<Service>;
+
+const OURS: Readonly<Record<string, Start>> = {
+  "three levels": threeLevels,
+  "varying durations": (place) => threeLevels(place, () => -HANDLER_MS * Math.log(1 - Math.random())),
+  pool: (place) => poolOfMembers(place, { direct: false }),
+  "direct pool": (place) => poolOfMembers(place, { direct: true }),
+  "hot actor": hotActor,
+  workflows: runsWithChild,
+};
+
+const PEERS: Readonly<Record<string, Start>> = {
+  Moleculer: moleculer,
+  "Moleculer with a queue of 20": (place) => moleculer(place, 20),
+  "NATS queue group": queueGroup,
+};
+
+const FULL: Phases = { rampMs: 4_000, countedMs: 8_000, recoveryMaxMs: 20_000 };
+const SMOKE: Phases = { rampMs: 0, countedMs: 300, recoveryMaxMs: 100 };
+
+const atLeast = (limit: number): Goal => ({ of: "value", is: ">=", limit });
+const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
+
+let services = 0;
+
+export const overload: Bench = {
+  name: "overload",
+  question: "What does a service answer in time at up to five times its capacity, and how soon does it recover?",
+  runs: 1,
+  warmUps: 0,
+  long: { runs: 3 },
+  baseline: null,
+  goals: {
+    [`three levels, ${goodputCase(2)}`]: atLeast(90),
+    [`three levels, ${goodputCase(5)}`]: atLeast(90),
+    [`varying durations, ${goodputCase(2)}`]: atLeast(70),
+    [`hot actor, ${goodputCase(2)}`]: atLeast(90),
+    "pool, load 5, recovery to deadline": atMost(3),
+    "direct pool, load 5, recovery to deadline": atMost(3),
+    [`workflows, ${goodputCase(3)}`]: atLeast(90),
+    "workflows, load 3, failed": atMost(0),
+  },
+  async stage({ length, peers }, measure) {
+    if (peers) await installPeers();
+    await using server = await startNatsServer();
+    const phases = length === "smoke" ? SMOKE : FULL;
+    const variants = Object.entries({ ...OURS, ...(peers && PEERS) });
+    await measure(
+      variants.map(([variant, start]) => ({ variant, measure: () => atAllLoads(start, server.url, phases) })),
+    );
+  },
+};
+
+/** The handlers only wait, so the copies of the service for all loads can run at once. */
+async function atAllLoads(start: Start, servers: string, phases: Phases): Promise<Reading[]> {
+  const starting = LOADS.map(async (load) => ({ load, service: await start({ servers, name: `s${++services}` }) }));
+  const copies = await Promise.all(starting);
+  await using _ = together(...copies.map(({ service }) => service));
+  const readings = await Promise.all(copies.map(({ service, load }) => atLoad(service, load, phases)));
+  return readings.flat();
+}
+
+async function atLoad(service: Service, load: number, phases: Phases): Promise<Reading[]> {
+  const { goodput, recoveryMs, failures } = await runTrial(service, load, phases);
+  const answered = { case: goodputCase(load), unit: "%", value: 100 * goodput };
+  if (service.deadlineMs === null) return [answered, { case: `load ${load}, failed`, unit: "runs", value: failures }];
+  return [answered, { case: `load ${load}, recovery to deadline`, unit: "×", value: recoveryMs / service.deadlineMs }];
+}
