@@ -161,6 +161,10 @@ export class Work implements Workload {
     return this.#requestExecutor?.freeSlots ?? this.#port.core.options.queueMax;
   }
 
+  flushDocuments(): void {
+    this.#documents?.flush();
+  }
+
   /** A child says which version of our document it has. */
   childHas(link: ChildLink, version: number): void {
     this.#documents?.childHas(link, version);

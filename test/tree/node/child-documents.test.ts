@@ -103,3 +103,31 @@ it("gives a pool's members the pool's document, once", async () => {
   expect(got).toEqual([["tills"], ["tills"]]);
   expect(await fleet.settle(hq.command("tills", "ping", null, { minSyncVersion }))).toBe("pong");
 });
+
+it.each<[string, (document: string) => unknown]>([
+  ["its own document", (document) => () => document],
+  ["a shared document", (document) => document],
+])("skips versions of %s only for the child whose link cannot carry them", async (_, sourceOf) => {
+  const { hq, a, got } = await tree();
+  fleet.world.network.throttle([fleet.host(a).name], 16_000);
+  for (let version = 1; version <= 20; version++) {
+    hq.synchronize(sourceOf(version + LARGE));
+    await fleet.run(500);
+  }
+  const outcome = await fleet.settle(hq.tryCommand("a", "ping", null, { minSyncVersion: 20, timeoutMs: 10_000 }));
+  expect(outcome.status).toBe("completed");
+  expect(a.synced?.document).toBe(20 + LARGE);
+  expect(got[1]).toHaveLength(20);
+});
+
+it("sends the document that waits for a slow link before the parent stops", async () => {
+  const { hq, a } = await tree();
+  fleet.world.network.throttle([fleet.host(a).name], 16_000);
+  for (const document of [LARGE, "last"]) {
+    hq.synchronize(document);
+    await fleet.run(500);
+  }
+  await fleet.settle(hq.stop());
+  await fleet.run();
+  expect(a.synced?.document).toBe("last");
+});

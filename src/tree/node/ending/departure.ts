@@ -32,6 +32,7 @@ export interface DeparturePort {
   readonly children: Children;
   readonly uplink: Uplink | null;
   readonly reporter: { readonly reported: { flush(): void } | null };
+  readonly work: { flushDocuments(): void };
   /** The node has started: others may know of it. */
   readonly isStarted: boolean;
   /** From now on only requests from below are accepted. Returns what tells whether all that had begun has ended. */
@@ -274,6 +275,7 @@ export class Departure {
 
   async #takeLeave(reason: EndReason, why: string): Promise<void> {
     const { core, children, uplink } = this.#port;
+    this.#port.work.flushDocuments();
     for (const link of children.open()) link.channel?.flushAll();
     if (this.#tree === null && !core.isClient)
       children.broadcaster.publish({ kind: "shutdown.leaving", seq: 0, reason: why });

@@ -5,6 +5,8 @@
  * DO2. A child's own document travels only in that child's session, and is made again for each session.
  * DO3. A child whose own document is unchanged gets only the new version number, so that `minSyncVersion` works there.
  * DO4. A child for which no document can be made gets nothing, and keeps its document and its version.
+ * DO5. Documents do not queue up on a slow link. A child with a backlog gets the latest one when that has cleared, or when
+ *      the parent leaves. Meanwhile no document is broadcast, because it would cross that link too.
  */
 import { digestOf } from "../../../base/digest.js";
 import { coalesced } from "../../../base/time/turns.js";
@@ -14,6 +16,9 @@ import { encodeKept } from "../../protocol/payload.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
 import type { NodeCore } from "../core/core.js";
+import { type DocumentInFlight, DocumentsInFlight } from "./documents-in-flight.js";
+
+const BACKLOG_CHECK_MS = 50;
 
 interface EncodedDocument {
   readonly bytes: Uint8Array;
@@ -49,6 +54,9 @@ export class ChildDocuments {
   readonly #schedulePush: () => void;
   readonly #handled = new WeakMap<ChildLink, Handled>();
   readonly #sent = new WeakMap<ChildLink, SentDocument>();
+  readonly #inFlight = new WeakMap<ChildLink, DocumentsInFlight>();
+  /** The children whose update waits for their backlog. */
+  readonly #postponed = new Set<ChildLink>();
   #source: Source | null = null;
   /** Counts the sources. A pool can get two under one version, in two sessions with its parent. */
   #revision = 0;
@@ -89,6 +97,11 @@ export class ChildDocuments {
     if (version < this.version || typeof this.#source === "function") this.#update(link); // DO2
   }
 
+  /** Sends the updates that wait for a backlog. Call it before the parent ends its sessions. */
+  flush(): void {
+    for (const link of this.#postponed) this.#update(link, { mayWait: false });
+  }
+
   #encode(document: unknown): EncodedDocument {
     const bytes = this.#core.fitting(encodeKept(document, "document"));
     return { bytes, digest: digestOf(bytes) };
@@ -98,7 +111,7 @@ export class ChildDocuments {
     const source = this.#source;
     if (this.#core.isOver || source === null) return;
     const links = [...this.#children.open()];
-    if (typeof source === "function" || links.length <= 1 || !this.#children.broadcaster.hasRoom) {
+    if (typeof source === "function" || !this.#canBroadcast(links)) {
       for (const link of links) this.#update(link);
       return;
     }
@@ -106,15 +119,39 @@ export class ChildDocuments {
       this.#noteSent(link, source, null);
       this.#noteHandled(link);
     }
-    this.#children.broadcaster.send(this.#message(source.bytes));
+    const { broadcaster } = this.#children;
+    broadcaster.send(this.#message(source.bytes));
+    const sent = { isBroadcast: true, seq: broadcaster.seq, bytes: source.bytes.length, sentAtMs: this.#core.now() };
+    for (const link of links) this.#noteInFlight(link, sent);
+  }
+
+  #canBroadcast(links: readonly ChildLink[]): boolean {
+    return links.length > 1 && this.#children.broadcaster.hasRoom && !links.some((link) => this.#hasBacklog(link)); // DO5
+  }
+
+  #hasBacklog(link: ChildLink): boolean {
+    return this.#inFlight.get(link)?.isBacklog(this.#core.now()) === true;
+  }
+
+  #postpone(link: ChildLink): void {
+    if (this.#postponed.size === 0) this.#core.wait(() => this.#updatePostponed(), BACKLOG_CHECK_MS);
+    this.#postponed.add(link);
+  }
+
+  #updatePostponed(): void {
+    const links = [...this.#postponed];
+    this.#postponed.clear();
+    if (this.#core.isOver) return;
+    for (const link of links) this.#update(link);
   }
 
   /** Brings one child up to the latest version, once in each session. */
-  #update(link: ChildLink): void {
+  #update(link: ChildLink, { mayWait } = { mayWait: true }): void {
     const source = this.#source;
     const handled = this.#handled.get(link);
     if (!link.isOpen || source === null) return;
     if (handled?.session === link.session && handled.revision === this.#revision) return;
+    if (mayWait && this.#hasBacklog(link)) return this.#postpone(link); // DO5
     if (typeof source === "function") this.#sendOwn(link, source);
     else this.#sendFull(link, source);
     this.#noteHandled(link);
@@ -137,6 +174,15 @@ export class ChildDocuments {
   #sendFull(link: ChildLink, document: EncodedDocument): void {
     this.#noteSent(link, document, link.session);
     link.send(this.#message(document.bytes));
+    const seq = link.channel?.sentSeq ?? 0;
+    this.#noteInFlight(link, { isBroadcast: false, seq, bytes: document.bytes.length, sentAtMs: this.#core.now() });
+  }
+
+  #noteInFlight(link: ChildLink, document: DocumentInFlight): void {
+    if (link.isLocal) return;
+    const inFlight = this.#inFlight.get(link) ?? new DocumentsInFlight(link);
+    inFlight.add(document);
+    this.#inFlight.set(link, inFlight);
   }
 
   #noteSent(link: ChildLink, { digest }: EncodedDocument, session: string | null): void {
