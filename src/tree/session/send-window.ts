@@ -3,7 +3,8 @@
  *
  * A slow link therefore holds a short queue, and heartbeats and other sessions get through. On a fast link the limits
  * grow with each round trip, and soon limit nothing. They also grow for a peer that is only distant or busy, because its
- * acknowledgements come in bursts.
+ * acknowledgements come in bursts. After a pause, frames are small again, but the window keeps its size: a large
+ * message then takes no extra round trip, and its parts still arrive if the link has become slow.
  */
 import { type Clock, NEVER_MS } from "../../base/time/clock.js";
 import { PART_CHUNK_BYTES } from "../protocol/parts.js";
@@ -21,6 +22,9 @@ export class SendWindow {
   #sampleAtMs = NEVER_MS;
   #sampleBytes = 0;
   #previousBytes = 0;
+  /** The largest sample since one was limited by the link, and not by what there was to send. */
+  #capacityBytes = 0;
+  #isBacklogged = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -34,7 +38,8 @@ export class SendWindow {
 
   /** Whether a message with a body of this size may be sent now. */
   admits(bytes: number): boolean {
-    return bytes <= SMALL_BODY_BYTES || this.bytesInFlight < WINDOW_FRAMES * this.frameBytes;
+    if (bytes <= SMALL_BODY_BYTES) return true;
+    return this.bytesInFlight < WINDOW_FRAMES * Math.max(this.frameBytes, this.#capacityBytes);
   }
 
   acknowledged(bytes: number): void {
@@ -44,9 +49,12 @@ export class SendWindow {
     const ageMs = nowMs - this.#sampleAtMs;
     if (ageMs > RATE_SAMPLE_MS) {
       this.#previousBytes = ageMs > RATE_VALID_MS ? 0 : this.#sampleBytes;
+      if (this.#isBacklogged) this.#capacityBytes = this.#sampleBytes;
       this.#sampleBytes = 0;
       this.#sampleAtMs = nowMs;
     }
     this.#sampleBytes += bytes;
+    this.#capacityBytes = Math.max(this.#capacityBytes, this.#sampleBytes);
+    this.#isBacklogged = this.bytesInFlight >= PART_CHUNK_BYTES;
   }
 }

@@ -131,3 +131,27 @@ it("sends the document that waits for a slow link before the parent stops", asyn
   await fleet.run();
   expect(a.synced?.document).toBe("last");
 });
+
+it("still broadcasts a shared document while one child is silent", async () => {
+  const { hq, a } = await tree();
+  for (const id of ["c", "d", "e"]) fleet.node(`hq.${id}`);
+  await fleet.run();
+  fleet.host(a).kill();
+  await fleet.run(100);
+  const publish = async () => {
+    hq.synchronize(LARGE);
+    await fleet.run(1_000);
+  };
+  await publish();
+  expect(await fleet.bytesOf(hq, publish)).toBeLessThan(2 * LARGE.length);
+});
+
+it("sends a large document over a distant link in one trip, also after a pause", async () => {
+  const { hq, a, publish } = await tree();
+  fleet.world.network.setFaults({ minDelayMs: 50, maxDelayMs: 50 });
+  await publish(() => LARGE.repeat(4));
+  await fleet.run(60_000);
+  const version = hq.synchronize((id) => id + LARGE.repeat(4));
+  await fleet.run(60);
+  expect(a.synced?.version).toBe(version);
+});

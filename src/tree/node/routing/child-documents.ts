@@ -6,7 +6,8 @@
  * DO3. A child whose own document is unchanged gets only the new version number, so that `minSyncVersion` works there.
  * DO4. A child for which no document can be made gets nothing, and keeps its document and its version.
  * DO5. Documents do not queue up on a slow link. A child with a backlog gets the latest one when that has cleared, or when
- *      the parent leaves. Meanwhile no document is broadcast, because it would cross that link too.
+ *      the parent leaves. Meanwhile no document is broadcast, because it would cross that link too. A child that
+ *      has fallen silent may be dead, and does not prevent broadcasts.
  */
 import { digestOf } from "../../../base/digest.js";
 import { coalesced } from "../../../base/time/turns.js";
@@ -126,7 +127,8 @@ export class ChildDocuments {
   }
 
   #canBroadcast(links: readonly ChildLink[]): boolean {
-    return links.length > 1 && this.#children.broadcaster.hasRoom && !links.some((link) => this.#hasBacklog(link)); // DO5
+    if (links.length <= 1 || !this.#children.broadcaster.hasRoom) return false;
+    return !links.some((link) => this.#inFlight.get(link)?.isSlow(this.#core.now()) === true); // DO5
   }
 
   #hasBacklog(link: ChildLink): boolean {

@@ -36,6 +36,11 @@ export class DocumentsInFlight {
     return this.#documents.reduce((sum, { bytes }) => sum + bytes, 0) >= BACKLOG_BYTES_MIN;
   }
 
+  /** Whether the child has a backlog although it is answering. */
+  isSlow(nowMs: number): boolean {
+    return this.isBacklog(nowMs) && this.#link.heardAtMs > (this.#documents[0]?.sentAtMs ?? Infinity);
+  }
+
   #forgetSettled(): void {
     const { session, channel, broadcastAck } = this.#link;
     if (session !== this.#session) this.#documents = [];
