@@ -57,7 +57,7 @@ export function signedBy(by: string, reason: string | undefined): { readonly by:
 
 /** Stands in for a reported state that the nodes do not reveal. */
 export function unrevealedState(bytes: number): string {
-  return `${bytes} bytes; a state of up to 16 kB is shown if the node or its parent has the option revealPayloads`;
+  return `${bytes} bytes; a state of up to 16 kB is shown if the node's parent has the option revealPayloads`;
 }
 
 export const idOf = ({ path }: TreeRow): string => path.slice(path.lastIndexOf(".") + 1);
