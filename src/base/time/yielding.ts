@@ -1,0 +1,77 @@
+/**
+ * Keeps handlers that compute from adding up to one stall, in which no heartbeat is sent and no lease is renewed. Ask
+ * `mustYield` right before a handler starts. If it says so, start the handler from `afterYield`, or after `yielded`.
+ *
+ * Y1. Handlers of one kind resume in their order. The kinds take turns, so a queue of tasks does not keep calls out.
+ * Y2. Only the process's own clock yields. Under any other, the machine's speed must not change the order of events.
+ */
+import { surface } from "../mishaps.js";
+import type { Clock } from "./clock.js";
+import { realClock } from "./real-clock.js";
+
+type HandlerKind = "call" | "task" | "step" | "event" | "promise";
+
+/** For how long handlers keep starting in one event-loop iteration. */
+const BUDGET_MS = 50;
+
+/** No set is empty. */
+const waiting = new Map<HandlerKind, Set<() => void>>();
+/** When the first handler of this iteration started; null if none has. */
+let startedAtMs: number | null = null;
+let isResuming = false;
+
+/** Whether a handler has to wait for a later event-loop iteration. Pass the clock's time if it is at hand. */
+export function mustYield(clock: Clock, nowMs?: number): boolean {
+  if (clock !== realClock) return false; // Y2
+  return isSpent(nowMs ?? clock.now()) || (waiting.size > 0 && !isResuming);
+}
+
+/** Calls back when a handler may start. Call it only after `mustYield` has returned true. */
+export function afterYield(kind: HandlerKind, resume: () => void): void {
+  const queue = waiting.get(kind) ?? new Set();
+  queue.add(resume);
+  waiting.set(kind, queue);
+}
+
+/** As `afterYield`. Start the handler without awaiting anything else, so that its time is counted. */
+export function yielded(kind: HandlerKind): Promise<void> {
+  return new Promise((resolve) => afterYield(kind, resolve));
+}
+
+function isSpent(nowMs: number): boolean {
+  if (startedAtMs !== null) return nowMs - startedAtMs >= BUDGET_MS;
+  startedAtMs = nowMs;
+  realClock.defer(endIteration);
+  return false;
+}
+
+function endIteration(): void {
+  startedAtMs = null;
+  if (waiting.size > 0) void resumeWaiting();
+}
+
+async function resumeWaiting(): Promise<void> {
+  // The frames of this iteration are sent first.
+  await Promise.resolve();
+  for (const [kind, queue] of waiting) {
+    if (isSpent(realClock.now())) return;
+    const resume = queue.values().next().value as () => void;
+    queue.delete(resume);
+    waiting.delete(kind);
+    if (queue.size > 0) waiting.set(kind, queue); // Y1
+    run(resume);
+    // A handler that awaits `yielded` runs now.
+    await Promise.resolve();
+  }
+}
+
+function run(resume: () => void): void {
+  isResuming = true;
+  try {
+    resume();
+  } catch (error) {
+    surface(error);
+  } finally {
+    isResuming = false;
+  }
+}
