@@ -1,4 +1,12 @@
-/** When a member of a pool that keeps failing is spared: a circuit breaker for each, like Envoy's outlier detection. */
+/**
+ * When a member of a pool that keeps failing is spared: a circuit breaker for each, like Envoy's outlier detection.
+ *
+ * Timeouts may come from waiting, and then sparing one member only overloads the others.
+ *
+ * SP1. A timeout spares a member only if another one is idle, or has far fewer timeouts.
+ * SP2. When all the others time out too, such a member returns early. It does so once until it answers a call, so a
+ *      member that hangs stays out.
+ */
 
 export interface SpareOptions {
   /** Calls in a row that fail before the member is spared. @default 5 */
@@ -8,13 +16,67 @@ export interface SpareOptions {
 }
 
 export interface Sparable {
-  /** Calls that failed since the last one that did not. */
-  readonly failures: number;
+  readonly health: MemberHealth;
   readonly isSpared: boolean;
+  /** Its unanswered calls. */
+  readonly load: number;
+}
+
+/** The weight of the latest call in `timeoutShare`. */
+const GAIN = 1 / 16;
+const OUTLIER_FACTOR = 3;
+const OVERLOADED_SHARE = 0.1;
+
+/** How one member's recent calls have ended. */
+export class MemberHealth {
+  /** Calls that failed since the last one that did not. */
+  failures = 0;
+  /** A moving average, from 0 to 1. */
+  timeoutShare = 0;
+  wasLastFailureTimeout = false;
+  #hasReturnedEarly = false;
+
+  get mayReturnEarly(): boolean {
+    return this.wasLastFailureTimeout && !this.#hasReturnedEarly; // SP2
+  }
+
+  answered(): void {
+    this.failures = 0;
+    this.timeoutShare *= 1 - GAIN;
+    this.#hasReturnedEarly = false;
+  }
+
+  failed(isTimeout: boolean): void {
+    this.failures++;
+    this.timeoutShare += GAIN * (Number(isTimeout) - this.timeoutShare);
+    this.wasLastFailureTimeout = isTimeout;
+  }
+
+  returnedEarly(): void {
+    this.failures = 0;
+    this.timeoutShare = 0;
+    this.#hasReturnedEarly = true;
+  }
 }
 
 /** At most half of the ready members are spared: when more fail, the cause is likely one that all have. */
 export function isToSpare(member: Sparable, ready: readonly Sparable[], { afterFailures }: SpareOptions): boolean {
-  if (member.isSpared || member.failures < afterFailures) return false;
+  const { failures, wasLastFailureTimeout, timeoutShare } = member.health;
+  if (member.isSpared || failures < afterFailures) return false;
+  const isOutlier = ready.some((peer) => peer !== member && keepsUp(peer, timeoutShare / OUTLIER_FACTOR));
+  if (wasLastFailureTimeout && !isOutlier) return false; // SP1
   return 2 * (ready.filter(({ isSpared }) => isSpared).length + 1) <= ready.length;
+}
+
+/** Whether calls time out at every member that is not spared. */
+export function isOverloaded(ready: readonly Sparable[]): boolean {
+  return !ready.some((member) => keepsUp(member, OVERLOADED_SHARE));
+}
+
+export function mayReturnEarly({ isSpared, health }: Sparable): boolean {
+  return isSpared && health.mayReturnEarly;
+}
+
+function keepsUp({ isSpared, load, health }: Sparable, timeoutShareMax: number): boolean {
+  return !isSpared && (load === 0 || health.timeoutShare < timeoutShareMax);
 }

@@ -2,21 +2,25 @@
  * The caller's side of one link's calls: commands down to a child, or requests up to the parent.
  *
  * K1. Every submitted call's sink is settled exactly once.
- * K2. No call is sent beyond the peer's credit and `firstCredit`, but for a few urgent ones; what waits for credit is bounded.
+ * K2. No call is sent beyond the peer's credit and `firstCredit`, but for a few urgent ones and those of K6; what waits
+ *     for credit is bounded.
  * K3. After the peer lost its state, only calls declared idempotent are sent again; the others end as unknown.
  * K4. A call that two executors have crashed with is not sent to a third: its caller decides. An idempotent call counts a
  *     crash only once another executor has come, because a silent one may only be cut off.
  * K5. A pool's call that has timed out or was cancelled keeps its slot until the member says that no handler runs for it,
  *     or the session ends.
+ * K6. Credit measures the queue of the peer's own handlers. Calls that bypass that queue may borrow credit, which their
+ *     arrival repays. Borrowing begins again only when all is repaid, so the other calls get their turn.
  */
 import { type CommandEventType, type CommandState, commandTable } from "../../../machines/node/command.js";
 import type { Clock } from "../../base/time/clock.js";
-import { Alarm, type AlarmPort } from "../../base/time/alarm.js";
 import { type CallSink, type Outcome, refused, URGENT_CALLS_MAX, withoutCertainty } from "./call.js";
 import { CallEntry, CANCELLED, CANCELLED_UNSENT, EXPIRED, type OutgoingCall } from "./call-entry.js";
 import { CRASHES_MAX, crashesIn, executorLost } from "./crashes.js";
 import { KeptSlots } from "./kept-slots.js";
 import { Registry } from "./registry.js";
+import { Deadlines, type DeadlinesPort } from "./deadlines.js";
+import { isLibraryCall } from "../protocol/direct.js";
 
 export interface CallTablePort {
   /** Another process may hear what is sent to many at once. */
@@ -40,7 +44,9 @@ export interface CallTablePort {
 const SENT = commandTable.queued["command.sent"] as CommandState;
 const COMPLETED = commandTable.sent["command.completed"] as CommandState;
 
-export class CallTable implements AlarmPort {
+const BORROWED_MAX = 256;
+
+export class CallTable implements DeadlinesPort {
   readonly #port: CallTablePort;
   /** Calls sent in this session, compared with the peer's credit. */
   #sent = 0;
@@ -53,8 +59,10 @@ export class CallTable implements AlarmPort {
   #follower: (() => CallTable | undefined) | null = null;
   /** Our executor takes nothing new, and another one is on its way: nothing is sent. */
   #isHeld = false;
-  /** For the deadlines of those who wait. */
-  readonly #alarm: Alarm;
+  /** The ids in the queue that may borrow credit. */
+  #bypassing: Set<string> | null = null;
+  #borrowed = 0;
+  readonly #deadlines: Deadlines;
   #beside = 0;
   /** Sent past this table in a session that is not open for its own calls yet. */
   #early = 0;
@@ -63,7 +71,7 @@ export class CallTable implements AlarmPort {
 
   constructor(port: CallTablePort) {
     this.#port = port;
-    this.#alarm = new Alarm(this);
+    this.#deadlines = new Deadlines(this);
   }
 
   get clock(): Clock {
@@ -127,7 +135,7 @@ export class CallTable implements AlarmPort {
     const { call, callers } = entry;
     const known = this.#entries.get(call.id);
     for (const caller of callers) {
-      this.#alarm.coverUntil(expiryOf(entry, caller));
+      this.#deadlines.cover(call.id, expiryOf(entry, caller));
       known?.join(caller);
     }
     if (known !== undefined) return;
@@ -144,7 +152,9 @@ export class CallTable implements AlarmPort {
       return this.#join(known, call);
     }
     if (this.slack > 0 || this.#isUrgentNow(call)) return this.#send(this.#newEntry(call));
-    const waiting = this.#queue?.size ?? 0;
+    const bypassing = this.#bypassing?.size ?? 0;
+    if (bypasses(call) && bypassing === 0 && this.#mayBorrow) return this.#borrow(this.#newEntry(call));
+    const waiting = bypasses(call) ? bypassing : (this.#queue?.size ?? 0) - bypassing;
     if (waiting >= (call.content.idempotent ? 2 : 1) * this.#port.queueMax) {
       // K2
       const why = `${waiting} calls already wait for this link`;
@@ -156,7 +166,18 @@ export class CallTable implements AlarmPort {
 
   #isUrgentNow({ content }: OutgoingCall): boolean {
     if (!content.urgent || !this.#open || this.#isHeld || !this.#port.takesUrgent) return false;
-    return this.#sent < this.#credit + URGENT_CALLS_MAX;
+    return this.#sent < this.#credit + this.#borrowed + URGENT_CALLS_MAX;
+  }
+
+  /** A peer that has granted nothing yet may not be ready for calls. */
+  get #mayBorrow(): boolean {
+    if (!this.#open || this.#isHeld || !this.#port.takesUrgent) return false;
+    return this.#credit > this.#port.firstCredit && this.#borrowed < BORROWED_MAX; // K6
+  }
+
+  #borrow(entry: CallEntry): void {
+    this.#borrowed++;
+    this.#send(entry);
   }
 
   /**
@@ -250,6 +271,7 @@ export class CallTable implements AlarmPort {
   grant(credit: number): void {
     if (credit <= this.#credit) return;
     this.#credit = credit;
+    if (credit >= this.#sent) this.#borrowed = 0; // K6
     this.#pump();
   }
 
@@ -263,7 +285,9 @@ export class CallTable implements AlarmPort {
     this.#isHeld = false;
     this.#sent = this.#early;
     this.#credit = this.#port.firstCredit;
+    this.#borrowed = 0;
     this.#queue = null;
+    this.#bypassing = null;
     for (const entry of this.#entries.values()) this.#resume(entry, options.sameExecutor);
     this.#pump();
   }
@@ -306,7 +330,7 @@ export class CallTable implements AlarmPort {
   /** Ends everything, whether idempotent or not. What comes later, as from a hook of the node's end, gets the answer that it gets. */
   close(why: string): void {
     for (const entry of this.#entries.values()) this.#end(entry, why);
-    this.#alarm.stop();
+    this.#deadlines.stop();
     this.#freeSlots();
   }
 
@@ -320,27 +344,27 @@ export class CallTable implements AlarmPort {
   #newEntry(call: OutgoingCall): CallEntry {
     const entry = new CallEntry(call);
     this.#entries.add(call.id, entry);
-    this.#alarm.coverUntil(call.content.deadlineAtMs);
+    this.#deadlines.cover(call.id, call.content.deadlineAtMs);
     return entry;
   }
 
   #join(entry: CallEntry, call: OutgoingCall): void {
     entry.join(call);
-    this.#alarm.coverUntil(call.content.deadlineAtMs);
+    this.#deadlines.cover(call.id, expiryOf(entry, call));
   }
 
-  /** Ends what has expired, for the alarm. */
-  wake(nowMs: number): number {
-    for (const entry of this.#entries.values()) {
-      for (const caller of entry.callers) {
-        if (expiryOf(entry, caller) <= nowMs) this.#expire(entry, caller);
-      }
-    }
-    let nextMs = Infinity;
-    for (const entry of this.#entries.values()) {
-      for (const caller of entry.callers) nextMs = Math.min(nextMs, expiryOf(entry, caller));
-    }
-    return nextMs;
+  pendingIds(): Iterable<string> {
+    return Array.from(this.#entries.values(), ({ call }) => call.id);
+  }
+
+  dueAtMs(id: string): number {
+    const entry = this.#entries.get(id);
+    return entry?.callers.reduce((atMs, caller) => Math.min(atMs, expiryOf(entry, caller)), Infinity) ?? Infinity;
+  }
+
+  expire(id: string, nowMs: number): void {
+    const entry = this.#entries.get(id) as CallEntry;
+    for (const caller of entry.callers) if (expiryOf(entry, caller) <= nowMs) this.#expire(entry, caller);
   }
 
   #expire(entry: CallEntry, caller: OutgoingCall): void {
@@ -431,16 +455,23 @@ export class CallTable implements AlarmPort {
     if (!this.#open || this.#isHeld || this.#queue === null) return;
     for (const id of this.#queue) {
       const entry = this.#entries.get(id) as CallEntry;
-      if (this.#sent >= this.#credit && !this.#isUrgentNow(entry.call)) return; // K2
+      if (this.#sent >= this.#credit && !this.#isUrgentNow(entry.call)) break; // K2
       this.#leave(id);
       this.#send(entry);
     }
+    for (const id of this.#bypassing ?? []) {
+      if (!this.#mayBorrow) return;
+      this.#leave(id);
+      this.#borrow(this.#entries.get(id) as CallEntry);
+    }
   }
 
-  #wait({ id, content }: OutgoingCall): void {
+  #wait(call: OutgoingCall): void {
+    const { id, content } = call;
+    if (bypasses(call)) (this.#bypassing ??= new Set()).add(id);
     if (content.urgent && this.#queue !== null) this.#queue = this.#withUrgent(id, this.#queue);
     else (this.#queue ??= new Set()).add(id);
-    if (content.sendUntilMs !== undefined) this.#alarm.coverUntil(content.sendUntilMs);
+    if (content.sendUntilMs !== undefined) this.#deadlines.cover(call.id, content.sendUntilMs);
   }
 
   /** Before all others, but behind what is urgent, too: a lease that is renewed and then given back is not to be given back first. */
@@ -451,7 +482,9 @@ export class CallTable implements AlarmPort {
   }
 
   #leave(id: string): void {
-    if (this.#queue?.delete(id) === true && this.#queue.size === 0) this.#queue = null;
+    if (this.#queue?.delete(id) !== true) return;
+    this.#bypassing?.delete(id);
+    if (this.#queue.size === 0) this.#queue = null;
   }
 
   #send(entry: CallEntry): void {
@@ -478,6 +511,11 @@ export class CallTable implements AlarmPort {
     this.#leave(call.id);
     entry.settle(outcome);
   }
+}
+
+/** Whether the call takes no place in the queue that the peer's credit measures. */
+function bypasses({ target, content, isPooled }: OutgoingCall): boolean {
+  return target !== "" || (isPooled !== true && isLibraryCall(content.name));
 }
 
 /** It was not run because its executor ends. */

@@ -31,6 +31,11 @@ export function isReservedName(name: string): boolean {
   return name.startsWith("ft.") || name.startsWith("ft-");
 }
 
+/** The operations that do not share the slots of the user's handlers. A machine node's events keep their order with its commands. */
+export function isLibraryCall(name: string): boolean {
+  return isReservedName(name) && !name.startsWith("ft-machine@");
+}
+
 export interface ListedMember {
   readonly id: string;
   readonly boot: string;

@@ -55,7 +55,7 @@ export const ROUTE_MUTATIONS: readonly Mutation[] = [
     "waits-for-parent",
     "a member that waits to hear from its parent keeps its direct calls",
     edit("handlers/executor.ts", "call.isDirect === true && !this.#port.mayStart(nowMs)", "false"),
-    edit("handlers/executor.ts", "return this.#refuseDirect(this.#queue.values(), AWAITS_PARENT);", "return;"),
+    edit("handlers/handler-queue.ts", "return this.#refuseDirect(this.#waiting.values());", "return;"),
   ),
   known(
     "passes-strict-rule",

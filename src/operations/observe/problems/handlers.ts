@@ -1,4 +1,4 @@
-/** Finds the handlers that nodes have abandoned, and that still run, and those that hold the slots which they wait for. */
+/** Finds overloaded nodes, abandoned handlers that still run, and handlers that hold the slots which they wait for. */
 import { describeHandler } from "../../../tree/node/core/abandoned-handlers.js";
 import { describeHeldSlots, type HeldSlots, remedyForHeldSlots } from "../../../tree/node/core/held-slots.js";
 import { type NodeDetail, nodeOperations } from "../../../tree/node/operating/node-operations.js";
@@ -6,11 +6,13 @@ import type { TreeRow } from "../../../tree/node/view/tree-view.js";
 import type { Source } from "../source.js";
 import { counted } from "../words.js";
 import { named, type Problem, type Report } from "./problem.js";
+import { describeOverload, type Overload } from "../../../tree/node/core/overload.js";
 
 interface Finding {
   readonly row: TreeRow;
   readonly abandoned: NodeDetail["abandoned"];
   readonly heldSlots: HeldSlots | undefined;
+  readonly overload: Overload | undefined;
 }
 
 const NODES_MAX = 200;
@@ -18,9 +20,10 @@ const NODES_MAX = 200;
 const NODE_KEPT_MS = 10_000;
 
 export async function checkHandlers(source: Source): Promise<readonly Report[]> {
-  const problems = (await findAll(source)).flatMap(({ row: { path }, abandoned, heldSlots }) => [
+  const problems = (await findAll(source)).flatMap(({ row: { path }, abandoned, heldSlots, overload }) => [
     ...(abandoned === undefined ? [] : [problemOf(path, abandoned)]),
     ...(heldSlots === undefined ? [] : [slotsProblem(path, heldSlots)]),
+    ...(overload === undefined ? [] : [overloadProblem(path, overload)]),
   ]);
   return [{ check: "handlers", problems }];
 }
@@ -48,8 +51,8 @@ async function askNodes({ endpoint, within }: Source, rows: readonly TreeRow[]):
   const briefly = { ...within, timeoutMs: Math.ceil(within.timeoutMs / 3) };
   const answers = asked.map(async (row) => {
     const detail = await endpoint.call(row.path, nodeOperations.detail, undefined, briefly).catch(() => null);
-    const { abandoned, heldSlots } = detail ?? {};
-    return abandoned === undefined && heldSlots === undefined ? [] : [{ row, abandoned, heldSlots }];
+    const { abandoned, heldSlots, overload } = detail ?? {};
+    return (abandoned ?? heldSlots ?? overload) === undefined ? [] : [{ row, abandoned, heldSlots, overload }];
   });
   return (await Promise.all(answers)).flat();
 }
@@ -70,6 +73,11 @@ function slotsProblem(path: string, held: HeldSlots): Problem {
     remedy: remedyForHeldSlots(held),
     link: ["node", path],
   };
+}
+
+function overloadProblem(path: string, overload: Overload): Problem {
+  const seenBy = overload.target === path ? "" : ` (reported by ${path})`;
+  return { state: "slow", text: describeOverload(overload) + seenBy, remedy: overload.remedy, link: ["node", path] };
 }
 
 function depthOf({ path }: TreeRow): number {

@@ -20,6 +20,8 @@ import { beginCall, endCall, withHeaders } from "./measured-calls.js";
 import { isLoop, type PreparedCall, type Uncompleted } from "./prepared-call.js";
 import type { Destination, Way } from "../routing/way.js";
 import type { Retries, Waiting } from "./retries.js";
+import { noteOverload } from "../core/overload.js";
+import { isLibraryCall } from "../../protocol/direct.js";
 
 export interface DispatchPort {
   readonly core: NodeCore;
@@ -290,7 +292,17 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
   #fail(outcome: Outcome, status: Uncompleted): void {
     if (this.#measured !== undefined) endCall(this.#measured, outcome, this.route);
     if (status !== "failed" && status !== "cancelled") tellCallFailure(this.#port.core, outcome.code);
+    if (outcome.code === "OVERLOADED") this.#noteOverload();
     this.#taker.uncompleted(status, this.#toError(outcome, status), this);
+  }
+
+  /** The target never sees a call that found a link's queue full, so its caller reports it. */
+  #noteOverload(): void {
+    const { core } = this.#port;
+    const { name } = this.content;
+    if (isLibraryCall(name)) return;
+    const target = this.#isElsewhere && this.path === "" ? `an ancestor of ${core.path}` : this.#address;
+    noteOverload(core, { target, name, remedy: 'add capacity there, call less often, or pass onOverload: "wait"' });
   }
 
   #toError({ code, message, handlerCode, retryable, details }: Outcome, status: Uncompleted): CommandError {

@@ -7,6 +7,7 @@
  */
 import { splitTarget } from "../../protocol/path.js";
 import type { NodeCore } from "../core/core.js";
+import { Heap } from "../../../../machines/state/heap.js";
 
 /** A call that waits: it is sent again, or answered if its time is over. */
 export interface Waiting {
@@ -71,6 +72,8 @@ export class Retries {
 class Line {
   readonly #core: NodeCore;
   readonly #calls = new Set<Waiting>();
+  /** The calls whose deadline comes before the line goes on. Some may have left it. */
+  readonly #expiring = new Heap<Waiting>((one, other) => one.deadlineAtMs < other.deadlineAtMs);
   readonly #dueAtMs: number;
   readonly #emptied: () => void;
   /** When it looks next. */
@@ -89,6 +92,7 @@ class Line {
 
   add(call: Waiting): void {
     this.#calls.add(call);
+    if (call.deadlineAtMs < this.#dueAtMs) this.#expiring.add(call);
     this.#wakeAt(Math.min(this.#dueAtMs, call.deadlineAtMs));
   }
 
@@ -120,12 +124,17 @@ class Line {
   #wake(): void {
     const nowMs = this.#core.now();
     if (this.#core.isOver || nowMs >= this.#dueAtMs) return this.release();
-    const expired = [...this.#calls].filter(({ deadlineAtMs }) => deadlineAtMs <= nowMs);
-    for (const call of expired) {
+    while (this.#nextDeadlineMs <= nowMs) {
+      const call = this.#expiring.take() as Waiting;
+      if (!this.#calls.has(call)) continue;
       this.delete(call);
       call.goOn();
     }
     this.#wakesAtMs = Infinity;
-    for (const { deadlineAtMs } of this.#calls) this.#wakeAt(Math.min(this.#dueAtMs, deadlineAtMs));
+    if (this.size > 0) this.#wakeAt(this.#nextDeadlineMs);
+  }
+
+  get #nextDeadlineMs(): number {
+    return this.#expiring.first?.deadlineAtMs ?? this.#dueAtMs;
   }
 }

@@ -1,6 +1,6 @@
 /** One process of a direct group, as one caller sees it. */
 import { type Choosable, hashOf } from "../../../../machines/pools/choice.js";
-import type { Sparable } from "../../../../machines/pools/sparing.js";
+import { MemberHealth, type Sparable } from "../../../../machines/pools/sparing.js";
 import type { ListedMember } from "../../protocol/direct.js";
 import type { Ticket } from "../../protocol/messages.js";
 import { directAnswerSubject, directCallSubject, SELF_ID } from "../../protocol/subjects.js";
@@ -31,7 +31,7 @@ export interface MemberLoss {
 
 export class RouteMember implements Choosable, Sparable, CallerSessionPort {
   load = 0;
-  failures = 0;
+  readonly health = new MemberHealth();
   isSpared = false;
   sparedUntilMs = NEVER_MS;
   /** It gets no call before this time; Infinity once it drains or has left. */

@@ -7,12 +7,12 @@
  */
 import { compareEpochs } from "../../../../machines/node/epoch.js";
 import { leastLoaded, ownerOf } from "../../../../machines/pools/choice.js";
-import { isToSpare, type SpareOptions } from "../../../../machines/pools/sparing.js";
+import { isOverloaded, isToSpare, mayReturnEarly, type SpareOptions } from "../../../../machines/pools/sparing.js";
 import { rememberLatest } from "../../../base/remember-latest.js";
 import type { Outcome } from "../../calls/call.js";
 import type { ListedMember, MemberList } from "../../protocol/direct.js";
 import type { NodeCore } from "../core/core.js";
-import { isMembersFault } from "../pools/member.js";
+import { isMembersFault, isTimeout } from "../pools/member.js";
 import type { CallerSessions } from "./caller-sessions.js";
 import { type MemberLoss, RouteMember, type RouteMemberPort } from "./route-member.js";
 
@@ -105,9 +105,10 @@ export class RouteMembers implements RouteMemberPort {
   /** Notes how a direct call ended at a member. */
   answered(member: RouteMember, outcome: Outcome): void {
     const { status } = outcome;
+    if (status === "notStarted" && isTimeout(outcome)) return this.#failed(member, outcome);
     if (status === "notStarted" || status === "cancelled") return;
     if (status !== "completed" && isMembersFault(outcome)) this.#failed(member, outcome);
-    else member.failures = 0;
+    else member.health.answered();
   }
 
   /** Closes idle sessions, and forgets members that are gone. */
@@ -166,11 +167,19 @@ export class RouteMembers implements RouteMemberPort {
       .reduce((nextMs, atMs) => (atMs > nowMs ? Math.min(nextMs, atMs) : nextMs), Infinity);
   }
 
-  #failed(member: RouteMember, { message }: Outcome): void {
+  #readmit(member: RouteMember): void {
+    member.health.returnedEarly();
+    member.sparedUntilMs = this.core.now();
+    this.changed();
+  }
+
+  #failed(member: RouteMember, outcome: Outcome): void {
     const { spare, core, group } = this;
-    member.failures++;
+    const usable = this.usable(core.now());
+    member.health.failed(isTimeout(outcome));
+    if (isOverloaded(usable)) for (const spared of usable.filter(mayReturnEarly)) this.#readmit(spared);
     if (spare === null || !isToSpare(member, this.usable(core.now()), spare)) return;
-    const why = `${member.failures} calls in a row have failed, the last with: ${message}`;
+    const why = `${member.health.failures} calls in a row have failed, the last with: ${outcome.message}`;
     core.log.warn(
       { event: "pool.spared", path: group, id: member.id, forMs: spare.forMs },
       `member ${member.id} is spared for ${spare.forMs} ms: ${why}`,

@@ -3,6 +3,7 @@
  * only what is pending at each report, so it misses short calls, and cannot tell a timeout from a cancellation.
  */
 import type { NodeCore } from "../core/core.js";
+import { isAtDeadline } from "../../calls/load-shedder.js";
 
 export interface AbortedCall {
   readonly deadlineAtMs: number;
@@ -11,9 +12,6 @@ export interface AbortedCall {
   /** The node's `progress` when the call arrived. */
   readonly progressAtArrival: number;
 }
-
-/** A caller also cancels at its own deadline, and that message may arrive just before the deadline here. */
-const DEADLINE_MARGIN = { share: 0.1, maxMs: 250 };
 
 export class AbortedCalls {
   /** How often a handler has ended after a cancellation that left the node idle. */
@@ -38,8 +36,7 @@ export class AbortedCalls {
 
   add(call: AbortedCall, isOnlyCall: boolean): void {
     const nowMs = this.#core.now();
-    const marginMs = Math.min(call.timeoutMs * DEADLINE_MARGIN.share, DEADLINE_MARGIN.maxMs);
-    const isCancelled = nowMs < call.deadlineAtMs - marginMs;
+    const isCancelled = !isAtDeadline(call, nowMs);
     if (isCancelled) this.#cancelled.set(call, isOnlyCall);
     if (call.progressAtArrival !== this.#core.progress) return;
     if (this.#progress !== this.#core.progress) this.#reset();

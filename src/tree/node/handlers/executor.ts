@@ -7,6 +7,7 @@
  * X4. A handler that throws harms nobody: the caller gets its message and code, the log its stack.
  * X5. `concurrency` counts handlers, not callers: a user's handler that outlives its call keeps its slot.
  * X6. Progress is a handler's result, or its error before an abort. Timeouts are none, because a hung node has them too.
+ *     Nor are the library's results while the user's handlers hold all their slots.
  */
 import { runDetached } from "../../../base/async-context.js";
 import {
@@ -17,16 +18,14 @@ import {
   type Outcome,
   refused,
   uncompleted,
-  URGENT_CALLS_MAX,
   withRouteOffer,
 } from "../../calls/call.js";
 import { KnownCalls } from "../../calls/known-calls.js";
 import { Registry } from "../../calls/registry.js";
 import { textOf, toError } from "../../../base/mishaps.js";
-import { isReservedName } from "../../protocol/direct.js";
+import { isLibraryCall, isReservedName } from "../../protocol/direct.js";
 import type { Meta, Origin } from "../../protocol/messages.js";
 import { decodePayload, type Payload, toPayload, encodePayload } from "../../protocol/payload.js";
-import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { NodeCore } from "../core/core.js";
 import type { ContextCalls } from "../options/commands.js";
@@ -39,6 +38,9 @@ import { LateHandlers } from "./late-handlers.js";
 import { toldBy } from "./told-failure.js";
 import { waitingFor } from "./waiting-handlers.js";
 import { CANCELLED, EXPIRED } from "../../calls/call-entry.js";
+import { Deadlines, type DeadlinesPort } from "../../calls/deadlines.js";
+import { AWAITS_PARENT, HandlerQueue, type HandlerQueuePort } from "./handler-queue.js";
+import { logFailure, logLeftOut } from "./failure-log.js";
 
 /** What a prepared handler gets; the node adds its own parts for the user. */
 export interface Invocation {
@@ -79,6 +81,7 @@ class Entry implements Invocation {
   readonly id: string;
   readonly call: Call;
   readonly handler: PreparedHandler;
+  readonly queue: HandlerQueue<Entry>;
   readonly deadlineAtMs: number;
   readonly timeoutMs: number;
   readonly progressAtArrival: number;
@@ -98,12 +101,13 @@ class Entry implements Invocation {
   constructor(
     id: string,
     call: Call,
-    accepted: Pick<Entry, "handler" | "sink" | "deadlineAtMs" | "timeoutMs">,
+    accepted: Pick<Entry, "handler" | "queue" | "sink" | "deadlineAtMs" | "timeoutMs">,
     core: NodeCore,
   ) {
     this.id = id;
     this.call = call;
     this.handler = accepted.handler;
+    this.queue = accepted.queue;
     this.sink = accepted.sink;
     this.deadlineAtMs = accepted.deadlineAtMs;
     this.timeoutMs = accepted.timeoutMs;
@@ -167,24 +171,21 @@ class Entry implements Invocation {
 /** Of executors that had none yet. Never written to. */
 const NO_CALLS = new Registry<Entry>();
 
-export class Executor implements AlarmPort {
+export class Executor implements DeadlinesPort, HandlerQueuePort<Entry> {
   readonly #port: ExecutorPort;
   readonly #core: NodeCore;
   readonly #known: KnownCalls;
   /** What is queued or running, by id. */
   #calls = NO_CALLS;
-  /** Of those what is queued, in the order of arrival. */
-  #queue = NO_CALLS;
-  /** Something urgent may be queued: it does not wait for the room that those before it need. */
-  #hasUrgent = false;
+  readonly #userQueue: HandlerQueue<Entry>;
+  /** Made for the first of the library's calls. */
+  #libraryQueue: HandlerQueue<Entry> | null = null;
   #handlers: Handlers;
   #draining = false;
   #hold: Hold<Entry> | null = null;
   /** Its handler is being called: most that end at once are never looked for. */
   #starting: Entry | null = null;
-  /** For the deadlines. */
-  #alarm: Alarm | null = null;
-  #isPumping = false;
+  #deadlines: Deadlines | null = null;
   /** Promises of handlers that are awaited. */
   #unfinished = 0;
   #parked = 0;
@@ -199,6 +200,11 @@ export class Executor implements AlarmPort {
     this.#core = port.core;
     this.#handlers = handlers;
     this.#known = new KnownCalls(port.core.options.outcomesMax, port.core.options.outcomesMaxBytes);
+    this.#userQueue = new HandlerQueue<Entry>(this, "user");
+  }
+
+  get core(): NodeCore {
+    return this.#core;
   }
 
   get clock(): Clock {
@@ -220,7 +226,7 @@ export class Executor implements AlarmPort {
   }
 
   get queued(): number {
-    return this.#hold === null ? this.#queue.size : this.#queue.size + this.#hold.calls.size;
+    return this.#userQueue.size + (this.#libraryQueue?.size ?? 0) + (this.#hold?.calls.size ?? 0);
   }
 
   /** Null until a call has timed out or was cancelled. */
@@ -237,7 +243,7 @@ export class Executor implements AlarmPort {
   }
 
   get freeSlots(): number {
-    return Math.max(0, this.#core.options.queueMax - this.#queue.size);
+    return this.#userQueue.freePlaces;
   }
 
   /** Whether there is a handler for this name. */
@@ -259,23 +265,32 @@ export class Executor implements AlarmPort {
   /** Takes a call that is not known and has so much time left, milliseconds, or refuses it. */
   acceptNew(id: string, call: Call, sink: CallSink, deadlineMs: number): void {
     const handler = this.#handlers.get(call.name) ?? this.#port.ownHandler(call.name, this.#handlers);
-    const refusal = this.#refusal(call, handler, deadlineMs);
+    const queue = this.#queueFor(call.name);
+    const refusal = this.#refusal(call, handler) ?? queue.overflow(call) ?? (deadlineMs <= 0 ? TOO_LATE : null); // X3
     if (refusal !== null) return sink.settle(refusal, id);
     const nowMs = this.clock.now();
     const accepted = {
       handler: handler as PreparedHandler,
+      queue,
       sink,
       deadlineAtMs: nowMs + deadlineMs,
       timeoutMs: deadlineMs,
     };
     const entry = new Entry(id, call, accepted, this.#core);
     if (this.#hold !== null && !passesHold(call.name)) return this.#acceptHeld(this.#hold, entry, nowMs);
-    if ((this.#queue.size === 0 || call.urgent) && this.#mayRun(nowMs, call)) this.#run(entry);
+    if (queue.admits(call, nowMs)) this.run(entry);
     else if (call.isDirect === true && !this.#port.mayStart(nowMs)) sink.settle(AWAITS_PARENT, id);
-    else {
-      this.#enqueue(entry, nowMs);
-      if (this.#needsNoLease(call)) this.#pump();
-    }
+    else this.#enqueue(entry, nowMs);
+  }
+
+  #queueFor(name: string): HandlerQueue<Entry> {
+    if (!isLibraryCall(name)) return this.#userQueue;
+    return (this.#libraryQueue ??= new HandlerQueue<Entry>(this, "library"));
+  }
+
+  *#queuedCalls(): Iterable<Entry> {
+    yield* this.#userQueue.values();
+    yield* this.#libraryQueue?.values() ?? [];
   }
 
   /** Answers a call that is known already: now, or when it ends. Returns whether it is. */
@@ -315,23 +330,11 @@ export class Executor implements AlarmPort {
   cancel(id: string): Outcome | undefined {
     const entry = this.#known.add(id) ? undefined : this.#calls.get(id);
     if (entry !== undefined) {
-      this.#cancel(entry);
+      entry.queue.cancel(entry);
       return undefined;
     }
     if (this.#known.outcomeOf(id) === undefined) this.#known.ended(id, CANCELLED);
     return this.#known.outcomeOf(id);
-  }
-
-  /** Those that wait may be cancelled next: none is started before that was read. */
-  #cancel(entry: Entry): void {
-    const wasPumping = this.#isPumping;
-    this.#isPumping = true;
-    try {
-      this.#finish(entry, CANCELLED);
-    } finally {
-      this.#isPumping = wasPumping;
-    }
-    if (this.#queue.size > 0) this.clock.defer(() => this.#pump());
   }
 
   /** Marks a running call as a long poll: until it ends, it takes no place among the `concurrency` handlers. */
@@ -340,6 +343,7 @@ export class Executor implements AlarmPort {
     if (entry?.state !== "running" || entry.isParked) return;
     entry.isParked = true;
     this.#parked++;
+    entry.queue.busy--;
   }
 
   /** Completes a running call before its handler has ended. The handler keeps its slot, as after a timeout (X5). */
@@ -348,12 +352,13 @@ export class Executor implements AlarmPort {
     if (entry?.state !== "running") return;
     const outcome = this.#encodeResult(entry, result);
     this.#keepSlot(entry, outcome);
-    this.#finish(entry, outcome);
+    this.finish(entry, outcome);
   }
 
   /** Asks again whether handlers may start. */
   resume(): void {
-    this.#pump();
+    this.#libraryQueue?.pump();
+    this.#userQueue.pump();
   }
 
   /** Null unless it is held. */
@@ -364,18 +369,19 @@ export class Executor implements AlarmPort {
   /** Starts none of the user's handlers until `release`. */
   beginHold(who: NodeHold): void {
     const hold = (this.#hold = new Hold<Entry>(who));
-    for (const entry of this.#queue.values()) {
+    for (const entry of this.#queuedCalls()) {
       if (passesHold(entry.name)) continue;
-      this.#queue.delete(entry.id);
+      entry.queue.delete(entry);
       this.#setAside(hold, entry);
     }
-    this.#refuseDirect(hold.calls.keys(), hold.refusal("NOT_READY", "it did not start"));
+    const refusal = hold.refusal("NOT_READY", "it did not start");
+    for (const entry of hold.calls.keys()) if (entry.call.isDirect === true) this.finish(entry, refusal);
   }
 
   release(): void {
     for (const entry of this.#hold?.calls.keys() ?? []) this.#lineUp(entry);
     this.#hold = null;
-    this.#pump();
+    this.resume();
   }
 
   #acceptHeld(hold: Hold<Entry>, entry: Entry, nowMs: number): void {
@@ -389,29 +395,15 @@ export class Executor implements AlarmPort {
     this.#setAside(hold, entry);
   }
 
-  #refuseDirect(waiting: Iterable<Entry>, refusal: Outcome): void {
-    for (const entry of waiting) if (entry.call.isDirect === true) this.#finish(entry, refusal);
-  }
-
   #setAside(hold: Hold<Entry>, entry: Entry): void {
     entry.state = "held";
-    this.#alarm?.coverUntil(hold.add(entry, this.clock.now()));
-  }
-
-  /** Returns when the next one is due. */
-  #expireHeld(hold: Hold<Entry>, nowMs: number): number {
-    let nextMs = Infinity;
-    for (const [entry, untilMs] of hold.calls) {
-      if (untilMs <= nowMs) this.#finish(entry, hold.refusal("DEADLINE_EXCEEDED", "it did not start in time"));
-      else nextMs = Math.min(nextMs, untilMs);
-    }
-    return nextMs;
+    this.#deadlines?.cover(entry.id, hold.add(entry, this.clock.now()));
   }
 
   /** Refuses what waits and needs a document of the parent: another parent's are not the same. */
   refuseInformed(why: string): void {
-    for (const entry of [...this.#queue.values(), ...(this.#hold?.calls.keys() ?? [])]) {
-      if ((entry.call.minSyncVersion ?? 0) > 0) this.#finish(entry, refused("UNAVAILABLE", why));
+    for (const entry of [...this.#queuedCalls(), ...(this.#hold?.calls.keys() ?? [])]) {
+      if ((entry.call.minSyncVersion ?? 0) > 0) this.finish(entry, refused("UNAVAILABLE", why));
     }
   }
 
@@ -428,7 +420,7 @@ export class Executor implements AlarmPort {
   refuseHeld(code: "DRAINING" | "UNAVAILABLE", what: string): void {
     const hold = this.#hold;
     if (hold === null) return;
-    for (const entry of hold.calls.keys()) this.#finish(entry, hold.refusal(code, what));
+    for (const entry of hold.calls.keys()) this.finish(entry, hold.refusal(code, what));
   }
 
   /** Tells later whether those that are queued or running now have ended. */
@@ -441,106 +433,62 @@ export class Executor implements AlarmPort {
   /** Ends everything: aborts what runs, refuses what waits. */
   close(why: string): void {
     this.drain();
-    for (const entry of this.#queue.values()) this.#finish(entry, refused("UNAVAILABLE", why));
-    for (const entry of this.#calls.values()) this.#finish(entry, uncompleted("unknown", "EXECUTOR_LOST", why));
-    if (this.#starting !== null) this.#finish(this.#starting, uncompleted("unknown", "EXECUTOR_LOST", why));
-    this.#alarm?.stop();
+    for (const entry of this.#queuedCalls()) this.finish(entry, refused("UNAVAILABLE", why));
+    for (const entry of this.#calls.values()) this.finish(entry, uncompleted("unknown", "EXECUTOR_LOST", why));
+    if (this.#starting !== null) this.finish(this.#starting, uncompleted("unknown", "EXECUTOR_LOST", why));
+    this.#deadlines?.stop();
     this.#late?.close();
   }
 
-  #refusal({ name, urgent }: Call, handler: PreparedHandler | undefined, deadlineMs: number): Outcome | null {
+  #refusal({ name }: Call, handler: PreparedHandler | undefined): Outcome | null {
     if (this.#draining) return refused("DRAINING", "the node is draining and takes no new calls");
     if (name === "") return refused("TOO_LARGE_FOR_HOP", "the call is larger than what the transport carries by now");
-    if (handler === undefined) return unserved(name, this.#handlers);
-    if (this.#queue.size >= this.#core.options.queueMax + (urgent ? URGENT_CALLS_MAX : 0)) {
-      // X3
-      return refused("OVERLOADED", `${this.#queue.size} calls are already queued`);
-    }
-    return deadlineMs <= 0 ? refused("DEADLINE_EXCEEDED", "it arrived after its deadline") : null;
+    return handler === undefined ? unserved(name, this.#handlers) : null;
   }
 
-  /** Ends what has expired, for the alarm. */
-  wake(nowMs: number): number {
-    let nextMs = this.#hold === null ? Infinity : this.#expireHeld(this.#hold, nowMs);
-    for (const entry of this.#calls.values()) {
-      if (entry.deadlineAtMs <= nowMs) this.#finish(entry, EXPIRED);
-      else nextMs = Math.min(nextMs, entry.deadlineAtMs);
-    }
-    return nextMs;
+  pendingIds(): Iterable<string> {
+    return Array.from(this.#calls.values(), ({ id }) => id);
   }
 
-  #mayRun(nowMs: number, call: Call): boolean {
-    return this.#hasRoom(call) && (this.#port.mayStart(nowMs) || this.#needsNoLease(call));
+  dueAtMs(id: string): number {
+    const entry = this.#calls.get(id);
+    return entry === undefined ? Infinity : (this.#hold?.calls.get(entry) ?? entry.deadlineAtMs);
   }
 
-  /**
-   * No other process can take a replica's path or its children, so their calls of the user's handlers need no word from the
-   * root. The runtime's own operations, such as those of durable actors, still do. An autonomous node is a root to its
-   * subtree, and a root needs no lease.
-   */
-  #needsNoLease({ name, origin }: Call): boolean {
-    const { options, path } = this.#core;
-    if (!options.autonomous && (!options.supervision.isOfReplica || name.startsWith("ft."))) return false;
-    return origin?.caller === path || origin?.caller?.startsWith(`${path}.`) === true;
+  expire(id: string): void {
+    const entry = this.#calls.get(id) as Entry;
+    const hold = entry.state === "held" ? this.#hold : null;
+    this.finish(entry, hold?.refusal("DEADLINE_EXCEEDED", "it did not start in time") ?? EXPIRED);
   }
 
-  #hasRoom({ urgent }: Call): boolean {
-    const busy = this.running + (this.#late?.size ?? 0); // X5
-    return busy < this.#core.options.concurrency + (urgent ? URGENT_CALLS_MAX : 0);
-  }
-
-  /** A call that ends at once would start the next from within: the loop that is under way does. */
-  #pump(): void {
-    if (this.#isPumping) return;
-    this.#isPumping = true;
-    let isUrgentLeft = false;
-    try {
-      for (const entry of this.#queue.values()) {
-        const nowMs = this.clock.now();
-        if (entry.deadlineAtMs <= nowMs) this.#finish(entry, EXPIRED);
-        else if (this.#hasRoom(entry.call)) {
-          if (!this.#mayRun(nowMs, entry.call)) {
-            if (!this.#core.options.supervision.isOfReplica && !this.#core.options.autonomous)
-              return this.#refuseDirect(this.#queue.values(), AWAITS_PARENT);
-            this.#refuseDirect([entry], AWAITS_PARENT);
-            isUrgentLeft ||= entry.call.urgent;
-            continue;
-          }
-          this.#queue.delete(entry.id);
-          this.#run(entry);
-        } else if (this.#hasUrgent) isUrgentLeft ||= entry.call.urgent;
-        else return;
-      }
-      this.#hasUrgent = isUrgentLeft;
-    } finally {
-      this.#isPumping = false;
-    }
+  mayStart(nowMs: number): boolean {
+    return this.#port.mayStart(nowMs);
   }
 
   #enqueue(entry: Entry, nowMs: number): void {
     entry.queuedAtMs = nowMs;
     this.#keep(entry);
     this.#lineUp(entry);
+    entry.queue.arrived(entry.call);
   }
 
   #lineUp(entry: Entry): void {
     entry.state = "queued";
-    if (this.#queue === NO_CALLS) this.#queue = new Registry();
-    this.#queue.add(entry.id, entry);
-    this.#hasUrgent ||= entry.call.urgent;
+    entry.queue.add(entry);
   }
 
   /** Until its deadline. */
   #keep(entry: Entry): void {
     if (this.#calls === NO_CALLS) this.#calls = new Registry();
     this.#calls.add(entry.id, entry);
-    (this.#alarm ??= new Alarm(this)).coverUntil(entry.deadlineAtMs);
+    (this.#deadlines ??= new Deadlines(this)).cover(entry.id, entry.deadlineAtMs);
   }
 
   /** What a handler returns without a promise is its answer at once. */
-  #run(entry: Entry): void {
+  run(entry: Entry): void {
     if (entry.state === "new") this.#starting = entry;
     entry.state = "running";
+    entry.queue.busy++;
     try {
       const result = runDetached(() => entry.invoke(this.#port));
       if (isThenable(result)) this.#goOn(entry, result);
@@ -574,40 +522,29 @@ export class Executor implements AlarmPort {
   }
 
   #complete(entry: Entry, result: unknown): void {
-    this.#port.progressed(); // X6
-    this.#finish(entry, this.#encodeResult(entry, result));
+    this.#noteProgress(entry);
+    this.finish(entry, this.#encodeResult(entry, result));
   }
 
   #fail(entry: Entry, thrown: unknown): void {
-    if (entry.state !== "ended") this.#port.progressed(); // X6
+    if (entry.state !== "ended") this.#noteProgress(entry);
     if (entry.state === "ended") this.#aborted?.handlerEnded(entry);
     const error = toError(thrown);
-    if (error instanceof InvalidInput) return this.#finish(entry, refused("INVALID_INPUT", error.message));
+    if (error instanceof InvalidInput) return this.finish(entry, refused("INVALID_INPUT", error.message));
     this.#logFailure(entry, error);
     if (error instanceof InvalidResult)
-      return this.#finish(entry, uncompleted("failed", "INVALID_RESULT", error.message));
-    const told = toldBy(thrown, detailsMaxBytes(this.#core.maxBodyBytes()), (why) => this.#logLeftOut(entry, why));
-    this.#finish(entry, uncompleted("failed", "HANDLER_FAILED", textOf(thrown), told));
+      return this.finish(entry, uncompleted("failed", "INVALID_RESULT", error.message));
+    const told = toldBy(thrown, detailsMaxBytes(this.#core.maxBodyBytes()), (why) => logLeftOut(this.#core, entry, why));
+    this.finish(entry, uncompleted("failed", "HANDLER_FAILED", textOf(thrown), told));
   }
 
-  #logLeftOut({ name, id }: Entry, why: unknown): void {
-    const { log, path } = this.#core;
-    const err = toError(why);
-    log.warn(
-      { event: "handler.detailsLeftOut", path, name, commandId: id, err },
-      `the error of ${name} goes without its details: ${err.message}`,
-    );
+  #noteProgress({ queue }: Entry): void {
+    if (queue === this.#userQueue || this.#userQueue.freeSlots > 0) this.#port.progressed(); // X6
   }
 
-  /** The caller gets the message alone: the stack is for whoever runs the handler. */
-  #logFailure({ state, name, id }: Entry, err: Error): void {
-    const { log, path } = this.#core;
-    // After its end it mostly fails because it was aborted.
-    if (state === "ended") return;
-    log.error(
-      { event: "handler.failed", path, name, commandId: id, err },
-      `the handler of ${name} failed: ${err.message}`,
-    );
+  /** After its call has ended, a handler mostly fails because it was aborted. */
+  #logFailure(entry: Entry, error: Error): void {
+    if (entry.state !== "ended") logFailure(this.#core, entry, error);
   }
 
   #encodeResult(entry: Entry, result: unknown): Outcome {
@@ -633,20 +570,25 @@ export class Executor implements AlarmPort {
 
   #keepSlot(entry: Entry, outcome: Outcome): void {
     this.#late ??= new LateHandlers(this.#core);
+    entry.queue.busy++;
     this.#late.add(entry, () => {
+      entry.queue.busy--;
       entry.sink.handlerEnded?.(outcome, entry.id);
-      this.#pump();
+      entry.queue.pump();
     });
   }
 
   /** The first outcome counts: a handler that ends after its deadline or cancellation only frees its slot. */
-  #finish(entry: Entry, outcome: Outcome): void {
+  finish(entry: Entry, outcome: Outcome): void {
     if (entry.state === "ended") return this.#late?.free(entry); // X2
+    const wasRunning = entry.state === "running";
+    if (entry.queuedAtMs !== null && entry.state !== "held") entry.queue.ended(entry, outcome);
     if (outcome === EXPIRED || outcome === CANCELLED) this.#noteAbort(entry, outcome);
-    if (entry.state === "queued") this.#queue.delete(entry.id);
+    if (entry.state === "queued") entry.queue.delete(entry);
     else if (entry.state === "held") this.#hold?.calls.delete(entry);
     entry.state = "ended";
     if (entry.isParked) this.#parked--;
+    else if (wasRunning) entry.queue.busy--;
     if (this.#starting === entry) this.#starting = null;
     else this.#calls.delete(entry.id);
     if (outcome.status !== "notStarted" && entry.call.arrivesOnce !== true) this.#known.ended(entry.id, outcome);
@@ -654,11 +596,11 @@ export class Executor implements AlarmPort {
     const isOffered = this.#core.directOffers?.has(entry.name) === true && entry.call.isDirect !== true;
     entry.sink.settle(isOffered ? withRouteOffer(outcome) : outcome, entry.id);
     if (ABORTING.has(outcome.status)) entry.abort(outcome.message);
-    if (this.#queue.size > 0) this.#pump();
+    if (wasRunning) entry.queue.pump();
   }
 }
 
-const AWAITS_PARENT = refused("NOT_READY", "the node starts no handler until it has heard from its parent");
+const TOO_LATE = refused("DEADLINE_EXCEEDED", "it arrived after its deadline");
 
 function bothSinks(first: CallSink, second: CallSink): CallSink {
   return {

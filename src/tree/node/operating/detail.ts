@@ -15,6 +15,7 @@ import { whyNot } from "./actions.js";
 import { fitting, fittingLast } from "./fitting.js";
 import type { CallUnderWay, ChildDetail, NodeDetail } from "./node-operations.js";
 import type { OperatedNode } from "./operated-node.js";
+import { overloadOf } from "../core/overload.js";
 
 const CHILDREN_MAX = 200;
 const CALLS_MAX = 50;
@@ -34,11 +35,13 @@ export function detailOf(node: OperatedNode, input?: unknown): NodeDetail {
     routeRefusals: fittingLast([...core.routeRefusals.values()], core.maxBodyBytes() / 5),
   };
   const links = listedLinks(node);
+  const overload = overloadOf(core);
   const bare = {
     ...conditionOf(node),
     ...refusals,
     ...abandonedOf(node),
     ...slotsOf(node),
+    ...(overload && { overload }),
     ...programsOf(node, links),
     ...reportedOf(node, propertyOf(input, "reportedOf")),
     totals,

@@ -40,6 +40,8 @@ export interface NodeDetail extends Pick<TreeRow, "path" | "state" | "reasons" |
   readonly routeRefusals?: readonly RouteRefusal[];
   /** The handlers that still run after their timeout and grace period, with at most 20 listed; absent if there are none. */
   readonly abandoned?: { readonly count: number; readonly oldest: readonly AbandonedHandler[] };
+  /** Present for a minute after calls of the operation `name` have failed because too many waited for `target`. */
+  readonly overload?: { readonly target: string; readonly name: string; readonly remedy: string };
   /** Present while handlers of the types `holders` have all slots, and tasks of the types `awaited` need one. */
   readonly heldSlots?: {
     readonly slots: number;

@@ -6,6 +6,7 @@
  * PB2. One id runs once, whichever member is chosen: a duplicate joins the call, or gets its outcome while that is kept.
  * PB3. Calls that wait for a member are bounded, keep their order, and are answered by their deadline.
  * PB4. While the parent stops, only calls are taken that work which has begun may need.
+ * PB5. A waiting call is skipped only while enough others wait to fill the members' free places.
  */
 import {
   type CallSink,
@@ -25,7 +26,6 @@ import { isReservedName, TICKET_REQUEST } from "../../protocol/direct.js";
 import { pathBelow, splitTarget } from "../../protocol/path.js";
 import { encodePayload } from "../../protocol/payload.js";
 import { rememberLatest } from "../../../base/remember-latest.js";
-import { Alarm, type AlarmPort } from "../../../base/time/alarm.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { Children } from "../children/children.js";
 import type { PoolEntrance } from "../children/pool-entrance.js";
@@ -35,6 +35,9 @@ import type { Member } from "./member.js";
 import type { Members, MembersPort } from "./members.js";
 import { Attempt, type AttemptPort, PoolCall } from "./pool-call.js";
 import { POOL_READY, POOL_STATUS, type PoolStatus } from "./pool-status.js";
+import { Deadlines, type DeadlinesPort } from "../../calls/deadlines.js";
+import { LoadShedder } from "../../calls/load-shedder.js";
+import { noteOverload } from "../core/overload.js";
 
 /** Refusals that say something of the member, not of the call. The last two are what an older version says during a deploy. */
 export const FOR_ANOTHER: ReadonlySet<Outcome["code"]> = new Set<Outcome["code"]>([
@@ -53,7 +56,7 @@ export interface TicketSource {
   answer(request: CallContent): Outcome;
 }
 
-export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
+export class Balancer implements PoolEntrance, AttemptPort, DeadlinesPort {
   /** Of the pool's node; null while none runs. */
   members: Members | null = null;
   /** Of the node of a direct pool; null while none runs. */
@@ -70,7 +73,8 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
   readonly #outcomes: OutcomeCache;
   /** By the id of an idempotent call, the boot id of the last member that was lost with it. */
   readonly #lostBoots = new Map<string, string>();
-  readonly #alarm = new Alarm(this);
+  readonly #deadlines = new Deadlines(this);
+  readonly #shedder = new LoadShedder();
   #isPumping = false;
 
   constructor({ core, children }: Pick<MembersPort, "core" | "children">, path: string, options: ResolvedPoolOptions) {
@@ -132,6 +136,7 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
     // Its callers were answered before.
     if (entry.attempt === null) return this.#pump();
     entry.attempt = null;
+    this.#measure(entry, outcome);
     const isForAnother = outcome.status === "notStarted" && FOR_ANOTHER.has(outcome.code); // PB1
     if (isForAnother && !entry.isCancelled) this.#placeAgain(entry, member, outcome);
     else if (crashesIn(outcome) > 0) this.#finishLost(entry, member, outcome);
@@ -152,22 +157,60 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
       const lost = entry.attempt === null ? refused("UNAVAILABLE", why) : uncompleted("unknown", "EXECUTOR_LOST", why);
       this.#finish(entry, lost);
     }
-    this.#alarm.stop();
+    this.#deadlines.stop();
   }
 
-  /** Answers what has waited for too long, for the alarm. */
-  wake(nowMs: number): number {
-    let nextMs = Infinity;
-    for (const entry of this.#calls.values()) {
-      for (const caller of entry.callers) {
-        const atMs = expiryOf(entry, caller);
-        if (atMs > nowMs) nextMs = Math.min(nextMs, atMs);
-        else if (entry.isShared) entry.part(caller, EXPIRED);
-        else if (entry.attempt !== null) this.#finish(entry, EXPIRED);
-        else this.#finish(entry, refused("DEADLINE_EXCEEDED", this.#obstacle()));
+  pendingIds(): Iterable<string> {
+    return Array.from(this.#calls.values(), ({ call }) => call.id);
+  }
+
+  dueAtMs(id: string): number {
+    const entry = this.#calls.get(id);
+    return entry?.callers.reduce((atMs, caller) => Math.min(atMs, expiryOf(entry, caller)), Infinity) ?? Infinity;
+  }
+
+  expire(id: string, nowMs: number): void {
+    const entry = this.#calls.get(id) as PoolCall;
+    for (const caller of entry.callers) {
+      if (expiryOf(entry, caller) > nowMs) continue;
+      if (entry.isShared) entry.part(caller, EXPIRED);
+      else {
+        const outcome = entry.attempt === null ? refused("DEADLINE_EXCEEDED", this.#obstacle()) : EXPIRED;
+        this.#measure(entry, outcome);
+        this.#finish(entry, outcome);
       }
     }
-    return nextMs;
+  }
+
+  /** Learns from the outcome of a call that has waited. A pool without members is not overloaded. */
+  #measure({ waited, placedAtMs }: PoolCall, { status, code }: Outcome): void {
+    if (waited === undefined || this.readyCount === 0 || this.options.callsPerMemberMax === Infinity) return;
+    const nowMs = this.clock.now();
+    const ranMs = nowMs - (placedAtMs ?? nowMs);
+    if (status === "completed" || status === "failed") return this.#shedder.took(waited.name, ranMs, nowMs);
+    if (code !== "DEADLINE_EXCEEDED" && code !== "CANCELLED") return;
+    // A relayed call expires in the queue some time before its deadline.
+    const call = code === "CANCELLED" ? waited : { ...waited, deadlineAtMs: nowMs };
+    if (!isReservedName(call.name) && this.#shedder.aborted(call, ranMs, nowMs)) this.#noteOverload(call.name);
+  }
+
+  /** Rejects a waiting call that could not finish in time. Returns whether it did. */
+  #skip(entry: PoolCall, candidates: readonly Member[]): boolean {
+    const { waited, isShared } = entry;
+    const { callsPerMemberMax } = this.options;
+    const freePlaces = candidates.reduce((sum, { load }) => sum + Math.max(0, callsPerMemberMax - load), 0);
+    if (waited === undefined || isShared || this.#waiting.size <= freePlaces) return false; // PB5
+    if (!this.#shedder.skips(waited, this.clock.now())) return false;
+    const why = `the pool ${this.path} is overloaded, and the call has too little time left`;
+    this.#finish(entry, refused("DEADLINE_EXCEEDED", why));
+    this.#noteOverload(waited.name);
+    return true;
+  }
+
+  #noteOverload(name: string): void {
+    const remedy = "add members, raise callsPerMemberMax, or call less often";
+    noteOverload(this.#core, { target: this.path, name, remedy });
+    this.members?.overloaded();
   }
 
   /** It comes from the parent itself, or from a branch whose answer the parent waits for. */
@@ -182,7 +225,7 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
     if (entry !== undefined) {
       entry.join(call);
       if (entry.attempt !== null) call.sink.sent?.();
-      this.#alarm.coverUntil(expiryOf(entry, call));
+      this.#deadlines.cover(entry.call.id, expiryOf(entry, call));
       return true;
     }
     const outcome = this.#outcomes.get(call.id);
@@ -199,6 +242,10 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
     if (members === null || candidates.length === 0) return this.#answerItself(entry);
     const member = members.choose(candidates, content);
     if (member === undefined) return false;
+    if (entry.waited !== undefined) {
+      if (this.#skip(entry, candidates)) return true;
+      entry.placedAtMs = this.clock.now();
+    } else if (this.#waiting.size === 0) this.#shedder.caughtUp();
     if (this.#waiting.size > 0) this.#waiting.delete(entry);
     entry.attempt = new Attempt(this, entry, members, member);
     entry.attempt.start();
@@ -242,8 +289,10 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
   }
 
   #wait(entry: PoolCall): void {
+    const { name, deadlineAtMs } = entry.call.content;
+    entry.waited ??= { name, deadlineAtMs, timeoutMs: deadlineAtMs - this.clock.now() };
     this.#waiting.add(entry);
-    for (const caller of entry.callers) this.#alarm.coverUntil(expiryOf(entry, caller));
+    for (const caller of entry.callers) this.#deadlines.cover(entry.call.id, expiryOf(entry, caller));
   }
 
   /** Places what waits, up to the first call that any member would do for, and none is free for. */

@@ -1,15 +1,17 @@
 /** One process of a pool, as the pool sees it. */
 import { constants } from "node:os";
 import { type Choosable, hashOf } from "../../../../machines/pools/choice.js";
-import type { Sparable } from "../../../../machines/pools/sparing.js";
+import { MemberHealth, type Sparable } from "../../../../machines/pools/sparing.js";
 import type { Outcome } from "../../calls/call.js";
 import { VERSION_WITH_ROUTES } from "../../protocol/messages.js";
 import type { ChildLink } from "../children/child-link.js";
 
 export class Member implements Choosable, Sparable {
   load = 0;
-  failures = 0;
+  readonly health = new MemberHealth();
   isSpared = false;
+  /** Stops the timer that ends its time as a spared member. */
+  cancelReadmission: (() => void) | null = null;
   /** It has refused a call because it drains; its report of that may be lost. */
   hasRefused = false;
   /** The transport has hinted that nobody listens at its path, and it has not been heard since. */
@@ -48,4 +50,9 @@ export function isMembersFault({ status, handlerCode, retryable }: Outcome): boo
   return (
     retryable || handlerCode === "" || Object.hasOwn(constants.errno, handlerCode) || LOOKUP_CODES.has(handlerCode)
   );
+}
+
+/** Whether waiting may have caused a failure: at the member, or at a node that its handler has called. */
+export function isTimeout({ code, handlerCode }: Outcome): boolean {
+  return code === "DEADLINE_EXCEEDED" || handlerCode === "ft.DEADLINE_EXCEEDED" || handlerCode === "ft.OVERLOADED";
 }

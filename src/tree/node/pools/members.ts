@@ -9,7 +9,7 @@
  *      as ready, and keeps its session and the calls that were sent to it.
  */
 import { leastLoaded, ownerOf } from "../../../../machines/pools/choice.js";
-import { isToSpare } from "../../../../machines/pools/sparing.js";
+import { isOverloaded, isToSpare, mayReturnEarly } from "../../../../machines/pools/sparing.js";
 import type { Outcome } from "../../calls/call.js";
 import type { CallContent } from "../../calls/call-entry.js";
 import { senderId, upSubject } from "../../protocol/subjects.js";
@@ -17,7 +17,7 @@ import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
 import type { NodeCore } from "../core/core.js";
 import { KEY_HEADER, type ResolvedPoolOptions } from "../options/pool-options.js";
-import { isMembersFault, Member } from "./member.js";
+import { isMembersFault, isTimeout, Member } from "./member.js";
 import type { PoolMember } from "./pool-status.js";
 
 export interface MembersPort {
@@ -111,8 +111,19 @@ export class Members {
     const { status } = outcome;
     if (status === "notStarted" || status === "cancelled") {
       if (outcome.code === "DRAINING") this.#drains(member);
+      else if (isTimeout(outcome)) this.#failed(member, outcome);
     } else if (status !== "completed" && isMembersFault(outcome)) this.#failed(member, outcome);
-    else member.failures = 0;
+    else member.health.answered();
+  }
+
+  /** Takes back the members that were spared for timeouts, because the others cannot keep up. */
+  overloaded(): void {
+    for (const member of this.ready.filter(mayReturnEarly)) {
+      member.health.returnedEarly();
+      member.cancelReadmission?.();
+      // The pool may be in the middle of placing a call.
+      member.cancelReadmission = this.core.wait(() => this.#readmit(member), 0);
+    }
   }
 
   describe(): readonly PoolMember[] {
@@ -163,20 +174,21 @@ export class Members {
     this.#port.membersChanged();
   }
 
-  #failed(member: Member, { message }: Outcome): void {
+  #failed(member: Member, outcome: Outcome): void {
     const { spare } = this.#options;
-    member.failures++;
+    member.health.failed(isTimeout(outcome));
+    if (isOverloaded(this.ready)) this.overloaded();
     if (spare === null || !member.link.isOpen || !isToSpare(member, this.ready, spare)) return;
     const { log, path } = this.core;
     const { id } = member.link;
-    const why = `${member.failures} calls in a row have failed, the last with: ${message}`;
+    const why = `${member.health.failures} calls in a row have failed, the last with: ${outcome.message}`;
     log.warn(
       { event: "pool.spared", path, id, forMs: spare.forMs },
       `member ${id} is spared for ${spare.forMs} ms: ${why}`,
     );
     member.isSpared = true;
     this.#port.membersChanged();
-    this.core.wait(() => this.#readmit(member), spare.forMs);
+    member.cancelReadmission = this.core.wait(() => this.#readmit(member), spare.forMs);
   }
 
   #readmit(member: Member): void {

@@ -4,6 +4,7 @@ import { type CallContent, CallEntry, type OutgoingCall } from "../../calls/call
 import type { OwnCalls } from "../core/own-calls.js";
 import type { Member } from "./member.js";
 import type { Members } from "./members.js";
+import type { TimedCall } from "../../calls/load-shedder.js";
 
 export class PoolCall extends CallEntry {
   /** Null while it waits in the pool. */
@@ -13,6 +14,9 @@ export class PoolCall extends CallEntry {
   /** What the last of them said. */
   refusal: Outcome | null = null;
   isCancelled = false;
+  /** Set only on calls that had to wait in the pool, so that others stay small. */
+  declare waited?: TimedCall;
+  declare placedAtMs?: number;
 }
 
 export interface AttemptPort {

@@ -19,7 +19,6 @@ import { textOf } from "../../../base/mishaps.js";
 import { splitTarget } from "../../protocol/path.js";
 import { decodePayload, encodePayload } from "../../protocol/payload.js";
 import type { Channel } from "../../session/channel.js";
-import { Alarm } from "../../../base/time/alarm.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
@@ -27,6 +26,7 @@ import { toCommandRun } from "../children/command-run.js";
 import type { NodeCore } from "../core/core.js";
 import { toldBy } from "../handlers/told-failure.js";
 import type { Way } from "./way.js";
+import { Deadlines, type DeadlinesPort } from "../../calls/deadlines.js";
 
 export function isBuiltIn(name: string): boolean {
   // Asked for every command: one character settles nearly all.
@@ -72,13 +72,13 @@ const UNDER_WAY_MAX = 65_536;
 /** What was done to a process that is handing over does not hold for its successor. */
 const REPLACED = uncompleted("unknown", "EXECUTOR_LOST", "a newer process has taken the path meanwhile: ask again");
 
-export class BuiltInLane implements Way {
+export class BuiltInLane implements Way, DeadlinesPort {
   readonly #port: BuiltInLanePort;
   /** By the ids with which they came. */
   readonly #calls = new Map<string, UnderWay>();
   /** By the ids with which they went on. */
   readonly #sent = new WeakMap<ChildLink, Map<string, UnderWay>>();
-  readonly #alarm = new Alarm(this);
+  readonly #deadlines = new Deadlines(this);
   #count = 0;
 
   constructor(port: BuiltInLanePort) {
@@ -118,7 +118,7 @@ export class BuiltInLane implements Way {
     }
     const entry: UnderWay = { call, sent: null, controller: null };
     this.#calls.set(call.id, entry);
-    this.#alarm.coverUntil(call.content.deadlineAtMs);
+    this.#deadlines.cover(call.id, call.content.deadlineAtMs);
     call.sink.sent?.();
     return entry;
   }
@@ -151,14 +151,16 @@ export class BuiltInLane implements Way {
     for (const entry of this.#calls.values()) this.#giveUp(entry, uncompleted("unknown", "EXECUTOR_LOST", why));
   }
 
-  wake(nowMs: number): number {
-    let nextMs = Infinity;
-    for (const entry of this.#calls.values()) {
-      const { deadlineAtMs } = entry.call.content;
-      if (deadlineAtMs > nowMs) nextMs = Math.min(nextMs, deadlineAtMs);
-      else this.#giveUp(entry, EXPIRED);
-    }
-    return nextMs;
+  pendingIds(): Iterable<string> {
+    return this.#calls.keys();
+  }
+
+  dueAtMs(id: string): number {
+    return this.#calls.get(id)?.call.content.deadlineAtMs ?? Infinity;
+  }
+
+  expire(id: string): void {
+    this.#giveUp(this.#calls.get(id) as UnderWay, EXPIRED);
   }
 
   #refusal({ id, content }: OutgoingCall): Outcome | null {
@@ -219,7 +221,7 @@ export class BuiltInLane implements Way {
     if (this.#calls.get(call.id) !== entry) return;
     this.#calls.delete(call.id);
     if (sent !== null) this.#sent.get(sent.link)?.delete(sent.id);
-    if (this.#calls.size === 0) this.#alarm.stop();
+    if (this.#calls.size === 0) this.#deadlines.stop();
     call.sink.settle(outcome, call.id);
   }
 }

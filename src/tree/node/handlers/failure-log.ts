@@ -1,0 +1,41 @@
+/** Logs the errors of handlers. The caller gets only the message, so the stack is found here. */
+import { codeOf, propertyOf, toError } from "../../../base/mishaps.js";
+import { RateLimit } from "../../../base/time/rate-limit.js";
+import type { NodeCore } from "../core/core.js";
+
+interface FailedCall {
+  readonly id: string;
+  readonly name: string;
+}
+
+/** The errors of a handler's own calls to an overloaded target. They come as fast as the calls do. */
+const OVERLOAD_CODES: ReadonlySet<string> = new Set(["OVERLOADED", "DEADLINE_EXCEEDED", "ACTOR_OVERLOADED", "ACTOR_UNAVAILABLE"]);
+const OVERLOAD_INTERVAL_MS = 60_000;
+
+const limits = new WeakMap<NodeCore, RateLimit>();
+
+export function logFailure(core: NodeCore, { name, id }: FailedCall, err: Error): void {
+  if (isRepeatedOverload(core, name, err)) return;
+  core.log.error(
+    { event: "handler.failed", path: core.path, name, commandId: id, err },
+    `the handler of ${name} failed: ${err.message}`,
+  );
+}
+
+export function logLeftOut({ log, path }: NodeCore, { name, id }: FailedCall, why: unknown): void {
+  const err = toError(why);
+  log.warn(
+    { event: "handler.detailsLeftOut", path, name, commandId: id, err },
+    `the error of ${name} goes without its details: ${err.message}`,
+  );
+}
+
+function isRepeatedOverload(core: NodeCore, name: string, error: Error): boolean {
+  // A rejection that has passed through other handlers arrives as their code.
+  const passed = propertyOf(error, "handlerCode");
+  const code = typeof passed === "string" && passed !== "" ? passed.replace(/^ft\./, "") : codeOf(error);
+  if (!OVERLOAD_CODES.has(code)) return false;
+  const limit = limits.get(core) ?? new RateLimit(core.options.clock, OVERLOAD_INTERVAL_MS);
+  limits.set(core, limit);
+  return !limit.allows(`${code} ${name}`);
+}

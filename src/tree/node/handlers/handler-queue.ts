@@ -1,0 +1,230 @@
+/**
+ * A set of `concurrency` slots, and the calls that wait for one. An executor has one queue for the user's handlers and
+ * one for the library's, so that neither holds up the other.
+ *
+ * HQ1. Calls start in the order of their arrival. Only urgent calls, and those that need no lease, may overtake.
+ * HQ2. A call is skipped only while enough others wait to fill the free slots.
+ * HQ3. Yielding rejects no call: a full queue starts handlers however long the event-loop iteration has grown.
+ * HQ4. The library's calls neither yield nor are skipped. They renew leases, and some take long on purpose.
+ */
+import { afterYield, mustYield } from "../../../base/time/yielding.js";
+import { CANCELLED, EXPIRED } from "../../calls/call-entry.js";
+import { type Call, type Outcome, refused, URGENT_CALLS_MAX } from "../../calls/call.js";
+import { LoadShedder, type TimedCall } from "../../calls/load-shedder.js";
+import { Registry } from "../../calls/registry.js";
+import type { NodeCore } from "../core/core.js";
+import { noteOverload } from "../core/overload.js";
+
+export interface QueuedCall extends TimedCall {
+  readonly id: string;
+  readonly call: Call;
+  /** When it left the queue for a slot. Set only then, so that other calls stay small. */
+  startedAtMs?: number;
+}
+
+export interface HandlerQueuePort<Entry> {
+  readonly core: NodeCore;
+  mayStart(nowMs: number): boolean;
+  run(entry: Entry): void;
+  /** Answers a waiting call, and deletes it from the queue. */
+  finish(entry: Entry, outcome: Outcome): void;
+}
+
+export const AWAITS_PARENT = refused("NOT_READY", "the node starts no handler until it has heard from its parent");
+const SKIPPED = refused("DEADLINE_EXCEEDED", "the node is overloaded, and the call has too little time left");
+
+const REMEDY = "raise its concurrency, spread the calls over more processes, or call less often";
+
+export class HandlerQueue<Entry extends QueuedCall> {
+  /** The slots that are taken. The executor counts them. */
+  busy = 0;
+  readonly #port: HandlerQueuePort<Entry>;
+  readonly #core: NodeCore;
+  readonly #isUsers: boolean;
+  readonly #sizeMax: number;
+  readonly #waiting = new Registry<Entry>();
+  /** Made for the first of the user's calls that waits. */
+  #shedder: LoadShedder | null = null;
+  /** Whether an urgent call may be waiting. */
+  #hasUrgent = false;
+  #isPumping = false;
+  /** Whether the waiting calls lack time in the event loop, and not slots. */
+  #isYielding = false;
+  #isResumeDue = false;
+
+  constructor(port: HandlerQueuePort<Entry>, owner: "user" | "library") {
+    const { queueMax, linkQueueMax } = port.core.options;
+    this.#port = port;
+    this.#core = port.core;
+    this.#isUsers = owner === "user";
+    // Credit does not hold the library's calls back, so those that would wait at the sender wait here.
+    this.#sizeMax = this.#isUsers ? queueMax : queueMax + linkQueueMax;
+  }
+
+  get size(): number {
+    return this.#waiting.size;
+  }
+
+  get freeSlots(): number {
+    return Math.max(0, this.#core.options.concurrency - this.busy);
+  }
+
+  /** How many more calls can wait. Those that only yield take no place (HQ3). */
+  get freePlaces(): number {
+    const yielding = this.#isYielding ? Math.min(this.size, this.freeSlots) : 0;
+    return Math.max(0, this.#sizeMax - this.size + yielding);
+  }
+
+  values(): Iterable<Entry> {
+    return this.#waiting.values();
+  }
+
+  /** Returns the rejection of a new call for which there is no place. */
+  overflow({ name, urgent }: Call): Outcome | null {
+    if (this.size < this.#sizeMax + (urgent ? URGENT_CALLS_MAX : 0)) return null;
+    if (this.#isUsers && this.freeSlots === 0) this.#noteOverload(name);
+    return refused("OVERLOADED", `${this.size} calls are already queued`);
+  }
+
+  /** Decides whether a new call starts without waiting. */
+  admits(call: Call, nowMs: number): boolean {
+    if (call.urgent) return this.#hasSlot(call) && this.#hasLease(call, nowMs);
+    if (this.size > 0 || !this.#hasSlot(call) || !this.#hasLease(call, nowMs) || this.#yields(nowMs)) return false;
+    this.#shedder?.caughtUp();
+    return true;
+  }
+
+  add(entry: Entry): void {
+    this.#waiting.add(entry.id, entry);
+    this.#hasUrgent ||= entry.call.urgent;
+    if (this.#isUsers) this.#shedder ??= new LoadShedder(); // HQ4
+  }
+
+  /** Call it after `add` for a new call, which may overtake the others or have filled the queue. */
+  arrived(call: Call): void {
+    if (this.#isFull || this.#needsNoLease(call)) this.pump();
+  }
+
+  delete(entry: Entry): void {
+    this.#waiting.delete(entry.id);
+  }
+
+  /** Learns from the outcome of a call that has been in the queue. */
+  ended(entry: Entry, outcome: Outcome): void {
+    if (this.#shedder === null) return;
+    const nowMs = this.#core.now();
+    const ranMs = nowMs - (entry.startedAtMs ?? nowMs);
+    if (outcome.status === "completed" || outcome.status === "failed") return this.#shedder.took(entry.name, ranMs, nowMs);
+    if (outcome !== EXPIRED && outcome !== CANCELLED) return;
+    const lackedOnlyLease = this.freeSlots > 0 && !this.#hasLease(entry.call, nowMs);
+    if (!lackedOnlyLease && this.#shedder.aborted(entry, ranMs, nowMs)) this.#noteOverload(entry.name);
+  }
+
+  /** Cancels a call. The waiting ones may be cancelled next, so none starts before those messages were read. */
+  cancel(entry: Entry): void {
+    const wasPumping = this.#isPumping;
+    this.#isPumping = true;
+    try {
+      this.#port.finish(entry, CANCELLED);
+    } finally {
+      this.#isPumping = wasPumping;
+    }
+    if (this.size > 0) this.#core.options.clock.defer(() => this.pump());
+  }
+
+  /** Starts the calls that can start. A handler that ends at once leaves the next call to the loop that is running. */
+  pump(): void {
+    if (this.size === 0 || this.#isPumping) return;
+    this.#isPumping = true;
+    try {
+      this.#startWaiting();
+    } finally {
+      this.#isPumping = false;
+    }
+  }
+
+  #startWaiting(): void {
+    const { supervision, autonomous } = this.#core.options;
+    let isUrgentLeft = false;
+    for (const entry of this.#waiting.values()) {
+      const { call } = entry;
+      const nowMs = this.#core.now();
+      if (entry.deadlineAtMs <= nowMs) this.#port.finish(entry, EXPIRED);
+      else if (this.#canSpareCall && this.#shedder?.skips(entry, nowMs) === true) this.#skip(entry);
+      else if (!this.#hasSlot(call) || (!call.urgent && this.#yields(nowMs))) {
+        if (!this.#hasUrgent) return;
+        isUrgentLeft ||= call.urgent;
+      } else if (this.#hasLease(call, nowMs)) this.#start(entry, nowMs);
+      else {
+        if (!supervision.isOfReplica && !autonomous) return this.#refuseDirect(this.#waiting.values());
+        this.#refuseDirect([entry]);
+        isUrgentLeft ||= call.urgent;
+      }
+    }
+    this.#hasUrgent = isUrgentLeft;
+  }
+
+  #start(entry: Entry, nowMs: number): void {
+    this.delete(entry);
+    entry.startedAtMs = nowMs;
+    this.#port.run(entry);
+  }
+
+  #skip(entry: Entry): void {
+    this.#noteOverload(entry.name);
+    this.#port.finish(entry, SKIPPED);
+  }
+
+  #refuseDirect(waiting: Iterable<Entry>): void {
+    for (const entry of waiting) if (entry.call.isDirect === true) this.#port.finish(entry, AWAITS_PARENT);
+  }
+
+  get #isFull(): boolean {
+    return this.size >= this.#sizeMax;
+  }
+
+  /** HQ2. Behind a full queue, more calls wait for credit. Handlers that compute share one event loop, as if it were one slot. */
+  get #canSpareCall(): boolean {
+    const { freeSlots } = this;
+    if (freeSlots === 0) return this.#isFull;
+    return this.size > (this.#isYielding ? 1 : freeSlots);
+  }
+
+  #hasSlot({ urgent }: Call): boolean {
+    return this.busy < this.#core.options.concurrency + (urgent ? URGENT_CALLS_MAX : 0);
+  }
+
+  #hasLease(call: Call, nowMs: number): boolean {
+    return this.#port.mayStart(nowMs) || this.#needsNoLease(call);
+  }
+
+  /**
+   * No other process can take a replica's path or its children, so their calls of the user's handlers need no word from the
+   * root. The runtime's own operations, such as those of durable actors, still do. An autonomous node is a root to its
+   * subtree, and a root needs no lease.
+   */
+  #needsNoLease({ name, origin }: Call): boolean {
+    const { options, path } = this.#core;
+    if (!options.autonomous && (!options.supervision.isOfReplica || name.startsWith("ft."))) return false;
+    return origin?.caller === path || origin?.caller?.startsWith(`${path}.`) === true;
+  }
+
+  /** Returns true if the next handler must wait for a later event-loop iteration, and arranges for its start. */
+  #yields(nowMs: number): boolean {
+    if (!this.#isUsers || !mustYield(this.#core.options.clock, nowMs) || this.#isFull) return false; // HQ3, HQ4
+    if (!this.#isResumeDue) afterYield("call", () => this.#resume());
+    this.#isResumeDue = true;
+    this.#isYielding = true;
+    return true;
+  }
+
+  #resume(): void {
+    this.#isResumeDue = false;
+    this.pump();
+    this.#isYielding = this.#isResumeDue;
+  }
+
+  #noteOverload(name: string): void {
+    noteOverload(this.#core, { target: this.#core.path, name, remedy: REMEDY });
+  }
+}
