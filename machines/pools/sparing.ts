@@ -6,6 +6,8 @@
  * SP1. A timeout spares a member only if another one is idle, or has far fewer timeouts.
  * SP2. When all the others time out too, such a member returns early. It does so once until it answers a call, so a
  *      member that hangs stays out.
+ * SP3. Once all members have timed out together, one that still answers calls is not blamed for timeouts until it has
+ *      caught up. Otherwise a member that joins or returns with an empty queue would make outliers of the rest.
  */
 
 export interface SpareOptions {
@@ -26,6 +28,7 @@ export interface Sparable {
 const GAIN = 1 / 16;
 const OUTLIER_FACTOR = 3;
 const OVERLOADED_SHARE = 0.1;
+const CAUGHT_UP_SHARE = 0.01;
 
 /** How one member's recent calls have ended. */
 export class MemberHealth {
@@ -34,28 +37,34 @@ export class MemberHealth {
   /** A moving average, from 0 to 1. */
   timeoutShare = 0;
   wasLastFailureTimeout = false;
+  /** Counts all its answers. */
+  answers = 0;
   #hasReturnedEarly = false;
-
-  get mayReturnEarly(): boolean {
-    return this.wasLastFailureTimeout && !this.#hasReturnedEarly; // SP2
-  }
+  #isCatchingUp = false;
 
   answered(): void {
     this.failures = 0;
+    this.answers++;
     this.timeoutShare *= 1 - GAIN;
+    this.#isCatchingUp &&= this.timeoutShare > CAUGHT_UP_SHARE;
     this.#hasReturnedEarly = false;
   }
 
-  failed(isTimeout: boolean): void {
-    this.failures++;
+  /** `answersBefore` is what `answers` was when the member got the call. */
+  failed(isTimeout: boolean, answersBefore: number): void {
+    const hasOnlyWaited = isTimeout && this.#isCatchingUp && this.answers > answersBefore; // SP3
+    if (!hasOnlyWaited) this.failures++;
     this.timeoutShare += GAIN * (Number(isTimeout) - this.timeoutShare);
     this.wasLastFailureTimeout = isTimeout;
   }
 
-  returnedEarly(): void {
+  /** Notes that the whole pool is overloaded. Returns whether the member is to return early. */
+  poolOverloaded(isSpared: boolean): boolean {
+    this.#isCatchingUp = true;
+    if (!isSpared || !this.wasLastFailureTimeout || this.#hasReturnedEarly) return false; // SP2
     this.failures = 0;
-    this.timeoutShare = 0;
     this.#hasReturnedEarly = true;
+    return true;
   }
 }
 
@@ -71,10 +80,6 @@ export function isToSpare(member: Sparable, ready: readonly Sparable[], { afterF
 /** Whether calls time out at every member that is not spared. */
 export function isOverloaded(ready: readonly Sparable[]): boolean {
   return !ready.some((member) => keepsUp(member, OVERLOADED_SHARE));
-}
-
-export function mayReturnEarly({ isSpared, health }: Sparable): boolean {
-  return isSpared && health.mayReturnEarly;
 }
 
 function keepsUp({ isSpared, load, health }: Sparable, timeoutShareMax: number): boolean {

@@ -3,6 +3,7 @@ import { decodePayload } from "../../tree/protocol/payload.js";
 import { bytesOf, encodeView } from "./encoded-views.js";
 import type { LiveActor } from "./live-actor.js";
 import { failed, type Result, type SendItem } from "./messages.js";
+import { mustYield, yielded } from "../../base/time/yielding.js";
 
 /** Returns a promise only if the event has to wait. */
 export function answerItem(
@@ -31,6 +32,7 @@ export async function answerItems(
   const results: Result[] = [];
   let bytes = 0;
   for (const item of items) {
+    if (item.event !== null && mustYield(actor.clock)) await yielded("event");
     if (bytes >= roomBytes || actor.end !== null) break;
     const answer = answerItem(actor, caller, item, roomBytes);
     const result = answer instanceof Promise ? await answer : answer;

@@ -29,6 +29,7 @@ import { checkEvent, type Validated, validateEvent } from "../shard/checks.js";
 import type { LiveAnswer, LiveEnd, LiveView } from "./api.js";
 import type { LiveKind } from "./live-kind.js";
 import { BATCH_MAX, liveError } from "./messages.js";
+import { afterYield, mustYield } from "../../base/time/yielding.js";
 
 export interface LiveActorPort {
   readonly node: object;
@@ -394,6 +395,7 @@ export class LiveActor implements PlainActorOptions {
     for (const next of waiting) {
       if (this.#isBusy || this.#running === null) return;
       if (count-- === 0) return this.clock.defer(() => this.#drain());
+      if (mustYield(this.clock)) return afterYield("event", () => this.#drain());
       waiting.delete(next);
       try {
         const view = runDetached(() => this.#process(next.incoming, next.identity));

@@ -24,12 +24,15 @@ import {
   type SendItem,
   type SendRequest,
 } from "./messages.js";
+import { ActorShedder, SKIP_REASON } from "../cluster/calls/actor-shedder.js";
+import { addCallCounts } from "../cluster/calls/call-counts.js";
+import type { TimedCall } from "../../tree/calls/load-shedder.js";
 
 export interface LiveCall extends Address, Omit<SendItem, "number"> {
   readonly queueMax: number;
 }
 
-interface Pending extends SendItem {
+interface Pending extends SendItem, TimedCall {
   /** The actor that may have applied the event; null if none has. */
   sentTo: LiveRoute | null;
   /** Null says that there is no actor. */
@@ -45,6 +48,8 @@ interface Queue extends Address {
   turn: number;
   /** Whether its request in flight is to an actor in this replica. */
   isLocal: boolean;
+  /** Set once a call has waited behind another. */
+  shedder: ActorShedder | null;
 }
 
 const ITEM_BYTES = 96;
@@ -58,11 +63,13 @@ export class LiveCalls {
   constructor(client: LiveClient, actors: LocalActors) {
     this.#client = client;
     this.#actors = actors;
+    addCallCounts(client.core, () => Array.from(this.#queues.values(), ({ kind, calls }) => [kind, calls.size]));
   }
 
   /** Resolves with null if there is no actor. @throws ActorError, InvalidOptionError, NodeEndedError, the signal's reason */
   async call(call: LiveCall, options: LiveCallOptions): Promise<Result | null> {
     const { kind, id, event, idempotencyKey, queueMax } = call;
+    const { core } = this.#client;
     const key = keyOf(call);
     const queue = this.#queues.get(key) ?? {
       kind,
@@ -72,6 +79,7 @@ export class LiveCalls {
       why: "it has not answered",
       turn: 0,
       isLocal: false,
+      shedder: null,
     };
     if (queue.calls.size >= queueMax)
       throw liveError(call, "ACTOR_OVERLOADED", `${queueMax} calls already wait for it (queueMax); try again later`);
@@ -82,11 +90,14 @@ export class LiveCalls {
     const actor = this.#queues.has(key) ? undefined : this.#actors.get(call);
     if (actor?.answersAtOnce === true) {
       // Queued, it could be overtaken by a later event through the actor's handle.
-      const { core } = this.#client;
       return answerItem(actor, core.boot, { number: ++this.#numbers, event, idempotencyKey }, roomBytesOf(core));
     }
+    const name = event === null ? "get" : "send";
+    const timeoutMs = options.timeoutMs ?? core.options.commandTimeoutMs;
+    const deadlineAtMs = core.now() + timeoutMs;
+    if (queue.calls.size > 0) queue.shedder ??= new ActorShedder(core, kind);
     const answer = new Promise<Result | null>((resolve, reject) => {
-      pending = { number: ++this.#numbers, event, idempotencyKey, sentTo: null, resolve, reject };
+      pending = { number: ++this.#numbers, event, idempotencyKey, sentTo: null, name, timeoutMs, deadlineAtMs, resolve, reject };
       queue.calls.add(pending);
     });
     if (!this.#queues.has(key)) void this.#work(queue); // LC1
@@ -159,6 +170,7 @@ export class LiveCalls {
     if (batch.length === 0) return true;
     const fresh = batch.filter(({ sentTo, event }) => sentTo === null && event !== null);
     for (const pending of fresh) pending.sentTo = route;
+    const sentAtMs = this.#client.core.now();
     let results: readonly Result[] | null;
     try {
       results = await request(batch.map(({ number, event, idempotencyKey }) => ({ number, event, idempotencyKey })));
@@ -168,6 +180,7 @@ export class LiveCalls {
     }
     for (const pending of fresh) pending.sentTo = null;
     for (const [place, result] of (results ?? []).entries()) this.#answered(queue, batch[place] as Pending, result);
+    if (results !== null) queue.shedder?.answered((batch[0] as Pending).name, sentAtMs);
     return results !== null;
   }
 
@@ -181,6 +194,7 @@ export class LiveCalls {
         this.#gone(queue, pending); // LC2
         continue;
       }
+      if (batch.length === 0 && skip(queue, pending)) continue;
       roomBytes -= ITEM_BYTES + (event?.length ?? 0) + 3 * (idempotencyKey?.length ?? 0);
       batch.push(pending);
     }
@@ -216,6 +230,15 @@ export class LiveCalls {
 /** Takes the call out of its queue at once, so that its outcome stays true (LC3). An answered call has already left it. */
 function giveUp(queue: Queue, pending: Pending | undefined): "notStarted" | "unknown" {
   if (pending === undefined) return "notStarted";
+  queue.shedder?.timedOut(queue.id, pending);
   const wasWaiting = queue.calls.delete(pending);
   return wasWaiting && pending.sentTo === null ? "notStarted" : "unknown";
+}
+
+/** Rejects a call that cannot be answered in time, if another can be sent instead. Returns whether it did. */
+function skip(queue: Queue, pending: Pending): boolean {
+  if (pending.sentTo !== null || queue.calls.size === 1 || queue.shedder?.skips(queue.id, pending) !== true) return false;
+  queue.calls.delete(pending);
+  pending.reject(liveError(queue, "ACTOR_UNAVAILABLE", SKIP_REASON, "notStarted"));
+  return true;
 }

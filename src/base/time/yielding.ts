@@ -9,7 +9,7 @@ import { surface } from "../mishaps.js";
 import type { Clock } from "./clock.js";
 import { realClock } from "./real-clock.js";
 
-type HandlerKind = "call" | "task" | "step" | "event" | "promise";
+type HandlerKind = "call" | "task" | "step" | "event" | "action" | "promise";
 
 /** For how long handlers keep starting in one event-loop iteration. */
 const BUDGET_MS = 50;
@@ -33,9 +33,18 @@ export function afterYield(kind: HandlerKind, resume: () => void): void {
   waiting.set(kind, queue);
 }
 
-/** As `afterYield`. Start the handler without awaiting anything else, so that its time is counted. */
-export function yielded(kind: HandlerKind): Promise<void> {
-  return new Promise((resolve) => afterYield(kind, resolve));
+/**
+ * As `afterYield`. Start the handler without awaiting anything else, so that its time is counted. If its timeout already
+ * runs, pass what is left: the wait takes at most half of that, so that it fails no handler that has not even started.
+ */
+export function yielded(kind: HandlerKind, timeoutMs = Infinity): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = timeoutMs === Infinity ? null : realClock.setTimeout(resolve, Math.max(0, timeoutMs / 2));
+    afterYield(kind, () => {
+      if (timer !== null) realClock.clearTimeout(timer);
+      resolve();
+    });
+  });
 }
 
 function isSpent(nowMs: number): boolean {

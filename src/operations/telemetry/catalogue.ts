@@ -46,6 +46,7 @@ export const METRICS = {
   "handlers.running": gauge("Handlers of calls that run."),
   "handlers.queued": gauge("Calls that wait for a handler."),
   "handlers.abandoned": gauge("Tasks, steps and invocations that still run after their grace period.", "kind", "name"),
+  "actor.calls.pending": gauge("Calls of this node that wait for durable or live actors.", "name"),
   "live.actors": gauge("Live actors in this process.", "name"),
   "live.states": gauge("Live actors in each state. A nested state also counts for its parent.", "name", "state"),
   "root.nodes": gauge("Nodes of the whole tree, as its root knows it."),

@@ -9,6 +9,7 @@ import { hasOwnHost } from "../../coordination/host/own-host.js";
 import { stores } from "../../coordination/store/store.js";
 import { tasks } from "../../tasks/tasks.js";
 import type { MetricName } from "./catalogue.js";
+import { callCountsOf } from "../../actors/cluster/calls/call-counts.js";
 
 export type Reading = readonly [metric: MetricName, value: number, ...labels: string[]];
 
@@ -24,6 +25,7 @@ export async function readGauges(node: Node): Promise<readonly Reading[]> {
   return [
     ...ofNode(node),
     ...ofAbandonedHandlers(node),
+    ...ofActorCalls(node),
     ...ofLiveActors(node),
     ...(hasOwnHost(node) ? await (asked.get(node) ?? askHost(node)) : []),
   ];
@@ -46,6 +48,12 @@ function ofAbandonedHandlers(node: Node): readonly Reading[] {
   const core = coreOf(node);
   const handlers = core === undefined ? [] : abandonedHandlersOf(core);
   return handlers.map(({ kind, name }) => ["handlers.abandoned", 1, kind, name]);
+}
+
+function ofActorCalls(node: Node): readonly Reading[] {
+  const core = coreOf(node);
+  const counts = core === undefined ? [] : callCountsOf(core);
+  return counts.map(([kind, count]) => ["actor.calls.pending", count, kind]);
 }
 
 function* ofLiveActors(node: Node): Iterable<Reading> {

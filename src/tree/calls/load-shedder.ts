@@ -50,6 +50,11 @@ export class LoadShedder {
   aborted(call: TimedCall, ranMs: number, nowMs: number): boolean {
     if (!isAtDeadline(call, nowMs)) return false;
     if (ranMs > this.#neededMs(call, nowMs)) this.took(call.name, CUT_OFF_FACTOR * ranMs, nowMs);
+    return this.timedOut(call, ranMs, nowMs);
+  }
+
+  /** As `aborted`, for work that goes on after the timeout, and is measured when it ends. */
+  timedOut(call: TimedCall, ranMs: number, nowMs: number): boolean {
     if (call.timeoutMs - ranMs < WAIT_SHARE_MIN * call.timeoutMs) return false;
     this.#lost(call, nowMs); // LS1
     return true;

@@ -23,11 +23,15 @@ import type { ActorOperation, ActorRequest, ItemResult } from "../messages.js";
 import { type ActorCall, PendingCall, type PendingCallPort } from "./pending-call.js";
 import type { Attempt, LocalHost, Router } from "./router.js";
 import { FIRST_HOST_MS, unknownKind } from "./waits.js";
+import { ActorShedder, SKIP_REASON } from "./actor-shedder.js";
+import { addCallCounts } from "./call-counts.js";
 
 /** The requests in flight to one shard, and the actors that wait for their turn. */
 interface Window {
   inFlight: number;
   readonly waiting: Set<() => void>;
+  /** Shared by the actors that wait, until none does. */
+  shedder: ActorShedder | null;
 }
 
 type BatchAttempt = Attempt<readonly ItemResult[]>;
@@ -55,6 +59,7 @@ export class ActorCalls implements PendingCallPort {
   constructor(router: Router) {
     this.core = router.runtime.core;
     this.#router = router;
+    addCallCounts(this.core, () => [[router.kind, this.#size]]);
     onAbort(router.ended, () => {
       for (const queue of this.#queues.values()) queue.rejectAll(router.ended.reason);
     });
@@ -78,6 +83,7 @@ export class ActorCalls implements PendingCallPort {
     const queue = this.#queues.get(call.id);
     if (queue === undefined) this.#begin(pending);
     else queue.add(pending); // AQ1
+    if (queue !== undefined) queue.shedder ??= new ActorShedder(this.core, this.#router.kind);
     return pending.answer;
   }
 
@@ -90,6 +96,7 @@ export class ActorCalls implements PendingCallPort {
     const { isInFlight, mayHaveBegun } = call;
     const router = this.#router;
     if (router.isUnknown) return unknownKind(router, call.id);
+    this.#queues.get(call.id)?.shedder?.timedOut(call.id, call);
     const why = router.why(router.shards === 0 ? undefined : shardOf(call.id, router.shards));
     const isUnknown = call.key !== null && (isInFlight || mayHaveBegun); // AQ3
     const reason = `no answer to ${call.operation} within ${timeoutMs} ms: ${why}`;
@@ -159,12 +166,15 @@ export class ActorCalls implements PendingCallPort {
     while (!queue.isEmpty && router.shards === 0) await this.#discover(queue);
     while (!queue.isEmpty) {
       const shard = shardOf(id, router.shards);
-      const turn = this.#enter(shard);
+      const turn = this.#enter(shard, queue);
       if (turn !== null) await turn;
       const messageBytes = this.core.maxBodyBytes();
       const fitting = Math.min(ANSWERS_BYTES, messageBytes / 2) / (answerBytes ?? this.#answerBytes); // AQ5
       let batch: readonly PendingCall[] = [];
+      let sentAtMs = 0;
       const nextBatch = (): readonly PendingCall[] => {
+        if (queue.shedder !== null) this.#shed(shard, queue, queue.shedder);
+        sentAtMs = this.core.now();
         batch = queue.nextBatch(Math.min(BATCH_MAX, Math.floor(fitting)), messageBytes);
         return batch;
       };
@@ -173,12 +183,22 @@ export class ActorCalls implements PendingCallPort {
         const pause = attempt && this.#settle(shard, batch, attempt);
         if (attempt !== null && "value" in attempt && !queue.isEmpty) answerBytes = this.#measure(attempt.value.at(-1));
         if (pause !== null) await pause;
+        else if (batch[0] !== undefined) queue.shedder?.answered(batch[0].name, sentAtMs);
       } catch (error) {
         this.#settleThrown(batch, error);
       }
       this.#leave(shard);
     }
     this.#queues.delete(id);
+  }
+
+  /** Rejects the first calls while they cannot be answered in time, and another call can be sent instead. */
+  #shed(shard: number, queue: CallQueue, shedder: ActorShedder): void {
+    for (let call = queue.first; call !== null && !call.mayHaveBegun; call = queue.first) {
+      const isLast = call.next === null && this.#windowOf(shard).waiting.size === 0;
+      if (isLast || !shedder.skips(call.id, call)) return;
+      call.reject(this.#error(call, "ACTOR_UNAVAILABLE", SKIP_REASON));
+    }
   }
 
   /** Only answers that other calls wait behind are measured, so a single call pays nothing. */
@@ -202,9 +222,12 @@ export class ActorCalls implements PendingCallPort {
   }
 
   /** Takes a place in the shard's window. Returns null if the request can be sent at once. */
-  #enter(shard: number): Promise<void> | null {
+  #enter(shard: number, queue: CallQueue): Promise<void> | null {
     const window = this.#windowOf(shard);
-    return this.#tryEnter(window) ? this.#router.pauseOf(shard) : new Promise((resolve) => window.waiting.add(resolve));
+    if (this.#tryEnter(window)) return this.#router.pauseOf(shard);
+    if (window.waiting.size === 0) window.shedder = new ActorShedder(this.core, this.#router.kind);
+    queue.shedder ??= window.shedder;
+    return new Promise((resolve) => window.waiting.add(resolve));
   }
 
   #tryEnter(window: Window): boolean {
@@ -215,7 +238,7 @@ export class ActorCalls implements PendingCallPort {
 
   #windowOf(shard: number): Window {
     let window = this.#windows.get(shard);
-    if (window === undefined) this.#windows.set(shard, (window = { inFlight: 0, waiting: new Set() }));
+    if (window === undefined) this.#windows.set(shard, (window = { inFlight: 0, waiting: new Set(), shedder: null }));
     return window;
   }
 

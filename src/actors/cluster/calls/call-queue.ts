@@ -3,6 +3,7 @@
  * the queue, and because most queues hold one call, for which a set costs several times as much.
  */
 import { LinkedList } from "../../../../machines/state/linked-list.js";
+import type { ActorShedder } from "./actor-shedder.js";
 import type { PendingCall } from "./pending-call.js";
 
 const BATCH_BYTES_MAX = 32_768;
@@ -10,6 +11,9 @@ const BATCH_BYTES_MAX = 32_768;
 const ITEM_BYTES = 32;
 
 export class CallQueue extends LinkedList<PendingCall> {
+  /** Set once a call has waited, behind another or for its shard. */
+  shedder: ActorShedder | null = null;
+
   rejectAll(error: unknown): void {
     for (const pending of this.toArray()) pending.reject(error);
   }

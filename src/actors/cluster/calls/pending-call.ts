@@ -31,6 +31,7 @@ export class PendingCall implements ActorCall {
   readonly meta: ActorCall["meta"];
   readonly answer: Promise<unknown>;
   readonly startedAtMs: number;
+  readonly timeoutMs: number;
   /** Whether the caller gave a `timeoutMs`. */
   readonly hasTimeout: boolean;
   isInFlight = false;
@@ -62,12 +63,21 @@ export class PendingCall implements ActorCall {
       this.#reject = reject;
     });
     this.startedAtMs = core.now();
+    this.timeoutMs = limitMs;
     this.hasTimeout = timeoutMs !== undefined;
     this.#port = port;
     this.#ownCalls = core.ownCalls;
     this.#ownCalls.underWay++;
     this.#timer = core.options.clock.setTimeout(() => this.reject(port.timedOut(this, limitMs)), limitMs);
     this.#forgetSignal = signal && whenAborted(signal, () => this.reject(signal.reason));
+  }
+
+  get name(): string {
+    return this.operation;
+  }
+
+  get deadlineAtMs(): number {
+    return this.startedAtMs + this.timeoutMs;
   }
 
   /** Notes the end of an attempt. A read changes nothing, whatever became of it. */

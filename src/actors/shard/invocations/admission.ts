@@ -20,6 +20,7 @@ import type { Isolated } from "./isolation.js";
 import type { SlotHolder } from "./promise-slots.js";
 import type { ActorRecord } from "../steps/record.js";
 import type { Amendment } from "../steps/steps.js";
+import { afterYield, mustYield } from "../../../base/time/yielding.js";
 
 export interface AdmissionPort {
   readonly serial: number;
@@ -113,6 +114,7 @@ export class Admission implements Isolated, SlotHolder {
     if (this.#state !== "waiting") return;
     if (this.#isTooLate) return this.release();
     const { host, windDown, clock } = this.#context;
+    if (this.#port.isPromise && mustYield(clock)) return afterYield("promise", () => this.#start());
     this.#state = "started";
     if (this.#port.isPromise) windDown.promiseStarted(this);
     if (this.#isRestart) this.#healthy = clock.setTimeout(() => this.#clearMarks(), HEALTHY_MS);

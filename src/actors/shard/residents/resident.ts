@@ -41,6 +41,7 @@ import {
 import { viewOf } from "../views.js";
 import { WallAlarm } from "./wall-alarm.js";
 import { warnOfUnknownChild } from "./unknown-children.js";
+import { afterYield, mustYield } from "../../../base/time/yielding.js";
 
 /** Only a machine that answers each of its own events with several more comes near this. */
 const INBOX_SIZE_MAX = 1_000_000;
@@ -89,6 +90,7 @@ export class Resident implements StepOwner, Callee {
   #uncommitted = 0;
   #uncommittedBytes = 0;
   #isDraining = false;
+  #isYielding = false;
   #invocations: Invocations | undefined;
   /** For the timers of an actor whose stored wake time says only that it has an invocation. */
   #alarm: WallAlarm | undefined;
@@ -290,7 +292,20 @@ export class Resident implements StepOwner, Callee {
 
   /** An actor without uncommitted steps never waits for a commit, since none would continue it. */
   #mustWait(input: Input): boolean {
-    return isValidating(input) || (this.#uncommitted > 0 && this.#context.budget.isFull);
+    return isValidating(input) || (this.#uncommitted > 0 && this.#context.budget.isFull) || this.#yields(input);
+  }
+
+  /** Returns true if the input must wait for a later event-loop iteration, and arranges for that. */
+  #yields(input: Input): boolean {
+    if (input.type === "amend" || !mustYield(this.#context.clock)) return false;
+    if (!this.#isYielding) afterYield("event", () => this.#resume());
+    this.#isYielding = true;
+    return true;
+  }
+
+  #resume(): void {
+    this.#isYielding = false;
+    this.drain();
   }
 
   get #isBehind(): boolean {
@@ -426,7 +441,7 @@ export class Resident implements StepOwner, Callee {
     if (!this.#isFlushingPosts && this.#awaitsPosts(this.#inbox.first)) void this.#flushPosts();
     const needsCatchUp = this.stepper.gap === "catchUp" && this.stepper.head !== null && this.#catchUp === undefined;
     if (needsCatchUp && !this.#context.hasEnded) this.#startCatchUp();
-    if (this.#uncommitted > 0) return;
+    if (this.#uncommitted > 0 || this.#isYielding) return;
     this.#schedule();
     this.#port.onSettled(this);
   }

@@ -15,6 +15,7 @@ import type { Outbox } from "../messages/outbox.js";
 import { type CommitPort, countFitting, DEAD_LETTERS, StepCommit } from "./step-commit.js";
 import { isCall, type Step, type StepOwner } from "./steps.js";
 import { WallAlarm } from "../residents/wall-alarm.js";
+import { mustYield, yielded } from "../../../base/time/yielding.js";
 
 const STEPS_MAX = 2_048;
 const EXPIRE_INTERVAL_MS = 60_000;
@@ -140,10 +141,15 @@ export class Committer {
     return (this.#inFlight = this.#queue.splice(0, count)); // CM1
   }
 
-  #finish(steps: readonly Step[]): void {
-    const { kind, logger, observer } = this.#context;
+  /** Returns a promise if it has to yield between the actions of two steps. Meanwhile the later steps count as in flight. */
+  #finish(steps: readonly Step[], hasYielded = false): Promise<void> | undefined {
+    const { kind, logger, observer, clock } = this.#context;
     this.#inFlight = [];
+    let mayYield = !hasYielded;
     for (const step of steps) {
+      if (mayYield && (step.effects?.length ?? 0) > 0 && !this.#context.hasEnded && mustYield(clock))
+        return this.#finishLater(steps.slice(steps.indexOf(step)));
+      mayYield = step.isJoined !== true;
       runDetached(() => step.owner?.committed(step)); // CM2
       step.done?.();
       for (const { id, reason } of step.deadLetters ?? []) {
@@ -152,6 +158,13 @@ export class Committer {
         observer.count?.("deadLetter");
       }
     }
+    return undefined;
+  }
+
+  async #finishLater(steps: Step[]): Promise<void> {
+    this.#inFlight = steps;
+    await yielded("action");
+    if (!this.#context.hasEnded) await this.#finish(steps, true);
   }
 
   /** Takes the steps of the actors with a repeated key again, in their places among the other steps (CM1). */

@@ -26,6 +26,7 @@ import {
   type Uncompleted,
 } from "./prepared-call.js";
 import { Retries } from "./retries.js";
+import { isRepeatedRejection } from "../core/overload.js";
 
 const REPEATED_BY_SERVICES = /^ft(?:-|\.actor\.|\.live\.|\.node\.live\.)/;
 
@@ -238,8 +239,9 @@ export class Caller implements DispatchPort {
     // Users' listeners run outside of whatever settled the call.
     inMicrotask(() => {
       const fields = { event: "command.undelivered", path: error.path, name, code: error.code };
+      const isRepeat = status === "notStarted" && isRepeatedRejection(this.core, `${error.path} ${name} ${error.code}`);
       // The services repeat their own calls, and meet refusals at each start and end of their host.
-      if (REPEATED_BY_SERVICES.test(name)) log.debug(fields, error.message);
+      if (isRepeat || REPEATED_BY_SERVICES.test(name)) log.debug(fields, error.message);
       else log.warn(fields, error.message);
       emitter.emit("command.undelivered", { path: error.path, name, error });
     });

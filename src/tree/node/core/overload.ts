@@ -1,5 +1,6 @@
 /** Reports that a node loses calls to a queue: as a warning at most once a minute, and for the list of problems. */
 import type { NodeCore } from "./core.js";
+import { RateLimit } from "../../../base/time/rate-limit.js";
 
 export interface Overload {
   /** What the calls wait for: the path of a node or a pool, or an actor. */
@@ -22,6 +23,7 @@ const INTERVAL_MS = 60_000;
 const LOSSES_MIN = 5;
 
 const lossesByCore = new WeakMap<NodeCore, Losses>();
+const rejectionsByCore = new WeakMap<NodeCore, RateLimit>();
 
 /** Notes a call that was skipped, found its queue full, or timed out because it had waited. */
 export function noteOverload(core: NodeCore, overload: Overload): void {
@@ -45,6 +47,13 @@ export function overloadOf(core: NodeCore): Overload | undefined {
 
 export function describeOverload({ target, name }: Overload): string {
   return `${target} is overloaded: calls of ${name} fail because its queue is too long`;
+}
+
+/** Keeps a flood of rejections out of the log: returns false for each key once a minute. */
+export function isRepeatedRejection(core: NodeCore, key: string): boolean {
+  const limit = rejectionsByCore.get(core) ?? new RateLimit(core.options.clock, INTERVAL_MS);
+  rejectionsByCore.set(core, limit);
+  return !limit.allows(key);
 }
 
 function recentLosses(core: NodeCore): Losses | undefined {

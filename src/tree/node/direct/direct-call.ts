@@ -53,6 +53,7 @@ export class DirectCall implements OutgoingCall, CallSink {
   #session: CallerSession | null = null;
   #tried: Set<RouteMember> | null = null;
   #rejections = 0;
+  #answersBefore = 0;
   #overload: Outcome | null = null;
   #wasSent = false;
   #isCancelled = false;
@@ -110,7 +111,7 @@ export class DirectCall implements OutgoingCall, CallSink {
     const member = this.#member;
     if (member !== null) member.load--;
     if (member === null || this.#session === null) return this.#finish(outcome);
-    this.#port.members.answered(member, outcome);
+    this.#port.members.answered(member, outcome, this.#answersBefore);
     if (outcome.status === "notStarted" && FOR_ANOTHER.has(outcome.code)) this.#rejected(member, outcome); // DD1
     else if (this.#isLostWith(member, outcome)) this.#finishLost(member, outcome);
     else this.#finish(outcome);
@@ -128,6 +129,7 @@ export class DirectCall implements OutgoingCall, CallSink {
 
   #send(member: RouteMember, ticket: Ticket, nowMs: number): void {
     this.#member = member;
+    this.#answersBefore = member.health.answers;
     this.#session = member.connect(ticket, nowMs);
     member.load++;
     this.#session.submit(this, ticket);

@@ -7,7 +7,7 @@
  */
 import { compareEpochs } from "../../../../machines/node/epoch.js";
 import { leastLoaded, ownerOf } from "../../../../machines/pools/choice.js";
-import { isOverloaded, isToSpare, mayReturnEarly, type SpareOptions } from "../../../../machines/pools/sparing.js";
+import { isOverloaded, isToSpare, type SpareOptions } from "../../../../machines/pools/sparing.js";
 import { rememberLatest } from "../../../base/remember-latest.js";
 import type { Outcome } from "../../calls/call.js";
 import type { ListedMember, MemberList } from "../../protocol/direct.js";
@@ -103,11 +103,11 @@ export class RouteMembers implements RouteMemberPort {
   }
 
   /** Notes how a direct call ended at a member. */
-  answered(member: RouteMember, outcome: Outcome): void {
+  answered(member: RouteMember, outcome: Outcome, answersBefore: number): void {
     const { status } = outcome;
-    if (status === "notStarted" && isTimeout(outcome)) return this.#failed(member, outcome);
+    if (status === "notStarted" && isTimeout(outcome)) return this.#failed(member, outcome, answersBefore);
     if (status === "notStarted" || status === "cancelled") return;
-    if (status !== "completed" && isMembersFault(outcome)) this.#failed(member, outcome);
+    if (status !== "completed" && isMembersFault(outcome)) this.#failed(member, outcome, answersBefore);
     else member.health.answered();
   }
 
@@ -167,17 +167,19 @@ export class RouteMembers implements RouteMemberPort {
       .reduce((nextMs, atMs) => (atMs > nowMs ? Math.min(nextMs, atMs) : nextMs), Infinity);
   }
 
-  #readmit(member: RouteMember): void {
-    member.health.returnedEarly();
-    member.sparedUntilMs = this.core.now();
-    this.changed();
+  #overloaded(usable: readonly RouteMember[]): void {
+    for (const member of usable) {
+      if (!member.health.poolOverloaded(member.isSpared)) continue;
+      member.sparedUntilMs = this.core.now();
+      this.changed();
+    }
   }
 
-  #failed(member: RouteMember, outcome: Outcome): void {
+  #failed(member: RouteMember, outcome: Outcome, answersBefore: number): void {
     const { spare, core, group } = this;
     const usable = this.usable(core.now());
-    member.health.failed(isTimeout(outcome));
-    if (isOverloaded(usable)) for (const spared of usable.filter(mayReturnEarly)) this.#readmit(spared);
+    member.health.failed(isTimeout(outcome), answersBefore);
+    if (isOverloaded(usable)) this.#overloaded(usable);
     if (spare === null || !isToSpare(member, this.usable(core.now()), spare)) return;
     const why = `${member.health.failures} calls in a row have failed, the last with: ${outcome.message}`;
     core.log.warn(

@@ -1,7 +1,7 @@
 /** Logs the errors of handlers. The caller gets only the message, so the stack is found here. */
 import { codeOf, propertyOf, toError } from "../../../base/mishaps.js";
-import { RateLimit } from "../../../base/time/rate-limit.js";
 import type { NodeCore } from "../core/core.js";
+import { isRepeatedRejection } from "../core/overload.js";
 
 interface FailedCall {
   readonly id: string;
@@ -10,9 +10,6 @@ interface FailedCall {
 
 /** The errors of a handler's own calls to an overloaded target. They come as fast as the calls do. */
 const OVERLOAD_CODES: ReadonlySet<string> = new Set(["OVERLOADED", "DEADLINE_EXCEEDED", "ACTOR_OVERLOADED", "ACTOR_UNAVAILABLE"]);
-const OVERLOAD_INTERVAL_MS = 60_000;
-
-const limits = new WeakMap<NodeCore, RateLimit>();
 
 export function logFailure(core: NodeCore, { name, id }: FailedCall, err: Error): void {
   if (isRepeatedOverload(core, name, err)) return;
@@ -34,8 +31,5 @@ function isRepeatedOverload(core: NodeCore, name: string, error: Error): boolean
   // A rejection that has passed through other handlers arrives as their code.
   const passed = propertyOf(error, "handlerCode");
   const code = typeof passed === "string" && passed !== "" ? passed.replace(/^ft\./, "") : codeOf(error);
-  if (!OVERLOAD_CODES.has(code)) return false;
-  const limit = limits.get(core) ?? new RateLimit(core.options.clock, OVERLOAD_INTERVAL_MS);
-  limits.set(core, limit);
-  return !limit.allows(`${code} ${name}`);
+  return OVERLOAD_CODES.has(code) && isRepeatedRejection(core, `handler ${name} ${code}`);
 }

@@ -9,7 +9,7 @@
  *      as ready, and keeps its session and the calls that were sent to it.
  */
 import { leastLoaded, ownerOf } from "../../../../machines/pools/choice.js";
-import { isOverloaded, isToSpare, mayReturnEarly } from "../../../../machines/pools/sparing.js";
+import { isOverloaded, isToSpare } from "../../../../machines/pools/sparing.js";
 import type { Outcome } from "../../calls/call.js";
 import type { CallContent } from "../../calls/call-entry.js";
 import { senderId, upSubject } from "../../protocol/subjects.js";
@@ -107,19 +107,19 @@ export class Members {
   }
 
   /** Notes how a call ended that a member was given. */
-  answered(member: Member, outcome: Outcome): void {
+  answered(member: Member, outcome: Outcome, answersBefore: number): void {
     const { status } = outcome;
     if (status === "notStarted" || status === "cancelled") {
       if (outcome.code === "DRAINING") this.#drains(member);
-      else if (isTimeout(outcome)) this.#failed(member, outcome);
-    } else if (status !== "completed" && isMembersFault(outcome)) this.#failed(member, outcome);
+      else if (isTimeout(outcome)) this.#failed(member, outcome, answersBefore);
+    } else if (status !== "completed" && isMembersFault(outcome)) this.#failed(member, outcome, answersBefore);
     else member.health.answered();
   }
 
   /** Takes back the members that were spared for timeouts, because the others cannot keep up. */
   overloaded(): void {
-    for (const member of this.ready.filter(mayReturnEarly)) {
-      member.health.returnedEarly();
+    for (const member of this.ready) {
+      if (!member.health.poolOverloaded(member.isSpared)) continue;
       member.cancelReadmission?.();
       // The pool may be in the middle of placing a call.
       member.cancelReadmission = this.core.wait(() => this.#readmit(member), 0);
@@ -174,9 +174,9 @@ export class Members {
     this.#port.membersChanged();
   }
 
-  #failed(member: Member, outcome: Outcome): void {
+  #failed(member: Member, outcome: Outcome, answersBefore: number): void {
     const { spare } = this.#options;
-    member.health.failed(isTimeout(outcome));
+    member.health.failed(isTimeout(outcome), answersBefore);
     if (isOverloaded(this.ready)) this.overloaded();
     if (spare === null || !member.link.isOpen || !isToSpare(member, this.ready, spare)) return;
     const { log, path } = this.core;

@@ -37,6 +37,7 @@ export class Attempt implements OutgoingCall, CallSink {
   readonly #entry: PoolCall;
   readonly #members: Members;
   readonly #member: Member;
+  readonly #answersBefore: number;
   /** Of the pool's node, which waits for them when it stops. */
   readonly #ownCalls: OwnCalls;
 
@@ -47,6 +48,7 @@ export class Attempt implements OutgoingCall, CallSink {
     this.#entry = entry;
     this.#members = members;
     this.#member = member;
+    this.#answersBefore = member.health.answers;
     this.#ownCalls = members.core.ownCalls;
   }
 
@@ -87,7 +89,7 @@ export class Attempt implements OutgoingCall, CallSink {
   settle(outcome: Outcome): void {
     this.#member.load--;
     this.#ownCalls.underWay--;
-    this.#members.answered(this.#member, outcome);
+    this.#members.answered(this.#member, outcome, this.#answersBefore);
     this.#port.answered(this.#entry, this.#member, outcome);
   }
 }

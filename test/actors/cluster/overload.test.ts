@@ -1,0 +1,72 @@
+import { expect, test } from "vitest";
+import { createMachine } from "xstate";
+import { actorKind, actors } from "../../../src/actors.js";
+import { liveKind, startApp } from "../../../src/app.js";
+import { readGauges } from "../../../src/operations/telemetry/gauges.js";
+import { offer, work } from "../../simulation/peaks/load.js";
+import { Cluster } from "./kit.js";
+
+const machine = createMachine({ on: { add: {} } });
+const ADD = { type: "add" } as const;
+
+async function distantActor() {
+  const cluster = new Cluster();
+  const warnings: object[] = [];
+  const logger = { debug() {}, info() {}, warn: (fields: object) => void warnings.push(fields), error() {} };
+  await cluster.host("a", [actorKind("counter", machine)]);
+  const web = cluster.node("web", { logger });
+  const counters = actors(web).of("counter");
+  await cluster.settle(counters.create("hot"));
+  await cluster.world.run(1_000);
+  cluster.world.network.setFaults({ minDelayMs: 200, maxDelayMs: 200 });
+  // Sixteen such events fill a request.
+  const event = { ...ADD, text: "x".repeat(1_900) };
+  return { world: cluster.world, web, warnings, send: (timeoutMs: number) => counters.send("hot", event, { timeoutMs }) };
+}
+
+test("a hot actor answers 90 percent of what it can at twice its capacity, and its caller says so", async () => {
+  const { world, web, warnings, send } = await distantActor();
+  const burst = offer(world.clock, 1_000, [0, 200], () => send(30_000));
+  await world.run(1_000);
+  expect(await readGauges(web)).toContainEqual(["actor.calls.pending", 200 - burst.answered, "counter"]);
+  const early = burst.answered;
+  await world.run(4_000);
+  const perSecond = (burst.answered - early) / 4;
+  await world.run(10_000);
+  expect([burst.answered, warnings]).toEqual([200, []]);
+
+  const load = offer(world.clock, 2 * perSecond, [0, 16_000], () => send(2_000));
+  await world.run(8_000);
+  const before = load.answered;
+  await world.run(8_000);
+  console.log("FIG hot", perSecond, (load.answered - before) / (8 * perSecond));
+  expect((load.answered - before) / (8 * perSecond)).toBeGreaterThanOrEqual(0.9);
+  expect(load.errors.at(-1)).toMatchObject({ code: "ACTOR_UNAVAILABLE", outcome: "notStarted" });
+  expect(warnings).toMatchObject([{ event: "node.overloaded", target: 'the actor counter "hot"', name: "send" }]);
+});
+
+test("an actor that is out of reach is not called overloaded", async () => {
+  const { world, warnings, send } = await distantActor();
+  world.kill("a");
+  const { errors } = offer(world.clock, 10, [0, 3_000], () => send(1_000));
+  await world.run(5_000);
+  expect(errors).toHaveLength(30);
+  expect(warnings).not.toContainEqual(expect.objectContaining({ event: "node.overloaded" }));
+});
+
+test("a hot live actor keeps answering at twice its capacity", async () => {
+  const cluster = new Cluster();
+  const { clock } = cluster.world;
+  const validate = (): Promise<{ value: typeof ADD }> => work(clock, 20).then(() => ({ value: ADD }));
+  const kind = liveKind("counter", machine, { events: { "~standard": { version: 1, vendor: "test", validate } } });
+  const app = await cluster.settle(startApp({ name: "app", storage: "memory", clock, logger: "silent" }));
+  const counters = app.live.of(kind);
+  await cluster.settle(Promise.resolve(counters.start("hot")));
+  const load = offer(clock, 100, [0, 40_000], () => counters.send("hot", ADD, { timeoutMs: 2_000 }));
+  await clock.advance(10_000);
+  const before = load.answered;
+  await clock.advance(30_000);
+  console.log("FIG live", (load.answered - before) / (30 * 50));
+  expect((load.answered - before) / (30 * 50)).toBeGreaterThanOrEqual(0.8);
+  await cluster.settle(app.stop());
+});
