@@ -31,6 +31,7 @@ import { taskName } from "./task-names.js";
 import { toCapabilities } from "./task-options.js";
 import { waitIn } from "./task-waits.js";
 import { WorkerSlots } from "./worker-slots.js";
+import { mustYield, yielded } from "../base/time/yielding.js";
 
 /** Runs one attempt: what it returns is the result, what it throws fails the attempt. */
 export type TaskHandler = { run(task: RunningTask): unknown }["run"];
@@ -281,6 +282,7 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     const isReady = await claim.prepare();
     const turn = isReady ? attempts.turnOf(claim, assignment) : null; // TW3
     if (turn !== null) await turn;
+    if (isReady && mustYield(this.#crew.board.clock)) await yielded("task", assignment.runMs);
     if (!isReady || !claim.start()) return this.#slots?.free(cost);
     const kept = attempts.takeOutcome(assignment);
     const run = kept?.replay ?? handler;

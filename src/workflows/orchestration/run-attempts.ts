@@ -22,6 +22,7 @@ import type { RunningExecutors } from "../execution/running-executors.js";
 import { pauseAfterMs, wallMs } from "../execution/waiting.js";
 import { type RecallsPort, RunRecalls } from "./run-recalls.js";
 import type { Operation, RunWriter } from "./run-writer.js";
+import { mustYield, yielded } from "../../base/time/yielding.js";
 
 export interface AttemptsPort extends RecallsPort {
   readonly node: Endpoint;
@@ -153,6 +154,10 @@ export class RunAttempts {
 
   async #perform(attempt: Attempt, step: Step): Promise<void> {
     this.byStep.set(step.id, attempt);
+    if (step.vertex.kind === "local" && mustYield(this.#port.clock)) {
+      await yielded("step", attempt.alarmMs - wallMs(this.#port.clock));
+      if (attempt.isOver) return;
+    }
     const unlimit = this.#limitRealTime(attempt);
     const outcome = await this.#port.perform(attempt, step);
     unlimit?.();

@@ -1,0 +1,96 @@
+/** Handlers that compute. The tests count event-loop iterations, and measure no time. */
+import { expect, onTestFinished, test } from "vitest";
+import { assign, createMachine, fromPromise } from "xstate";
+import { actorKind, startApp } from "../../src/app.js";
+import { createNode, memoryTransport } from "../../src/index.js";
+
+const APP = { name: "shop", storage: "memory", logger: "silent" } as const;
+const IDS = ["a", "b", "c", "d", "e", "f"];
+
+/** `compute` blocks for longer than the budget of one iteration. `done` gives the most that ran in one. */
+function computations(count = IDS.length) {
+  let [ran, together, togetherMax] = [0, 0, 0];
+  let resolve: (togetherMax: number) => void;
+  const done = new Promise<number>((settle) => (resolve = settle));
+  const compute = (): object => {
+    if (together++ === 0) setImmediate(() => (together = 0));
+    togetherMax = Math.max(togetherMax, together);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 55);
+    if (++ran === count) resolve(togetherMax);
+    return {};
+  };
+  return { compute, done };
+}
+
+async function callAll(compute: () => object, queueMax: number): Promise<readonly string[]> {
+  const started: string[] = [];
+  const render = (id: string): object => {
+    started.push(id);
+    return compute();
+  };
+  const node = createNode({ path: "shop", transport: memoryTransport(), commands: { render }, queueMax });
+  onTestFinished(async () => void (await node.stop()));
+  await node.start();
+  await node.until("SYNCHRONIZED");
+  await Promise.all(IDS.map((id) => node.call("shop", "render", id)));
+  return started;
+}
+
+test("calls yield, and keep their order", async () => {
+  const { compute, done } = computations();
+  expect(await callAll(compute, 100)).toEqual(IDS);
+  expect(await done).toBeLessThanOrEqual(2);
+});
+
+test("yielding rejects no call because of a short queue", async () => {
+  expect(await callAll(computations().compute, 1)).toEqual(IDS);
+});
+
+test("tasks yield", async () => {
+  const { compute, done } = computations();
+  await using app = await startApp({ ...APP, tasks: { compute }, parts: { tasks: { slots: 10 } } });
+  await Promise.all(IDS.map(() => app.tasks.create({ type: "compute" })));
+  expect(await done).toBeLessThanOrEqual(2);
+});
+
+test("steps yield", async () => {
+  const { compute, done } = computations();
+  await using app = await startApp({ ...APP, workflows: { executors: { compute } } });
+  await app.workflows.run(IDS.map((id) => ({ id, type: "compute" })));
+  expect(await done).toBeLessThanOrEqual(2);
+});
+
+test("no step times out while it yields", async () => {
+  const { compute } = computations();
+  await using app = await startApp({ ...APP, workflows: { executors: { compute } } });
+  const steps = [{ id: "render", type: "compute", timeoutMs: 1_500, retry: { maxAttempts: 1 } }];
+  const runs = await Promise.allSettled(Array.from({ length: 32 }, () => app.workflows.run(steps)));
+  expect(runs.filter(({ status }) => status === "rejected")).toEqual([]);
+});
+
+test.each(["transitions", "actions", "promises"])("the %s of durable actors yield", async (type) => {
+  const { compute, done } = computations();
+  const machine = createMachine({
+    initial: "idle",
+    on: { transitions: { actions: assign(compute) }, actions: { actions: compute }, promises: ".busy" },
+    states: { idle: {}, busy: { invoke: { src: fromPromise(async () => compute()) } } },
+  });
+  const kind = actorKind("page", machine);
+  await using app = await startApp({ ...APP, actors: [kind] });
+  const pages = app.actors.of(kind);
+  await Promise.all(IDS.map((id) => pages.create(id)));
+  await Promise.all(IDS.map((id) => pages.send(id, { type })));
+  expect(await done).toBeLessThanOrEqual(2);
+});
+
+test("a graceful stop runs the transitions and actions that are yielding", async () => {
+  const { compute } = computations();
+  let acted = 0;
+  const machine = createMachine({ on: { render: { actions: [assign(compute), compute, () => acted++] } } });
+  const kind = actorKind("page", machine);
+  const app = await startApp({ ...APP, actors: [kind] });
+  const pages = app.actors.of(kind);
+  await Promise.all(IDS.map((id) => pages.create(id)));
+  await Promise.all([...IDS.map((id) => pages.send(id, { type: "render" })), app.stop()]);
+  expect(acted).toBe(IDS.length);
+});
