@@ -20,7 +20,9 @@ async function mixed(above: typeof current, below: typeof current) {
 
 test("an older parent gets answers from an overloaded child, and learns which calls were skipped", async () => {
   const { world, shop } = await mixed(old, current);
-  const calls = offer(world.clock, 4, [0, 20_000], () => shop.call("shop.orders", "export", null, { timeoutMs: 2_000 }));
+  const calls = offer(world.clock, 4, [0, 20_000], () =>
+    shop.call("shop.orders", "export", null, { timeoutMs: 2_000 }),
+  );
   await world.run(23_000);
   expect(calls.answered).toBeGreaterThanOrEqual(36);
   expect(calls.errors.at(-1)).toMatchObject({ status: "notStarted", code: "DEADLINE_EXCEEDED" });

@@ -97,7 +97,17 @@ export class LiveCalls {
     const deadlineAtMs = core.now() + timeoutMs;
     if (queue.calls.size > 0) queue.shedder ??= new ActorShedder(core, kind);
     const answer = new Promise<Result | null>((resolve, reject) => {
-      pending = { number: ++this.#numbers, event, idempotencyKey, sentTo: null, name, timeoutMs, deadlineAtMs, resolve, reject };
+      pending = {
+        number: ++this.#numbers,
+        event,
+        idempotencyKey,
+        sentTo: null,
+        name,
+        timeoutMs,
+        deadlineAtMs,
+        resolve,
+        reject,
+      };
       queue.calls.add(pending);
     });
     if (!this.#queues.has(key)) void this.#work(queue); // LC1
@@ -237,7 +247,8 @@ function giveUp(queue: Queue, pending: Pending | undefined): "notStarted" | "unk
 
 /** Rejects a call that cannot be answered in time, if another can be sent instead. Returns whether it did. */
 function skip(queue: Queue, pending: Pending): boolean {
-  if (pending.sentTo !== null || queue.calls.size === 1 || queue.shedder?.skips(queue.id, pending) !== true) return false;
+  if (pending.sentTo !== null || queue.calls.size === 1 || queue.shedder?.skips(queue.id, pending) !== true)
+    return false;
   queue.calls.delete(pending);
   pending.reject(liveError(queue, "ACTOR_UNAVAILABLE", SKIP_REASON, "notStarted"));
   return true;

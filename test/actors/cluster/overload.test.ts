@@ -8,6 +8,8 @@ import { Cluster } from "./kit.js";
 
 const machine = createMachine({ on: { add: {} } });
 const ADD = { type: "add" } as const;
+/** Sixteen large events fill a request, whose round trip takes 400 ms. */
+const CAPACITY_PER_SECOND = 40;
 
 async function distantActor() {
   const cluster = new Cluster();
@@ -19,9 +21,13 @@ async function distantActor() {
   await cluster.settle(counters.create("hot"));
   await cluster.world.run(1_000);
   cluster.world.network.setFaults({ minDelayMs: 200, maxDelayMs: 200 });
-  // Sixteen such events fill a request.
   const event = { ...ADD, text: "x".repeat(1_900) };
-  return { world: cluster.world, web, warnings, send: (timeoutMs: number) => counters.send("hot", event, { timeoutMs }) };
+  return {
+    world: cluster.world,
+    web,
+    warnings,
+    send: (timeoutMs: number) => counters.send("hot", event, { timeoutMs }),
+  };
 }
 
 test("a hot actor answers 90 percent of what it can at twice its capacity, and its caller says so", async () => {
@@ -29,18 +35,14 @@ test("a hot actor answers 90 percent of what it can at twice its capacity, and i
   const burst = offer(world.clock, 1_000, [0, 200], () => send(30_000));
   await world.run(1_000);
   expect(await readGauges(web)).toContainEqual(["actor.calls.pending", 200 - burst.answered, "counter"]);
-  const early = burst.answered;
-  await world.run(4_000);
-  const perSecond = (burst.answered - early) / 4;
   await world.run(10_000);
   expect([burst.answered, warnings]).toEqual([200, []]);
 
-  const load = offer(world.clock, 2 * perSecond, [0, 16_000], () => send(2_000));
+  const load = offer(world.clock, 2 * CAPACITY_PER_SECOND, [0, 16_000], () => send(2_000));
   await world.run(8_000);
   const before = load.answered;
   await world.run(8_000);
-  console.log("FIG hot", perSecond, (load.answered - before) / (8 * perSecond));
-  expect((load.answered - before) / (8 * perSecond)).toBeGreaterThanOrEqual(0.9);
+  expect((load.answered - before) / (8 * CAPACITY_PER_SECOND)).toBeGreaterThanOrEqual(0.9);
   expect(load.errors.at(-1)).toMatchObject({ code: "ACTOR_UNAVAILABLE", outcome: "notStarted" });
   expect(warnings).toMatchObject([{ event: "node.overloaded", target: 'the actor counter "hot"', name: "send" }]);
 });
@@ -66,7 +68,6 @@ test("a hot live actor keeps answering at twice its capacity", async () => {
   await clock.advance(10_000);
   const before = load.answered;
   await clock.advance(30_000);
-  console.log("FIG live", (load.answered - before) / (30 * 50));
   expect((load.answered - before) / (30 * 50)).toBeGreaterThanOrEqual(0.8);
   await cluster.settle(app.stop());
 });

@@ -75,7 +75,8 @@ export async function playPeak(seed: number, peak: Peak): Promise<PeakReport> {
 
   if (recoveryMs > RECOVERY_DEADLINES * timeoutMs) breaks("recovers", `a call failed ${recoveryMs} ms after the peak`);
   const capacity = (CAPACITY_PER_SECOND * measuredMs) / 1_000;
-  if (load !== "stall" && goodput < GOODPUT_MIN * capacity) breaks("goodput", `${goodput} of ${capacity} possible answers`);
+  if (load !== "stall" && goodput < GOODPUT_MIN * capacity)
+    breaks("goodput", `${goodput} of ${capacity} possible answers`);
   for (const number of notStarted) if (started.has(number)) breaks("not-started", `call ${number} ran`);
   const nodes = shape === "node" ? 3 : 3 + MEMBERS.length;
   return { seed, broken, journal: [JSON.stringify(peak)], recoveryMs, steps: clock.steps, nodes, calls, handovers: 0 };

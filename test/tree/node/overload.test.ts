@@ -41,7 +41,6 @@ async function goodput(shape: Shape, load: number, durationMs: () => number, set
   await world.run(15_000);
   const before = tally.answered;
   await world.run(30_000);
-  console.log("FIG", expect.getState().currentTestName, (tally.answered - before) / (30 * SLOTS));
   return (tally.answered - before) / (30 * SLOTS);
 }
 
@@ -58,7 +57,6 @@ describe.each(SHAPES)("an overloaded %s", (shape) => {
 
   test.each([5, "stall"] as const)("answers all calls three deadlines after a peak (%s)", async (load) => {
     const report = await playPeak(1, { shape, load, timeoutMs: 2_000, obeysAbort: false });
-    console.log("FIG", shape, load, report.recoveryMs);
     expect(report.broken).toEqual([]);
   });
 
@@ -181,7 +179,9 @@ describe("a node whose own handlers are all busy", () => {
     const commands = { export: () => work(clock, handlerMs) };
     const prices: number[] = [];
     const shop = world.process("shop", (here) => createNode({ path: "shop", ...here, linkQueueMax: 500 }));
-    world.process("orders", (here) => createNode({ path: "shop.orders", ...here, commands, concurrency: 1, queueMax: 2 }));
+    world.process("orders", (here) =>
+      createNode({ path: "shop.orders", ...here, commands, concurrency: 1, queueMax: 2 }),
+    );
     const price = (number: number): number => prices.push(number);
     world.process("prices", (here) => createNode({ path: "shop.orders.prices", ...here, commands: { price } }));
     await world.run(3_000);
@@ -220,7 +220,12 @@ describe("a node whose own handlers are all busy", () => {
     let starts = 0;
     const start = world.starter((here, context) => {
       starts++;
-      return createNode({ ...here, path: context.path, concurrency: 1, commands: { hang: () => work(clock, Infinity) } });
+      return createNode({
+        ...here,
+        path: context.path,
+        concurrency: 1,
+        commands: { hang: () => work(clock, Infinity) },
+      });
     });
     const children = [{ id: "pdf", start, requireProgress: { withinMs: 5_000 } }];
     const shop = world.process("shop", (here) => createNode({ path: "shop", ...here, children }));

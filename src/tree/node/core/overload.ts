@@ -36,7 +36,10 @@ export function noteOverload(core: NodeCore, overload: Overload): void {
   if (losses.count < LOSSES_MIN || nowMs - losses.warnedAtMs < INTERVAL_MS) return;
   losses.warnedAtMs = nowMs;
   const { target, name, remedy } = overload;
-  core.log.warn({ event: "node.overloaded", path: core.path, target, name }, `${describeOverload(overload)}; ${remedy}`);
+  core.log.warn(
+    { event: "node.overloaded", path: core.path, target, name },
+    `${describeOverload(overload)}; ${remedy}`,
+  );
 }
 
 /** Returns the overload that has cost the node a call within the last minute. */

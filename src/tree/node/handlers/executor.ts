@@ -534,7 +534,9 @@ export class Executor implements DeadlinesPort, HandlerQueuePort<Entry> {
     this.#logFailure(entry, error);
     if (error instanceof InvalidResult)
       return this.finish(entry, uncompleted("failed", "INVALID_RESULT", error.message));
-    const told = toldBy(thrown, detailsMaxBytes(this.#core.maxBodyBytes()), (why) => logLeftOut(this.#core, entry, why));
+    const told = toldBy(thrown, detailsMaxBytes(this.#core.maxBodyBytes()), (why) =>
+      logLeftOut(this.#core, entry, why),
+    );
     this.finish(entry, uncompleted("failed", "HANDLER_FAILED", textOf(thrown), told));
   }
 

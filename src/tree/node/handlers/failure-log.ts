@@ -9,7 +9,12 @@ interface FailedCall {
 }
 
 /** The errors of a handler's own calls to an overloaded target. They come as fast as the calls do. */
-const OVERLOAD_CODES: ReadonlySet<string> = new Set(["OVERLOADED", "DEADLINE_EXCEEDED", "ACTOR_OVERLOADED", "ACTOR_UNAVAILABLE"]);
+const OVERLOAD_CODES: ReadonlySet<string> = new Set([
+  "OVERLOADED",
+  "DEADLINE_EXCEEDED",
+  "ACTOR_OVERLOADED",
+  "ACTOR_UNAVAILABLE",
+]);
 
 export function logFailure(core: NodeCore, { name, id }: FailedCall, err: Error): void {
   if (isRepeatedOverload(core, name, err)) return;

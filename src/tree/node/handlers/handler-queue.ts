@@ -114,7 +114,8 @@ export class HandlerQueue<Entry extends QueuedCall> {
     if (this.#shedder === null) return;
     const nowMs = this.#core.now();
     const ranMs = nowMs - (entry.startedAtMs ?? nowMs);
-    if (outcome.status === "completed" || outcome.status === "failed") return this.#shedder.took(entry.name, ranMs, nowMs);
+    if (outcome.status === "completed" || outcome.status === "failed")
+      return this.#shedder.took(entry.name, ranMs, nowMs);
     if (outcome !== EXPIRED && outcome !== CANCELLED) return;
     const lackedOnlyLease = this.freeSlots > 0 && !this.#hasLease(entry.call, nowMs);
     if (!lackedOnlyLease && this.#shedder.aborted(entry, ranMs, nowMs)) this.#noteOverload(entry.name);

@@ -181,8 +181,8 @@ export interface NodeOptions {
    */
   readonly autonomous?: boolean;
   /**
-   * How many command handlers run at once. Request handlers have the same limit. A handler that outlives its call counts
-   * until it ends, for at most one grace period. @default 256
+   * How many command handlers run at once. Request handlers and the library's own calls each have as many slots. A handler
+   * that outlives its call counts until it ends, for at most one grace period. @default 256
    */
   readonly concurrency?: number;
   /** How many calls may wait for a handler. Further calls are rejected as overloaded. @default 1_024 */
