@@ -6,8 +6,9 @@ import { applyEdit } from "./mutations/mutation.js";
 import { MUTATIONS } from "./mutations/run-mutations.js";
 import { APP_MUTATIONS } from "../chaos/app/mutations.js";
 import { AGREEMENT_MUTATIONS } from "../coordination/simulation/mutations/run-mutation.js";
+import { PEAK_MUTATIONS } from "./peaks/mutations.js";
 
-const ALL = [...MUTATIONS, ...FLEET_MUTATIONS, ...AGREEMENT_MUTATIONS, ...APP_MUTATIONS];
+const ALL = [...MUTATIONS, ...FLEET_MUTATIONS, ...PEAK_MUTATIONS, ...AGREEMENT_MUTATIONS, ...APP_MUTATIONS];
 
 it("mutations have names of their own and say what is wrong", () => {
   expect(new Set(ALL.map(({ name }) => name)).size).toBe(ALL.length);

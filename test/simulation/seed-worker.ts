@@ -1,6 +1,7 @@
-/** Runs a tree and a fleet for each seed that it is sent, and reports how they went. */
+/** Runs a tree, a fleet and a peak for each seed that it is sent, and reports how they went. */
 import { simulate } from "fractal-tree/testing";
 import { simulateFleet } from "./fleet/fleet-run.js";
+import { simulatePeak } from "./peaks/peak-run.js";
 
 export interface SeedOrder {
   readonly seed: number;
@@ -28,7 +29,8 @@ async function run(order: SeedOrder): Promise<SeedReport> {
   const tree = { seed, broken, steps, nodes, calls, handovers, recoveryMs };
   if (broken.length > 0) return tree;
   const fleet = await simulateFleet(seed);
-  return { ...tree, broken: fleet.broken, steps: steps + fleet.steps };
+  const peak = await simulatePeak(seed);
+  return { ...tree, broken: [...fleet.broken, ...peak.broken], steps: steps + fleet.steps + peak.steps };
 }
 
 process.on("message", (order: SeedOrder) => void run(order).then((report) => process.send?.(report)));

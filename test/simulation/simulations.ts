@@ -18,6 +18,7 @@ import type { MutationResult, MutationRun } from "./mutations/hunt.js";
 import type { Mutation } from "./mutations/mutation.js";
 import { MUTATIONS, runMutation } from "./mutations/run-mutations.js";
 import { ROUTES } from "./routes/simulation.js";
+import { PEAKS } from "./peaks/simulation.js";
 
 export interface Simulation {
   /** What it simulates, for the usage. */
@@ -33,17 +34,21 @@ export interface Simulation {
 }
 
 export const TREES: Simulation = {
-  what: "a tree and a fleet for each seed",
+  what: "a tree, a fleet and a peak for each seed",
   program: new URL("seed-worker.ts", import.meta.url),
   compiled: "test/simulation/seed-worker.js",
-  mutations: [...MUTATIONS, ...FLEET.mutations],
-  runMutation: (mutation, options) =>
-    FLEET.mutations.includes(mutation) ? FLEET.runMutation(mutation, options) : runMutation(mutation, options),
+  mutations: [...MUTATIONS, ...FLEET.mutations, ...PEAKS.mutations],
+  runMutation: (mutation, options) => {
+    const part = [FLEET, PEAKS].find(({ mutations }) => mutations.includes(mutation));
+    return (part?.runMutation ?? runMutation)(mutation, options);
+  },
   tell: async (seed, nodes) => {
     const result = await shrink({ seed, nodes });
     if (result.broken.length > 0) return { text: explain(result, nodes), isGood: false };
     const fleet = await FLEET.tell(seed, nodes);
     if (!fleet.isGood) return fleet;
+    const peak = await PEAKS.tell(seed, nodes);
+    if (!peak.isGood) return peak;
     return { text: `seed ${seed} broke nothing: ${result.nodes} nodes, ${result.steps} steps`, isGood: true };
   },
 };
@@ -51,6 +56,7 @@ export const TREES: Simulation = {
 /** By their flags. */
 export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   fleet: FLEET,
+  peaks: PEAKS,
   pools: POOLS,
   routes: ROUTES,
   tasks: BOARDS,

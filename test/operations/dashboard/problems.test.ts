@@ -1,11 +1,12 @@
 /** The overview, in a real browser, and `doctor` list the same problems of an application on PostgreSQL. */
+import { once } from "node:events";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, type App, type AppOptions, sendToActor, startApp } from "../../../src/app.js";
 import { doctor } from "../../../src/cli/doctor/command.js";
 import type { Finding } from "../../../src/cli/doctor/finding.js";
 import { dashboard } from "../../../src/dashboard.js";
-import { executable } from "../../../src/index.js";
+import { contract, executable, operation } from "../../../src/index.js";
 import { sequential } from "../../../src/workflows.js";
 import { PATIENCE_MS, PATIENTLY } from "../../support/patience.js";
 import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
@@ -140,6 +141,11 @@ test("both list one fault of each kind", async () => {
   const remind = (key: string) => app.tasks.create({ type: "export", delayMs: 3_600_000, replace: { key } });
   await Promise.all(Array.from({ length: 32 }, (_, index) => remind(`cart-${index}`)));
 
+  const images = contract("images", 1, { resize: operation<null, void>() });
+  other.node.serve(images, { resize: (_, { signal }) => once(signal, "abort").then(() => {}) });
+  const resize = (timeoutMs: number) => other.node.call(other.node.path, images.resize, null, { timeoutMs });
+  await Promise.allSettled(Array.from({ length: 270 }, (_, index) => resize(index < 256 ? 2_000 : 1_000)));
+
   const expected = [
     ["tree", /^Singleton feed runs on no replica/],
     ["tree", /^Child pdf of .* went down 2 times in 5 min: .*Inter is missing/],
@@ -154,6 +160,7 @@ test("both list one fault of each kind", async () => {
     ["actors", /^The actor kind cart has no host/],
     ["actors", /^Dead letters of note actors/],
     ["actors", /^1 paused order actor .*o-1/],
+    ["handlers", /is overloaded: calls of images@1.resize .*concurrency/],
     ["handlers", /still runs 1 abandoned handler .*hang-1/],
     ["runs", /1 failed workflow run .*failed-1/],
     ["runs", /1 failed undo .*retry-undo.*undo-1/],

@@ -5,7 +5,7 @@ const known = (name: string, bug: string, edit: Edit): Mutation => ({ name, bug,
 
 export const FLEET_MUTATIONS: readonly Mutation[] = [
   known("site-needs-lease", "after a pause, an offline site serves no calls of its subtree", {
-    file: "src/tree/node/handlers/executor.ts",
+    file: "src/tree/node/handlers/handler-queue.ts",
     find: "if (!options.autonomous && (",
     replace: "if ((",
   }),

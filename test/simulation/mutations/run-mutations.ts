@@ -6,6 +6,7 @@ import { COORDINATION_MUTATIONS } from "./coordination.js";
 import { hunt, type MutationResult, type MutationRun, type Simulator } from "./hunt.js";
 import type { Mutation } from "./mutation.js";
 import { SUPERVISION_MUTATIONS } from "./supervision.js";
+import { simulatePeak } from "../peaks/peak-run.js";
 
 export const MUTATIONS: readonly Mutation[] = [...COORDINATION_MUTATIONS, ...SUPERVISION_MUTATIONS];
 
@@ -17,7 +18,7 @@ const trees: Simulator = {
     await build({ absWorkingDir: folder, entryPoints, outbase: ".", outdir: "dist", target: "node20" });
   },
   isGood: async (seed, nodes) =>
-    (await simulate({ seed, nodes })).broken.length === 0 && (await simulateFleet(seed)).broken.length === 0,
+    (await simulate({ seed, nodes })).broken.length === 0 && (await simulateFleet(seed)).broken.length === 0 && (await simulatePeak(seed)).broken.length === 0,
 };
 
 export function runMutation(mutation: Mutation, options: MutationRun = {}): Promise<MutationResult> {
