@@ -3,11 +3,11 @@
  *
  * Timeouts may come from waiting, and then sparing one member only overloads the others.
  *
- * SP1. A timeout spares a member only if another one is idle, or has far fewer timeouts.
- * SP2. When all the others time out too, such a member returns early. It does so once until it answers a call, so a
- *      member that hangs stays out.
- * SP3. Once all members have timed out together, one that still answers calls is not blamed for timeouts until it has
- *      caught up. Otherwise a member that joins or returns with an empty queue would make outliers of the rest.
+ * SPR1. A timeout spares a member only if another one is idle, or has far fewer timeouts.
+ * SPR2. When all the others time out too, such a member returns early. It does so once until it answers a call, so a
+ *       member that hangs stays out.
+ * SPR3. Once all members have timed out together, one that still answers calls is not blamed for timeouts until it has
+ *       caught up. Otherwise a member that joins or returns with an empty queue would make outliers of the rest.
  */
 
 export interface SpareOptions {
@@ -52,7 +52,7 @@ export class MemberHealth {
 
   /** `answersBefore` is what `answers` was when the member got the call. */
   failed(isTimeout: boolean, answersBefore: number): void {
-    const hasOnlyWaited = isTimeout && this.#isCatchingUp && this.answers > answersBefore; // SP3
+    const hasOnlyWaited = isTimeout && this.#isCatchingUp && this.answers > answersBefore; // SPR3
     if (!hasOnlyWaited) this.failures++;
     this.timeoutShare += GAIN * (Number(isTimeout) - this.timeoutShare);
     this.wasLastFailureTimeout = isTimeout;
@@ -61,7 +61,7 @@ export class MemberHealth {
   /** Notes that the whole pool is overloaded. Returns whether the member is to return early. */
   poolOverloaded(isSpared: boolean): boolean {
     this.#isCatchingUp = true;
-    if (!isSpared || !this.wasLastFailureTimeout || this.#hasReturnedEarly) return false; // SP2
+    if (!isSpared || !this.wasLastFailureTimeout || this.#hasReturnedEarly) return false; // SPR2
     this.failures = 0;
     this.#hasReturnedEarly = true;
     return true;
@@ -73,7 +73,7 @@ export function isToSpare(member: Sparable, ready: readonly Sparable[], { afterF
   const { failures, wasLastFailureTimeout, timeoutShare } = member.health;
   if (member.isSpared || failures < afterFailures) return false;
   const isOutlier = ready.some((peer) => peer !== member && keepsUp(peer, timeoutShare / OUTLIER_FACTOR));
-  if (wasLastFailureTimeout && !isOutlier) return false; // SP1
+  if (wasLastFailureTimeout && !isOutlier) return false; // SPR1
   return 2 * (ready.filter(({ isSpared }) => isSpared).length + 1) <= ready.length;
 }
 

@@ -2,8 +2,8 @@
  * Keeps handlers that compute from adding up to one stall, in which no heartbeat is sent and no lease is renewed. Ask
  * `mustYield` right before a handler starts. If it says so, start the handler from `afterYield`, or after `yielded`.
  *
- * Y1. Handlers of one kind resume in their order. The kinds take turns, so a queue of tasks does not keep calls out.
- * Y2. Only the process's own clock yields. Under any other, the machine's speed must not change the order of events.
+ * YL1. Handlers of one kind resume in their order. The kinds take turns, so a queue of tasks does not keep calls out.
+ * YL2. Only the process's own clock yields. Under any other, the machine's speed must not change the order of events.
  */
 import { surface } from "../mishaps.js";
 import type { Clock } from "./clock.js";
@@ -22,7 +22,7 @@ let isResuming = false;
 
 /** Whether a handler has to wait for a later event-loop iteration. Pass the clock's time if it is at hand. */
 export function mustYield(clock: Clock, nowMs?: number): boolean {
-  if (clock !== realClock) return false; // Y2
+  if (clock !== realClock) return false; // YL2
   return isSpent(nowMs ?? clock.now()) || (waiting.size > 0 && !isResuming);
 }
 
@@ -67,7 +67,7 @@ async function resumeWaiting(): Promise<void> {
     const resume = queue.values().next().value as () => void;
     queue.delete(resume);
     waiting.delete(kind);
-    if (queue.size > 0) waiting.set(kind, queue); // Y1
+    if (queue.size > 0) waiting.set(kind, queue); // YL1
     run(resume);
     // A handler that awaits `yielded` runs now.
     await Promise.resolve();

@@ -4,10 +4,10 @@
  *
  * The queue reports only on calls that had to wait. It asks `skips` only while another call can take the slot.
  *
- * LS1. Nothing is skipped until a call has timed out after waiting. Skipping ends when a call need not wait, or when no
- *      call was lost for the length of a timeout.
- * LS2. An operation needs the second longest of its latest durations, so one outlier changes nothing.
- * LS3. Old durations are forgotten, because an operation whose calls are all skipped cannot show that it is quick again.
+ * LSH1. Nothing is skipped until a call has timed out after waiting. Skipping ends when a call need not wait, or when no
+ *       call was lost for the length of a timeout.
+ * LSH2. An operation needs the second longest of its latest durations, so one outlier changes nothing.
+ * LSH3. Old durations are forgotten, because an operation whose calls are all skipped cannot show that it is quick again.
  */
 import { rememberLatest } from "../../base/remember-latest.js";
 
@@ -56,18 +56,18 @@ export class LoadShedder {
   /** As `aborted`, for work that goes on after the timeout, and is measured when it ends. */
   timedOut(call: TimedCall, ranMs: number, nowMs: number): boolean {
     if (call.timeoutMs - ranMs < WAIT_SHARE_MIN * call.timeoutMs) return false;
-    this.#lost(call, nowMs); // LS1
+    this.#lost(call, nowMs); // LSH1
     return true;
   }
 
   /** Notes that a call has started without waiting. */
   caughtUp(): void {
-    this.#shedsUntilMs = -Infinity; // LS1
+    this.#shedsUntilMs = -Infinity; // LSH1
   }
 
   /** Decides whether the queue is to reject the call instead of starting it. */
   skips(call: TimedCall, nowMs: number): boolean {
-    if (nowMs >= this.#shedsUntilMs) return false; // LS1
+    if (nowMs >= this.#shedsUntilMs) return false; // LSH1
     if (!isAtDeadline(call, nowMs + this.#neededMs(call, nowMs))) return false;
     this.#lost(call, nowMs);
     return true;
@@ -82,9 +82,9 @@ export class LoadShedder {
   #neededMs({ name, timeoutMs }: TimedCall, nowMs: number): number {
     const known = this.#durations.get(name);
     if (known === undefined) return 0;
-    const [longestMs = 0, neededMs = 0] = known.latestMs.toSorted((one, other) => other - one); // LS2
+    const [longestMs = 0, neededMs = 0] = known.latestMs.toSorted((one, other) => other - one); // LSH2
     if (nowMs - known.measuredAtMs <= KEPT_FOR_TIMEOUTS * Math.max(timeoutMs, longestMs)) return neededMs;
-    this.#durations.delete(name); // LS3
+    this.#durations.delete(name); // LSH3
     return 0;
   }
 }

@@ -18,7 +18,9 @@ const trees: Simulator = {
     await build({ absWorkingDir: folder, entryPoints, outbase: ".", outdir: "dist", target: "node20" });
   },
   isGood: async (seed, nodes) =>
-    (await simulate({ seed, nodes })).broken.length === 0 && (await simulateFleet(seed)).broken.length === 0 && (await simulatePeak(seed)).broken.length === 0,
+    (await simulate({ seed, nodes })).broken.length === 0 &&
+    (await simulateFleet(seed)).broken.length === 0 &&
+    (await simulatePeak(seed)).broken.length === 0,
 };
 
 export function runMutation(mutation: Mutation, options: MutationRun = {}): Promise<MutationResult> {

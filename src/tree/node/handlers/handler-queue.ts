@@ -153,7 +153,7 @@ export class HandlerQueue<Entry extends QueuedCall> {
       if (entry.deadlineAtMs <= nowMs) this.#port.finish(entry, EXPIRED);
       else if (this.#canSpareCall && this.#shedder?.skips(entry, nowMs) === true) this.#skip(entry);
       else if (!this.#hasSlot(call) || (!call.urgent && this.#yields(nowMs))) {
-        if (!this.#hasUrgent) return;
+        if (!this.#hasUrgent) return; // HQ1
         isUrgentLeft ||= call.urgent;
       } else if (this.#hasLease(call, nowMs)) this.#start(entry, nowMs);
       else {
@@ -184,11 +184,11 @@ export class HandlerQueue<Entry extends QueuedCall> {
     return this.size >= this.#sizeMax;
   }
 
-  /** HQ2. Behind a full queue, more calls wait for credit. Handlers that compute share one event loop, as if it were one slot. */
+  /** Behind a full queue, more calls wait for credit. Handlers that compute share one event loop, as if it were one slot. */
   get #canSpareCall(): boolean {
     const { freeSlots } = this;
     if (freeSlots === 0) return this.#isFull;
-    return this.size > (this.#isYielding ? 1 : freeSlots);
+    return this.size > (this.#isYielding ? 1 : freeSlots); // HQ2
   }
 
   #hasSlot({ urgent }: Call): boolean {
