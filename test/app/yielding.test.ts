@@ -29,7 +29,7 @@ async function callAll(compute: () => object, queueMax: number): Promise<readonl
     return compute();
   };
   const node = createNode({ path: "shop", transport: memoryTransport(), commands: { render }, queueMax });
-  onTestFinished(async () => void (await node.stop()));
+  onTestFinished(() => node.stop());
   await node.start();
   await node.until("SYNCHRONIZED");
   await Promise.all(IDS.map((id) => node.call("shop", "render", id)));

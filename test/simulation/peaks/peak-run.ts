@@ -1,5 +1,4 @@
 /** One seed of a peak: a service gets more calls than it can answer, or stalls, and then its usual load again. */
-import type { CommandContext } from "../../../src/index.js";
 import { propertyOf } from "../../../src/base/mishaps.js";
 import { SimulatedWorld } from "../../../src/testing/world/simulated-world.js";
 import { Dice } from "../fleet/dice.js";
@@ -46,7 +45,7 @@ export async function playPeak(seed: number, peak: Peak): Promise<PeakReport> {
   const notStarted = new Set<number>();
   let [calls, goodput, recoveryMs] = [0, 0, 0];
 
-  const find = (number: number, { signal }: CommandContext): Promise<void> => {
+  const find = (number: number, { signal }: { readonly signal: AbortSignal }): Promise<void> => {
     if (started.has(number)) breaks("at-most-once", `call ${number} ran twice`);
     started.add(number);
     const stallMs = load === "stall" ? Math.max(0, endAtMs - clock.now()) : 0;

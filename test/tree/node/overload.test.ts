@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { type CommandContext, createNode, nodeOperations } from "../../../src/index.js";
+import { createNode, nodeOperations } from "../../../src/index.js";
 import { seededRandom, SimulatedWorld } from "../../../src/testing/index.js";
 import { offer, work } from "../../simulation/peaks/load.js";
 import { playPeak } from "../../simulation/peaks/peak-run.js";
@@ -21,7 +21,7 @@ async function serviceOf(shape: Shape, { obeysAbort, takes = (_, ms) => ms, ...l
   const { clock } = world;
   const started: number[] = [];
   const service = await startService(world, shape, (id) => {
-    const find = ([number, ms]: [number, number], { signal }: CommandContext): Promise<void> => {
+    const find = ([number, ms]: [number, number], { signal }: { readonly signal: AbortSignal }): Promise<void> => {
       started.push(number);
       return work(clock, takes(id, ms), obeysAbort === true ? signal : undefined);
     };
@@ -119,9 +119,9 @@ describe("a node's queue", () => {
     const { world, clock, call, caller, path, logged } = await serviceOf("node", { concurrency: 1 });
     offer(clock, 2, [0, 100_000], () => call(1_000, 4_000));
     await world.run(100_000);
-    const during = caller.call(path, nodeOperations.detail);
+    const during = caller.call(path, nodeOperations.detail, undefined);
     await world.run(70_000);
-    const after = caller.call(path, nodeOperations.detail);
+    const after = caller.call(path, nodeOperations.detail, undefined);
     await world.run(1_000);
     const warning = { event: "node.overloaded", path, target: path, name: "find" };
     expect(logged.filter(({ event }) => event === warning.event)).toMatchObject([warning, warning]);
