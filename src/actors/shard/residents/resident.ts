@@ -298,7 +298,7 @@ export class Resident implements StepOwner, Callee {
   /** Returns true if the input must wait for a later event-loop iteration, and arranges for that. */
   #yields(input: Input): boolean {
     if (input.type === "amend" || !mustYield(this.#context.clock)) return false;
-    if (!this.#isYielding) afterYield("event", () => this.#resume());
+    if (!this.#isYielding) afterYield("event", this.#resume.bind(this));
     this.#isYielding = true;
     return true;
   }

@@ -213,7 +213,7 @@ export class HandlerQueue<Entry extends QueuedCall> {
   /** Returns true if the next handler must wait for a later event-loop iteration, and arranges for its start. */
   #yields(nowMs: number): boolean {
     if (!this.#isUsers || !mustYield(this.#core.options.clock, nowMs) || this.#isFull) return false; // HQ3, HQ4
-    if (!this.#isResumeDue) afterYield("call", () => this.#resume());
+    if (!this.#isResumeDue) afterYield("call", this.#resume.bind(this));
     this.#isResumeDue = true;
     this.#isYielding = true;
     return true;
