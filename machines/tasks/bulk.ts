@@ -2,6 +2,8 @@
  * Redrives or cancels all tasks that match a filter. One decision handles what fits into a record (TK7); the client
  * repeats the request with the answer's `rest`, which keeps out tasks that were created or died after the first request.
  * The first decision counts the matches, and each later one continues where the last one stopped.
+ *
+ * Only clients of 0.6.0 and earlier repeat the request. Newer ones continue as `bulk-by-id.ts` describes.
  */
 import { refuseDeadLetter } from "./backlog/dead-letters.js";
 import type { Board } from "./board.js";
@@ -12,9 +14,9 @@ import { refuseGivenUp } from "./owners.js";
 import type { TaskRefusalCode } from "./refusals.js";
 import type { RequestOf, TaskOutcome } from "./requests.js";
 
-type Sweep = RequestOf<"task.sweep">;
+type Sweep = RequestOf<"task.sweep" | "bulk.select">;
 
-export function sweep(board: Board, request: Sweep, startMs = board.logMs): TaskOutcome {
+export function sweep(board: Board, request: RequestOf<"task.sweep">, startMs = board.logMs): TaskOutcome {
   const { action, rest, limit } = request;
   const untilMs = rest?.untilMs ?? startMs;
   const total = rest?.count ?? countTargets(board, request, untilMs);
@@ -34,7 +36,7 @@ export function sweep(board: Board, request: Sweep, startMs = board.logMs): Task
 }
 
 /** The tasks that a redrive has skipped still match its filter at the end. */
-function countSkipped(board: Board, { filter }: Sweep, untilMs: number): Record<string, number> {
+export function countSkipped(board: Board, { filter }: Sweep, untilMs: number): Record<string, number> {
   const counts: Record<string, number> = {};
   for (const id of matching(board, filter, false)) {
     const code = board.stand(id).sinceMs <= untilMs ? whySkipped(board, id) : undefined;
@@ -53,7 +55,7 @@ export function countTargets(board: Board, request: Sweep, untilMs = board.logMs
 }
 
 /** Lazy, because one cancellation may end other tasks, as a blocked task does its helpers. */
-function* targets(board: Board, request: Sweep, untilMs: number): Iterable<string> {
+export function* targets(board: Board, request: Sweep, untilMs: number): Iterable<string> {
   const { action, filter } = request;
   // Cancelling the newest first keeps a freed permit from starting a task that is about to be cancelled.
   for (const id of matching(board, filter, action === "cancel", startOf(board, request))) {

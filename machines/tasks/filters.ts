@@ -4,7 +4,7 @@ import { isGivenUp } from "./owners.js";
 import type { TaskFilter } from "./requests.js";
 import type { TaskState } from "./task.js";
 
-function matches(board: Board, id: string, { state, taskType, capability, omitsGivenUp }: TaskFilter): boolean {
+export function matches(board: Board, id: string, { state, taskType, capability, omitsGivenUp }: TaskFilter): boolean {
   return (
     (taskType === undefined || board.row(id)[0] === taskType) &&
     (state === null || board.stand(id).state === state) &&

@@ -1,11 +1,9 @@
-/** Lists, read a page at a time, and bulk operations, decided a record at a time. */
+/** Lists, read a page at a time, and the selections and options of bulk calls. */
 import type { TaskQueue, TaskSummary } from "../../machines/tasks/descriptions.js";
-import type { Page, PageWish, RequestOf, SweepRest, TaskFilter } from "../../machines/tasks/requests.js";
+import type { Page, PageWish, TaskFilter } from "../../machines/tasks/requests.js";
 import { TASK_STATES, type TaskState } from "../../machines/tasks/task.js";
-import { propertyOf } from "../base/mishaps.js";
-import { callable, flag, nonNegativeInteger, oneOf, positiveInteger } from "../base/option-checks.js";
+import { flag, nonNegativeInteger, oneOf, positiveInteger } from "../base/option-checks.js";
 import type { HostWaitOptions } from "../coordination/client/client.js";
-import type { AnswerTo } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
 import { type DeclaredTask, typeOf } from "./task-definition.js";
 import { taskName } from "./task-names.js";
@@ -130,37 +128,4 @@ export async function collect<Item>(
       if (all.push(...items) >= limit || !hasMore) return all;
     }
   });
-}
-
-/** More than one decision holds. */
-const SWEEP_LIMIT = 1_024;
-
-/** Repeats a bulk request until the root has handled every match. */
-export async function sweep(
-  board: RemoteBoard,
-  request: Omit<RequestOf<"task.sweep">, "type" | "rest" | "limit">,
-  { onProgress }: BulkOptions,
-  until: AbortSignal | undefined,
-): Promise<RedriveResult> {
-  if (onProgress !== undefined) callable("onProgress", onProgress);
-  let count = 0;
-  let rest: SweepRest | null = null;
-  for (let limit = SWEEP_LIMIT; ;) {
-    try {
-      const answer: AnswerTo<"task.swept"> = await board.insist({ type: "task.sweep", ...request, rest, limit }, until);
-      count += answer.count;
-      rest = answer.rest;
-      onProgress?.({ count, total: count + (rest?.count ?? 0) });
-      if (rest === null) return resultOf(count, answer.skipped);
-    } catch (error) {
-      // The decision did not fit into a record of a log with small ones, and was not taken.
-      if (propertyOf(error, "handlerCode") !== "ft.PAYLOAD_TOO_LARGE" || limit === 1) throw error;
-      limit /= 4;
-    }
-  }
-}
-
-function resultOf(count: number, reasons: RedriveResult["reasons"]): RedriveResult {
-  if (reasons === undefined) return { count };
-  return { count, skipped: Object.values(reasons).reduce((sum, each) => sum + each, 0), reasons };
 }

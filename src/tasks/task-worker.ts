@@ -105,6 +105,8 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     void members.get(this.id)?.close();
     members.set(this.id, this);
     if (until !== undefined) whenAborted(until, () => void this.close());
+    const cancelled = board.bulkOrder.endOf("cancel", this.#wish.types); // BO2
+    if (cancelled !== null) await cancelled;
     await board
       .withLine((line) => this.#register(line), until)
       .catch((error: unknown) => {
@@ -134,9 +136,11 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     this.#wish = { ...this.#wish, capabilities };
     const { board } = this.#crew;
     // It is sent even if the caller gives up, because the next registration has these capabilities too.
-    await board.within(bound, () =>
-      board.insist({ type: "worker.update", worker: this.id, capabilities: this.#wish.capabilities }),
-    );
+    await board.within(bound, async () => {
+      const cancelled = board.bulkOrder.endOf("cancel", this.#wish.types); // BO2
+      if (cancelled !== null) await cancelled;
+      await board.insist({ type: "worker.update", worker: this.id, capabilities: this.#wish.capabilities });
+    });
   }
 
   async next(options: NextTaskOptions = {}): Promise<ClaimedTask> {

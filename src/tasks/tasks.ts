@@ -28,6 +28,7 @@ import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../coord
 import { perHost, type ServiceOptions } from "../coordination/client/per-host.js";
 import { text } from "../coordination/client/request-checks.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
+import { BulkCall } from "./bulk-call.js";
 import { CheckpointClient } from "./checkpoints/checkpoint-client.js";
 import { FollowedTasks } from "./followed-tasks.js";
 import { HeldTasks } from "./held-tasks.js";
@@ -58,7 +59,6 @@ import {
   type QueueListOptions,
   type RedriveResult,
   SELECTION,
-  sweep,
   type TaskListOptions,
   type TaskSelection,
   toFilter,
@@ -241,7 +241,7 @@ class TasksOfNode implements Tasks {
       throw new InvalidOptionError("selection", selection, "at least one of state, type and capability");
     const within = waitIn(options, ["reason", "by", "onProgress"], wait);
     const request = { action: "cancel", filter: toFilter(selection, UNFINISHED), ...signed(options) } as const;
-    return await this.#board.within(within, (until) => sweep(this.#board, request, options, until));
+    return await this.#board.within(within, (until) => new BulkCall(this.#board, request, options, until).run());
   }
 
   async resolve(id: string, value?: unknown, wait?: HostWaitOptions): Promise<TaskState> {
@@ -277,13 +277,13 @@ class TasksOfNode implements Tasks {
     const within = waitIn(selection, [...SELECTION, "onProgress"], wait);
     const filter = toFilter({ ...selection, state: selection.state ?? "dead" }, REDRIVABLE);
     const request = { action: "redrive", filter, reason: "" } as const;
-    return await this.#board.within(within, (until) => sweep(this.#board, request, selection, until));
+    return await this.#board.within(within, (until) => new BulkCall(this.#board, request, selection, until).run());
   }
 
   async pause(type: string | Declared, options: TaskActionOptions = {}, wait?: HostWaitOptions): Promise<boolean> {
     const within = waitIn(options, ["reason", "by"], wait);
     const request = { type: "type.pause", taskType: typeOf(type), ...signed(options) } as const;
-    return (await this.#write<"type.switched">(request, within)).isChanged;
+    return await this.#switch(request, within);
   }
 
   async resume(
@@ -293,7 +293,7 @@ class TasksOfNode implements Tasks {
   ): Promise<boolean> {
     const within = waitIn(options, ["by"], wait);
     const request = { type: "type.resume", taskType: typeOf(type), ...signed(options) } as const;
-    return (await this.#write<"type.switched">(request, within)).isChanged;
+    return await this.#switch(request, within);
   }
 
   paused(options: ListOptions = {}, wait?: HostWaitOptions): Promise<readonly PausedType[]> {
@@ -442,6 +442,14 @@ class TasksOfNode implements Tasks {
   ): Promise<TaskDescription> {
     const { task } = await this.#board.ask<"task.described">({ type: "task.describe", id, ...details }, until);
     return task.progress === undefined ? task : { ...task, progress: unpackValue(task.progress) };
+  }
+
+  async #switch(request: RequestOf<"type.pause" | "type.resume">, wait?: HostWaitOptions): Promise<boolean> {
+    const board = this.#board;
+    const { isChanged } = await board.within(wait, (until) =>
+      board.bulkOrder.inOrder(request, () => board.insist<"type.switched">(request, until)),
+    );
+    return isChanged;
   }
 
   #read<Type extends TaskAnswer["type"]>(request: TaskRequest, wait?: HostWaitOptions): Promise<AnswerTo<Type>> {

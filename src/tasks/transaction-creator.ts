@@ -43,6 +43,7 @@ export class TransactionCreator {
         "left out without a backlog in PostgreSQL: use startApp on PostgreSQL, or tasks(node, { backlog })",
       );
     const wish = given.id === "" ? { ...given, id: randomUUID() } : given;
+    if (given.id === "") this.#board.bulkOrder.exclude(wish.id, wish.type);
     const hasEnded = await this.inbox.add(transaction, wish, this.#board.path);
     const { id, type, idempotencyKey = null } = wish;
     this.#announcer.created(id, transaction, hasEnded);

@@ -55,6 +55,7 @@ describe.each([1, 2])("creates with ids and a limit of 1 (seed %i)", (seed) => {
   it.each<[string, Call]>([
     ["redriveMany", (app) => app.tasks.redriveMany()],
     ["cancelMany of another type", (app) => app.tasks.cancelMany({ type: "other" })],
+    ["cancelMany of a state", (app) => app.tasks.cancelMany({ state: "delayed" })],
     ["queues", (app) => app.tasks.queues()],
     ["list", (app) => app.tasks.list()],
   ])("are answered within seven commits beside %s", async (_name, beside) => {

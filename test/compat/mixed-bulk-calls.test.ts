@@ -21,4 +21,13 @@ it.for([
   expect(await tasks.list({ state: "waiting" })).toEqual([]);
   expect(await tasks.redriveMany({ state: "cancelled" })).toEqual({ count: 1_500 });
   expect(await tasks.stats()).toMatchObject({ tasks: { waiting: 1_500 } });
+
+  const [cancelled, later] = await Promise.all([
+    tasks.cancelMany({ type: "mail" }),
+    tasks.create({ type: "mail", id: "later" }),
+  ]);
+  // A client of 0.5.0 sends both calls in one batch, which has no order in time.
+  if (otherRelease === "d39edd44") return;
+  expect(cancelled).toEqual({ count: 1_500 });
+  expect(await tasks.get(later.id)).toMatchObject({ state: "waiting" });
 });

@@ -13,7 +13,7 @@ type Sweep = RequestOf<"task.sweep">;
 
 const PAGE_ROWS_MAX = 400;
 
-export function endedReadOf(board: Board, { filter, rest, limit }: Sweep): EndedRead {
+export function endedReadOf(board: Board, { filter, rest, limit }: Sweep | RequestOf<"bulk.select">): EndedRead {
   return {
     filter: recordFilterOf(board, filter),
     after: rest?.after ?? null,

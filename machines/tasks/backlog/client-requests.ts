@@ -20,6 +20,7 @@ import { isOutboxFull, outboxRows, rowById, untaken } from "./outbox.js";
 import { describeRow, headReadsOf, queuesWithBacklog, statsWithBacklog, summaryOfRow, taskRowOf } from "./views.js";
 
 type Sweep = RequestOf<"task.sweep">;
+type Select = RequestOf<"bulk.select">;
 
 const SWEEP_ROWS_MAX = 400;
 
@@ -73,6 +74,7 @@ function addNeeds(board: Board, request: TaskRequest, ownIds: string, lookup: Lo
   };
   const id = namedId(request);
   if (id !== null) needId(id);
+  else if (request.type === "bulk.apply") request.ids.forEach(needId);
   else if (request.type === "task.find") needKey(request.key);
   else if (request.type === "handoff.end") {
     for (const { task, isCancel } of request.ends) if (isCancel && holdOf(board, task) !== undefined) needId(task);
@@ -90,17 +92,28 @@ function addNeeds(board: Board, request: TaskRequest, ownIds: string, lookup: Lo
 
 function addListNeeds(board: Board, request: TaskRequest, lookup: Lookup): void {
   if (request.type === "task.list" || request.type === "task.latest") lookup.list = listReadOf(board, request);
-  else if (request.type === "task.sweep" && request.action === "redrive")
-    lookup.endedPages.set(pageNameOf(request), endedReadOf(board, request));
-  else if (request.type === "task.sweep" && isInBacklog(request)) {
-    const lanes = matchingLanes(board, request.filter).map(({ number }) => number);
-    const untilMs = request.rest?.untilMs ?? Number.MAX_SAFE_INTEGER;
-    const limit = Math.min(request.limit, SWEEP_ROWS_MAX);
-    if (lanes.length > 0) lookup.pages.set(pageNameOf(request), { lanes, limit, untilMs });
-  } else if (request.type === "queue.list") lookup.heads.push(...headReadsOf(board));
+  else if (request.type === "bulk.select" || (request.type === "task.sweep" && readsPage(request)))
+    addPageNeeds(board, request, lookup);
+  else if (request.type === "queue.list") lookup.heads.push(...headReadsOf(board));
   else if (request.type === "task.stats") lookup.needsCounts = true;
   else return;
   lookup.needsInbox = true;
+}
+
+function readsPage(request: Sweep): boolean {
+  return request.byId === undefined && (request.action === "redrive" || isInBacklog(request));
+}
+
+function addPageNeeds(board: Board, request: Sweep | Select, lookup: Lookup): void {
+  if (request.action === "redrive") {
+    lookup.endedPages.set(pageNameOf(request), endedReadOf(board, request));
+    return;
+  }
+  const lanes = matchingLanes(board, request.filter).map(({ number }) => number);
+  const untilMs = request.rest?.untilMs ?? Number.MAX_SAFE_INTEGER;
+  const limit = Math.min(request.limit, SWEEP_ROWS_MAX);
+  const after = new Map(request.rest?.afterRows);
+  if (lanes.length > 0) lookup.pages.set(pageNameOf(request), { lanes, after, limit, untilMs });
 }
 
 function namedId(request: TaskRequest): string | null {
@@ -120,7 +133,7 @@ export function answerWithBacklog(board: Board, request: TaskRequest): TaskOutco
     case "task.stats":
       return counted(statsWithBacklog(board, statsOf(board, request.taskType), request.taskType), request.taskType);
     case "task.sweep":
-      return sweepWithBacklog(board, request);
+      return request.byId === undefined ? sweepWithBacklog(board, request) : null;
     default: {
       const id = namedId(request);
       const stored = id === null || board.has(id) ? undefined : rowById(board, id);
@@ -176,6 +189,7 @@ function followRow(board: Board, { id, taskType }: RequestOf<"task.follow">, sto
   return { type: "task.followed", round, end: null };
 }
 
+/** Serves clients of 0.6.0 and earlier. */
 function sweepWithBacklog(board: Board, request: Sweep): TaskOutcome | null {
   if (request.action === "cancel")
     return isInBacklog(request) ? cancelRows(board, request) : cancelAtRoot(board, request);
@@ -187,8 +201,8 @@ function isInBacklog({ action, rest }: Sweep): boolean {
   return action === "cancel" && (rest === null || rest.isInBacklog === true);
 }
 
-function pageNameOf({ filter, rest }: Sweep): string {
-  return JSON.stringify([filter, rest?.untilMs, rest?.after]);
+export function pageNameOf({ filter, rest }: Sweep | Select): string {
+  return JSON.stringify([filter, rest?.untilMs, rest?.after, rest?.afterRows]);
 }
 
 /** The requests before it in its batch may have created them. */

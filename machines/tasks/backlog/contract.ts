@@ -167,6 +167,8 @@ export interface LaneRead {
 /** Asks for any rows of several lanes. */
 export interface PageRead {
   readonly lanes: readonly number[];
+  /** By lane, the number of the last row to pass over. */
+  readonly after?: ReadonlyMap<number, number>;
   readonly limit: number;
   /** Leaves out tasks that were created later. */
   readonly untilMs: number;

@@ -215,14 +215,16 @@ export class PostgresTable implements BacklogTable {
   }
 
   /** The inputs are read last. */
-  readPage({ lanes, limit, untilMs }: PageRead): Promise<readonly StoredRow[]> {
+  readPage({ lanes, after, limit, untilMs }: PageRead): Promise<readonly StoredRow[]> {
     const select = `select found.* from (
-         select keys.* from unnest($1::bigint[]) wanted, lateral (
-           select lane, number from ${this.#s}.task_backlog where lane = wanted and created_ms + 0 <= $3
+         select keys.* from unnest($1::bigint[], $4::bigint[]) cursors (wanted, passed), lateral (
+           select lane, number from ${this.#s}.task_backlog
+           where lane = wanted and number > passed and created_ms + 0 <= $3
            order by number limit $2) keys
          limit $2) page,
        lateral (select ${COLUMNS} from ${this.#s}.task_backlog where lane = page.lane and number = page.number limit 1) found`;
-    return this.#read(firstRows(select, "number"), [bigints(lanes), limit, untilMs]);
+    const passed = lanes.map((lane) => after?.get(lane) ?? -1);
+    return this.#read(firstRows(select, "number"), [bigints(lanes), limit, untilMs, bigints(passed)]);
   }
 
   readList(read: ListRead): Promise<Page<StoredRow | ListedRecord>> {

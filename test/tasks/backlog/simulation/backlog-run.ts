@@ -3,17 +3,17 @@
  * root changes and the table's statements are late or fail. Each accepted task must start once, unless it is cancelled.
  * Tasks under one limit keep their order, and the worker is not left idle while a task is due. Some attempts fail, and
  * their tasks keep count of them wherever they wait. With an even seed, tasks also snooze and are rescheduled.
- * `EndedUsers` uses the tasks that have ended.
+ * `EndedUsers` uses the tasks that have ended. Every third seed sends its bulk calls as a client of 0.6.0 does.
  */
 import { NO_CREATOR, NOT_CREATED } from "../../../../machines/tasks/backlog/contract.js";
-import type { SweepRest, TaskNotice, TaskRequest, TaskWish } from "../../../../machines/tasks/requests.js";
+import type { TaskNotice, TaskRequest, TaskWish } from "../../../../machines/tasks/requests.js";
 import { termsOf } from "../../../../machines/tasks/rows.js";
 import { sleep } from "../../../../src/base/async/sleep.js";
 import type { Random } from "../../../../src/index.js";
-import type { Outcome } from "../../../../src/coordination/host/host-contract.js";
 import { seededRandom, SimulatedClock } from "../../../../src/testing/index.js";
 import type { BrokenRule, SeedReport } from "../../../simulation/seed-worker.js";
 import { pick } from "../../../coordination/simulation/stage.js";
+import { bulkById, bulkInSweeps } from "./bulk-calls.js";
 import { EndedUsers } from "./ended-users.js";
 import { type Accepted, answerIn } from "./model.js";
 import { comesBefore, type Creation } from "./order.js";
@@ -45,6 +45,7 @@ export class BacklogRun {
   readonly #random: Random;
   readonly #clock = new SimulatedClock();
   readonly #table: SimulatedTable;
+  readonly #bulk: typeof bulkById;
   readonly #roots: Roots;
   readonly #ended: EndedUsers;
   readonly #accepted = new Map<string, Accepted>();
@@ -64,6 +65,7 @@ export class BacklogRun {
     this.#random = random;
     this.#table = new SimulatedTable(clock, random);
     const port = { clock, random, table: this.#table, breaks: (what: string) => this.breaks(what) };
+    this.#bulk = seed % 3 === 2 ? bulkInSweeps : bulkById;
     this.#roots = new Roots({
       ...(seed % 5 === 0 && { slowShare: 0.4 }),
       ...port,
@@ -121,7 +123,7 @@ export class BacklogRun {
     const failures = this.#failures ?? [];
     this.#failures = null;
     await Promise.all(failures);
-    await this.#ended.redriveDead();
+    await this.#ended.redriveDead(this.#bulk);
     this.#table.isCalm = true;
     this.#idleSinceMs = this.#clock.now();
     await this.#drain(SERVED);
@@ -285,11 +287,7 @@ export class BacklogRun {
     for (const task of targets) if (task.fate === "runs") task.fate = "either";
     this.#sweeps += 1;
     const request = { action: "cancel", filter: { state: null, taskType: "bulk" }, reason: "", limit: 2 } as const;
-    let rest: SweepRest | null = null;
-    do {
-      const outcome: Outcome = await this.#roots.send({ type: "task.sweep", ...request, rest });
-      rest = answerIn<"task.swept">(outcome)?.rest ?? null;
-    } while (rest !== null);
+    await this.#bulk(this.#roots, request);
     for (const task of targets) task.fate = "cancelled";
     this.#sweeps -= 1;
   }

@@ -3,10 +3,11 @@
  * in the order of the log, so each answer must agree with it.
  */
 import { NO_CREATOR, NOT_CREATED } from "../../../../machines/tasks/backlog/contract.js";
-import type { SweepRest, TaskRequest } from "../../../../machines/tasks/requests.js";
+import type { TaskRequest } from "../../../../machines/tasks/requests.js";
 import type { Outcome } from "../../../../src/coordination/host/host-contract.js";
 import type { Random } from "../../../../src/index.js";
 import { pick } from "../../../coordination/simulation/stage.js";
+import type { bulkById } from "./bulk-calls.js";
 import { type Accepted, answerIn } from "./model.js";
 import type { Roots } from "./roots.js";
 import type { SimulatedTable } from "./simulated-table.js";
@@ -47,20 +48,14 @@ export class EndedUsers {
   }
 
   /** Call it while no task can die, and no other operation runs. */
-  async redriveDead(): Promise<void> {
+  async redriveDead(bulk: typeof bulkById): Promise<void> {
     const { roots, accepted, random } = this.#port;
     const dead = [...accepted.values()].filter(({ end }) => end === "dead");
     for (const task of dead) this.#port.revive(task);
-    const request = { type: "task.sweep", action: "redrive", filter: { state: "dead" }, reason: "", limit: 1 } as const;
-    let rest: SweepRest | null = null;
-    let count = 0;
-    do {
-      const outcome: Outcome = await roots.send({ ...request, rest });
-      const answer = answerIn<"task.swept">(outcome);
-      count += answer?.count ?? 0;
-      rest = answer?.rest ?? null;
+    const request = { action: "redrive", filter: { state: "dead" }, reason: "", limit: 1 } as const;
+    const count = await bulk(roots, request, () => {
       if (random() < 0.2) roots.elect();
-    } while (rest !== null);
+    });
     if (count !== dead.length) this.#port.breaks("a bulk redrive misses dead tasks");
   }
 

@@ -145,9 +145,13 @@ export class SimulatedTable implements BacklogTable {
     );
   }
 
-  readPage({ lanes, limit, untilMs }: PageRead): Promise<readonly StoredRow[]> {
+  readPage({ lanes, after, limit, untilMs }: PageRead): Promise<readonly StoredRow[]> {
     return this.#read(() =>
-      this.rows.filter(({ lane, task }) => lanes.includes(lane) && task[4] <= untilMs).slice(0, limit),
+      this.rows
+        .filter(
+          ({ lane, number, task }) => lanes.includes(lane) && number > (after?.get(lane) ?? -1) && task[4] <= untilMs,
+        )
+        .slice(0, limit),
     );
   }
 
