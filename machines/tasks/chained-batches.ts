@@ -20,8 +20,15 @@ export function isChained(request: unknown): request is ChainedBatch {
   return (request as Partial<ChainedBatch> | null | undefined)?.type === "batch.chained";
 }
 
+/** Returns the request to decide. The outcome of a skipped batch is kept, so that a late copy is skipped too. */
+export function prepareBatch(tables: Tables, lease: string, sent: unknown): { request: unknown; isKept: boolean } {
+  if (!isChained(sent)) return { request: sent, isKept: false };
+  const request = unchain(tables, lease, sent);
+  return { request, isKept: request.requests.length === 0 };
+}
+
 /** Returns the ordinary batch that is decided in its place. That one is empty if the batch is skipped. */
-export function unchain(tables: Tables, lease: string, batch: ChainedBatch): RequestOf<"batch"> {
+function unchain(tables: Tables, lease: string, batch: ChainedBatch): RequestOf<"batch"> {
   const requests = isWhollyDecided(tables, lease, batch.after) ? batch.requests : [];
   return { ...batch, type: "batch", requests };
 }

@@ -12,12 +12,9 @@
  */
 import { hostname } from "node:os";
 import { LeaseBook } from "../../machines/log/lease-book.js";
-import { RETENTION_ALARMS } from "../../machines/settings/lenient-limits.js";
 import { type AppliedSettings, type Joined, SETTINGS } from "../../machines/settings/requests.js";
 import type { StoreOptions } from "../../machines/store/requests.js";
-import { DECLARED_ALARM } from "../../machines/tasks/limit-changes.js";
 import type { MemoryFacts } from "../../machines/state/memory-facts.js";
-import type { TaskRequest } from "../../machines/tasks/requests.js";
 import type { Decide, Decided } from "../log/decisions.js";
 import { BUSY_MS, MachineAlarms } from "../log/machine-alarms.js";
 import { isConfirmed, isProgressing, onProgress, predecessorOf, type Term } from "../log/term.js";
@@ -26,13 +23,8 @@ import { RELEASE } from "../base/release.js";
 import type { exits } from "../tree/node/caller/exits.js";
 import type { Node } from "../tree/node/node.js";
 import type { ServiceHandlers } from "../tree/node/options/contract.js";
-import { decodePayload } from "../tree/protocol/payload.js";
 import { Alarm } from "../base/time/alarm.js";
-import { Feeder } from "../tasks/backlog/feeder.js";
-import { assertEmptyBacklog } from "../tasks/backlog/missing-backlog.js";
-import { backlogReports } from "../tasks/backlog/reports.js";
 import type { BacklogParts } from "../tasks/backlog/table.js";
-import { isCheckpointRequest } from "../tasks/checkpoints/requests.js";
 import { attachToNotices, attachToOutcomes } from "./attachments.js";
 import { clockReports } from "./clock-reports.js";
 import {
@@ -61,16 +53,16 @@ import {
   type With,
 } from "../coordination/host/host-decisions.js";
 import { Messenger } from "../coordination/host/messenger.js";
-import { QueueMonitor } from "./queue-monitor.js";
 import { ReadAnswers } from "./read-answers.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import type { NodeCore } from "../tree/node/core/core.js";
 import { deathEvidenceOf, type FormerRoot, setFormerRoot, type Suspect } from "../tree/node/core/death-evidence.js";
 import { expectReplicas } from "../tree/node/core/expected-replicas.js";
 import { type FolderLockKind, Restart } from "./restart.js";
-import { RootCheckpoints } from "./root-checkpoints.js";
 import type { RootSettings } from "./root-settings.js";
 import { ScheduleReports } from "./schedule-reports.js";
+import type { ProposalDecision, ServiceAdapter, ServiceAdapters } from "./service-adapter.js";
+import { TaskAdapter } from "./task-adapter.js";
 import { StoreReports } from "./store-reports.js";
 import { StorePushes } from "../coordination/host/store-pushes.js";
 
@@ -109,11 +101,7 @@ export class Host {
   readonly #decisions: HostDecisions;
   readonly #messenger: Messenger;
   readonly #pushes: StorePushes;
-  readonly #schedules: ScheduleReports;
-  readonly #store: StoreReports;
-  readonly #queue: QueueMonitor;
-  readonly #feeder: Feeder | null;
-  readonly #checkpoints: RootCheckpoints;
+  readonly #adapters: ServiceAdapters;
   /** The running reads that have an id. */
   readonly #namedReads = new Map<string, Promise<Outcome>>();
   readonly #answers: ReadAnswers;
@@ -135,12 +123,12 @@ export class Host {
     this.#restart = port.folderLock === undefined ? null : new Restart(node, port.folderLock);
     this.#answers = new ReadAnswers(port.term.number);
     this.#decisions = new HostDecisions(port.machines);
-    this.#messenger = new Messenger(node, () => this.#isOpen, attachToNotices);
+    this.#messenger = new Messenger(
+      node,
+      () => this.#isOpen,
+      (notices, bytesMax) => attachToNotices(this.#adapters, notices, bytesMax),
+    );
     this.#pushes = new StorePushes(this.#messenger, port.store);
-    this.#schedules = new ScheduleReports(node);
-    this.#store = new StoreReports(node);
-    const health = this.#decisions.ask({ service: "tasks", request: { type: "task.health" } }, node.path);
-    this.#queue = new QueueMonitor(node, () => port.term.decide(health));
     this.#alarms = new MachineAlarms({
       clock: node.clock,
       term: port.term,
@@ -151,14 +139,40 @@ export class Host {
       isCallTimeout: ({ service }) => service === "locks" || service === "barriers",
     });
     this.#look = new Alarm({ clock: node.clock, wake: (nowMs) => this.#endSilent(nowMs) });
-    this.#feeder = port.backlog === undefined ? null : this.#feederOf(port.backlog);
-    this.#checkpoints = new RootCheckpoints({
-      node,
-      inBacklog: port.backlog?.checkpoints,
-      read: (asked) => this.#ask(asked, node.path),
+    this.#adapters = new Map<string, ServiceAdapter>([
+      ["store", this.#storeAdapter()],
+      ["schedules", new ScheduleReports(node)],
+      ["tasks", this.#taskAdapter()],
+    ]);
+  }
+
+  #storeAdapter(): ServiceAdapter {
+    const { node, settings } = this.#port;
+    const reports = new StoreReports(node);
+    return {
+      take: (notice) => {
+        this.#pushes.take(notice);
+        reports.take(notice);
+      },
+      settingsChanged: () => this.#pushes.setLimits(settings?.services.store ?? {}),
+    };
+  }
+
+  #taskAdapter(): ServiceAdapter {
+    return new TaskAdapter({
+      ...this.#port,
+      decisions: this.#decisions,
+      decide: (decide) => this.#decide(decide),
+      read: (asked) => this.#ask(asked, this.#port.node.path),
       write: (asked) => this.#decide(this.#guarded(this.#decisions.own(asked))),
       isRepeatable: (code) => REPEATABLE.has(code),
+      ringNow: (alarm) => this.#alarms.ringNow(alarm),
+      trigger: (service, key) => this.#trigger(service, key),
     });
+  }
+
+  #inAdapters(call: (adapter: ServiceAdapter) => Promise<unknown> | undefined): Promise<unknown> {
+    return Promise.all([...this.#adapters.values()].flatMap((adapter) => call(adapter) ?? []));
   }
 
   /** Goes on where the host before it has ended. @throws LogTooNewError, LogUnavailableError, TermOverError */
@@ -173,7 +187,7 @@ export class Host {
     this.#heardEarly = null;
     for (const [name, { path }] of estate.leases) this.#messenger.add(name, path);
     if (this.#isOpen) this.#look.coverUntil(this.#leases.wakeAtMs);
-    const opening = this.#isOpen ? this.#feeder?.open() : undefined;
+    const opening = this.#isOpen ? this.#inAdapters((adapter) => adapter.open?.()) : undefined;
     this.#follow(estate.consequences);
     this.#pushes.begin(estate.watches);
     const excuse = (isBack: boolean): void => (isBack ? this.#leases.excuse(node.clock.now()) : undefined); // HS2
@@ -216,10 +230,10 @@ export class Host {
 
   /** If it throws, the host answers no request while its node stops. */
   readonly #firstDecision: Decide<Estate> = (tables, facts) => {
-    const { term, backlog, ignoreBacklog, settings } = this.#port;
+    const { term, settings } = this.#port;
     try {
       const begun = this.#decisions.begin(term.log, term)(tables, facts);
-      if (backlog === undefined && ignoreBacklog !== true) assertEmptyBacklog(term.log, tables);
+      for (const adapter of this.#adapters.values()) adapter.checkLog?.(tables);
       return settings === undefined ? begun : this.#withSettings(begun, settings)(tables, facts);
     } catch (error) {
       this.#isOpen = false;
@@ -230,7 +244,7 @@ export class Host {
   /** Adds the settings to the first decision, and applies them before the second one is made. */
   #withSettings({ changes = [], result: estate }: Decided<Estate>, settings: RootSettings): Decide<Estate> {
     return (tables, facts) => {
-      const request = settings.beginRequest(tables, this.#feeder !== null);
+      const request = settings.beginRequest(tables, this.#port.backlog !== undefined);
       const own = this.#decisions.own({ service: SETTINGS, request })(tables, facts);
       const replicas = request.leases.map(([, path]) => path);
       expectReplicas(coreOf(this.#port.node) as NodeCore, replicas, predecessorOf(this.#port.term)?.savedMs);
@@ -246,20 +260,16 @@ export class Host {
     };
   }
 
-  /** The alarms of retention were set by the earlier values, and may be too late for the new ones. */
   #settingsChanged({ applied }: { readonly applied: AppliedSettings }): void {
-    const { settings } = this.#port;
-    settings?.apply(applied);
-    this.#pushes.setLimits(settings?.services.store ?? {});
-    for (const key of RETENTION_ALARMS) this.#alarms.ringNow({ service: "tasks", key, afterMs: 0 });
-    this.#applyDeclaredLimits();
+    this.#port.settings?.apply(applied);
+    for (const adapter of this.#adapters.values()) adapter.settingsChanged?.();
   }
 
-  #applyDeclaredLimits(): void {
+  #trigger(service: string, key: string): void {
     if (!this.#isOpen) return;
-    this.#decide(this.#decisions.trigger("tasks", DECLARED_ALARM)).catch((error: unknown) => {
+    this.#decide(this.#decisions.trigger(service, key)).catch((error: unknown) => {
       if (codeOf(error) !== "LOG_BUSY") return unlessOver(error);
-      this.#port.node.clock.setTimeout(() => this.#applyDeclaredLimits(), BUSY_MS);
+      this.#port.node.clock.setTimeout(() => this.#trigger(service, key), BUSY_MS);
     });
   }
 
@@ -269,7 +279,7 @@ export class Host {
 
   /** Call it before `close` when the root stops in order. */
   async finish(signal: AbortSignal): Promise<void> {
-    if (this.#isOpen && isProgressing(this.#port.term)) await this.#feeder?.finish(signal);
+    if (this.#isOpen && isProgressing(this.#port.term)) await this.#inAdapters((adapter) => adapter.finish?.(signal));
   }
 
   /** What its own node held is given back: that is decided before the term is. */
@@ -278,9 +288,7 @@ export class Host {
     this.#isOpen = false;
     this.#look.stop();
     this.#alarms.close();
-    this.#queue.close();
-    this.#checkpoints.close();
-    this.#feeder?.close();
+    for (const adapter of this.#adapters.values()) adapter.close?.();
     for (const forget of this.#forget) forget();
   }
 
@@ -303,7 +311,10 @@ export class Host {
         if (gone !== undefined) return gone;
         const { proposals, attachedBytesMax = 0, sharedBy = 1 } = proposed;
         const bytesMax = attachedBytesMax / sharedBy; // AT1
-        return { status: "decided", outcomes: attachToOutcomes(outcomes as Outcome[], proposals, bytesMax) };
+        return {
+          status: "decided",
+          outcomes: attachToOutcomes(this.#adapters, outcomes as Outcome[], proposals, bytesMax),
+        };
       }),
     ask: (read, { caller }) => this.#ifServing(() => this.#read(read, caller)),
     status: () => this.#status(),
@@ -330,9 +341,7 @@ export class Host {
 
   async #read(read: Read, caller: string | null): Promise<ReadAnswer> {
     if (read.service === PARTS) return this.#answers.next(read, caller);
-    const { service, request } = read;
-    const isAboutCheckpoints = service === "tasks" && isCheckpointRequest(request);
-    const outcome = await (isAboutCheckpoints ? this.#checkpoints.answer(request) : this.#askOnce(read, caller));
+    const outcome = await this.#askOnce(read, caller);
     return this.#answers.fit(outcome, read, caller);
   }
 
@@ -345,20 +354,15 @@ export class Host {
   }
 
   #ask(read: Asked, caller: string | null): Promise<Outcome> {
-    const { term } = this.#port;
-    const ask = this.#decisions.ask(read, caller);
-    const feeder = read.service === "tasks" ? this.#feeder : null;
-    const asking = feeder?.withRows(read.request as TaskRequest, "", (withRows) => term.decide(withRows(ask)));
-    return asking ?? term.decide(ask);
+    const decision = this.#decisions.ask(read, caller);
+    return this.#adapters.get(read.service)?.read?.(read, decision) ?? this.#port.term.decide(decision);
   }
 
   #propose(proposed: Proposed, proposal: Proposal, caller: string | null): Promise<Outcome | Gone> {
-    const [number, service, bytes] = proposal;
-    if (service !== "tasks" || this.#feeder === null)
-      return this.#decide(this.#guarded(this.#decisions.propose(proposed, proposal, caller)));
-    const request = decodePayload(bytes, "request") as TaskRequest;
-    const propose = this.#guarded(this.#decisions.propose(proposed, proposal, caller, request));
-    return this.#feeder.withRows(request, proposed.lease, (withRows) => this.#decide(withRows(propose)), number);
+    const [, service] = proposal;
+    const decision: ProposalDecision = (prepare) =>
+      this.#guarded(this.#decisions.propose(proposed, proposal, caller, prepare));
+    return this.#adapters.get(service)?.propose?.(proposed.lease, proposal, decision) ?? this.#decide(decision());
   }
 
   /** Lets the machines know when the root's memory is full. */
@@ -371,21 +375,6 @@ export class Host {
       const whenFull: typeof facts & MemoryFacts = { ...facts, whyFull: reason };
       return decide(tables, whenFull);
     };
-  }
-
-  #feederOf({ table, recordLimits }: BacklogParts): Feeder {
-    const { node, term } = this.#port;
-    return new Feeder({
-      clock: node.clock,
-      log: term.log,
-      term: term.number,
-      table,
-      recordLimits,
-      decisions: this.#decisions,
-      decide: (decide) => this.#decide(decide),
-      declared: (type) => this.#port.settings?.declared(type),
-      ...backlogReports(node),
-    });
   }
 
   async #open({ boot, attempt, wantedMs }: Opening, path: string | null): Promise<Opened | Gone> {
@@ -470,15 +459,10 @@ export class Host {
     }
     for (const { lease, content } of notices) this.#messenger.tell(lease, content);
     for (const notice of own) {
-      this.#pushes.take(notice);
-      this.#schedules.take(notice);
-      this.#store.take(notice);
-      this.#feeder?.take(notice);
+      for (const adapter of this.#adapters.values()) adapter.take?.(notice);
       if (notice.service === SETTINGS) this.#settingsChanged(notice.content as { readonly applied: AppliedSettings });
     }
-    this.#queue.changed();
-    this.#checkpoints.changed();
-    this.#feeder?.changed();
+    for (const adapter of this.#adapters.values()) adapter.changed?.();
   }
 
   /** Returns when to look again. */
@@ -498,7 +482,7 @@ export class Host {
 
   /** If the log is busy, the workers get tasks until their lease ends. */
   async #suspectWorkers(lease: string): Promise<void> {
-    await this.#decide(this.#decisions.suspectWorkers(lease)).catch(unlessBusyOrOver);
+    await this.#inAdapters((adapter) => adapter.suspect?.(lease)).catch(unlessBusyOrOver);
   }
 
   /** If the log is busy, the next look writes the count. */

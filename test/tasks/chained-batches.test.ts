@@ -3,6 +3,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { LogTables } from "../../machines/log/log-tables.js";
 import { createStore } from "../../machines/store/store.js";
 import { isChained } from "../../machines/tasks/chained-batches.js";
+import { prepareBatch } from "../../machines/tasks/chained-batches.js";
 import { createTasks } from "../../machines/tasks/tasks.js";
 import { UsedLease } from "../../src/coordination/client/used-lease.js";
 import { HostDecisions } from "../../src/coordination/host/host-decisions.js";
@@ -72,7 +73,11 @@ test("the log keeps the outcome of a skipped batch, but not that of a batch that
   const lease = decide(decisions.open({ boot: "b", attempt: 1, path: null, leaseMs: 1 })).result?.lease ?? "";
   const proposed = { lease, proposals: [], knownBelow: 0, told: 0, seen: [0, 0] } as const;
   const propose = (number: number, request: object) =>
-    decide(decisions.propose(proposed, [number, "tasks", new Uint8Array()], null, request)).result;
+    decide(
+      decisions.propose(proposed, [number, "tasks", new Uint8Array()], null, (now) =>
+        prepareBatch(now, lease, request),
+      ),
+    ).result;
   const read = { type: "batch.chained", after: [1, 1], requests: [{ type: "task.describe", id: "a" }] };
 
   const skipped = propose(2, read);

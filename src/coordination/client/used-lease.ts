@@ -36,6 +36,7 @@ const RENEWAL_PAUSE_MAX_MS = 100;
 
 export class UsedLease {
   readonly name: string;
+  readonly #attachingServices = new Set<string>();
   readonly #port: UsedLeasePort;
   readonly #held: HeldLease;
   /** What its users see. */
@@ -62,7 +63,7 @@ export class UsedLease {
   /** Lowered when an answer with attachments was too large for a hop. */
   #hopBytesMax = Infinity;
   /** The calls in flight whose answers may have attachments. */
-  #taskCalls = 0;
+  #attachingCalls = 0;
   #state: LeaseState = "held";
 
   constructor(port: UsedLeasePort, { lease, leaseMs }: Opened, sentMs: number) {
@@ -214,6 +215,11 @@ export class UsedLease {
     this.#look(this.#port.node.clock.now(), why);
   }
 
+  /** Has the root attach to this service's answers the values that its log leaves out (AT1). */
+  acceptAttachments(service: string): void {
+    this.#attachingServices.add(service);
+  }
+
   async #send(proposals: readonly Proposal[], knownBelow: number, signal: AbortSignal): Promise<Sent> {
     const { answer, sentMs, isRepeated } = await this.#call(proposals, knownBelow, signal);
     this.#answered(answer, sentMs);
@@ -232,20 +238,20 @@ export class UsedLease {
   ): Promise<Answered<Outcomes | Gone>> {
     const { calls } = this.#port;
     const attachedBytesMax = this.#attachedBytesMax;
-    const hasTasks = proposals.some(([, service]) => service === "tasks");
-    if (hasTasks) this.#taskCalls += 1;
+    const mayAttach = proposals.some(([, service]) => this.#attachingServices.has(service));
+    if (mayAttach) this.#attachingCalls += 1;
     let attempts = 0;
     const proposed = (): Proposed => {
       const plain = { lease: this.name, proposals, knownBelow, told: this.#told, seen: this.#seen };
       attempts += 1;
-      return hasTasks && attempts === 1 ? { ...plain, attachedBytesMax, sharedBy: this.#taskCalls } : plain;
+      return mayAttach && attempts === 1 ? { ...plain, attachedBytesMax, sharedBy: this.#attachingCalls } : plain;
     };
     try {
       return await calls.untilAnswered(calls.contract.propose, proposed, { signal });
     } catch (error) {
-      if (!hasTasks || !TOO_LARGE.has(codeOf(error))) throw error;
+      if (!mayAttach || !TOO_LARGE.has(codeOf(error))) throw error;
     } finally {
-      if (hasTasks) this.#taskCalls -= 1;
+      if (mayAttach) this.#attachingCalls -= 1;
     }
     const answered = await calls.untilAnswered(calls.contract.propose, proposed, { signal });
     this.#hopBytesMax = attachedBytesMax / 2;

@@ -22,7 +22,6 @@ import type { Silence } from "../../../machines/log/lease-book.js";
 import type { AlarmChange, Change, Facts, LogMachine, Notice, Tables } from "../../../machines/state/log-machine.js";
 import type { RestartFacts } from "../../../machines/state/restart-facts.js";
 import { STORE_HOST, type StoreAnswer, type StoreWatch } from "../../../machines/store/requests.js";
-import { isChained, unchain } from "../../../machines/tasks/chained-batches.js";
 import type { Decide, Decided } from "../../log/decisions.js";
 import { ownerOf, stepsByName } from "../../log/linked-steps.js";
 import type { ClockChange, MachineSteps, Step } from "../../log/machine-steps.js";
@@ -63,6 +62,8 @@ interface Followed {
 }
 
 export type With<Result> = { readonly consequences: Consequences; readonly result: Result };
+/** Returns a proposal's request as its machine is to see it. With `isKept`, even an outcome without changes is stored. */
+export type Prepare = (tables: Tables) => { readonly request: unknown; readonly isKept?: boolean };
 type Steps = MachineSteps<unknown, unknown, unknown>;
 
 const NOTHING: Consequences = Object.freeze({ notices: [], own: [], alarms: [], ended: [] });
@@ -148,12 +149,11 @@ export class HostDecisions {
     });
   }
 
-  /** `decoded` is the proposal's request, if the host has had a look at it. */
   propose(
     proposed: Proposed,
     proposal: Proposal,
     caller: string | null,
-    decoded?: unknown,
+    prepare?: Prepare,
   ): Decide<With<Outcome | Gone>> {
     return heard(proposed.lease, (tables, facts) => {
       const { lease, knownBelow, told, seen } = proposed;
@@ -163,14 +163,11 @@ export class HostDecisions {
       const repetition = repetitionOf(tables, lease, number);
       // Nobody waits for the answer to an old one.
       if (repetition !== null) return only(repetition.type === "old" ? GONE : (repetition.outcome as Outcome));
-      const sent = decoded ?? decodePayload(bytes, "request");
-      const unchained = service === "tasks" && isChained(sent) ? unchain(tables, lease, sent) : null;
-      const isSkipped = unchained?.requests.length === 0;
-      const request = unchained ?? sent;
+      const { request, isKept = false } = prepare?.(tables) ?? { request: decodePayload(bytes, "request") };
       const decided = this.#stepsOf(service).decide(tables, { request, lease, caller }, facts);
       const { changes = [], maySpanRecords = false, result: step } = decided;
-      // What has changed nothing may be decided again. But a late copy of a skipped batch must be skipped too.
-      if (changes.length + step.notices.length === 0 && !isSkipped) return only(outcomeOf(step));
+      // What has changed nothing may be decided again.
+      if (changes.length + step.notices.length === 0 && !isKept) return only(outcomeOf(step));
       const outcome = { status: "answered", answer: step.answer, isKept: true } as const;
       const kept = keepOutcome(tables, { lease, number, knownBelow, outcome });
       const { changes: own, consequences } = followed(tables, service, decided, facts);
@@ -263,11 +260,11 @@ export class HostDecisions {
     };
   }
 
-  /** The lease's workers keep their tasks, and get no new ones until they answer. */
-  suspectWorkers(lease: string): Decide<With<null>> {
+  /** As `doubt`, for one service. */
+  doubtIn(service: string, lease: string): Decide<With<null>> {
     return (tables, facts) => {
       if (leaseOf(tables, lease) === undefined) return only(null);
-      return decisionOf(followed(tables, "tasks", this.#stepsOf("tasks").doubted(tables, lease, facts), facts), null);
+      return decisionOf(followed(tables, service, this.#stepsOf(service).doubted(tables, lease, facts), facts), null);
     };
   }
 

@@ -106,7 +106,7 @@ export class Roots {
     const proposal = [++this.#proposals, "tasks", NO_BYTES] as const;
     for (;;) {
       const root = this.#root;
-      const propose = root.decisions.propose(proposed, proposal, null, request) as Decide<With<Outcome>>;
+      const propose = root.decisions.propose(proposed, proposal, null, () => ({ request })) as Decide<With<Outcome>>;
       try {
         return await root.feeder.withRows(request, this.#lease, (withRows) =>
           this.#decide(root, withRows(propose), counted),
