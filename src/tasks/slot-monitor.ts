@@ -4,6 +4,8 @@
  * Tracking which handler awaits a result would slow every promise of the process. So the monitor goes by signs: no
  * handler has started or ended for a while, the node has begun a wait for a task since each handler's start, and one of
  * the awaited tasks lacks only a slot here. Stack traces then tell the waits of handlers from those of other code.
+ *
+ * Without such signs, it only warns once that no handler has ended for a minute while another type waits for a slot.
  * Call `started` and `ended` for each handler.
  */
 import type { WorkerWish } from "../../machines/tasks/requests.js";
@@ -11,6 +13,7 @@ import { functionsAwaiting } from "../base/async/async-stack.js";
 import type { Timer } from "../base/time/clock.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 import { describeHeldSlots, type HeldSlots, listHeldSlots, remedyForHeldSlots } from "../tree/node/core/held-slots.js";
+import { type BusyWorker, typesWithoutSlot } from "./busy-slots.js";
 import type { Claim } from "./claimed-task.js";
 import type { Crew } from "./task-crew.js";
 import type { Follower } from "./task-follower.js";
@@ -22,6 +25,7 @@ interface Holder {
 }
 
 const TICK_MS = 10_000;
+const MINUTE_TICKS = 60_000 / TICK_MS;
 const FIRST_CHECK_TICKS = 2;
 /** A callback hides a handler from the trace. After so long, any wait for another type than the holders' counts. */
 const UNTRACED_TICKS = 64;
@@ -33,16 +37,21 @@ export class SlotMonitor {
   readonly #crew: Crew;
   readonly #worker: WorkerWish;
   readonly #runnerName: string;
+  readonly #describeWorker: () => BusyWorker;
   /** In the order of their starts. */
   readonly #holders = new Map<Claim, Holder>();
   readonly #loggedTypes = new Set<string>();
   #timer: Timer | null = null;
   #changes = 0;
+  #ends = 0;
+  #ticksWithoutEnd = 0;
+  #hasWarned = false;
   #unlist: (() => void) | null = null;
   #isClosed = false;
 
   /** `runnerName` is the name of the function that awaits each handler. */
-  constructor(crew: Crew, worker: WorkerWish, runnerName: string) {
+  constructor(crew: Crew, worker: WorkerWish, runnerName: string, describeWorker: () => BusyWorker) {
+    this.#describeWorker = describeWorker;
     this.#runnerName = runnerName;
     this.#crew = crew;
     this.#worker = worker;
@@ -56,6 +65,7 @@ export class SlotMonitor {
 
   ended(claim: Claim): void {
     this.#holders.delete(claim);
+    this.#ends += 1;
     this.#changed();
   }
 
@@ -73,10 +83,11 @@ export class SlotMonitor {
 
   #awaitTick(quietTicks: number): void {
     const changes = this.#changes;
-    this.#timer = this.#crew.board.clock.setTimeout(
-      () => this.#tick(changes === this.#changes ? quietTicks + 1 : 0),
-      TICK_MS,
-    );
+    const ends = this.#ends;
+    this.#timer = this.#crew.board.clock.setTimeout(() => {
+      this.#ticksWithoutEnd = ends === this.#ends ? this.#ticksWithoutEnd + 1 : 0;
+      this.#tick(changes === this.#changes ? quietTicks + 1 : 0);
+    }, TICK_MS);
   }
 
   /** The checks become rarer, because a handler may rightly wait for hours. */
@@ -86,6 +97,25 @@ export class SlotMonitor {
     this.#awaitTick(quietTicks);
     const isDue = Number.isInteger(Math.log2(quietTicks)) || quietTicks % UNTRACED_TICKS === 0;
     if (quietTicks >= FIRST_CHECK_TICKS && isDue) void this.#check(quietTicks);
+    if (this.#ticksWithoutEnd > 0 && this.#ticksWithoutEnd % MINUTE_TICKS === 0) void this.#warnIfBusy();
+  }
+
+  async #warnIfBusy(): Promise<void> {
+    const { board } = this.#crew;
+    const { slots } = this.#worker;
+    const running = [...this.#holders].filter(([claim]) => claim.isOpen);
+    const freeSlots = running.reduce((free, [, { cost }]) => free - cost, slots);
+    if (this.#hasWarned || running.every(([, { cost }]) => cost <= freeSlots)) return;
+    const changes = this.#changes;
+    const types = [...new Set(running.map(([{ type }]) => type))];
+    const waiting = (await typesWithoutSlot(board, this.#describeWorker(), types)).slice(0, TYPES_MAX);
+    if (waiting.length === 0 || changes !== this.#changes) return;
+    this.#hasWarned = true;
+    const holders = types.slice(0, TYPES_MAX);
+    coreOf(board.node)?.log.warn(
+      { event: "tasks.slotsBusy", path: board.path, slots, holders, waiting },
+      `tasks of type ${waiting.join(", ")} wait for a slot at ${board.path}, where no handler of ${holders.join(", ")} has ended for a minute: to keep them from waiting, give a type slots of its own, with handler(run, { slots })`,
+    );
   }
 
   async #check(quietTicks: number): Promise<void> {
@@ -154,6 +184,7 @@ export class SlotMonitor {
     this.#unlist = listHeldSlots(core, held);
     if (held.awaited.every((type) => this.#loggedTypes.has(type))) return;
     for (const type of held.awaited) this.#loggedTypes.add(type);
+    this.#hasWarned = true;
     const { log, path } = core;
     log.warn(
       { event: "tasks.slotsHeld", path, ...held },

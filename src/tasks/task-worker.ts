@@ -95,7 +95,10 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     this.#crew = crew;
     this.#wish = crew.board.instruments === undefined ? wish : { ...wish, isMeasured: true };
     this.#handlers = handlers;
-    this.#monitor = new SlotMonitor(crew, wish, this.#runTaskHandler.name);
+    this.#monitor = new SlotMonitor(crew, wish, this.#runTaskHandler.name, () => ({
+      wish: this.#wish,
+      prefetched: this.#slots?.waitingTypes ?? [],
+    }));
     this.#slots = wish.prefetch === undefined ? null : new WorkerSlots(wish.slots);
   }
 
@@ -281,7 +284,7 @@ export class WorkerOfNode implements Omit<TaskWorker, keyof AsyncDisposable>, Cr
     const handler = this.#handlers[claim.type];
     // It was for the worker that had this id before.
     if (handler === undefined || cost > this.#wish.slots) return claim.giveBack();
-    if (this.#slots !== null) await this.#slots.take(cost);
+    if (this.#slots !== null) await this.#slots.take(cost, claim.type);
     const { attempts } = this.#crew;
     const isReady = await claim.prepare();
     const turn = isReady ? attempts.turnOf(claim, assignment) : null; // TW3

@@ -1,16 +1,20 @@
 /** The slots of a worker that prefetches: the board sends it more than it may run, and the rest waits here in order. */
 export class WorkerSlots {
-  readonly #waiting: { readonly cost: number; readonly begin: () => void }[] = [];
+  readonly #waiting: { readonly type: string; readonly cost: number; readonly begin: () => void }[] = [];
   #free: number;
 
   constructor(slots: number) {
     this.#free = slots;
   }
 
+  get waitingTypes(): readonly string[] {
+    return this.#waiting.map(({ type }) => type);
+  }
+
   /** Resolves when so many are the caller's, who gives them back by `free`. */
-  take(cost: number): Promise<void> {
+  take(cost: number, type: string): Promise<void> {
     return new Promise((begin) => {
-      this.#waiting.push({ cost, begin });
+      this.#waiting.push({ type, cost, begin });
       this.free(0);
     });
   }

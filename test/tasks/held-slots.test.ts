@@ -55,12 +55,32 @@ it("names handlers that wait for their own type", async () => {
   ]);
 });
 
-it("is silent while long handlers work, and other code awaits the tasks behind them", async () => {
-  const { world, warn, runTwo } = await withWorker();
+it.each([{}, { prefetch: 4 }])(
+  "warns once, of no deadlock, when long handlers keep another type waiting, with %o",
+  async (options) => {
+    const { world, warn, runTwo, problems } = await withWorker(options);
+    void runTwo("video");
+    await world.run(1_000);
+    void Promise.allSettled([runTwo("video"), runTwo("thumbnail")]);
+    await world.run(55_000);
+    expect(warn).not.toHaveBeenCalled();
+    await world.run(10_000);
+    expect(warn.mock.calls).toMatchObject([
+      [{ event: "tasks.slotsBusy", holders: ["video"], waiting: ["thumbnail"] }, expect.stringContaining("{ slots")],
+    ]);
+    await world.run(235_000);
+    expect(warn).toHaveBeenCalledOnce();
+    expect(await problems()).not.toContainEqual(expect.objectContaining({ state: "blocked" }));
+  },
+);
+
+it("is silent while the tasks behind long handlers lack more than a slot", async () => {
+  const { world, b, warn, runTwo } = await withWorker();
   void runTwo("video");
-  await world.run(1_000);
-  void Promise.allSettled([runTwo("video"), runTwo("thumbnail")]);
-  await world.run(300_000);
+  await world.settle(tasks(b).pause("thumbnail"));
+  void runTwo("thumbnail");
+  await world.settle(tasks(b).create({ type: "album", needs: { gpu: true } }));
+  await world.run(75_000);
   expect(warn).not.toHaveBeenCalled();
 });
 
@@ -92,5 +112,5 @@ it.each<[string, number, Wait]>([
   const { world, warn, runTwo } = await withWorker({}, wait);
   void runTwo("album", "thumbnail");
   await world.run(withinMs);
-  expect(warn).toHaveBeenCalledOnce();
+  expect(warn.mock.calls.filter(([fields]) => "awaited" in fields)).toHaveLength(1);
 });
