@@ -46,8 +46,8 @@ export {
 export { healthHandler } from "./tree/node/health.js";
 export { operation } from "./tree/node/options/contract.js";
 export { HandlerError } from "./tree/node/options/handler-error.js";
-export type { TaskContext } from "./tasks/claimed-task.js";
-export { snooze } from "./tasks/snooze.js";
+export type { TaskContext } from "./tasks/worker/claimed-task.js";
+export { snooze } from "./tasks/worker/snooze.js";
 export { task, taskFailureOf } from "./tasks/task-definition.js";
 export { eventTimeMs, stepTimeMs } from "./base/user-context.js";
 export { payload, workflow } from "./workflows/declarations/builder.js";

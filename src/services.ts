@@ -12,7 +12,7 @@ export { replicas } from "./coordination/replicas/replicas.js";
 export { schedules } from "./schedules/schedules.js";
 export { singleton } from "./coordination/elections/singleton.js";
 export { stores } from "./coordination/store/store.js";
-export { snooze } from "./tasks/snooze.js";
+export { snooze } from "./tasks/worker/snooze.js";
 export { task, taskFailureOf } from "./tasks/task-definition.js";
 export { tasks } from "./task-queue.js";
 export { parseTemplate } from "./workstreams/template.js";
@@ -79,9 +79,9 @@ export type {
 } from "./tasks/task-api.js";
 export type { TaskRateLimit, TaskRetry } from "./tasks/task-policies.js";
 export type { StoredError } from "../machines/state/stored-error.js";
-export type { ClaimedTask, FailTaskOptions, RunningTask, TaskContext } from "./tasks/claimed-task.js";
+export type { ClaimedTask, FailTaskOptions, RunningTask, TaskContext } from "./tasks/worker/claimed-task.js";
 export type { TypedEntry, TypedStore, TypedVersion } from "./coordination/store/typed-store.js";
-export type { Blocker, BlockerOptions, OpenBlocker, Severity } from "./tasks/task-blockers.js";
+export type { Blocker, BlockerOptions, OpenBlocker, Severity } from "./tasks/worker/task-blockers.js";
 export type { TaskOptions, WorkOptions } from "./tasks/task-options.js";
 export type {
   ListOptions,
@@ -89,9 +89,9 @@ export type {
   RedriveResult,
   TaskListOptions,
   TaskSelection,
-} from "./tasks/task-lists.js";
+} from "./tasks/creator/task-lists.js";
 export type { TrailOptions } from "./tasks/task-trail.js";
-export type { NextTaskOptions, TaskHandler, TaskWorker } from "./tasks/task-worker.js";
+export type { NextTaskOptions, TaskHandler, TaskWorker } from "./tasks/worker/task-worker.js";
 export type { Witness, WitnessOptions, WitnessSink } from "./tasks/task-witness.js";
 export type { Task, Tasks } from "./tasks/tasks.js";
 export type { LockDescription, LockMode, LocksOptions, WantedLock } from "../machines/locks/requests.js";

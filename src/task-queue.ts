@@ -1,6 +1,6 @@
 /** The public `tasks`: a task queue whose handlers can emit to durable actors. */
 import { deliverChunks } from "./actors/cluster/actors.js";
-import { provideChunkDelivery } from "./tasks/chunk-sender.js";
+import { provideChunkDelivery } from "./tasks/worker/chunk-sender.js";
 import { type Tasks, type TasksClientOptions, tasks as tasksOf } from "./tasks/tasks.js";
 import type { Endpoint } from "./tree/node/node.js";
 

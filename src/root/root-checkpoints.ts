@@ -12,7 +12,7 @@ import type { Asked, Outcome } from "../coordination/host/host-contract.js";
 import { LogLimiter } from "../coordination/host/log-limiter.js";
 import { STORE } from "../coordination/host/store-pushes.js";
 import { BacklogUnavailableError } from "../tasks/backlog/feeder.js";
-import { type AnswerTo, TASKS } from "../tasks/board-line.js";
+import { type AnswerTo, TASKS } from "../tasks/client/board-line.js";
 import { removeLeftovers } from "../tasks/checkpoints/leftovers.js";
 import type { CheckpointPlace, CheckpointRequest } from "../tasks/checkpoints/requests.js";
 import { type CheckpointOwner, checkpointOwner, type CheckpointStorage } from "../tasks/checkpoints/storage.js";

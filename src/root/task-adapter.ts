@@ -12,7 +12,7 @@ import { Feeder } from "../tasks/backlog/feeder.js";
 import { assertEmptyBacklog } from "../tasks/backlog/missing-backlog.js";
 import { backlogReports } from "../tasks/backlog/reports.js";
 import type { BacklogParts } from "../tasks/backlog/table.js";
-import { TASKS } from "../tasks/board-line.js";
+import { TASKS } from "../tasks/client/board-line.js";
 import { isCheckpointRequest } from "../tasks/checkpoints/requests.js";
 import type { Node } from "../tree/node/node.js";
 import { decodePayload } from "../tree/protocol/payload.js";

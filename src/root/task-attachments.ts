@@ -3,7 +3,7 @@ import { weigh } from "../../machines/tasks/board.js";
 import { omittedFrom } from "../../machines/tasks/omitted-values.js";
 import type { Assignment, RequestOf, Short, TaskAnswer, TaskEnd } from "../../machines/tasks/requests.js";
 import { fullRequest } from "../../machines/tasks/short-forms.js";
-import { isCreation } from "../tasks/created-inputs.js";
+import { isCreation } from "../tasks/client/created-inputs.js";
 import { decodePayload } from "../tree/protocol/payload.js";
 import type { AttachmentBudget } from "./service-adapter.js";
 

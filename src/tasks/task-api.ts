@@ -13,7 +13,7 @@ import type { Given } from "../tree/node/options/operation.js";
 import type { WaitOptions } from "../tree/node/wait.js";
 import type { SqlSession } from "../base/postgres/session.js";
 import type { HostWaitOptions } from "../coordination/client/client.js";
-import type { OpenBlocker } from "./task-blockers.js";
+import type { OpenBlocker } from "./worker/task-blockers.js";
 import type { DeclaredTask, DeclaredTaskOptions } from "./task-definition.js";
 import type {
   BulkOptions,
@@ -22,11 +22,11 @@ import type {
   RedriveResult,
   TaskListOptions,
   TaskSelection,
-} from "./task-lists.js";
+} from "./creator/task-lists.js";
 import type { TaskOptions, WorkOptions } from "./task-options.js";
 import type { TrailOptions } from "./task-trail.js";
 import type { Witness, WitnessOptions, WitnessSink } from "./task-witness.js";
-import type { TaskHandler, TaskWorker } from "./task-worker.js";
+import type { TaskHandler, TaskWorker } from "./worker/task-worker.js";
 
 /** A task as its creator sees it. */
 export interface Task<Result = unknown> {

@@ -10,13 +10,13 @@ import { HandlerError } from "../tree/node/options/handler-error.js";
 import type { Signature } from "../tree/node/options/operation.js";
 import { validate } from "../tree/node/options/schema-issues.js";
 import { callable, known, positiveInteger, record } from "../base/option-checks.js";
-import type { TaskContext } from "./claimed-task.js";
+import type { TaskContext } from "./worker/claimed-task.js";
 import { withDefaults } from "./declared-defaults.js";
-import { withOwnSlots } from "./own-slots.js";
+import { withOwnSlots } from "./worker/own-slots.js";
 import { hasLimits, inheritedBy, limitsIn, mergeOptions } from "./task-defaults.js";
 import { taskName } from "./task-names.js";
 import { type TaskOptions, toWish } from "./task-options.js";
-import type { TaskHandler } from "./task-worker.js";
+import type { TaskHandler } from "./worker/task-worker.js";
 
 /** The options of `create` for a declared task, which supplies the type and takes the input as an argument. */
 export type DeclaredTaskOptions = Omit<TaskOptions, "type" | "input">;

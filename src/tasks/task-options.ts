@@ -36,7 +36,7 @@ import {
   toRetryTerms,
   withMergedLimits,
 } from "./task-policies.js";
-import { packValue } from "./task-values.js";
+import { packValue } from "./client/task-values.js";
 
 export interface WorkOptions {
   /**

@@ -12,8 +12,8 @@ import { onAbort } from "../base/shared-listeners.js";
 import { Deadline } from "../base/async/deadline.js";
 import { asLongWait } from "../base/user-context.js";
 import type { HostWaitOptions } from "../coordination/client/client.js";
-import type { BoardLine } from "./board-line.js";
-import type { RemoteBoard } from "./task-board.js";
+import type { BoardLine } from "./client/board-line.js";
+import type { RemoteBoard } from "./client/task-board.js";
 
 export interface TrailOptions {
   /** The number of the last entry that is known; `"now"` for the latest one when reading begins. @default 0, the beginning */

@@ -8,7 +8,7 @@ import type { TrailEntry } from "../../machines/tasks/descriptions.js";
 import { codeOf, surface } from "../base/mishaps.js";
 import { onAbort } from "../base/shared-listeners.js";
 import type { HostWaitOptions } from "../coordination/client/client.js";
-import type { RemoteBoard } from "./task-board.js";
+import type { RemoteBoard } from "./client/task-board.js";
 import type { TaskTrail } from "./task-trail.js";
 
 /** Takes entries, oldest first. If it throws it gets the same again, a little later. */

@@ -27,11 +27,11 @@ import { partsOf, type TaskBacklog } from "./backlog/table.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../coordination/client/client.js";
 import { perHost, type ServiceOptions } from "../coordination/client/per-host.js";
 import { text } from "../coordination/client/request-checks.js";
-import type { AnswerTo, BoardLine } from "./board-line.js";
-import { BulkCall } from "./bulk-call.js";
+import type { AnswerTo, BoardLine } from "./client/board-line.js";
+import { BulkCall } from "./creator/bulk-call.js";
 import { CheckpointClient } from "./checkpoints/checkpoint-client.js";
-import { FollowedTasks } from "./followed-tasks.js";
-import { HeldTasks } from "./held-tasks.js";
+import { FollowedTasks } from "./creator/followed-tasks.js";
+import { HeldTasks } from "./creator/held-tasks.js";
 import type {
   CancelTaskOptions,
   InTransaction,
@@ -42,12 +42,12 @@ import type {
   TaskDetails,
   Tasks,
 } from "./task-api.js";
-import type { Blocker, OpenBlocker } from "./task-blockers.js";
-import { nullIfUnknown, RemoteBoard } from "./task-board.js";
-import { TaskCreator } from "./task-creator.js";
-import { Crew } from "./task-crew.js";
+import type { Blocker, OpenBlocker } from "./worker/task-blockers.js";
+import { nullIfUnknown, RemoteBoard } from "./client/task-board.js";
+import { TaskCreator } from "./creator/task-creator.js";
+import { Crew } from "./worker/task-crew.js";
 import { checkInput, type DeclaredTask, isDeclared, specOf, typeOf } from "./task-definition.js";
-import { deleteTask } from "./task-deleter.js";
+import { deleteTask } from "./creator/task-deleter.js";
 import {
   type BulkOptions,
   collect,
@@ -62,16 +62,16 @@ import {
   type TaskListOptions,
   type TaskSelection,
   toFilter,
-} from "./task-lists.js";
+} from "./creator/task-lists.js";
 import { taskName } from "./task-names.js";
 import { type TaskOptions, toDueTime, toWish, toWorkerWish, type WorkOptions } from "./task-options.js";
 import { checkTrail, TaskTrail, type TrailOptions } from "./task-trail.js";
-import { packResult, unpackValue } from "./task-values.js";
+import { packResult, unpackValue } from "./client/task-values.js";
 import { waitIn } from "./task-waits.js";
-import { wakeTask } from "./task-waker.js";
+import { wakeTask } from "./creator/task-waker.js";
 import { TrailWitness, type Witness, type WitnessOptions, type WitnessSink } from "./task-witness.js";
-import type { TaskHandler, TaskWorker } from "./task-worker.js";
-import { WorkerGroup } from "./worker-group.js";
+import type { TaskHandler, TaskWorker } from "./worker/task-worker.js";
+import { WorkerGroup } from "./worker/worker-group.js";
 import { coreOf } from "../tree/node/core/endpoint-core.js";
 
 export type { Task, Tasks };

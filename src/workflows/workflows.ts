@@ -32,7 +32,7 @@ import type { Endpoint } from "../tree/node/node.js";
 import { instrumentsOf } from "../tree/node/options/instruments.js";
 import { callable, positiveInteger, withMethods } from "../base/option-checks.js";
 import type { Meta } from "../tree/protocol/messages.js";
-import { protectStepTasks } from "../tasks/task-deleter.js";
+import { protectStepTasks } from "../tasks/creator/task-deleter.js";
 import { isManual } from "../base/time/manual-clock.js";
 import { currentStart } from "../base/start-observer.js";
 import { asLongWait } from "../base/user-context.js";

@@ -12,7 +12,7 @@ import { waitOptionsOf } from "../base/async/deadline.js";
 import { InvalidOptionError } from "../base/errors.js";
 import type { Endpoint } from "../tree/node/node.js";
 import { callable, known, record } from "../base/option-checks.js";
-import type { RunningTask } from "../tasks/claimed-task.js";
+import type { RunningTask } from "../tasks/worker/claimed-task.js";
 import { toCapabilities, type WorkOptions } from "../tasks/task-options.js";
 import { tasks } from "../tasks/tasks.js";
 import { Attempt } from "./attempt.js";

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { NO_CREATOR, NOT_CREATED } from "../../machines/tasks/backlog/contract.js";
 import type { TaskRequest } from "../../machines/tasks/requests.js";
-import { RemoteBoard } from "../../src/tasks/task-board.js";
+import { RemoteBoard } from "../../src/tasks/client/task-board.js";
 import { simulatedBacklog } from "../tasks/backlog/simulation/simulated-backlog.js";
 import { SimulatedTable } from "../tasks/backlog/simulation/simulated-table.js";
 import { Fleet } from "./fleet.js";

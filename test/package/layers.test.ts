@@ -54,6 +54,7 @@ const MODULES: Record<string, Record<string, string[]>> = {
     state: [],
   },
   schedules: { ".": ["timetable"], timetable: [] },
+  tasks: { ".": ["client"], client: [] },
   coordination: {
     ".": ["locks", "barriers", "elections", "store", "replicas"],
     locks: ["client"],

@@ -5,7 +5,7 @@ import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { operation, startApp, task } from "../../src/app.js";
 import { workPollOf } from "../../src/base/postgres/work-poll.js";
 import { SimulatedClock } from "../../src/testing/world/simulated-clock.js";
-import { CommitAnnouncer } from "../../src/tasks/commit-announcer.js";
+import { CommitAnnouncer } from "../../src/tasks/creator/commit-announcer.js";
 import { recorder } from "../app/shop.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
 

@@ -1,7 +1,7 @@
 /** Which requests the end of an attempt overtakes. */
 import { expect, test } from "vitest";
 import type { TaskRequest } from "../../machines/tasks/requests.js";
-import { RequestQueue } from "../../src/tasks/request-queue.js";
+import { RequestQueue } from "../../src/tasks/client/request-queue.js";
 
 const CREATION: TaskRequest = { type: "task.create", task: { id: "x", type: "t" } };
 

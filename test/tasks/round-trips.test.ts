@@ -4,7 +4,7 @@ import type { TaskRequest } from "../../machines/tasks/requests.js";
 import { UsedLease } from "../../src/coordination/client/used-lease.js";
 import { Messenger } from "../../src/coordination/host/messenger.js";
 import { hosting, type RunningTask, tasks } from "../../src/services.js";
-import { Crew } from "../../src/tasks/task-crew.js";
+import { Crew } from "../../src/tasks/worker/task-crew.js";
 import { inMemory } from "../coordination/engines.js";
 import { TaskBoard } from "../machines/tasks/kit.js";
 import { World } from "../tree/node/kit.js";

@@ -4,7 +4,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test, vi } from "vitest";
 import { tasks } from "../../src/services.js";
-import { FollowedTasks } from "../../src/tasks/followed-tasks.js";
+import { FollowedTasks } from "../../src/tasks/creator/followed-tasks.js";
 import { hostedTree } from "../coordination/kit.js";
 
 test("a dropped result is freed, and a kept or awaited one still settles", async () => {

@@ -23,7 +23,7 @@ import { type ActorHost, type ActorHostOptions, checkKinds, Hosts } from "./host
 import { Router } from "./calls/router.js";
 import { subscribe } from "./streams/stream-reader.js";
 import { sendChunks } from "./streams/task-chunks.js";
-import type { ChunkDelivery } from "../../tasks/chunk-sender.js";
+import type { ChunkDelivery } from "../../tasks/worker/chunk-sender.js";
 import { type ActorsInternals, INTERNALS } from "./subscription.js";
 import { Watches } from "./watches/watches.js";
 import { runtimeOf } from "../../tree/node/runtime-of.js";

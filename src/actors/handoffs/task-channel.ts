@@ -9,9 +9,9 @@ import type {
 import { RequestRefusedError, TaskFailedError } from "../../base/errors.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { instrumentsOf, type Measured } from "../../tree/node/options/instruments.js";
-import type { HeldTasks } from "../../tasks/held-tasks.js";
+import type { HeldTasks } from "../../tasks/creator/held-tasks.js";
 import { fitsTask } from "../../tasks/task-options.js";
-import { unpackValue } from "../../tasks/task-values.js";
+import { unpackValue } from "../../tasks/client/task-values.js";
 import { heldTasksOf } from "../../tasks/tasks.js";
 import type { HandoffStatus } from "../kind/views.js";
 import type {

@@ -7,7 +7,7 @@
 import type { AnyEventObject } from "xstate";
 import { unlessAborted } from "../../base/async/abort.js";
 import { ActorError } from "../../base/errors.js";
-import type { ChunkBatch } from "../../tasks/chunk-sender.js";
+import type { ChunkBatch } from "../../tasks/worker/chunk-sender.js";
 import type { Meta } from "../../tree/protocol/messages.js";
 import { eventProblem } from "../../tree/statechart/view.js";
 import type { ActorAnswer, ActorChange, ActorExplanation, ActorView } from "../kind/views.js";

@@ -2,7 +2,7 @@
  * Reports the steps and invocations of a shard's actors to the node's `telemetry`. A step is reported after its commit,
  * so a step that is rolled back and taken again has one span.
  */
-import { isSnooze } from "../../tasks/snooze.js";
+import { isSnooze } from "../../tasks/worker/snooze.js";
 import type { Instruments, Measured } from "../../tree/node/options/instruments.js";
 import type { Meta } from "../../tree/protocol/messages.js";
 import type { InvocationReport } from "../statechart/invocation.js";

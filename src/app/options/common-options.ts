@@ -11,7 +11,7 @@ import type { BacklogOptions } from "../../tasks/backlog/backlog-options.js";
 import type { HostingOptions } from "../../root/hosting-options.js";
 import type { ScheduleOptions } from "../../schedules/schedule-options.js";
 import type { WorkOptions } from "../../tasks/task-options.js";
-import type { TaskHandler } from "../../tasks/task-worker.js";
+import type { TaskHandler } from "../../tasks/worker/task-worker.js";
 import type { Clock } from "../../base/time/clock.js";
 import type { DeclaredWorkflow } from "../../workflows/declarations/builder-types.js";
 import type { WorkflowsOptions } from "../../workflows/orchestration/options.js";

@@ -7,7 +7,7 @@ import { abandonedHandlersOf } from "../../tree/node/core/abandoned-handlers.js"
 import { addService } from "../../tree/node/core/services.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import type { Node } from "../../tree/node/node.js";
-import { ownSlotsOf, withOwnSlots } from "../../tasks/own-slots.js";
+import { ownSlotsOf, withOwnSlots } from "../../tasks/worker/own-slots.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import { timeoutsOf } from "../options/timeouts.js";
 import type { Handlers } from "../../tree/node/core/replica-context.js";

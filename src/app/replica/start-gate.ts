@@ -1,6 +1,6 @@
 /** Holds back one kind of users' work while a replica starts. `lifecycle.ts` decides when it opens. */
 import { runForStart, type StartObserver } from "../../base/start-observer.js";
-import { ownSlotsOf, withOwnSlots } from "../../tasks/own-slots.js";
+import { ownSlotsOf, withOwnSlots } from "../../tasks/worker/own-slots.js";
 import type { WorkGate } from "../../tree/node/core/replica-life.js";
 import type { Handlers } from "../../tree/node/core/replica-context.js";
 

@@ -2,7 +2,7 @@
 import { type TaskTrend, TREND_REQUEST } from "../../../machines/tasks/trend.js";
 import { answerOf } from "../../coordination/client/answers.js";
 import { clientOf } from "../../coordination/client/client.js";
-import { TASKS } from "../../tasks/board-line.js";
+import { TASKS } from "../../tasks/client/board-line.js";
 import { reading, type Source } from "./source.js";
 
 export const TREND_READINGS = {

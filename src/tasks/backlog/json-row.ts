@@ -8,7 +8,7 @@ import { InvalidOptionError } from "../../base/errors.js";
 import { textOf } from "../../base/mishaps.js";
 import { type Declaration, type DeclaredTaskOptions, specOf, type TaskDefaults } from "../task-definition.js";
 import { taskName } from "../task-names.js";
-import { packValue } from "../task-values.js";
+import { packValue } from "../client/task-values.js";
 
 interface JsonTask {
   readonly type: string;

@@ -5,7 +5,7 @@ import type { TaskWish } from "../../../machines/tasks/requests.js";
 import { type TaskRow, termsOf } from "../../../machines/tasks/rows.js";
 import type { Database } from "../../base/postgres/database.js";
 import { type JoinedTransaction, joinTransaction } from "../../base/postgres/joined-transaction.js";
-import { OversizedError } from "../task-values.js";
+import { OversizedError } from "../client/task-values.js";
 import { BACKLOG_LEDGER } from "./postgres-schema.js";
 import { encodeRow } from "./row-codec.js";
 import type { BacklogInbox } from "./table.js";

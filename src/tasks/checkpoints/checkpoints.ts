@@ -10,7 +10,7 @@ import { callable } from "../../base/option-checks.js";
 import { HandlerError } from "../../tree/node/options/handler-error.js";
 import { decodePayload, encodeKept } from "../../tree/protocol/payload.js";
 import { limitKey } from "../task-names.js";
-import { packResult } from "../task-values.js";
+import { packResult } from "../client/task-values.js";
 
 const VALUE_BYTES_MAX = 4_194_304;
 const TASK_BYTES_MAX = 33_554_432;

@@ -5,7 +5,7 @@
  *       task that the root does not know has been deleted.
  */
 import type { TaskDescription } from "../../../machines/tasks/descriptions.js";
-import { nullIfUnknown } from "../task-board.js";
+import { nullIfUnknown } from "../client/task-board.js";
 import type { CheckpointOwner, CheckpointStorage } from "./storage.js";
 
 export async function removeLeftovers(

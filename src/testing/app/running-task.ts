@@ -1,7 +1,7 @@
 import { known, record } from "../../base/option-checks.js";
 import { namesOf } from "../../base/option-names.js";
 import { Checkpoints } from "../../tasks/checkpoints/checkpoints.js";
-import type { TaskContext } from "../../tasks/claimed-task.js";
+import type { TaskContext } from "../../tasks/worker/claimed-task.js";
 
 /**
  * Builds the argument of a task's handler, for a unit test that calls the handler itself. Fields that you leave out get

@@ -1,7 +1,7 @@
 /** Runs and steps as `telemetry` hears of them. The context of a trace is kept in the `context` of the run. */
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import type { Values } from "../../../machines/workflows/records.js";
-import { isSnooze } from "../../tasks/snooze.js";
+import { isSnooze } from "../../tasks/worker/snooze.js";
 import type { Activity, ActivityEnd } from "../../tree/node/options/activity.js";
 import type { Meta } from "../../tree/protocol/messages.js";
 import type { Assignment } from "./executor.js";

@@ -1,6 +1,6 @@
 /** An actor that runs late applies its timers, results and posts in the order of their times. */
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { RemoteBoard } from "../../../src/tasks/task-board.js";
+import { RemoteBoard } from "../../../src/tasks/client/task-board.js";
 import { range } from "../cluster/kit.js";
 import { LIMIT_MS, SERVICES, startShop } from "./shop.js";
 

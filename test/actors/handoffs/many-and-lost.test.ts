@@ -5,7 +5,7 @@ import { actorKind, actors, fromTask } from "../../../src/actors.js";
 import { Outbox } from "../../../src/actors/shard/messages/outbox.js";
 import { operation } from "../../../src/index.js";
 import { task, tasks } from "../../../src/services.js";
-import { RemoteBoard } from "../../../src/tasks/task-board.js";
+import { RemoteBoard } from "../../../src/tasks/client/task-board.js";
 import { heldTasksOf } from "../../../src/tasks/tasks.js";
 import { Cluster, range } from "../cluster/kit.js";
 

@@ -2,7 +2,7 @@
 import { shardOf } from "../../../../machines/actors/placement.js";
 import { atMost } from "../../../base/async/sleep.js";
 import { ActorError } from "../../../base/errors.js";
-import type { ChunkBatch } from "../../../tasks/chunk-sender.js";
+import type { ChunkBatch } from "../../../tasks/worker/chunk-sender.js";
 import { textOf } from "../../../base/mishaps.js";
 import type { NodeCore } from "../../../tree/node/core/core.js";
 import { InvalidInput } from "../../../tree/node/handlers/executor.js";

@@ -1,7 +1,7 @@
 /** Carries a task's chunks from its worker to the host of its actor. */
 import { shardOf } from "../../../../machines/actors/placement.js";
 import { codeOf } from "../../../base/mishaps.js";
-import type { ChunkBatch } from "../../../tasks/chunk-sender.js";
+import type { ChunkBatch } from "../../../tasks/worker/chunk-sender.js";
 import type { Router } from "../calls/router.js";
 import { untilAnswered, untilDiscovered } from "../calls/waits.js";
 

@@ -3,7 +3,7 @@ import { handoffOf, retryOf } from "../../../../machines/actors/progress.js";
 import { ADVICE } from "../../../../machines/state/remedies.js";
 import type { StoredError } from "../../../../machines/state/stored-error.js";
 import { SNOOZED } from "../../../../machines/state/handler-outcome.js";
-import { isSnooze } from "../../../tasks/snooze.js";
+import { isSnooze } from "../../../tasks/worker/snooze.js";
 import { shortened, toError } from "../../../base/mishaps.js";
 import { reportsCancellation, retryHintsOf, toStoredError } from "../../../tree/protocol/stored-error.js";
 import type { StepFailure } from "../../statechart/step-failure.js";

@@ -3,7 +3,7 @@
  * or the actor stops waiting. Only an attempt's first batch loads the actor, and none causes a step.
  */
 import type { AnyEventObject } from "xstate";
-import type { ChunkBatch } from "../../../tasks/chunk-sender.js";
+import type { ChunkBatch } from "../../../tasks/worker/chunk-sender.js";
 import { decodePayload } from "../../../tree/protocol/payload.js";
 import { invocationName } from "../../statechart/durable-persist.js";
 import type { ActorRecord } from "../steps/record.js";

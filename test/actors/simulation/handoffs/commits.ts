@@ -5,7 +5,7 @@ import { decodeMessage, type Message } from "../../../../src/actors/shard/messag
 import { fromRow } from "../../../../src/actors/shard/steps/record.js";
 import { viewOf } from "../../../../src/actors/shard/views.js";
 import type { Commit, StoredActor } from "../../../../src/actors/state/state.js";
-import { unpackValue } from "../../../../src/tasks/task-values.js";
+import { unpackValue } from "../../../../src/tasks/client/task-values.js";
 import type { Writer } from "../history.js";
 import type { Journal } from "../journal.js";
 import type { Job, JobsContext, Outcome } from "./machine.js";

@@ -1,7 +1,7 @@
 /** Bulk calls as a client sends them: by id, or in the steps of a client of 0.6.0. Both return how many tasks changed. */
 import type { SweepRest } from "../../../../machines/tasks/requests.js";
 import type { Outcome } from "../../../../src/coordination/host/host-contract.js";
-import type { BulkRequest } from "../../../../src/tasks/bulk-order.js";
+import type { BulkRequest } from "../../../../src/tasks/client/bulk-order.js";
 import { answerIn } from "./model.js";
 import type { Roots } from "./roots.js";
 

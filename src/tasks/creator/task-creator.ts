@@ -1,0 +1,91 @@
+/** Creates tasks, each once, whatever becomes of the lease meanwhile. */
+import type { TaskRequest, TaskWish } from "../../../machines/tasks/requests.js";
+import { usesFairness, usesFlowControl } from "../../../machines/tasks/rows.js";
+import { IdConflictError } from "../../base/errors.js";
+import { codeOf } from "../../base/mishaps.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import { isManual } from "../../base/time/manual-clock.js";
+import type { AnswerTo } from "../client/board-line.js";
+import type { FollowedTasks } from "./followed-tasks.js";
+import type { Task } from "../task-api.js";
+import type { RemoteBoard } from "../client/task-board.js";
+import { fitsTask } from "../task-options.js";
+import { checkForTransaction, TransactionCreator } from "./transaction-creator.js";
+
+export class TaskCreator {
+  readonly inTransactions: TransactionCreator;
+  readonly #board: RemoteBoard;
+  readonly #followed: FollowedTasks;
+
+  constructor(board: RemoteBoard, followed: FollowedTasks) {
+    this.#board = board;
+    this.#followed = followed;
+    this.inTransactions = new TransactionCreator(board, followed);
+  }
+
+  create(wish: TaskWish, until?: AbortSignal, transaction?: unknown): Promise<Task> {
+    const { instruments, path } = this.#board;
+    const send = (task: TaskWish): Promise<Task> =>
+      transaction === undefined ? this.#propose(task, until) : this.#createIn(transaction, task, until);
+    if (instruments === undefined) return send(wish);
+    const activity = { kind: "taskCreation", name: wish.type, path, about: wish.id, meta: wish.meta ?? null } as const;
+    return instruments.around(activity, (meta) => send(meta !== null && fitsTask(meta) ? { ...wish, meta } : wish));
+  }
+
+  async #createIn(transaction: unknown, wish: TaskWish, until: AbortSignal | undefined): Promise<Task> {
+    checkForTransaction(wish, transaction);
+    if (!isManual(this.#board.clock)) return await this.inTransactions.create(wish, transaction);
+    // A test's application has no database, and stores the task at once.
+    return { ...(await this.#propose(wish, until)), isNew: true, obstacle: null };
+  }
+
+  /** The client names the task, so that a repeated request finds the one that is there. */
+  async #propose(wish: TaskWish, until: AbortSignal | undefined): Promise<Task> {
+    for (let task = wish; ;) {
+      const line = await this.#board.line();
+      if (task.id === "") task = { ...wish, id: line.newId() };
+      const follower = this.#followed.addCreator(task.id);
+      let answer: AnswerTo<"task.created" | "task.known">;
+      try {
+        answer = await line.propose<"task.created" | "task.known">(requestFor(task, line.hasMade(wish.id)), until);
+      } catch (error) {
+        this.#followed.forget(follower);
+        if (codeOf(error) === "LEASE_LOST" && until?.aborted !== true) continue;
+        throw error;
+      }
+      const { obstacle = null } = answer;
+      if (answer.type === "task.known") {
+        this.#followed.forget(follower);
+        if (answer.otherType !== undefined) return this.#conflict(answer.id, answer.otherType, wish.type);
+        return { ...(await this.#follow(answer.id)), isNew: wish.id === "" && answer.id === task.id, obstacle };
+      }
+      if (follower.mayGetFormerEnd) line.keepEndsInOrder();
+      this.#followed.confirm(follower, line, 0);
+      return { id: task.id, isNew: true, obstacle, result: this.#followed.handOut(follower) };
+    }
+  }
+
+  /** The call is deduplicated, but the existing task's result is not the one that the caller expects. */
+  #conflict(id: string, existing: string, requested: string): Task {
+    const { node, path } = this.#board;
+    const error = new IdConflictError("task type", id, existing, requested);
+    coreOf(node)?.log?.warn({ event: "task.idConflict", path, task: id, type: requested, existing }, error.message);
+    const result = Promise.reject(error);
+    // A result need not be awaited.
+    result.catch(() => {});
+    return { id, isNew: false, obstacle: null, result };
+  }
+
+  async #follow(id: string): Promise<Pick<Task, "id" | "result">> {
+    const follower = this.#followed.add(id);
+    await this.#followed.follow(follower);
+    return { id, result: this.#followed.handOut(follower) };
+  }
+}
+
+/** An older root rejects `task.add` or `task.submit`, whereas it would accept `task.create` and ignore the terms that it does not know. */
+function requestFor(task: TaskWish, isNamed: boolean): TaskRequest {
+  const isAdded = task.runAtMs !== undefined || usesFlowControl(task);
+  const type = usesFairness(task) ? "task.submit" : isAdded ? "task.add" : "task.create";
+  return isNamed ? { type, task, isNamed } : { type, task };
+}

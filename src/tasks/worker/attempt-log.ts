@@ -1,0 +1,35 @@
+/** Logs an attempt that has failed or was interrupted, at the worker that ran it. */
+import type { StoredError } from "../../../machines/state/stored-error.js";
+import type { Assignment } from "../../../machines/tasks/requests.js";
+import { toError } from "../../base/mishaps.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import type { Endpoint } from "../../tree/node/node.js";
+
+/** The failure of an awaited task is a warning. Its actor or run logs an error if it does not handle the failure. */
+export function logFailure(node: Endpoint, assignment: Assignment, thrown: unknown, { message }: StoredError): void {
+  const { id, type, attempt, worker, actor } = assignment;
+  const err = toError(thrown) === thrown ? thrown : new Error(message);
+  const logger = coreOf(node)?.log;
+  const fields = { path: node.path, task: id, type, attempt, worker, ...(actor && { actor }), err };
+  const text = `attempt ${attempt} of task ${id} (${type}) failed: ${message}`;
+  if (assignment.isAwaited === true) logger?.warn({ event: "task.failed", ...fields }, text);
+  else logger?.error({ event: "task.failed", ...fields }, text);
+}
+
+/** Such an attempt counts nowhere, so a handler that blocks its process every time would repeat unnoticed. */
+export function logInterruption(node: Endpoint, assignment: Assignment, thrown: unknown): void {
+  const { id, type, attempt, worker, actor } = assignment;
+  const fields = { path: node.path, task: id, type, attempt, worker, ...(actor && { actor }), err: toError(thrown) };
+  coreOf(node)?.log.warn(
+    { event: "task.interrupted", ...fields },
+    `task ${id} (${type}) threw after its lease had ended, which uses no attempt: unless the storage or the network was down, keep the handler from blocking the event loop`,
+  );
+}
+
+/** The result counts, because a repeat might pay twice. A client that ends quietly at an abort may have cut it short. */
+export function logLateResult(node: Endpoint, { id, type, attempt, worker, actor }: Assignment): void {
+  coreOf(node)?.log.warn(
+    { event: "task.lateResult", path: node.path, task: id, type, attempt, worker, ...(actor && { actor }) },
+    `task ${id} (${type}) returned after a lost lease had aborted its signal, so its result may be partial: call signal.throwIfAborted() before returning to repeat it instead`,
+  );
+}
