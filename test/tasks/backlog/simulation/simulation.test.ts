@@ -18,6 +18,10 @@ it("a slow creation keeps its place in an overflow that a task without a sequenc
   expect((await new BacklogRun(402_053).run()).broken).toEqual([]);
 });
 
+it("a list has the tasks of a lane that a cancellation has emptied meanwhile", async () => {
+  expect((await new BacklogRun(15).run()).broken).toEqual([]);
+});
+
 it("a seed is the same each time", async () => {
   expect(await new BacklogRun(9).run()).toEqual(await new BacklogRun(9).run());
 });
