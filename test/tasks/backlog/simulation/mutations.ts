@@ -138,6 +138,13 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     find: "(rest === null || rest.isInBacklog === true)",
     replace: "rest === null",
   },
+  {
+    name: "selection-skips-rows",
+    bug: "a bulk cancellation by id selects only one page of each lane",
+    file: "machines/tasks/bulk-by-id.ts",
+    find: "Math.max(number, cursors.get(lane) ?? 0)",
+    replace: "Infinity",
+  },
 ];
 
 export const BACKLOG_MUTATIONS: readonly Mutation[] = BUGS.map(({ name, bug, ...edit }) => ({
