@@ -40,6 +40,21 @@ export interface RunHold {
 /** What a held run waits for once it has ended: this, followed by its holder. */
 export const HELD_PREFIX = "actor:";
 
+/** What a child run knows of the runs above it. */
+export interface Ancestry {
+  /** When the top run was created. */
+  readonly createdMs: number;
+  /** The product of the numbers of children that the runs above it have. */
+  readonly width: number;
+}
+
+/** How a run without an owner is queued. `queue-entry.ts` computes it. */
+export interface QueueEntry {
+  /** Of the runs that are due, the one with the lowest rank is taken first. */
+  readonly rankMs: number;
+  readonly demands: readonly string[];
+}
+
 /** A run without its steps. */
 export interface RunSummary {
   readonly id: string;
@@ -78,6 +93,10 @@ export interface RunSummary {
   readonly isParked?: true | undefined;
   /** The executor that an orchestrator needs to continue it. Set only while it has no owner. */
   readonly nextExecutor?: string | undefined;
+  /** @internal Set only while it has no owner. A write by a release up to 0.6.0 drops it. */
+  readonly queue?: QueueEntry | undefined;
+  /** @internal Set in a child run. A write by a release up to 0.6.0 drops it. */
+  readonly ancestry?: Ancestry | undefined;
   /** The durable actor that started it with `fromWorkflow`. */
   readonly actor?: { readonly kind: string; readonly id: string };
   /** Present until that actor has applied the result, or no longer waits for it. */

@@ -10,6 +10,7 @@ import { FORMAT, HELD_FORMAT, sealPlan, TYPED_FORMAT, unsealPlan, withFormat } f
 import { hasCompensation, undoMarkOf } from "./given-up.js";
 import { hasEnded, type RunEvent, type RunStatus, runTable, type StepEvent, stepTable } from "./lifecycles.js";
 import {
+  type Ancestry,
   HELD_PREFIX,
   type Plan,
   type Recall,
@@ -66,7 +67,7 @@ export class Run {
   }
 
   /** One that is not written yet. */
-  static create({ id, tags, parent, depth, createdMs }: RunIdentity, plan: Plan): Run {
+  static create({ id, tags, parent, depth, createdMs }: RunIdentity, plan: Plan, ancestry?: Ancestry): Run {
     const summary: RunSummary = {
       id,
       name: plan.definition.name ?? "workflow",
@@ -82,6 +83,7 @@ export class Run {
       createdMs,
       updatedMs: createdMs,
       endedMs: null,
+      ...(ancestry !== undefined && { ancestry }),
     };
     return new Run(summary, { plan: withFormat(plan), steps: [], recalls: [] });
   }
@@ -215,7 +217,7 @@ export class Run {
 
   summarize(version: number): RunSummary {
     const { status, owner, hold, nowMs: updatedMs } = this;
-    const { id, name, tags, parent, depth, createdMs, actor } = this.summary;
+    const { id, name, tags, parent, depth, createdMs, actor, ancestry } = this.summary;
     const { waits, open, byId, undoStatus: undo } = this.steps;
     const { format, definition } = this.plan;
     const waitsFor = waits.size === 0 ? [] : [...waits.keys()].toSorted().slice(0, WAITS_MAX);
@@ -253,6 +255,7 @@ export class Run {
       ...(format !== undefined && { format }),
       ...(actor !== undefined && { actor }),
       ...(hold !== undefined && { hold }),
+      ...(ancestry !== undefined && { ancestry }),
     };
   }
 

@@ -29,6 +29,8 @@ export class Steps {
   readonly withFailedChild = new Map<string, StepRecord>();
   open = 0;
   running = 0;
+  /** How many steps run a child workflow, whatever their status. */
+  children = 0;
   /** Attempts that a graceful cancellation lets finish. Clean-up steps wait for them. */
   finishing = 0;
   /** The highest `completionOrder` so far. */
@@ -143,6 +145,7 @@ export class Steps {
     const step = new Step(vertex, this.strays.get(id) ?? { id, status: "pending" }, this.byId.size, group);
     this.strays.delete(id);
     this.byId.set(id, step);
+    if (vertex.kind === "workflow" && !step.isGroup) this.children += 1;
     this.#count(step, 1);
     this.#watch(step);
     this.unreviewed.push(step);

@@ -1,10 +1,10 @@
-/** Orchestrators of release fb408a5 and of this one on one state, as during a deploy. */
+/** Orchestrators of earlier releases and of this one on one state, as during a deploy. */
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
 import { hosting } from "../../src/services.js";
 import * as current from "../../src/workflows.js";
 import type { Release } from "../compat/entry-points.js";
-import { loadRelease } from "../compat/releases.js";
+import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
 const review = [{ id: "review", workflow: [{ id: "approve", signal: "approval" }] }];
@@ -57,6 +57,16 @@ describe.each(["PostgreSQL", "the store"])("on %s", (kind) => {
     await older.signal((await older.list({ waitsFor: "signal:approval" }))[0]?.id ?? "", "approval");
     await Promise.all(ids.map((id) => older.result(id)));
     expect(errors).toEqual([]);
+  });
+
+  it("the latest release and this one continue each other's queued children", async () => {
+    const { start, errors } = await deploy();
+    const latest = await loadRelease(PREVIOUS);
+    const older = await start(latest, "older", { runsMax: 1, executors: { a: () => 1 } });
+    const newer = await start(current, "newer", { runsMax: 1, executors: { b: () => 2 } });
+    const order = current.sequential("a", { id: "child", workflow: current.sequential("b", "a") }, "b");
+    const runs = await Promise.all([older, newer, older, newer].map((flows) => flows.run(order)));
+    expect([runs.map(({ output }) => output["b"]), errors]).toEqual([[2, 2, 2, 2], []]);
   });
 
   it("release fb408a5 neither takes runs nor finds definitions that it cannot run", async () => {

@@ -1,6 +1,7 @@
 /** One attempt at a step, as the run's owner has it under way. */
 import { type ChildOrder, childOrderOf } from "../../../machines/workflows/children.js";
-import type { RunSummary } from "../../../machines/workflows/records.js";
+import { ancestryBelow } from "../../../machines/workflows/queue-entry.js";
+import type { Ancestry, RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import { WrongStateError } from "../../base/errors.js";
@@ -18,6 +19,8 @@ export interface AttemptPort {
   readonly state: StateManager;
   readonly valueBytesMax: number;
   progressed(attempt: Attempt, value: unknown): void;
+  /** An attempt's `lacksWorker` has changed. */
+  waitChanged(): void;
 }
 
 export class Attempt implements Surroundings {
@@ -26,6 +29,8 @@ export class Attempt implements Surroundings {
   readonly summary: RunSummary;
   /** What it asks of its child workflow, if it has one. */
   readonly order: ChildOrder;
+  /** Of its child workflow, if it has one. */
+  readonly ancestry: Ancestry | undefined;
   readonly writes: UserWrite[] = [];
   /** Its child workflow inherits this from its run. */
   readonly allowMissingVariables: boolean;
@@ -43,6 +48,8 @@ export class Attempt implements Surroundings {
   onHalted: (() => void) | null = null;
   /** Its child workflow has received every order, and only the child's end is left to wait for. */
   isAwaitingChild = false;
+  /** Its task has waited for a worker for so long that its run should give way. */
+  lacksWorker = false;
   /** For an overdue task or child workflow: whether it had ended by `alarmMs`, and that it had not. */
   inTime: Promise<boolean> | null = null;
   isLate = false;
@@ -63,6 +70,7 @@ export class Attempt implements Surroundings {
     this.interruptions = step.record.interruptions ?? 0;
     this.alarmMs = step.alarmMs;
     this.order = childOrderOf(step);
+    this.ancestry = step.vertex.kind === "workflow" ? ancestryBelow(run) : undefined;
     this.#child = step.child;
   }
 
@@ -90,6 +98,12 @@ export class Attempt implements Surroundings {
 
   progress(value: unknown): void {
     if (!this.isOver) this.#port.progressed(this, value);
+  }
+
+  setLacksWorker(lacksWorker: boolean): void {
+    if (this.isOver || lacksWorker === this.lacksWorker) return;
+    this.lacksWorker = lacksWorker;
+    this.#port.waitChanged();
   }
 
   write(write: UserWrite): void {

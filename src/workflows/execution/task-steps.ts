@@ -24,6 +24,8 @@ import { withdraw, withdrawnOutcome } from "./task-withdrawal.js";
 const PROGRESS_MS = 1_000;
 /** How long a task may be without any able worker until its step is unrunnable: a restart takes less. */
 const DESERTED_MS = 10_000;
+/** How long a task waits for a worker until its run gives way to others. */
+const GIVE_WAY_MS = 5_000;
 
 export async function runAsTask(node: Endpoint, attempt: Attempt, meta: Meta | null): Promise<AttemptOutcome> {
   const { id, assignment } = attempt;
@@ -102,12 +104,14 @@ async function awaitHandler(node: Endpoint, attempt: Attempt): Promise<void> {
 async function followTask(node: Endpoint, attempt: Attempt, signal: AbortSignal): Promise<void> {
   attempt.onHalted = () => void check(node, attempt);
   if (attempt.isHalted) attempt.onHalted();
-  for (let last: unknown, desertedMs = 0; ;) {
+  for (let last: unknown, desertedMs = 0, waitedMs = 0; ;) {
     await sleep(node.clock, PROGRESS_MS, signal);
     if (signal.aborted || attempt.isOver) return;
     const task = await check(node, attempt);
     if (task === null) continue;
     if (!isSameData(last, task.progress)) reportProgress(attempt, (last = task.progress));
+    waitedMs = task.state === "waiting" ? waitedMs + PROGRESS_MS : 0;
+    attempt.setLacksWorker(waitedMs >= GIVE_WAY_MS);
     desertedMs = task.obstacle === null ? 0 : desertedMs + PROGRESS_MS;
     if (desertedMs < DESERTED_MS) continue;
     const code = task.interruptions > 0 ? "WORKER_LOST" : "NO_WORKER";

@@ -2,7 +2,7 @@
 import { advance } from "../../../machines/workflows/advance.js";
 import { directChild } from "../../../machines/workflows/children.js";
 import type { Workflow, WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
-import type { RunChange, RunSummary, Values } from "../../../machines/workflows/records.js";
+import type { Ancestry, RunChange, RunSummary, Values } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { isTypedValue } from "../../../machines/workflows/typed-values.js";
 import { IdConflictError, InvalidOptionError, OrchestrationError } from "../../base/errors.js";
@@ -30,6 +30,7 @@ export interface NewRun extends RunOptions {
   /** Checked. */
   readonly workflow: WorkflowDefinition | WorkflowName;
   readonly parent: RunSummary | null;
+  readonly ancestry?: Ancestry | undefined;
   readonly isStarted: boolean;
 }
 
@@ -70,7 +71,7 @@ async function creationFrom(
   let made: Run | null = null;
   return {
     writes,
-    create: () => (made = Run.create({ ...identity, createdMs: wallMs(node.clock) }, plan)),
+    create: () => (made = Run.create({ ...identity, createdMs: wallMs(node.clock) }, plan, wish.ancestry)),
     apply: (run) => {
       // A re-run may have given the run a definition with another name.
       if (run.summary.name !== name && run.plan.definition.name !== name) return conflict(run.summary, name);
@@ -146,6 +147,7 @@ export async function childCreation(creator: Creator, attempt: Attempt): Promise
     id,
     workflow: toObject(step.workflow as Workflow),
     parent,
+    ancestry: attempt.ancestry,
     isStarted: true,
     variables,
     context,

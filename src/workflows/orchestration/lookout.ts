@@ -1,24 +1,36 @@
 /**
  * Polling loop of an orchestrator. It renews the orchestrator's lease, picks up changes that other processes made to its
- * runs, and claims a share of the runs without an owner, in the order in which they became ready.
+ * runs, and claims a share of the runs without an owner. `RunBacklog` decides their order.
  *
  * WL1. An orchestrator that could not reach the state considers no other gone for a whole lease: they may have had the same outage.
  */
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { Endpoint } from "../../tree/node/node.js";
+import { instrumentsOf } from "../../tree/node/options/instruments.js";
 import type { Clock } from "../../base/time/clock.js";
 import { intervalNow } from "../../base/time/manual-clock.js";
 import { wallMs } from "../execution/waiting.js";
-import { type EndedChild, FREE_MAX, type FreeRun, type Peer, type StateManager } from "../state/state-manager.js";
+import {
+  type EndedChild,
+  FREE_MAX,
+  type FreeRun,
+  type LongQueue,
+  type Peer,
+  type StateManager,
+} from "../state/state-manager.js";
 import { logRestart } from "./failure-log.js";
+import { RunBacklog } from "./run-backlog.js";
 import type { RunDriver } from "./run-driver.js";
+import type { RunSlots } from "./run-slots.js";
 
 export interface LookoutPort {
   readonly id: string;
   readonly node: Endpoint;
   readonly clock: Clock;
   readonly state: StateManager;
-  readonly hasRoom: boolean;
+  readonly slots: RunSlots;
+  /** False while it stops, or runs a step alone. */
+  readonly takesRuns: boolean;
   /** This orchestrator as it presents itself. */
   readonly peer: Peer;
   readonly drivers: ReadonlyMap<string, RunDriver>;
@@ -30,6 +42,9 @@ export interface LookoutPort {
 /** The wall clock counts as set back if it loses this much against the monotonic clock between two looks. */
 const JUMP_MS = 1_000;
 
+/** The pause after a scan of a long queue is a multiple of the scan's duration, within these limits. */
+const SCAN_PAUSE = { factor: 10, minMs: 1_000, maxMs: 10_000 } as const;
+
 export class Lookout {
   /** In the order of their ids, this one included. */
   peers: readonly Peer[] = [];
@@ -38,11 +53,14 @@ export class Lookout {
   endedChildren: readonly EndedChild[] = [];
   /** Signals from transactions may wait. */
   hasSignals = false;
-  /** The state has more free runs than the last look has listed. */
-  hasMore = false;
+  /** Free runs that it takes as soon as it has room. */
+  readonly backlog: RunBacklog;
   readonly #port: LookoutPort;
-  /** Free runs that it takes as soon as it has room, in order. */
-  #backlog: FreeRun[] = [];
+  /** Runs that may pass those which a survey lists, by id, as of the latest scan. */
+  #passing = new Map<string, FreeRun>();
+  /** The length of a long queue at the latest scan. It is counted only for a node with telemetry. */
+  #counted = 0;
+  #scanAtMs = -Infinity;
   /** Those that were free at the last look. */
   #seen: ReadonlySet<string> = new Set();
   #generation: string | undefined;
@@ -52,6 +70,12 @@ export class Lookout {
 
   constructor(port: LookoutPort) {
     this.#port = port;
+    this.backlog = new RunBacklog(port.slots);
+  }
+
+  /** How many due runs wait for a slot. */
+  get queuedCount(): number {
+    return Math.max(this.backlog.size, this.#counted);
   }
 
   async look(): Promise<void> {
@@ -80,24 +104,39 @@ export class Lookout {
 
   /** Takes free runs while there is room. */
   fill(): void {
-    while (this.#port.hasRoom) {
-      const next = this.#backlog.shift();
+    while (this.#port.takesRuns) {
+      const next = this.backlog.take();
       if (next === undefined) return;
+      this.#passing.delete(next.id);
       if (this.#port.drivers.has(next.id)) continue;
-      this.#port.driverOf(next.id).adopt(next.owner);
-      if (this.hasMore && this.#backlog.length === 0) this.#port.lookSoon();
+      this.#port.driverOf(next.id).adopt(next);
+      if (this.backlog.hasMore && this.backlog.size === 0) this.#port.lookSoon();
     }
   }
 
-  /** Remembers a run that this process has just left in the queue, so that later ones do not pass it before the next look. */
-  enqueue(id: string): void {
-    this.hasMore ||= this.#backlog.length >= FREE_MAX;
-    if (!this.hasMore) this.#backlog.push({ id, owner: null });
+  /** Looks beyond the runs that a survey lists, for those that should go before them. */
+  scanIfDue(): Promise<void> | null {
+    const { state, clock } = this.#port;
+    const isDue = this.backlog.hasMore && clock.now() >= this.#scanAtMs;
+    return isDue && state.longQueue !== undefined ? this.#scan(state.longQueue) : null;
   }
 
   /** Somebody may have an executor that was missing. */
   wakeStranded(): void {
     for (const driver of this.#port.drivers.values()) if (driver.isStranded) driver.writer.wake();
+  }
+
+  async #scan(queue: LongQueue): Promise<void> {
+    const { clock, node, peer } = this.#port;
+    const startedMs = clock.now();
+    await queue.promote(wallMs(clock));
+    const exceptDemands = this.backlog.yieldingDemands;
+    const exceptExecutors = [...this.typesOfOthers].filter((type) => !peer.types.includes(type));
+    const found = exceptDemands.length > 0 ? await queue.search(wallMs(clock), { exceptDemands, exceptExecutors }) : [];
+    this.#passing = new Map(found.map((run) => [run.id, run]));
+    if (instrumentsOf(node) !== undefined) this.#counted = await queue.count(wallMs(clock));
+    const pauseMs = SCAN_PAUSE.factor * (clock.now() - startedMs);
+    this.#scanAtMs = clock.now() + Math.min(Math.max(pauseMs, SCAN_PAUSE.minMs), SCAN_PAUSE.maxMs);
   }
 
   /** A run in memory may be ahead of what a new generation has stored, and would wait for the wrong things. */
@@ -127,7 +166,14 @@ export class Lookout {
   }
 
   /** Each run is first for one of those that have room and its executor; one that is still free at the next look is for any. */
-  #share(free: readonly FreeRun[]): void {
+  #share(listed: readonly FreeRun[]): void {
+    const hasMore = listed.length >= FREE_MAX;
+    if (!hasMore) {
+      this.#passing.clear();
+      this.#counted = 0;
+    }
+    for (const { id } of listed) this.#passing.delete(id);
+    const free = [...listed, ...this.#passing.values()];
     const own = this.#port.id;
     const withRoom = this.peers.filter(({ id, hasRoom }) => hasRoom || id === own);
     const isOwn = ({ id, nextExecutor }: FreeRun): boolean => {
@@ -135,9 +181,9 @@ export class Lookout {
       const takers = able.length > 0 ? able : withRoom;
       return takers[sumOf(id) % takers.length]?.id === own;
     };
-    this.#backlog = free.filter((run) => this.#seen.has(run.id) || isOwn(run));
+    const share = free.filter((run) => this.#seen.has(run.id) || isOwn(run));
+    this.backlog.replace(share, hasMore);
     this.#seen = new Set(free.map(({ id }) => id));
-    this.hasMore = free.length >= FREE_MAX;
     this.fill();
   }
 }

@@ -19,8 +19,9 @@ export interface WorkflowsOptions {
   /** How many steps of one run may run at once, unless its definition says otherwise. @default 10 */
   readonly maxParallel?: number;
   /**
-   * How many runs this process works on at once. Further runs wait, or go to other processes. Use 0 for a process that
-   * only starts, controls and reads runs. @default 1_000
+   * How many runs this process works on at once. Further runs wait, or go to other processes. A run whose tasks have
+   * waited 5 s for a worker counts only against runs that need such a worker. Use 0 for a process that only
+   * starts, controls and reads runs. @default 1_000
    */
   readonly runsMax?: number;
   /**

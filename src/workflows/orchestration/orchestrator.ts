@@ -2,6 +2,7 @@
 import type { AttemptOutcome, AttemptRules } from "../../../machines/workflows/attempts.js";
 import { cancelChild, type ChildEnd } from "../../../machines/workflows/children.js";
 import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
+import { queueEntryOf } from "../../../machines/workflows/queue-entry.js";
 import type { Recall, RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
@@ -34,7 +35,7 @@ import { runAsTask, taskEndedMs } from "../execution/task-steps.js";
 import { pollPause, sleep } from "../../base/async/sleep.js";
 import { isManual } from "../../base/time/manual-clock.js";
 import { predecessorOf } from "./predecessors.js";
-import type { Peer, StateManager } from "../state/state-manager.js";
+import type { FreeRun, Peer, StateManager } from "../state/state-manager.js";
 import { childCreation, createInTransaction, creation, type NewRun } from "./creation.js";
 import { Deployments } from "./deployments.js";
 import { Endings, type Waiter } from "./endings.js";
@@ -42,9 +43,11 @@ import { Isolation, OWN_PROCESS } from "./isolation.js";
 import { Lookout } from "./lookout.js";
 import { DEFAULT_POLL_MS, type ResolvedOptions } from "./options.js";
 import { type ParentsPort, wakeParents } from "./parking.js";
+import { queuedRunCounters } from "./queued-runs.js";
 import { applyQueuedSignals } from "./queued-signals.js";
 import { Pruner } from "./retention.js";
 import { type DriverPort, RunDriver } from "./run-driver.js";
+import { RunSlots } from "./run-slots.js";
 import type { Operation } from "./run-writer.js";
 
 const COMPLAIN_MS = 30_000;
@@ -66,7 +69,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   readonly rules: AttemptRules;
   readonly valueBytesMax: number;
   readonly drivers = new Map<string, RunDriver>();
-  readonly busy = new Set<RunDriver>();
+  readonly slots: RunSlots;
   readonly isolation: Isolation;
   readonly running: RunningExecutors;
   readonly pruner: Pruner;
@@ -74,7 +77,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   /** Is called when a run that an actor holds ends in this process. */
   onHeldEnd: ((run: Run) => void) | undefined;
   readonly #executors: Map<string, Executor>;
-  readonly #lookout = new Lookout(this);
+  readonly #lookout: Lookout;
   readonly #endings: Endings;
   readonly #deployments: Deployments;
   readonly #removeService: () => void;
@@ -102,6 +105,8 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     });
     this.state = state;
     this.options = options;
+    this.slots = new RunSlots(options.runsMax);
+    this.#lookout = new Lookout(this);
     this.valueBytesMax = valueBytesMax;
     this.rules = { interruptionsMax, random, canRun: (type) => this.#executors.has(type) };
     this.#endings = new Endings(state);
@@ -116,6 +121,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
       // The handover does not wait for this service's hook, whose share of a short stop is tiny.
       endingCalls: () => this.#setPhase("leaving"),
     });
+    if (options.runsMax > 0) queuedRunCounters.set(node, () => (this.signal.aborted ? 0 : this.#lookout.queuedCount));
     this.clock.defer(() => void this.#keepLooking());
   }
 
@@ -123,18 +129,24 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     return this.#over.signal;
   }
 
-  get hasRoom(): boolean {
-    return this.phase === "running" && this.busy.size < this.options.runsMax && !this.isolation.isHeld(OWN_PROCESS);
+  get takesRuns(): boolean {
+    return this.phase === "running" && !this.isolation.isHeld(OWN_PROCESS);
   }
 
-  get hasFreeSlot(): boolean {
-    return this.hasRoom && !this.#lookout.hasMore;
+  get hasQueuedRuns(): boolean {
+    return this.#lookout.backlog.size > 0;
   }
 
   get peer(): Peer {
     const isRunning = this.phase === "running";
     const types = isRunning && this.options.runsMax > 0 ? [...this.#executors.keys()] : [];
-    return { id: this.id, types, hasRoom: this.hasRoom, workflows: isRunning ? this.#deployments.announced : [] };
+    const hasRoom = this.takesRuns && this.slots.hasRoom;
+    return { id: this.id, types, hasRoom, workflows: isRunning ? this.#deployments.announced : [] };
+  }
+
+  hasFreeSlot(run: Run): boolean {
+    if (!this.takesRuns || this.slots.isExhausted) return false;
+    return this.slots.hasRoom ? !this.#lookout.backlog.hasMore : this.slots.hasRoomFor(queueEntryOf(run).demands);
   }
 
   register(type: string, executor: Executor): void {
@@ -198,14 +210,14 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     return driver;
   }
 
-  forget(id: string, isQueued: boolean): void {
+  forget(id: string, queued: FreeRun | null): void {
     this.drivers.delete(id);
-    if (isQueued && this.options.runsMax > 0) this.#lookout.enqueue(id);
+    // Later runs must not pass it before the next look.
+    if (queued !== null && this.options.runsMax > 0) this.#lookout.backlog.add(queued);
     if (this.phase !== "running" && this.drivers.size === 0) this.#emptied.abort();
   }
 
-  freeSlot(driver: RunDriver): void {
-    this.busy.delete(driver);
+  fillSlots(): void {
     this.#lookout.fill();
   }
 
@@ -353,6 +365,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     this.#startJob("parents", () => (endedChildren.length > 0 ? wakeParents(this, endedChildren) : null));
     const { signals } = this.state;
     if (signals && this.#lookout.hasSignals) this.#startJob("signals", () => applyQueuedSignals(this, signals));
+    this.#startJob("queue", () => this.#lookout.scanIfDue());
     this.#startJob("retention", () => this.pruner.pruneIfDue());
   }
 

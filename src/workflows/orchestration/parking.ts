@@ -6,6 +6,7 @@
  * WP2. The end of a child is acknowledged only when its parent is certain to look at it again.
  */
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
+import { queueEntryOf } from "../../../machines/workflows/queue-entry.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import { codeOf } from "../../base/mishaps.js";
@@ -26,13 +27,15 @@ export function isOnlyWaiting(run: Run): boolean {
 
 /** Adds to the summary of a run without an owner what orchestrators need to decide when and where it continues. */
 export function placed(run: Run, isParked: boolean): RunSummary {
-  const { summary, steps } = run;
-  if (run.owner !== null || summary.dueMs === null) return summary;
+  const { steps } = run;
+  const { dueMs } = run.summary;
+  if (run.owner !== null || dueMs === null) return run.summary;
+  const summary = { ...run.summary, queue: queueEntryOf(run) };
   const { nextAlarmed } = steps;
   if (isParked)
     return { ...summary, isParked, dueMs: nextAlarmed === undefined ? null : Math.ceil(nextAlarmed.alarmMs) };
   const [stranded] = steps.stranded;
-  const next = run.startable ?? stranded ?? (summary.dueMs > 0 ? nextAlarmed : undefined);
+  const next = run.startable ?? stranded ?? (dueMs > 0 ? nextAlarmed : undefined);
   return next?.vertex.kind === "local" ? { ...summary, nextExecutor: next.vertex.type } : summary;
 }
 

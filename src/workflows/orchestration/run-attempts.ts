@@ -10,6 +10,7 @@ import {
   endAttempt,
   timeOutNow,
 } from "../../../machines/workflows/attempts.js";
+import type { StepDefinition } from "../../../machines/workflows/definition.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import { sleep } from "../../base/async/sleep.js";
@@ -66,12 +67,25 @@ export class RunAttempts {
       this.#progress.set(attempt, value);
       owner.progressed();
     };
-    this.#attemptPort = { node, state, valueBytesMax, progressed };
+    this.#attemptPort = { node, state, valueBytesMax, progressed, waitChanged: () => owner.writer.wake() };
   }
 
   /** Whether an executor that has timed out or was cancelled still runs, and keeps the run's slot. */
   get isInGrace(): boolean {
     return this.#inGrace > 0;
+  }
+
+  /** The steps whose tasks lack a worker. Null if any other attempt is at work, except on a child workflow. */
+  get stepsLackingWorker(): readonly StepDefinition[] | null {
+    if (this.isInGrace) return null;
+    let steps: StepDefinition[] | null = null;
+    for (const { lacksWorker, assignment } of this.byStep.values()) {
+      if (assignment.step.workflow !== undefined) continue;
+      if (!lacksWorker) return null;
+      steps ??= [];
+      steps.push(assignment.step);
+    }
+    return steps;
   }
 
   /** Starts, halts or aborts the attempt of a step, as its written record says (WD1). */

@@ -7,10 +7,12 @@
  * WD4. A step whose executor only another orchestrator has stays ready, and its run moves there.
  * WD5. Until a timed-out or cancelled executor with a `timeoutMs` ends or is abandoned, its run keeps its slot. A run that
  *      is due again also keeps its owner, so that no other process repeats the step.
+ * WD6. While runs are queued, a parent keeps its slot until its new children are queued too, so that no later run takes it.
  */
 import { advance } from "../../../machines/workflows/advance.js";
 import { letGo, reviveSteps, ringAlarms, startSteps, takeOver } from "../../../machines/workflows/attempts.js";
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
+import { queueEntryOf, rivalDemands } from "../../../machines/workflows/queue-entry.js";
 import type { RunChange, RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
@@ -18,25 +20,29 @@ import { Alarm } from "../../base/time/alarm.js";
 import { isManual, pollAt } from "../../base/time/manual-clock.js";
 import { attemptNameOf } from "../execution/assignment.js";
 import { wallMs } from "../execution/waiting.js";
+import type { FreeRun } from "../state/state-manager.js";
 import { logFailures, skipStoredFailures } from "./failure-log.js";
 import { type Isolation, type Occupant, placeOf } from "./isolation.js";
 import { areChildrenRunning, childrenOf, isOnlyWaiting, placed } from "./parking.js";
 import { type AttemptsOwner, type AttemptsPort, RunAttempts } from "./run-attempts.js";
+import { demandsOf } from "./run-backlog.js";
+import type { RunSlots } from "./run-slots.js";
 import { RunWriter, type WriterListener } from "./run-writer.js";
 import { leaveTimeoutToExecutor, prepareAlarms } from "./timeouts.js";
 
 export interface DriverPort extends AttemptsPort {
-  /** A slot is free, and no run is queued for it. */
-  readonly hasFreeSlot: boolean;
-  /** Those that count against `runsMax`. */
-  readonly busy: Set<RunDriver>;
+  readonly slots: RunSlots;
+  readonly hasQueuedRuns: boolean;
   readonly isolation: Isolation;
+  /** Whether a slot is free for this run, and no other run is queued for it. */
+  hasFreeSlot(run: Run): boolean;
   /** Whether this process lacks an executor that another orchestrator has. */
   isElsewhere(type: string): boolean;
-  freeSlot(driver: RunDriver): void;
+  /** Gives the slots that are free or lent to queued runs. */
+  fillSlots(): void;
   runEnded(run: Run): void;
-  /** `isQueued`: the run is ready, and was left in the state for lack of a slot. */
-  forget(id: string, isQueued: boolean): void;
+  /** `queued` is given if the run is ready, and was left in the state for lack of a slot. */
+  forget(id: string, queued: FreeRun | null): void;
 }
 
 /** What one decision has found out, until it is written. */
@@ -83,6 +89,9 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
   /** As last decided. */
   #run: Run | null = null;
   #isQueued = false;
+  #queued: FreeRun | null = null;
+  /** How many decisions have started children that are not stored yet (WD6). */
+  #handovers = 0;
   #parkAtMs = Infinity;
   /** The version at which all its children were seen running, and the check that may establish it. */
   #parkableVersion = 0;
@@ -96,10 +105,11 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     this.#alarm = new Alarm({ clock: port.clock, wake: (nowMs) => this.#ring(nowMs) });
   }
 
-  /** Takes the run if it still belongs to `owner`, which is gone, or has no owner. */
-  adopt(owner: string | null): void {
-    const { id, rules, busy } = this.#port;
-    busy.add(this);
+  /** Takes the run if it still belongs to the listed owner, which is gone, or has no owner. */
+  adopt(free: FreeRun): void {
+    const { owner } = free;
+    const { id, rules, slots } = this.#port;
+    slots.takeFromQueue(this, demandsOf(free));
     this.writer.submit({
       apply: (run) => {
         if (owner !== null && run.owner === owner) takeOver(run, id, rules);
@@ -113,14 +123,15 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
   }
 
   decide(run: Run): void {
-    const { id, phase, busy } = this.#port;
-    const hasSlot = busy.has(this) || this.#port.hasFreeSlot;
+    const { id, phase, slots } = this.#port;
+    const hasSlot = slots.has(this) ? slots.mayContinue(this) : this.#port.hasFreeSlot(run);
     this.#run = run;
     this.#decision = newDecision();
     if (run.owner === null && phase === "running" && hasSlot && this.#needsOwner(run)) run.owner = id;
     if (run.owner === id && phase === "running") this.#lead(run, hasSlot);
     else if (run.owner === id) this.#leave(run);
-    if (this.#needsSlot(run)) busy.add(this);
+    if (this.#needsSlot(run)) slots.take(this);
+    if (this.#decision.started.length > 0) slots.reclaim(this);
     this.#isQueued = !hasSlot && run.owner === null && run.startable !== undefined;
   }
 
@@ -136,20 +147,23 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     const wasOwned = this.isOwned;
     this.isOwned = run?.owner === this.#port.id && !this.#port.signal.aborted;
     this.version = run?.summary.version ?? 0;
+    const entry = this.#isQueued && run !== null ? (run.summary.queue ?? queueEntryOf(run)) : null;
+    this.#queued = entry && { id: this.#id, owner: null, ...entry };
     if (run !== null && hasEnded(run)) this.#port.runEnded(run);
     if (run === null || !this.isOwned) return this.halt(run);
     this.#matchAttempts(run, change, wasOwned);
     const { blocked, hasForeignStep } = this.#decision;
     this.isStranded = hasForeignStep || run.steps.stranded.size > 0;
     this.#port.isolation.release(this, (id) => blocked.includes(id) || this.#attempts.byStep.has(id));
-    if (!this.#needsSlot(run)) this.#freeSlot();
+    if (this.#needsSlot(run)) this.#lendSlotIfWaiting(run);
+    else this.#handOverSlot();
     this.#attempts.recalls.match(run);
     if (this.#port.phase !== "leaving") this.#plan(run);
   }
 
   rested(): void {
     if (this.isOwned) return;
-    this.#port.forget(this.#id, this.#isQueued);
+    this.#port.forget(this.#id, this.#queued);
     this.#freeSlot();
   }
 
@@ -199,7 +213,31 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
   }
 
   #freeSlot(): void {
-    if (!this.#attempts.isInGrace) this.#port.freeSlot(this); // WD5
+    if (this.#attempts.isInGrace) return; // WD5
+    this.#port.slots.release(this);
+    this.#port.fillSlots();
+  }
+
+  #lendSlotIfWaiting(run: Run): void {
+    const waiting = this.#decision.blocked.length === 0 ? this.#attempts.stepsLackingWorker : null;
+    if (waiting === null) return this.#port.slots.stopLending(this);
+    this.#port.slots.lend(this, rivalDemands(run, waiting));
+    this.#port.fillSlots();
+  }
+
+  /** WD6 */
+  #handOverSlot(): void {
+    const started = this.#port.hasQueuedRuns ? this.#decision.started : [];
+    const creations = started.flatMap(({ id }) => this.#attempts.byStep.get(id)?.creation ?? []);
+    if (creations.length > 0) void this.#keepSlotUntil(creations);
+    else if (this.#handovers === 0) this.#freeSlot();
+  }
+
+  async #keepSlotUntil(creations: readonly Promise<unknown>[]): Promise<void> {
+    this.#handovers += 1;
+    await Promise.allSettled(creations);
+    this.#handovers -= 1;
+    if (this.isOwned) this.writer.wake();
   }
 
   #needsOwner(run: Run): boolean {

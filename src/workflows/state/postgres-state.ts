@@ -16,6 +16,7 @@ import { transact } from "../../base/postgres/user-transaction.js";
 import { QUIET_POLL_MS } from "../../base/postgres/work-poll.js";
 import { PostgresDefinitions } from "./postgres-definitions.js";
 import { HeldIds } from "./postgres-held-ids.js";
+import { PostgresLongQueue } from "./postgres-long-queue.js";
 import { PeerCache, type SurveyAnswer, toPeer } from "./postgres-peers.js";
 import { WORKFLOW_LEDGER } from "./postgres-schema.js";
 import { PostgresSignals, SIGNAL_LEDGER } from "./postgres-signals.js";
@@ -106,6 +107,7 @@ class StateInPostgres implements PostgresState {
   readonly retention = {};
   readonly leaseMs: number;
   readonly signals: PostgresSignals;
+  readonly longQueue: PostgresLongQueue;
   readonly #database: Database;
   readonly #s: string;
   readonly #writeTimeoutMs: number;
@@ -125,6 +127,7 @@ class StateInPostgres implements PostgresState {
     this.#s = database.schema;
     this.leaseMs = leaseMs;
     this.signals = new PostgresSignals(database);
+    this.longQueue = new PostgresLongQueue(database);
     this.#heldIds = new HeldIds(database);
     this.#peers = new PeerCache(leaseMs);
     this.#definitions = new PostgresDefinitions(this.#s, (statement, values) => database.rows(statement, values));

@@ -11,6 +11,10 @@ const IS_READABLE = "coalesce((summary->>'format')::integer, 1) <= coalesce((me_
 /** A sum, because each renewal changes the order of the rows. An orchestrator up to 0.5.0 stores no digest. */
 const PEERS_DIGEST = "coalesce(sum(hashtextextended(coalesce(peer->>'digest', peer::text), 0)), 0)::text";
 
+/** A release up to 0.6.0 stores no rank. `queue_ms` limits the rank from a clock that was ahead. */
+export const RANK_MS = "least(queue_ms, coalesce((summary->'queue'->>'rankMs')::bigint, created_ms))";
+export const DEMANDS = "(summary->'queue'->'demands')";
+
 /** Every part reads an index, whatever the statistics say. */
 const sql = (s: string): string => `
 create or replace function ${s}.workflow_survey(me text, me_peer jsonb, lease_ms integer, now_ms bigint, free_max integer)
@@ -52,13 +56,14 @@ begin
       select workflow_id as id, version from ${s}.workflow_states where owner = me
       union all select workflow_id, version from ${s}.workflow_states where owner_2 = me) r),
     'free', (select coalesce(json_agg(r), '[]') from (
-      (select workflow_id as id, owner, null as "nextExecutor" from ${s}.workflow_states
+      (select workflow_id as id, owner, null as "nextExecutor", null::bigint as "rankMs", null::jsonb as demands
+        from ${s}.workflow_states
         where owner is not null and owner <> all(alive) limit free_max)
-      union all (select workflow_id, owner_2, null from ${s}.workflow_states
+      union all (select workflow_id, owner_2, null, null, null from ${s}.workflow_states
         where owner_2 is not null and owner_2 <> all(alive) and ${IS_READABLE} limit free_max)
-      union all (select workflow_id, null, null from ${s}.workflow_states
+      union all (select workflow_id, null, null, ${RANK_MS}, ${DEMANDS} from ${s}.workflow_states
         where is_parked and waits_for ?| awaited and ${IS_READABLE} limit free_max)
-      union all (select workflow_id, null, summary->>'nextExecutor' from ${s}.workflow_states
+      union all (select workflow_id, null, summary->>'nextExecutor', ${RANK_MS}, ${DEMANDS} from ${s}.workflow_states
         where owner is null and owner_2 is null and coalesce(queue_ms, due_ms) <= until_ms
           and (summary->>'dueMs')::bigint <= now_ms and ${IS_READABLE}
           and coalesce(summary->>'nextExecutor', '') <> all(array(
@@ -76,6 +81,6 @@ export const SURVEY_FUNCTION: OptionalObject = {
   kind: "function",
   name: "workflow_survey",
   state: (s) => `case when exists (select from pg_proc where proname = 'workflow_survey'
-    and pronamespace = to_regnamespace('${s}') and strpos(prosrc, 'peersDigest') > 0) then 'present' else 'missing' end`,
+    and pronamespace = to_regnamespace('${s}') and strpos(prosrc, 'rankMs') > 0) then 'present' else 'missing' end`,
   sql,
 };

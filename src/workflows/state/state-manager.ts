@@ -117,6 +117,24 @@ export interface FreeRun {
   readonly id: string;
   readonly owner: string | null;
   readonly nextExecutor?: string | null | undefined;
+  /** @internal From its `QueueEntry`. Runs without a rank go first, in the order in which they are listed. */
+  readonly rankMs?: number | null;
+  /** @internal From its `QueueEntry`. */
+  readonly demands?: readonly string[] | null;
+}
+
+export interface QueueFilter {
+  readonly exceptDemands: readonly string[];
+  readonly exceptExecutors: readonly string[];
+}
+
+/** Reaches the due runs beyond the first `FREE_MAX`. It is used only while there are that many. */
+export interface LongQueue {
+  /** Moves the runs that have become due forward to their rank, where a survey finds them. */
+  promote(nowMs: number): Promise<void>;
+  /** Returns the first `FREE_MAX` due runs that are known to have none of these demands and next executors. */
+  search(nowMs: number, filter: QueueFilter): Promise<readonly FreeRun[]>;
+  count(nowMs: number): Promise<number>;
 }
 
 export interface Survey {
@@ -124,7 +142,7 @@ export interface Survey {
   readonly peers: readonly Peer[];
   /** The runs of whoever asks, each with at least the last version that somebody else wrote. */
   readonly owned: readonly { readonly id: string; readonly version: number }[];
-  /** Runs that are due and have no owner, or whose owner is gone, in order of readiness: `FREE_MAX` of them or more. */
+  /** Runs that are due and have no owner, or whose owner is gone, from the front of the queue: `FREE_MAX` of them or more. */
   readonly free: readonly FreeRun[];
   /** Children whose parent belongs to the caller or has no owner. Each is listed until it is acknowledged. */
   readonly endedChildren?: readonly EndedChild[];
@@ -159,6 +177,8 @@ export interface StateManager {
   readonly leaseMs?: number;
   /** Needed for `signal` with the option `transaction`. */
   readonly signals?: SignalQueue;
+  /** @internal */
+  readonly longQueue?: LongQueue;
   /** @throws InvalidOptionError if it is not of the kind that this state takes */
   checkWrite(write: UserWrite): void;
   commit(commit: Commit): Promise<CommitOutcome>;

@@ -4,7 +4,7 @@
  * `run/<id>`        the summary, the name of the last page, a `Mark`, and the changes since then, one JSON text a line
  * `page/<id>\n…`    earlier changes, compressed, in parts; each page names the one before. It counts once a run leads to it
  * `owned/<id>`      its owner, and the last version that the owner has to hear of
- * `due/<time>/<id>` it has no owner, and is ready since that time or from then on
+ * `due/<time>/<id>` it has no owner, and is ready with that rank, or from that time on
  * `turn/<id>`       who has reserved it
  * `ended/<id>`      it is a child that has ended, and its parent may not know that yet
  * `held/<id>`       it has ended, and the actor that started it has not released it
@@ -18,7 +18,7 @@ import { deflateRawSync, inflateRawSync } from "node:zlib";
 import { NEW_RUN_KEY, WORKFLOWS_PREFIX } from "../../../machines/store/ledger.js";
 import type { StoreCompare, StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
 import { UNDO_PREFIX } from "../../../machines/workflows/given-up.js";
-import type { RunChange, RunSummary } from "../../../machines/workflows/records.js";
+import type { QueueEntry, RunChange, RunSummary } from "../../../machines/workflows/records.js";
 import { StateManagerError } from "../../base/errors.js";
 import type { Commit } from "./state-manager.js";
 
@@ -45,7 +45,16 @@ interface Mark {
 }
 
 /** The value of a key in an index. */
-export type Indexed = Pick<RunSummary, "id" | "owner" | "version" | "nextExecutor"> & { readonly dueMs: number };
+export type Indexed = Pick<RunSummary, "id" | "owner" | "version" | "nextExecutor"> &
+  Partial<QueueEntry> & { readonly dueMs: number };
+
+export type QueuedRun = Indexed & { readonly rankMs: number };
+
+/** A transaction that moves a run within the queue. */
+interface Move {
+  readonly compare: StoreCompare[];
+  readonly success: StoreOperation[];
+}
 
 /** What the key of a run has. */
 export interface Head {
@@ -95,6 +104,15 @@ export const padded = (number: number): string => String(number).padStart(16, "0
 export const compress = (text: string): Uint8Array => deflateRawSync(text, { level: 1, memLevel: 5 });
 export const expand = (bytes: unknown): string => inflateRawSync(bytes as Uint8Array).toString();
 
+/** The time in a key under `due/`. */
+export const positionIn = ({ key }: StoreVersion): number => Number(key.split("/")[3]);
+
+/** Reads a key under `due/`. A release up to 0.6.0 stores no rank. */
+export function queuedRunOf(entry: StoreVersion): QueuedRun {
+  const run = entry.value as Indexed;
+  return { ...run, rankMs: Math.min(run.rankMs ?? Infinity, positionIn(entry)) };
+}
+
 type Placed = Pick<Head, "summary" | "position">;
 
 /** The keys of a run in the indexes. */
@@ -134,21 +152,31 @@ function writeHead({ summary, position }: Placed, page: string, kept: Buffer, li
 }
 
 /** A ready run keeps its place in the queue until it gets an owner. */
-function positionOf({ owner, dueMs, isParked, updatedMs }: RunSummary, before: Head | null): number | null {
+function positionOf({ owner, dueMs, isParked, updatedMs, queue }: RunSummary, before: Head | null): number | null {
   if (owner !== null) return dueMs;
   if (dueMs !== 0) return dueMs ?? (isParked === true ? PARKED : null);
   const queuedMs = before?.summary.owner === null ? (before.position ?? 0) : 0;
-  return Math.max(PARKED + 1, Math.min(updatedMs, queuedMs > PARKED ? queuedMs : Infinity));
+  return Math.max(PARKED + 1, Math.min(updatedMs, queue?.rankMs ?? Infinity, queuedMs > PARKED ? queuedMs : Infinity));
 }
 
 /**
  * Moves a ready run to this time in the queue, if a clock that was ahead has queued it later. Surveys read no further than
  * the first timer that is not due, and would not find it. Returns null for any other run.
  */
-export function planRequeue(head: Head, nowMs: number): { compare: StoreCompare[]; success: StoreOperation[] } | null {
-  const { summary, position, page, tail, revision } = head;
+export function planRequeue(head: Head, nowMs: number): Move | null {
+  const { summary, position } = head;
   if (summary.owner !== null || summary.dueMs !== 0 || (position ?? 0) <= nowMs) return null;
-  const placed = { summary, position: Math.max(PARKED + 1, nowMs) };
+  return planMove(head, nowMs);
+}
+
+/** Moves a run whose timer is due forward to its rank. */
+export function planPromotion(head: Head): Move {
+  return planMove(head, head.summary.queue?.rankMs ?? head.summary.createdMs);
+}
+
+function planMove(head: Head, position: number): Move {
+  const { summary, page, tail, revision } = head;
+  const placed = { summary, position: Math.max(PARKED + 1, position) };
   const key = runKey(summary.id);
   const { value } = writeHead(placed, page, tail, "");
   return { compare: [{ key, revision }], success: [{ type: "put", key, value }, ...reindex(head, placed, "")] };
@@ -244,11 +272,18 @@ function reindexUndo(before: RunSummary | undefined, after: RunSummary): StoreOp
 }
 
 function reindex(before: Placed | null, placed: Placed, writer: string): readonly StoreOperation[] {
-  const { id, owner, version, dueMs, format, nextExecutor } = placed.summary;
+  const { id, owner, version, dueMs, format, nextExecutor, queue } = placed.summary;
   if (owner === writer && owner === before?.summary.owner && format === before.summary.format) return [];
   const keys = indexKeys(placed);
   const stale = before === null ? [] : indexKeys(before).filter((key) => !keys.includes(key));
-  const value = { id, owner, version, dueMs: dueMs ?? 0, ...(nextExecutor !== undefined && { nextExecutor }) };
+  const value = {
+    id,
+    owner,
+    version,
+    dueMs: dueMs ?? 0,
+    ...(nextExecutor !== undefined && { nextExecutor }),
+    ...queue,
+  };
   return [
     ...stale.map((key) => ({ type: "delete", key }) as const),
     ...keys.map((key) => ({ type: "put", key, value }) as const),

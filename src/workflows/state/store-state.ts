@@ -46,6 +46,7 @@ import {
   turnKey,
   undoKey,
 } from "./store-layout.js";
+import { StoreLongQueue } from "./store-long-queue.js";
 import { StoreSurvey } from "./store-survey.js";
 
 /** Of one transaction: well within what a store takes by default. */
@@ -78,6 +79,7 @@ export function storeState(node: Endpoint): StateManager {
 
 export class StoreState implements StateManager {
   readonly retention = { endedMax: 1_000 };
+  readonly longQueue: StoreLongQueue;
   readonly #store: Store;
   readonly #clock: Clock;
   readonly #definitions: StoreDefinitions;
@@ -96,6 +98,7 @@ export class StoreState implements StateManager {
     this.#clock = node.clock;
     this.#sweepAtMs = node.clock.now() + SWEEP_MS;
     this.#definitions = new StoreDefinitions(this.#store);
+    this.longQueue = new StoreLongQueue(this.#store);
     this.#survey = new StoreSurvey(this.#store, node.clock);
     this.#unique = () => `${node.boot}.${++count}`;
   }

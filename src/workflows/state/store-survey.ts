@@ -16,7 +16,9 @@ import {
   INDEXED_FORMATS,
   type Indexed,
   PARKED,
+  positionIn,
   PREFIX,
+  queuedRunOf,
   readHead,
   runKey,
 } from "./store-layout.js";
@@ -35,7 +37,6 @@ interface Cached {
 }
 
 const indexed = ({ value }: StoreVersion): Indexed => value as Indexed;
-const positionOf = ({ key }: StoreVersion): number => Number(key.split("/")[3]);
 
 export class StoreSurvey {
   readonly #store: Store;
@@ -96,11 +97,13 @@ export class StoreSurvey {
     ]);
     const owned = ownedList.entries.map(indexed);
     const owners = new Map(owned.map(({ id, owner }) => [id, owner]));
-    const due = queues.flatMap(({ entries }) => entries).toSorted((one, other) => positionOf(one) - positionOf(other));
+    const due = queues
+      .flatMap(({ entries }) => entries.map(queuedRunOf))
+      .toSorted((one, other) => one.rankMs - other.rankMs);
     const survey: Survey = {
       peers: [peer, ...others],
       owned: owned.filter(({ owner }) => owner === peer.id),
-      free: [...(await this.#orphans(owned, [peer, ...others])), ...revived, ...due.slice(0, FREE_MAX).map(indexed)],
+      free: [...(await this.#orphans(owned, [peer, ...others])), ...revived, ...due.slice(0, FREE_MAX)],
       endedChildren: ended.entries
         .map(({ value, revision }) => ({ ...(value as EndedChild), version: revision }))
         .filter(({ parent }) => (owners.get(parent) ?? peer.id) === peer.id)
@@ -123,13 +126,17 @@ export class StoreSurvey {
     isWanted: (run: Indexed) => boolean,
   ): Promise<{ readonly entries: readonly StoreVersion[]; readonly nextDueMs: number }> {
     const entries: StoreVersion[] = [];
+    let nextDueMs = Infinity;
     for (let [after, limit, scanned] = [from, PEEK, 0]; ; limit = Math.min(4 * limit, FREE_MAX)) {
       const page = (await this.#store.list(prefix, { limit, ...(after !== undefined && { after }) })).entries;
       entries.push(...page.filter((entry) => indexed(entry).dueMs <= nowMs && isWanted(indexed(entry))));
-      const nextDueMs = page.map(indexed).find(({ dueMs }) => dueMs > nowMs)?.dueMs ?? Infinity;
+      const timers = page.filter((entry) => indexed(entry).dueMs > nowMs);
+      nextDueMs = Math.min(nextDueMs, ...timers.map((entry) => indexed(entry).dueMs));
+      // A clock that is ahead may have promoted a timer, and due runs follow that one.
+      const isAtEnd = page.length < limit || timers.some((entry) => positionIn(entry) > nowMs);
       scanned += page.length;
       const isEnough = entries.length >= FREE_MAX || scanned >= SCAN_MAX;
-      if (nextDueMs < Infinity || page.length < limit || isEnough) return { entries, nextDueMs };
+      if (isAtEnd || isEnough) return { entries, nextDueMs };
       after = page.at(-1)?.key;
     }
   }
@@ -150,7 +157,7 @@ export class StoreSurvey {
   async #unlessStale(entry: StoreVersion): Promise<readonly FreeRun[]> {
     const { id, version } = indexed(entry);
     const head = await this.#store.get(runKey(id));
-    if (head !== null && readHead(head).summary.version === version) return [{ id, owner: null }];
+    if (head !== null && readHead(head).summary.version === version) return [indexed(entry)];
     const { key, revision } = entry;
     await this.#store.transaction({ compare: [{ key, revision }], success: [{ type: "delete", key }] });
     return [];

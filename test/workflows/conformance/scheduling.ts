@@ -2,6 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { SkippingClock } from "../../../src/testing/index.js";
 import { parallel, sequential, type Workflows, workSteps } from "../../../src/workflows.js";
+import { FREE_MAX, type LongQueue } from "../../../src/workflows/state/state-manager.js";
 import { forever, gate, logbook } from "../../tree/node/kit.js";
 import { StallFreeClock } from "../../support/stall-free-clock.js";
 import { fail, type OpenBackend, openStage, untilSteps } from "./stage.js";
@@ -31,18 +32,46 @@ export function testScheduling(open: OpenBackend): void {
 }
 
 function testOrder(open: OpenBackend): void {
-  it("starts queued runs and due timers in the order in which they became ready", async () => {
+  it("starts queued runs and due timers in the order of their creation", async () => {
     const clock = new SkippingClock();
     const { flows, another } = await openStage(open, { runsMax: 0 }, { clock });
     const begun: string[] = [];
     await flows.start(sequential({ id: "nap", sleep: 1_500_000 }, "a"), { id: "timer" });
     await flows.start(parallel("a"), { id: "z" });
-    clock.skip(1_000); // runs that become ready in the same millisecond have no order
+    clock.skip(1_000); // runs that are created in the same millisecond have no order
     await flows.start(parallel("a"), { id: "y" });
     clock.skip(HOUR);
     const worker = await another("worker", { runsMax: 1, executors: { a: ({ runId }) => void begun.push(runId) } });
     await Promise.all(["z", "y", "timer"].map((id) => worker.result(id)));
-    expect(begun).toEqual(["z", "y", "timer"]);
+    expect(begun).toEqual(["timer", "z", "y"]);
+  });
+
+  it("finds a due timer and a run of another kind behind more runs than a survey lists", async () => {
+    const clock = new SkippingClock();
+    const { flows, another, stateOf, root } = await openStage(open, { runsMax: 0 }, { clock });
+    await flows.start(sequential({ id: "nap", sleep: HOUR }, "a"), { id: "timer" });
+    const fanOut = sequential("forever", { id: "rows", workflow: approval, map: { over: Array(20).fill(0) } });
+    await Promise.all(Array.from({ length: FREE_MAX + 5 }, () => flows.start(fanOut)));
+    clock.skip(1_000);
+    await flows.start(parallel("a"), { id: "last" });
+    clock.skip(HOUR);
+    const state = stateOf(root);
+    const nowMs = Math.ceil(clock.wallNow());
+    await state.longQueue?.promote(nowMs);
+    const { free } = await state.survey({ id: "idle", types: [], hasRoom: false }, nowMs);
+    expect(free.map(({ id }) => id)).toContain("timer");
+    expect(await state.longQueue?.count(nowMs)).toBe(FREE_MAX + 7);
+
+    const search = vi.spyOn(state.longQueue as LongQueue, "search");
+    const survey = vi.spyOn(state, "survey");
+    const first = gate();
+    const executors = { a: () => 1, forever: vi.fn<() => Promise<unknown>>(forever).mockReturnValueOnce(first.opened) };
+    await another("worker", { state, runsMax: 1, pollMs: 200, executors });
+    await expect.poll(() => search.mock.settledResults[0]?.type).toBe("fulfilled");
+    const surveys = survey.mock.calls.length;
+    await expect.poll(() => survey.mock.calls.length).toBeGreaterThan(surveys + 1);
+    first.open();
+    expect((await flows.result("last")).status).toBe("completed");
   });
 
   it("never has more runs at work than runsMax, although their retries are due together", async () => {

@@ -104,7 +104,7 @@ export class SchedulingRun {
     assert.equal(logged.length, expected.length - 3 * ids.length, "each failed attempt is logged once");
   }
 
-  /** Runs start in order of readiness, retries respect `runsMax` and their hints, and retention keeps up. */
+  /** Runs start in order of creation, retries respect `runsMax` and their hints, and retention keeps up. */
   async #queue(): Promise<void> {
     const ids = Array.from({ length: 10 }, (_, index) => `${Math.floor(this.#world.random() * 1_000)}-${index}`);
     for (const id of ids) {
