@@ -49,6 +49,7 @@ export const METRICS = {
   "actor.calls.pending": gauge("Calls of this node that wait for durable or live actors.", "name"),
   "live.actors": gauge("Live actors in this process.", "name"),
   "live.states": gauge("Live actors in each state. A nested state also counts for its parent.", "name", "state"),
+  "runs.queued": gauge("Due runs of workflows that wait for a slot. Replicas share one queue."),
   "root.nodes": gauge("Nodes of the whole tree, as its root knows it."),
   "root.available_nodes": gauge("Nodes of the whole tree that can work."),
   "root.epoch": gauge("Epoch of the root: it changes with each takeover."),

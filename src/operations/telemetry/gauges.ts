@@ -8,6 +8,7 @@ import { schedulesHealth, tasksHealth } from "../../coordination/client/job-heal
 import { hasOwnHost } from "../../coordination/host/own-host.js";
 import { stores } from "../../coordination/store/store.js";
 import { tasks } from "../../tasks/tasks.js";
+import { queuedRunCounters } from "../../workflows/orchestration/queued-runs.js";
 import type { MetricName } from "./catalogue.js";
 import { callCountsOf } from "../../actors/cluster/calls/call-counts.js";
 
@@ -27,6 +28,7 @@ export async function readGauges(node: Node): Promise<readonly Reading[]> {
     ...ofAbandonedHandlers(node),
     ...ofActorCalls(node),
     ...ofLiveActors(node),
+    ...ofRuns(node),
     ...(hasOwnHost(node) ? await (asked.get(node) ?? askHost(node)) : []),
   ];
 }
@@ -63,6 +65,11 @@ function* ofLiveActors(node: Node): Iterable<Reading> {
     yield ["live.actors", total, kind];
     for (const [state, count] of byState) yield ["live.states", count, kind, state];
   }
+}
+
+function ofRuns(node: Node): readonly Reading[] {
+  const count = queuedRunCounters.get(node);
+  return count === undefined ? [] : [["runs.queued", count()]];
 }
 
 function askHost(node: Node): Promise<readonly Reading[]> {
