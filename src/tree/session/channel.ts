@@ -206,6 +206,8 @@ export class Channel implements AlarmPort, SequenceSenderPort {
     const sender = (this.#sender ??= this.#newSender());
     if (!sender.hasRoom) return this.#overrun(); // H4
     if (!this.#needsParts(message)) return sender.take(message);
+    // No caller waits for these, and many sessions on one link may send them at once.
+    if (message.kind === "sync.full" || message.kind === "status.data") sender.window?.assumeNothing();
     for (const part of split(message, MESSAGE_PARTS_MAX - (sender.extraParts ?? 0), this.clock)) sender.take(part);
   }
 

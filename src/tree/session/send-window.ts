@@ -14,6 +14,8 @@ const RATE_SAMPLE_MS = 250;
 /** After so long without a sample, the link may have become slower. */
 const RATE_VALID_MS = 10_000;
 const WINDOW_FRAMES = 3;
+/** Lets a first call of 255 kB cross in one trip. At 256 kbit/s, that queue lasts less than the default `deadMs`. */
+const ASSUMED_CAPACITY_BYTES = 85_000;
 
 export class SendWindow {
   /** Bytes of bodies that were sent and are not acknowledged. */
@@ -24,6 +26,7 @@ export class SendWindow {
   #previousBytes = 0;
   /** The largest sample since one was limited by the link, and not by what there was to send. */
   #capacityBytes = 0;
+  #assumedBytes = ASSUMED_CAPACITY_BYTES;
   #isBacklogged = false;
 
   constructor(clock: Clock) {
@@ -39,7 +42,12 @@ export class SendWindow {
   /** Whether a message with a body of this size may be sent now. */
   admits(bytes: number): boolean {
     if (bytes <= SMALL_BODY_BYTES) return true;
-    return this.bytesInFlight < WINDOW_FRAMES * Math.max(this.frameBytes, this.#capacityBytes);
+    return this.bytesInFlight < WINDOW_FRAMES * Math.max(this.frameBytes, this.#capacityBytes, this.#assumedBytes);
+  }
+
+  /** Uses only the measured capacity from now on. */
+  assumeNothing(): void {
+    this.#assumedBytes = 0;
   }
 
   acknowledged(bytes: number): void {
@@ -49,7 +57,10 @@ export class SendWindow {
     const ageMs = nowMs - this.#sampleAtMs;
     if (ageMs > RATE_SAMPLE_MS) {
       this.#previousBytes = ageMs > RATE_VALID_MS ? 0 : this.#sampleBytes;
-      if (this.#isBacklogged) this.#capacityBytes = this.#sampleBytes;
+      if (this.#isBacklogged) {
+        this.#capacityBytes = this.#sampleBytes;
+        this.assumeNothing();
+      }
       this.#sampleBytes = 0;
       this.#sampleAtMs = nowMs;
     }

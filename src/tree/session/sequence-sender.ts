@@ -191,13 +191,19 @@ export class RetransmittingSender implements SequenceSender, RepairedSequence {
   }
 
   #forget(untilSeq: number): void {
+    const isAll = untilSeq === this.sentSeq && this.extraParts === 0;
+    this.window.acknowledged(isAll ? this.window.bytesInFlight : this.#countOff(untilSeq));
+    this.#unacked.acknowledge(untilSeq);
+  }
+
+  /** Takes the acknowledged parts out of `extraParts`, and returns the bytes of the acknowledged bodies. */
+  #countOff(untilSeq: number): number {
     let bytes = 0;
     for (const message of this.#unacked.first(untilSeq - this.acknowledgedSeq)) {
       bytes += bodyBytes(message);
       if (this.extraParts > 0 && isLeadingPart(message)) this.extraParts--;
     }
-    this.window.acknowledged(bytes);
-    this.#unacked.acknowledge(untilSeq);
+    return bytes;
   }
 
   heard(): void {
