@@ -7,7 +7,8 @@ import { counted } from "../../operations/observe/words.js";
 import { ignoredNote } from "../../operations/observe/actor-summary.js";
 import { commandText, withCommands } from "./advice.js";
 import { read, timeOf } from "./list-page.js";
-import { historyLines, payloadLines } from "./machine-text.js";
+import { historyLines } from "./machine-text.js";
+import { payloadLines } from "./text.js";
 import type { Visit } from "./visit.js";
 
 type Actor = Read<"actor">;

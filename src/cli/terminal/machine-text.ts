@@ -1,17 +1,11 @@
 /** The output that `fractal-tree machine`, `actor` and `live` share. */
 import type { Read } from "../../operations/observe/model.js";
-import type { Payload } from "../../operations/observe/payloads.js";
 import { timeOf } from "./list-page.js";
-import { toJson } from "./text.js";
+import { payloadLines } from "./text.js";
 
 export function countText(byState: Readonly<Record<string, number>>): string {
   const states = Object.keys(byState).toSorted();
   return states.map((state) => `${state} ${byState[state]}`).join(", ");
-}
-
-export function payloadLines(name: string, payload: Payload | null): readonly string[] {
-  if (payload === null || payload.kind === "withheld") return [];
-  return [`${name}: ${payload.kind === "shown" ? toJson(payload.value) : `${payload.text}…`}`];
 }
 
 /** Explains the machine of a node or of a live actor. */

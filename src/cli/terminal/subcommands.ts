@@ -9,8 +9,7 @@ import { unrevealedState } from "../../operations/observe/words.js";
 import { formatTable } from "../format.js";
 import { TEXT, UnknownArgumentError, UsageError, wholeNumber } from "../usage.js";
 import { withCommands } from "./advice.js";
-import { payloadLines } from "./machine-text.js";
-import { printable, printLines, toJson } from "./text.js";
+import { payloadLines, printable, printLines, toJson } from "./text.js";
 import { type Visit, VISIT_OPTIONS } from "./visit.js";
 
 export interface Verb {

@@ -1,4 +1,5 @@
 /** Texts for a terminal. What nodes and their users named is never a control sequence. */
+import type { Payload } from "../../operations/observe/payloads.js";
 import type { TreeRow } from "../../index.js";
 import { plain } from "../../operations/observe/payloads.js";
 import { epochText, isOfApplication, stateOf } from "../../operations/observe/words.js";
@@ -64,4 +65,9 @@ export function treeCells(row: TreeRow, name: string, serves = row.serves.filter
 export function indented(path: string, top: string): string {
   const ids = path.slice(top.length).split(".");
   return path === top ? path : `${"  ".repeat(ids.length - 1)}${ids.at(-1)}`;
+}
+
+export function payloadLines(name: string, payload: Payload | null): readonly string[] {
+  if (payload === null || payload.kind === "withheld") return [];
+  return [`${name}: ${payload.kind === "shown" ? toJson(payload.value) : `${payload.text}…`}`];
 }

@@ -31,7 +31,7 @@ import { taskName } from "../task-names.js";
 import { toCapabilities } from "../task-options.js";
 import { waitIn } from "../task-waits.js";
 import { WorkerSlots } from "./worker-slots.js";
-import { mustYield, yielded } from "../base/time/yielding.js";
+import { mustYield, yielded } from "../../base/time/yielding.js";
 
 /** Runs one attempt: what it returns is the result, what it throws fails the attempt. */
 export type TaskHandler = { run(task: RunningTask): unknown }["run"];

@@ -492,7 +492,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     this.isOwned = message.owned;
     this.session = message.session;
     this.core.grant = message.epoch;
-    if (!this.core.takesOwnEpoch) this.core.epoch = message.epoch;
+    if (!this.core.takesOwnEpoch) this.core.epoch = message.epoch; // Z4
     this.#isSilent = false;
     this.#refusal = "";
     this.#detector = this.isLocal ? UNJUDGED : createDetector(this.core.now(), 0);
