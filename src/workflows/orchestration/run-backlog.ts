@@ -1,8 +1,8 @@
 /**
  * The queued runs that an orchestrator knows of, and the choice of the next one.
  *
- * WQ1. Runs are taken in the order of their top run's creation, so that work which has begun is finished first.
- * WQ2. Once large fan-outs have had their share of the slots, the first other run passes them.
+ * WQB1. Runs are taken in the order of their top run's creation, so that work which has begun is finished first.
+ * WQB2. Once large fan-outs have had their share of the slots, the first other run passes them.
  */
 import { ANY_WORKER, FAN_OUT } from "../../../machines/workflows/queue-entry.js";
 import { FREE_MAX, type FreeRun } from "../state/state-manager.js";
@@ -39,7 +39,7 @@ export class RunBacklog {
   }
 
   replace(runs: readonly FreeRun[], hasMore: boolean): void {
-    this.#runs = runs.toSorted((one, other) => rankOf(one) - rankOf(other)); // WQ1
+    this.#runs = runs.toSorted((one, other) => rankOf(one) - rankOf(other)); // WQB1
     this.hasMore = hasMore;
   }
 
@@ -57,7 +57,7 @@ export class RunBacklog {
     const slots = this.#slots;
     if (this.size === 0 || slots.isExhausted) return undefined;
     const fits = (run: FreeRun): boolean => slots.hasRoomFor(demandsOf(run));
-    const passing = slots.hasFanOutItsShare ? this.#runs.findIndex((run) => !isFanOut(run) && fits(run)) : -1; // WQ2
+    const passing = slots.hasFanOutItsShare ? this.#runs.findIndex((run) => !isFanOut(run) && fits(run)) : -1; // WQB2
     const index = passing >= 0 ? passing : this.#runs.findIndex(fits);
     return index < 0 ? undefined : this.#runs.splice(index, 1)[0];
   }

@@ -1,9 +1,9 @@
 /**
  * Counts the runs of one orchestrator against `runsMax`.
  *
- * WT1. A run whose tasks only wait for a worker lends its slot. It still counts for the runs that would join its queue,
+ * WSL1. A run whose tasks only wait for a worker lends its slot. It still counts for the runs that would join its queue,
  *      so `runsMax` keeps bounding the half-done work in front of each worker.
- * WT2. A run that has lent its slot starts its next step only while fewer than `runsMax` others are at work.
+ * WSL2. A run that has lent its slot starts its next step only while fewer than `runsMax` others are at work.
  */
 import { FAN_OUT } from "../../../machines/workflows/queue-entry.js";
 
@@ -53,7 +53,7 @@ export class RunSlots {
   hasRoomFor(demands: readonly string[]): boolean {
     let taken = this.#atWork;
     for (const { rivalDemands, count } of this.#lendersByKey.values())
-      if (demands.some((demand) => rivalDemands.includes(demand))) taken += count; // WT1
+      if (demands.some((demand) => rivalDemands.includes(demand))) taken += count; // WSL1
     return taken < this.#max;
   }
 
@@ -61,7 +61,7 @@ export class RunSlots {
     return this.#holders.has(holder);
   }
 
-  /** Whether a holder may start a step (WT2). */
+  /** Whether a holder may start a step (WSL2). */
   mayContinue(holder: object): boolean {
     if (!this.#displaced.has(holder)) return true;
     const others = this.#lending.has(holder) ? this.#atWork : this.#atWork - 1;
