@@ -1,4 +1,5 @@
 /** Handlers that compute. The tests count event-loop iterations, and measure no time. */
+import { AsyncLocalStorage } from "node:async_hooks";
 import { expect, onTestFinished, test } from "vitest";
 import { assign, createMachine, fromPromise } from "xstate";
 import { actorKind, startApp } from "../../src/app.js";
@@ -81,6 +82,24 @@ test.each(["transitions", "actions", "promises"])("the %s of durable actors yiel
   await Promise.all(IDS.map((id) => pages.create(id)));
   await Promise.all(IDS.map((id) => pages.send(id, { type })));
   expect(await done).toBeLessThanOrEqual(2);
+});
+
+test("an idle actor that yields still sees its caller's context, and no other", async () => {
+  const { compute } = computations();
+  const storage = new AsyncLocalStorage<string>();
+  const seen: Record<string, string | undefined> = {};
+  const note = assign(({ event }) => {
+    seen[event["caller"]] = storage.getStore();
+    return compute();
+  });
+  const kind = actorKind("page", createMachine({ on: { render: { actions: note } } }));
+  await using app = await startApp({ ...APP, actors: [kind] });
+  const pages = app.actors.of(kind);
+  await Promise.all(IDS.map((id) => pages.create(id)));
+  const send = (id: string, caller: string) => storage.run(caller, () => pages.send(id, { type: "render", caller }));
+  await Promise.all([...IDS.map((id) => send(id, id)), send("f", "later")]);
+  expect(IDS.map((id) => seen[id])).toEqual(IDS);
+  expect([undefined, "later"]).toContain(seen["later"]);
 });
 
 test("a graceful stop runs the transitions and actions that are yielding", async () => {

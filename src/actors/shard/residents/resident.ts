@@ -1,4 +1,5 @@
 /** One actor in memory: its inbox, its uncommitted steps, and what follows their commit. */
+import { AsyncResource } from "node:async_hooks";
 import type { AnyEventObject } from "xstate";
 import { handoffOf } from "../../../../machines/actors/progress.js";
 import { runDetached } from "../../../base/async-context.js";
@@ -167,8 +168,9 @@ export class Resident implements StepOwner, Callee {
   }
 
   post(input: Input): void {
-    const canPass = this.#inbox.size === 0 && this.#canDrain && !this.#mustWait(input);
-    if (canPass || this.#overtakes(input)) return this.#drain(input, isCall(input) ? input : undefined);
+    const own = isCall(input) ? input : undefined;
+    const canPass = this.#inbox.size === 0 && this.#canDrain && !this.#mustWait(input, own);
+    if (canPass || this.#overtakes(input)) return this.#drain(input, own);
     if (input.type === "local" && this.#inbox.ownEvents >= INBOX_SIZE_MAX) {
       return this.#complain(
         "send",
@@ -291,21 +293,22 @@ export class Resident implements StepOwner, Callee {
   }
 
   /** An actor without uncommitted steps never waits for a commit, since none would continue it. */
-  #mustWait(input: Input): boolean {
-    return isValidating(input) || (this.#uncommitted > 0 && this.#context.budget.isFull) || this.#yields(input);
+  #mustWait(input: Input, own: Call | undefined): boolean {
+    return isValidating(input) || (this.#uncommitted > 0 && this.#context.budget.isFull) || this.#yields(input, own);
   }
 
   /** Returns true if the input must wait for a later event-loop iteration, and arranges for that. */
-  #yields(input: Input): boolean {
+  #yields(input: Input, own: Call | undefined): boolean {
     if (input.type === "amend" || !mustYield(this.#context.clock)) return false;
-    if (!this.#isYielding) afterYield("event", this.#resume.bind(this));
+    if (this.#isYielding) return true;
+    afterYield("event", input === own ? AsyncResource.bind(this.#resume.bind(this, own)) : this.#resume.bind(this));
     this.#isYielding = true;
     return true;
   }
 
-  #resume(): void {
+  #resume(own?: Call): void {
     this.#isYielding = false;
-    this.drain();
+    if (this.#canDrain) this.#drain(undefined, own);
   }
 
   get #isBehind(): boolean {
@@ -371,7 +374,7 @@ export class Resident implements StepOwner, Callee {
     this.#isDraining = true;
     if (first !== undefined && this.#advanceTo(first)) this.#take(first, own);
     else if (first !== undefined) this.#enqueue(first);
-    for (let input = this.#inbox.first; input !== undefined && !this.#mustWait(input); input = this.#inbox.first) {
+    for (let input = this.#inbox.first; input !== undefined && !this.#mustWait(input, own); input = this.#inbox.first) {
       if (!this.#advanceTo(input)) break;
       this.#inbox.shift();
       if (isCall(input)) this.#port.countInputs(-1);
