@@ -113,3 +113,22 @@ test("a graceful stop runs the transitions and actions that are yielding", async
   await Promise.all([...IDS.map((id) => pages.send(id, { type: "render" })), app.stop()]);
   expect(acted).toBe(IDS.length);
 });
+
+test("a graceful stop waits for the promises that are yielding", async () => {
+  const { compute } = computations();
+  let saved = 0;
+  const machine = createMachine({
+    initial: "idle",
+    states: {
+      idle: { on: { save: { target: "saving", actions: compute } } },
+      saving: { invoke: { src: fromPromise(async () => saved++) } },
+    },
+  });
+  const kind = actorKind("page", machine, { finishTimeoutMs: 5_000 });
+  const app = await startApp({ ...APP, actors: [kind] });
+  const pages = app.actors.of(kind);
+  await Promise.all(IDS.map((id) => pages.create(id)));
+  await Promise.all(IDS.map((id) => pages.send(id, { type: "save" })));
+  await app.stop();
+  expect(saved).toBe(IDS.length);
+});

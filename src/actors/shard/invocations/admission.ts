@@ -113,10 +113,17 @@ export class Admission implements Isolated, SlotHolder {
   #start(): void {
     if (this.#state !== "waiting") return;
     if (this.#isTooLate) return this.release();
-    const { host, windDown, clock } = this.#context;
-    if (this.#port.isPromise && mustYield(clock)) return afterYield("promise", () => this.#start());
     this.#state = "started";
-    if (this.#port.isPromise) windDown.promiseStarted(this);
+    if (this.#port.isPromise) this.#context.windDown.promiseStarted(this);
+    this.#run();
+  }
+
+  /** A promise that yields already counts as started, so a graceful stop waits for it. */
+  #run(): void {
+    if (this.#state !== "started") return;
+    const { host, windDown, clock } = this.#context;
+    if (windDown.isOver) return this.release();
+    if (this.#port.isPromise && mustYield(clock)) return afterYield("promise", () => this.#run());
     if (this.#isRestart) this.#healthy = clock.setTimeout(() => this.#clearMarks(), HEALTHY_MS);
     const start = (): void => runDetached(() => this.#port.start());
     if (host.gate === undefined) start();
