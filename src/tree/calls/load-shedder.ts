@@ -8,6 +8,8 @@
  *       call was lost for the length of a timeout.
  * LSH2. An operation needs the second longest of its latest durations, so one outlier changes nothing.
  * LSH3. Old durations are forgotten, because an operation whose calls are all skipped cannot show that it is quick again.
+ * LSH4. A call that is cut off after running for most of its timeout may have hung, and gives no duration. Two such
+ *       calls would otherwise have the whole queue skipped.
  */
 import { rememberLatest } from "../../base/remember-latest.js";
 
@@ -30,6 +32,7 @@ const KEPT_FOR_TIMEOUTS = 3;
 const WAIT_SHARE_MIN = 0.1;
 /** A call that was cut off is taken to need this many times as long as it ran. */
 const CUT_OFF_FACTOR = 1.5;
+const HUNG_SHARE = 0.5;
 const MARGIN = { share: 0.1, maxMs: 250 };
 
 export class LoadShedder {
@@ -49,7 +52,8 @@ export class LoadShedder {
   /** Notes a timeout or a cancellation after the call has run for `ranMs`. Returns whether it was lost by waiting. */
   aborted(call: TimedCall, ranMs: number, nowMs: number): boolean {
     if (!isAtDeadline(call, nowMs)) return false;
-    if (ranMs > this.#neededMs(call, nowMs)) this.took(call.name, CUT_OFF_FACTOR * ranMs, nowMs);
+    const mayHaveHung = ranMs > HUNG_SHARE * call.timeoutMs; // LSH4
+    if (!mayHaveHung && ranMs > this.#neededMs(call, nowMs)) this.took(call.name, CUT_OFF_FACTOR * ranMs, nowMs);
     return this.timedOut(call, ranMs, nowMs);
   }
 

@@ -115,6 +115,18 @@ describe("a node's queue", () => {
     expect([first.errors.length, later.answered]).toEqual([2, later.offered]);
   });
 
+  test("skips nothing of bursts that fit their deadlines because a few calls hang", async () => {
+    const { world, call } = await serviceOf("node", { concurrency: 8, obeysAbort: true });
+    const durationsMs = Array.from({ length: 80 }, (_, at) => (at === 60 || at === 61 ? 60_000 : 40));
+    const lostMs: number[] = [];
+    for (let burst = 0; burst < 5; burst++) {
+      for (const ms of durationsMs) call(ms, 2_200).catch(() => lostMs.push(ms));
+      await world.run(1_000);
+    }
+    await world.run(3_000);
+    expect(lostMs).toEqual(Array.from({ length: 10 }, () => 60_000));
+  });
+
   test("warns once a minute with the operation's name, and lists the overload while it lasts", async () => {
     const { world, clock, call, caller, path, logged } = await serviceOf("node", { concurrency: 1 });
     offer(clock, 2, [0, 100_000], () => call(1_000, 4_000));
