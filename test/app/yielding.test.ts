@@ -1,7 +1,7 @@
 /** Handlers that compute. The tests count event-loop iterations, and measure no time. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { expect, onTestFinished, test } from "vitest";
-import { assign, createMachine, fromPromise } from "xstate";
+import { assign, createMachine, fromCallback, fromPromise } from "xstate";
 import { actorKind, startApp } from "../../src/app.js";
 import { createNode, memoryTransport } from "../../src/index.js";
 
@@ -131,4 +131,22 @@ test("a graceful stop waits for the promises that are yielding", async () => {
   await Promise.all(IDS.map((id) => pages.send(id, { type: "save" })));
   await app.stop();
   expect(saved).toBe(IDS.length);
+});
+
+test("a graceful stop takes the events of callbacks that are yielding", async () => {
+  const { compute } = computations();
+  const senders: (() => void)[] = [];
+  let acted = 0;
+  const machine = createMachine({
+    invoke: { src: fromCallback(({ sendBack }) => void senders.push(() => sendBack({ type: "render" }))) },
+    on: { render: { actions: [assign(compute), () => acted++] } },
+  });
+  const [page, cover] = [actorKind("page", machine), actorKind("cover", machine)];
+  const app = await startApp({ ...APP, actors: [page, cover] });
+  await Promise.all(Array.from({ length: 39 }, (_, id) => app.actors.of(page).create(String(id))));
+  // Its shard has no commit to wait for when it closes.
+  await app.actors.of(cover).create("front");
+  for (const send of senders) send();
+  await app.stop();
+  expect(acted).toBe(40);
 });

@@ -263,8 +263,9 @@ export class Resident implements StepOwner, Callee {
     else this.#settle();
   }
 
-  /** Stops its invocations and its alarm. */
+  /** Takes the inputs that only yield, and stops its invocations and its alarm. */
   halt(): void {
+    if (this.#isYielding) this.drain();
     this.stopInvocations();
     this.#alarm?.clear();
     if (this.#context.hasEnded) this.#catchUp?.stop();
@@ -299,7 +300,7 @@ export class Resident implements StepOwner, Callee {
 
   /** Returns true if the input must wait for a later event-loop iteration, and arranges for that. */
   #yields(input: Input, own: Call | undefined): boolean {
-    if (input.type === "amend" || !mustYield(this.#context.clock)) return false;
+    if (input.type === "amend" || !mustYield(this.#context.clock) || this.#port.isClosing()) return false;
     if (this.#isYielding) return true;
     afterYield("event", input === own ? AsyncResource.bind(this.#resume.bind(this, own)) : this.#resume.bind(this));
     this.#isYielding = true;
