@@ -34,6 +34,7 @@ import {
   PART_CHUNK_BYTES,
   PartJoiner,
   split,
+  wholeOf,
 } from "../protocol/parts.js";
 import { Alarm, type AlarmPort } from "../../base/time/alarm.js";
 import { EarlyMessages } from "./early-messages.js";
@@ -397,6 +398,7 @@ export class Channel implements AlarmPort, SequenceSenderPort {
   }
 
   #write(messages: readonly Message[]): void {
+    for (const message of messages) if (this.#endsTooLarge(message)) return this.#abridge(messages);
     const { isLocal } = this.#port;
     // Nobody in our thread is judged by when it spoke.
     const nowMs = isLocal ? turnMs(this.clock) : this.clock.now();
@@ -412,12 +414,19 @@ export class Channel implements AlarmPort, SequenceSenderPort {
     if (!this.#port.publish(frame, isWorthKeeping ? FRAME_TTL_MS : 0)) this.#abridge(messages);
   }
 
+  /** Parts fit any limit. But whether a message is split depends on the link's speed, which must not decide its outcome. */
+  #endsTooLarge(message: Message): boolean {
+    return isPart(message) && !isLeadingPart(message) && estimateBytes(wholeOf(message)) > this.#port.maxPayloadBytes;
+  }
+
   /** The transport carries less than it did: sends each message alone, or what can be said in place of it. */
   #abridge(messages: readonly Message[]): void {
     if (messages.length > 1) return messages.forEach((message) => this.#write([message]));
-    const [whole] = messages;
-    const short = whole === undefined ? whole : abridged(whole);
-    if (short === undefined || short === whole) return;
+    const [message] = messages;
+    if (message === undefined) return;
+    const short = abridged(wholeOf(message));
+    if (short === message) return;
+    short.seq = message.seq;
     if (short.seq > 0) this.#sender?.replace?.(short);
     this.#write([short]);
   }

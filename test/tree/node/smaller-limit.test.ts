@@ -32,9 +32,6 @@ async function family(world: World, options: Partial<NodeOptions> = {}) {
   const commands = { length, large: () => LARGE };
   const [a, b] = [world.node({ path: "shop.a", commands }), world.node({ path: "shop.b", commands })];
   await world.up(shop, a, b);
-  // Once the link has proved fast, large messages are sent whole. Parts fit any limit.
-  await world.settle(shop.command("a", "large", LARGE));
-  await world.run(100);
   return { shop, a, b, runs: () => runs };
 }
 
@@ -75,16 +72,16 @@ describe("a large command", () => {
     expect(runs()).toBe(1);
   });
 
-  test("to all completes, because it was broadcast in parts", async () => {
+  test("to all has not started where it was lost", async () => {
     const world = new World();
     const { shop, runs } = await family(world);
     const silence = mute(world, shop, 50);
     const { outcomes } = shop.fanOut("*", "length", LARGE, { timeoutMs: 5_000 });
     await silence;
     shrink(world, shop);
-    expect((await world.settle(outcomes, 3_000)).map(({ status }) => status)).toEqual(["completed", "completed"]);
+    expect((await world.settle(outcomes, 3_000)).map(({ status }) => status)).toEqual(["notStarted", "notStarted"]);
     expect(await world.settle(shop.command("a", "length", "abc"), 1_000)).toBe(3);
-    expect(runs()).toBe(3);
+    expect(runs()).toBe(1);
   });
 });
 
