@@ -61,6 +61,27 @@ test("steps yield", async () => {
   expect(await done).toBeLessThanOrEqual(2);
 });
 
+test.each(["cancel", "pause"] as const)("a step that yields does not start after a %s", async (action) => {
+  const { compute, done } = computations(1);
+  let started = 0;
+  const render = (): object => {
+    started++;
+    return compute();
+  };
+  await using app = await startApp({ ...APP, workflows: { executors: { render } } });
+  const steps = Array.from({ length: 30 }, (_, step) => ({ id: `s${step}`, type: "render" }));
+  const id = await app.workflows.start(steps);
+  await done;
+  await app.workflows[action](id);
+  const before = started;
+  // This step waits behind those that yield.
+  await app.workflows.run([{ id: "render" }]);
+  expect([before < steps.length, started]).toEqual([true, before + 1]);
+  if (action === "pause") await app.workflows.resume(id);
+  const [{ status }] = await Promise.allSettled([app.workflows.result(id)]);
+  expect([status, started - 1]).toEqual(action === "pause" ? ["fulfilled", steps.length] : ["rejected", before]);
+});
+
 test("no step times out while it yields", async () => {
   const { compute } = computations();
   await using app = await startApp({ ...APP, workflows: { executors: { compute } } });

@@ -48,6 +48,8 @@ export interface AttemptsOwner {
 
 const STOPS = "its orchestrator stops";
 
+const HALTED_IN_WAIT = "it was paused or cancelled before its executor started";
+
 export class RunAttempts {
   /** By step id. */
   readonly byStep = new Map<string, Attempt>();
@@ -171,6 +173,8 @@ export class RunAttempts {
     if (step.vertex.kind === "local" && mustYield(this.#port.clock)) {
       await yielded("step", attempt.alarmMs - wallMs(this.#port.clock));
       if (attempt.isOver) return;
+      if (attempt.isHalted)
+        return this.#end(attempt, { status: "unrunnable", reason: HALTED_IN_WAIT, isWithdrawn: true });
     }
     const unlimit = this.#limitRealTime(attempt);
     const outcome = await this.#port.perform(attempt, step);
@@ -179,6 +183,10 @@ export class RunAttempts {
     if (attempt.isOver && step.vertex.kind === "local" && this.#owner.isOwned) this.#owner.writer.wake();
     const isOverdue = step.isDetached && !attempt.isOver && attempt.alarmMs <= wallMs(this.#port.clock);
     if ((isOverdue && !(await this.#isInTime(attempt, step))) || attempt.isOver) return;
+    this.#end(attempt, outcome);
+  }
+
+  #end(attempt: Attempt, outcome: AttemptOutcome): void {
     attempt.isOver = true;
     this.#owner.writer.submit(this.#ending(attempt, outcome));
   }
