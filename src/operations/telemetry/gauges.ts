@@ -4,6 +4,7 @@ import { abandonedHandlersOf } from "../../tree/node/core/abandoned-handlers.js"
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { liveAnswers } from "../../actors/directory/live-protocol.js";
 import type { Node } from "../../tree/node/node.js";
+import { PoolRuntime } from "../../tree/node/pool-runtime.js";
 import { schedulesHealth, tasksHealth } from "../../coordination/client/job-health.js";
 import { hasOwnHost } from "../../coordination/host/own-host.js";
 import { stores } from "../../coordination/store/store.js";
@@ -33,11 +34,14 @@ export async function readGauges(node: Node): Promise<readonly Reading[]> {
   ];
 }
 
-function* ofNode({ status }: Node): Iterable<Reading> {
+function* ofNode(node: Node): Iterable<Reading> {
+  const { status } = node;
+  const runtime = coreOf(node)?.owner;
+  const inPool = runtime instanceof PoolRuntime ? runtime.pool.waiting.size : 0;
   yield ["nodes", 1, status.state];
   yield ["nodes.disconnected", Number(!status.connected)];
   yield ["handlers.running", status.running];
-  yield ["handlers.queued", status.queued];
+  yield ["handlers.queued", status.queued + inPool];
   // A candidate for the root has no epoch until it leads.
   if (status.path.includes(".") || status.epoch === "") return;
   yield ["root.nodes", status.nodes];

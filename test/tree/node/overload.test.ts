@@ -1,9 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { createNode, nodeOperations } from "../../../src/index.js";
+import { createNode, type Node, nodeOperations, pool } from "../../../src/index.js";
+import { readGauges } from "../../../src/operations/telemetry/gauges.js";
 import { seededRandom, SimulatedWorld } from "../../../src/testing/index.js";
 import { offer, work } from "../../simulation/peaks/load.js";
 import { playPeak } from "../../simulation/peaks/peak-run.js";
 import { type Shape, SHAPES, SLOTS, startService } from "../../simulation/peaks/service.js";
+import { Fleet } from "./fleet-kit.js";
 
 const POOLS = SHAPES.filter((shape) => shape !== "node");
 
@@ -246,4 +248,16 @@ describe("a node whose own handlers are all busy", () => {
     offer(clock, 2, [0, 20_000], () => shop.call("shop.pdf", "ft.describe"));
     expect(await world.until(() => starts === 2, { withinMs: 19_000 })).toBe(true);
   });
+});
+
+test("the calls that wait in a pool count as queued at the pool's node", async () => {
+  const fleet = new Fleet();
+  const nodes = new Map<string, Node>();
+  const telemetry = { attach: (node: Node) => void nodes.set(node.path, node) };
+  const shop = fleet.node("shop", { telemetry, children: [pool("search", { callsPerMemberMax: 1 })] });
+  fleet.node("shop.search.a", { commands: { find: () => new Promise(() => {}) } });
+  await fleet.run();
+  for (let calls = 0; calls < 4; calls++) void shop.tryCommand("search", "find");
+  await fleet.run(100);
+  expect(await readGauges(nodes.get("shop.search") as Node)).toContainEqual(["handlers.queued", 3]);
 });

@@ -94,7 +94,7 @@ export class Balancer implements PoolEntrance, AttemptPort, DeadlinesPort {
     return this.#calls.size;
   }
 
-  get waiting(): Iterable<PoolCall> {
+  get waiting(): ReadonlySet<PoolCall> {
     return this.#waiting;
   }
 
