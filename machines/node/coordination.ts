@@ -51,7 +51,7 @@ export type CoordinationEvent =
       readonly type: "coordination.requested";
       readonly counts: ChildCounts;
       readonly budgetMs?: number;
-      /** False if an autonomous node begins without its parent. @default true */
+      /** False if an autonomous node begins without its parent. */
       readonly uplinkOpen?: boolean;
     }
   | { readonly type: "children.changed"; readonly counts: ChildCounts }

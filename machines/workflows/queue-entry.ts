@@ -58,9 +58,12 @@ function unexpandedChildrenOf(run: Run, step: Step): number {
   return Array.isArray(elements) ? elements.length : 0;
 }
 
+/** A child that has started has its own entry. */
+function isDelegated({ vertex, record }: Step): boolean {
+  return vertex.kind === "workflow" && record.status === "running";
+}
+
 function workersAhead(steps: readonly Step[]): string[] {
-  // A child that has started has its own entry.
-  const isDelegated = ({ vertex, record }: Step): boolean => vertex.kind === "workflow" && record.status === "running";
   const open = steps.filter((step) => step.isDetached && !hasEnded(step.record) && !isDelegated(step));
   const definitions = new Set(open.map(({ definition }) => definition));
   const demands = new Set([...definitions].flatMap(workersOf));

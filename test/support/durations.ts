@@ -35,6 +35,7 @@ export class LongestFirst extends BaseSequencer {
     const durations = readDurations();
     const seconds = ({ moduleId }: TestSpecification): number =>
       durations[withSlashes(relative(this.ctx.config.root, moduleId))] ?? 0;
+    // oxlint-disable-next-line unicorn/no-array-sort -- a sequencer is no array
     const sorted = await super.sort(files);
     const projects = [...new Set(sorted.map(({ project }) => project))];
     return sorted.toSorted(

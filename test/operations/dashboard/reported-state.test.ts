@@ -1,5 +1,5 @@
 /** An autonomous node and its reported state in the dashboard, in a real browser. */
-import { test } from "vitest";
+import { expect, test } from "vitest";
 import { createNode } from "../../../src/index.js";
 import { PATIENT } from "./shop.js";
 import { Stage } from "./stage.js";
@@ -24,4 +24,5 @@ test("a site that is offline shows when it was last heard, and its state as a pa
   stage.mount({ payloads: false });
   await stage.open("node/shop.north.site");
   await stage.sees("Withheld", "Reported state");
+  expect(await stage.page.content()).not.toContain("onerror");
 });

@@ -1,5 +1,4 @@
 /** Nodes in simulated processes that can be cut off from each other. */
-import { expect } from "vitest";
 import { createNode, type Node } from "../../../src/index.js";
 import { SimulatedWorld } from "../../../src/testing/index.js";
 
@@ -60,7 +59,7 @@ export class Fleet {
     let isSettled = false;
     const note = () => void (isSettled = true);
     promise.then(note, note);
-    expect(await this.world.until(() => isSettled, { withinMs: 60_000 })).toBe(true);
+    if (!(await this.world.until(() => isSettled, { withinMs: 60_000 }))) throw new Error("the promise did not settle");
     return promise;
   }
 
