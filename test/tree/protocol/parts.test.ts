@@ -4,7 +4,7 @@ import type { Message, Part } from "../../../src/tree/protocol/messages.js";
 import { MESSAGE_PARTS_MAX, PART_CHUNK_BYTES, PartJoiner, split, wholeOf } from "../../../src/tree/protocol/parts.js";
 
 const document = Uint8Array.from({ length: PART_CHUNK_BYTES + 5 }, (_, place) => place % 251);
-const message: Message = { kind: "sync.full", seq: 0, version: 7, document };
+const message: Message = { kind: "sync.full", seq: 0, version: 7, document, unchangedSince: 0 };
 const [first, second, last] = split(message, 3, new SimulatedClock()) as [Part, Part, Part];
 const endless = Array.from({ length: MESSAGE_PARTS_MAX }, (_, place) => ({
   ...first,
