@@ -25,6 +25,7 @@ import {
   type SendRequest,
 } from "./messages.js";
 import { ActorShedder, SKIP_REASON } from "../cluster/calls/actor-shedder.js";
+import { BatchLimit } from "./batch-limit.js";
 import { addCallCounts } from "../cluster/calls/call-counts.js";
 import type { TimedCall } from "../../tree/calls/load-shedder.js";
 
@@ -50,6 +51,7 @@ interface Queue extends Address {
   isLocal: boolean;
   /** Set once a call has waited behind another. */
   shedder: ActorShedder | null;
+  readonly batchLimit: BatchLimit;
 }
 
 const ITEM_BYTES = 96;
@@ -80,6 +82,7 @@ export class LiveCalls {
       turn: 0,
       isLocal: false,
       shedder: null,
+      batchLimit: new BatchLimit(),
     };
     if (queue.calls.size >= queueMax)
       throw liveError(call, "ACTOR_OVERLOADED", `${queueMax} calls already wait for it (queueMax); try again later`);
@@ -190,8 +193,10 @@ export class LiveCalls {
     }
     for (const pending of fresh) pending.sentTo = null;
     for (const [place, result] of (results ?? []).entries()) this.#answered(queue, batch[place] as Pending, result);
-    if (results !== null) queue.shedder?.answered((batch[0] as Pending).name, sentAtMs);
-    return results !== null;
+    if (results === null) return false;
+    queue.shedder?.answered((batch[0] as Pending).name, sentAtMs);
+    queue.batchLimit.answered(results.length, this.#client.core.now() - sentAtMs);
+    return true;
   }
 
   #nextBatch(queue: Queue, route: LiveRoute, lastNumber: number): Pending[] {
@@ -205,6 +210,7 @@ export class LiveCalls {
         continue;
       }
       if (batch.length === 0 && skip(queue, pending)) continue;
+      if (!queue.batchLimit.hasRoom(batch.length, (batch[0] ?? pending).timeoutMs)) break;
       roomBytes -= ITEM_BYTES + (event?.length ?? 0) + 3 * (idempotencyKey?.length ?? 0);
       batch.push(pending);
     }

@@ -56,7 +56,7 @@ test("an actor that is out of reach is not called overloaded", async () => {
   expect(warnings).not.toContainEqual(expect.objectContaining({ event: "node.overloaded" }));
 });
 
-test("a hot live actor keeps answering at twice its capacity", async () => {
+test.each([2, 5])("a hot live actor keeps answering at %i times its capacity", async (factor) => {
   const cluster = new Cluster();
   const { clock } = cluster.world;
   const validate = (): Promise<{ value: typeof ADD }> => work(clock, 20).then(() => ({ value: ADD }));
@@ -64,10 +64,10 @@ test("a hot live actor keeps answering at twice its capacity", async () => {
   const app = await cluster.settle(startApp({ name: "app", storage: "memory", clock, logger: "silent" }));
   const counters = app.live.of(kind);
   await cluster.settle(Promise.resolve(counters.start("hot")));
-  const load = offer(clock, 100, [0, 40_000], () => counters.send("hot", ADD, { timeoutMs: 2_000 }));
+  const load = offer(clock, 50 * factor, [0, 40_000], () => counters.send("hot", ADD, { timeoutMs: 2_000 }));
   await clock.advance(10_000);
   const before = load.answered;
   await clock.advance(30_000);
-  expect((load.answered - before) / (30 * 50)).toBeGreaterThanOrEqual(0.8);
+  expect((load.answered - before) / (30 * 50)).toBeGreaterThanOrEqual(0.9);
   await cluster.settle(app.stop());
 });
