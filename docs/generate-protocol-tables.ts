@@ -101,7 +101,8 @@ function writtenFields(kind: Message["kind"], values: Readonly<Record<string, un
 }
 
 function saysSomething(value: unknown): boolean {
-  return value instanceof Uint8Array || typeof value === "string" ? value.length > 0 : Boolean(value);
+  const hasLength = value instanceof Uint8Array || Array.isArray(value) || typeof value === "string";
+  return hasLength ? value.length > 0 : Boolean(value);
 }
 
 /** Fields of type bin that hold raw bytes, and no MessagePack payload. */
