@@ -76,7 +76,9 @@ test("a client moves to a server that is slow to greet", async () => {
   await using second = await startTcpProxy(server.port);
   const slow = createServer((client) => {
     client.on("error", () => {});
-    setTimeout(() => pipeline(client, createConnection(server.port, "127.0.0.1"), client, () => {}), 700);
+    setTimeout(() => {
+      if (!client.destroyed) pipeline(client, createConnection(server.port, "127.0.0.1"), client, () => {});
+    }, 700);
   });
   await once(slow.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void slow.close());

@@ -11,6 +11,9 @@ let server: Postgres;
 
 beforeAll(async () => {
   server = await startPostgres(await findPostgres());
+  // PostgreSQL ignores commit_delay without fsync.
+  await withSession(server, PATIENCE_MS, (session) => session.query("alter system set fsync = on"));
+  await server.restart(0);
   await withSession(server, PATIENCE_MS, (session) => session.query("create table orders (id integer)"));
   return () => server[Symbol.asyncDispose]();
 });
