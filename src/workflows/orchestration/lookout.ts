@@ -16,6 +16,7 @@ import {
   type FreeRun,
   type LongQueue,
   type Peer,
+  type QueueFilter,
   type StateManager,
 } from "../state/state-manager.js";
 import { logRestart } from "./failure-log.js";
@@ -61,6 +62,8 @@ export class Lookout {
   /** The length of a long queue at the latest scan. It is counted only for a node with telemetry. */
   #counted = 0;
   #scanAtMs = -Infinity;
+  /** The runs that it had or took during the current search, which may still list them as free. */
+  #takenInSearch: Set<string> | null = null;
   /** Those that were free at the last look. */
   #seen: ReadonlySet<string> = new Set();
   #generation: string | undefined;
@@ -108,6 +111,7 @@ export class Lookout {
       const next = this.backlog.take();
       if (next === undefined) return;
       this.#passing.delete(next.id);
+      this.#takenInSearch?.add(next.id);
       if (this.#port.drivers.has(next.id)) continue;
       this.#port.driverOf(next.id).adopt(next);
       if (this.backlog.hasMore && this.backlog.size === 0) this.#port.lookSoon();
@@ -132,11 +136,23 @@ export class Lookout {
     await queue.promote(wallMs(clock));
     const exceptDemands = this.backlog.yieldingDemands;
     const exceptExecutors = [...this.typesOfOthers].filter((type) => !peer.types.includes(type));
-    const found = exceptDemands.length > 0 ? await queue.search(wallMs(clock), { exceptDemands, exceptExecutors }) : [];
+    const found = exceptDemands.length > 0 ? await this.#search(queue, { exceptDemands, exceptExecutors }) : [];
     this.#passing = new Map(found.map((run) => [run.id, run]));
     if (instrumentsOf(node) !== undefined) this.#counted = await queue.count(wallMs(clock));
     const pauseMs = SCAN_PAUSE.factor * (clock.now() - startedMs);
     this.#scanAtMs = clock.now() + Math.min(Math.max(pauseMs, SCAN_PAUSE.minMs), SCAN_PAUSE.maxMs);
+  }
+
+  /** Leaves out the runs that it has taken: a stale entry would use up the turn of a run that still waits. */
+  async #search(queue: LongQueue, filter: QueueFilter): Promise<readonly FreeRun[]> {
+    const taken = new Set(this.#port.drivers.keys());
+    this.#takenInSearch = taken;
+    try {
+      const found = await queue.search(wallMs(this.#port.clock), filter);
+      return found.filter(({ id }) => !taken.has(id));
+    } finally {
+      this.#takenInSearch = null;
+    }
   }
 
   /** A run in memory may be ahead of what a new generation has stored, and would wait for the wrong things. */
