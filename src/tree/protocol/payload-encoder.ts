@@ -37,11 +37,15 @@ export interface Surround {
 
 /** Counts the fields that `writeEntry` has left out. */
 let omissions = 0;
+/** Counts the `Buffer`s that were written. */
+let buffers = 0;
 
 /** Its payloads share slabs: it is for such as live about equally long. */
 export class PayloadEncoder {
   /** Whether the latest value had a field that is `undefined`, which its bytes leave out. */
   hasOmitted = false;
+  /** Whether the latest value had a `Buffer`, which is decoded as a plain `Uint8Array`. */
+  hasBuffers = false;
   readonly #writer: Writer;
   #isWriting = false;
   /** The value that is being written, until it has been measured. */
@@ -59,9 +63,11 @@ export class PayloadEncoder {
     this.#unmeasured = value;
     try {
       if (surround !== undefined) this.#writer.raw(surround.before);
-      const before = omissions;
+      const omissionsBefore = omissions;
+      const buffersBefore = buffers;
       const found = write(this.#writer, value, surround?.depth ?? 0);
-      this.hasOmitted = omissions !== before;
+      this.hasOmitted = omissions !== omissionsBefore;
+      this.hasBuffers = buffers !== buffersBefore;
       if (surround !== undefined) this.#writer.raw(surround.after);
       return found ?? this.#writer.take();
     } catch (error) {
@@ -128,6 +134,7 @@ function writeObject(writer: Writer, value: object | null, depth: number): Fault
 
 function writeInstance(writer: Writer, value: object): Fault | null {
   if (isBytes(value)) {
+    if (Buffer.isBuffer(value)) buffers++;
     writer.bin(value);
     return null;
   }
