@@ -10,8 +10,8 @@ import { pullToEnd } from "./backlog/intake.js";
 import { countIn, matchingLanes } from "./backlog/lanes.js";
 import { outboxRows, rowById, untaken } from "./backlog/outbox.js";
 import type { Board } from "./board.js";
-import { countSkipped, countTargets, sweep, targets, whySkipped } from "./bulk.js";
-import { cancelTask, redriveTask } from "./creation.js";
+import { countSkipped, countTargets, redriveIds, sweep, targets } from "./bulk.js";
+import { cancelTask } from "./creation.js";
 import { matches } from "./filters.js";
 import type { RequestOf, TaskAnswer, TaskFilter, TaskOutcome } from "./requests.js";
 
@@ -80,7 +80,9 @@ function rowMatcher(board: Board, filter: TaskFilter, untilMs: number): (row: St
 
 export function applyBulk(board: Board, request: Apply): TaskOutcome {
   const untilMs = request.untilMs ?? board.logMs;
-  return request.action === "cancel" ? cancelIds(board, request, untilMs) : redriveIds(board, request, untilMs);
+  return request.action === "cancel"
+    ? cancelIds(board, request, untilMs)
+    : redriveIds(board, request.ids, request.filter, untilMs);
 }
 
 function cancelIds(board: Board, request: Apply, untilMs: number): TaskOutcome {
@@ -105,24 +107,4 @@ function cancelIds(board: Board, request: Apply, untilMs: number): TaskOutcome {
 function isUnfinishedMatch(board: Board, id: string, filter: TaskFilter, untilMs: number): boolean {
   if (!board.has(id) || board.end(id) !== undefined) return false;
   return board.task(id).createdMs <= untilMs && matches(board, id, filter);
-}
-
-function redriveIds(board: Board, { ids, filter }: Apply, untilMs: number): TaskOutcome {
-  const skipped: Record<string, number> = {};
-  let handled = 0;
-  let count = 0;
-  for (const id of ids) {
-    if (count > 0 && board.isFull) break; // TK7
-    const isMatch = board.has(id) && board.stand(id).sinceMs <= untilMs && matches(board, id, filter);
-    const code = isMatch ? whySkipped(board, id) : undefined;
-    if (code !== undefined) skipped[code] = (skipped[code] ?? 0) + 1;
-    else if (isMatch) {
-      const outcome = redriveTask(board, id);
-      if ("refusal" in outcome && count === 0) return outcome;
-      if ("refusal" in outcome) break;
-      count += 1;
-    }
-    handled += 1;
-  }
-  return { type: "bulk.applied", handled, count, skipped };
 }

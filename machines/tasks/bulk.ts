@@ -9,10 +9,10 @@ import { refuseDeadLetter } from "./backlog/dead-letters.js";
 import type { Board } from "./board.js";
 import { successorOf } from "./coalescing.js";
 import { cancelTask, redriveTask } from "./creation.js";
-import { matching } from "./filters.js";
+import { matches, matching } from "./filters.js";
 import { refuseGivenUp } from "./owners.js";
 import type { TaskRefusalCode } from "./refusals.js";
-import type { RequestOf, TaskOutcome } from "./requests.js";
+import type { RequestOf, TaskFilter, TaskOutcome } from "./requests.js";
 
 type Sweep = RequestOf<"task.sweep" | "bulk.select">;
 
@@ -45,7 +45,7 @@ export function countSkipped(board: Board, { filter }: Sweep, untilMs: number): 
   return counts;
 }
 
-export function whySkipped(board: Board, id: string): TaskRefusalCode | undefined {
+function whySkipped(board: Board, id: string): TaskRefusalCode | undefined {
   if (successorOf(board, board.task(id)) !== undefined) return "REPLACED";
   return (refuseDeadLetter(board, id) ?? refuseGivenUp(board, id))?.code;
 }
@@ -76,4 +76,31 @@ function startOf(board: Board, { action, rest }: Sweep): string | null {
   const [id, round] = rest.next;
   if (!board.isInMemory(id) || board.stand(id).round !== round) return null;
   return action === "cancel" && board.archived(id) !== undefined ? null : id;
+}
+
+/** Redrives as many of the tasks as fit into one decision. Each may have been redriven or deleted since it was selected. */
+export function redriveIds(
+  board: Board,
+  ids: readonly string[],
+  filter: TaskFilter,
+  untilMs: number,
+  skippedBefore?: Readonly<Record<string, number>>,
+): TaskOutcome {
+  const skipped = { ...skippedBefore };
+  let handled = 0;
+  let count = 0;
+  for (const id of ids) {
+    if (count > 0 && board.isFull) break; // TK7
+    const isMatch = board.has(id) && board.stand(id).sinceMs <= untilMs && matches(board, id, filter);
+    const code = isMatch ? whySkipped(board, id) : undefined;
+    if (code !== undefined) skipped[code] = (skipped[code] ?? 0) + 1;
+    else if (isMatch) {
+      const outcome = redriveTask(board, id);
+      if ("refusal" in outcome && count === 0) return outcome;
+      if ("refusal" in outcome) break;
+      count += 1;
+    }
+    handled += 1;
+  }
+  return { type: "bulk.applied", handled, count, skipped };
 }

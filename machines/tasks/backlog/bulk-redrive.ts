@@ -3,8 +3,7 @@
  * of the ended tasks in memory, so the operation keeps its place when a task is evicted.
  */
 import type { Board } from "../board.js";
-import { whySkipped } from "../bulk.js";
-import { redriveTask } from "../creation.js";
+import { redriveIds } from "../bulk.js";
 import type { RequestOf, TaskOutcome } from "../requests.js";
 import type { EndedPage, EndedRead } from "./contract.js";
 import { recordFilterOf } from "./loaded-records.js";
@@ -25,32 +24,14 @@ export function endedReadOf(board: Board, { filter, rest, limit }: Sweep | Reque
 export function redrivePage(board: Board, request: Sweep, { records, total }: EndedPage): TaskOutcome {
   const { rest } = request;
   const untilMs = rest?.untilMs ?? board.logMs;
-  const skipped = { ...rest?.skipped };
-  let after = rest?.after;
-  let remaining = total ?? rest?.count ?? 0;
-  let count = 0;
-  for (const { id, cursor } of records) {
-    if (remaining === 0 || (count > 0 && board.isFull)) break; // TK7
-    const isMatch = isStillMatch(board, id, request, untilMs);
-    const code = isMatch ? whySkipped(board, id) : undefined;
-    if (code !== undefined) skipped[code] = (skipped[code] ?? 0) + 1;
-    else if (isMatch) {
-      const outcome = redriveTask(board, id);
-      if ("refusal" in outcome && count === 0) return outcome;
-      if ("refusal" in outcome) break;
-      count += 1;
-    }
-    after = cursor;
-    remaining -= 1;
-  }
+  const wanted = total ?? rest?.count ?? 0;
+  const ids = records.slice(0, wanted).map(({ id }) => id);
+  const outcome = redriveIds(board, ids, request.filter, untilMs, rest?.skipped);
+  if ("refusal" in outcome || outcome.type !== "bulk.applied") return outcome;
+  const { handled, count, skipped } = outcome;
+  const after = records[handled - 1]?.cursor ?? rest?.after;
+  const remaining = wanted - handled;
   const reasons = Object.keys(skipped).length > 0 && { skipped };
   if (records.length === 0 || remaining === 0) return { type: "task.swept", count, rest: null, ...reasons };
   return { type: "task.swept", count, rest: { untilMs, count: remaining, ...(after && { after }), ...reasons } };
-}
-
-/** A task in memory may have been redriven or deleted since its record was read. */
-function isStillMatch(board: Board, id: string, { filter }: Sweep, untilMs: number): boolean {
-  if (!board.has(id)) return false;
-  const { state, sinceMs } = board.stand(id);
-  return state === filter.state && sinceMs <= untilMs;
 }
