@@ -6,6 +6,7 @@
  * With `--transactions`, it writes waiting posts and signals to test/compat/frozen-transactions/NAME.
  * With `--creations`, it writes a waiting creation of an actor to test/compat/frozen-creations/NAME.
  * With `--create-option`, it writes waiting events with that option to test/compat/frozen-create-option/NAME.
+ * With `--queued-runs`, it writes runs that wait for a slot to test/compat/frozen-queued-runs/NAME.
  * With `--retries`, it writes tasks that wait in the backlog for a retry to test/compat/frozen-retries/NAME.
  * With `--records`, it writes ended tasks, a row of `create_task` and their backup to test/compat/frozen-records/NAME.
  * With `--additions`, it writes fields that have no format version of their own to test/compat/frozen-additions/NAME.
@@ -33,6 +34,7 @@ import { ACTOR_FORMATS, dataFolder, type Origin } from "./stored-formats.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
 import { IGNORED_EVENT_FORMATS } from "./stored-ignored-events.js";
+import { QUEUED_RUN_FORMATS } from "./stored-queued-runs.js";
 import { RECORD_FORMATS } from "./stored-records.js";
 import { RECOVERY_FORMATS } from "./stored-recoveries.js";
 import { RETRY_FORMATS } from "./stored-retries.js";
@@ -57,6 +59,7 @@ const FORMATS = {
   history: HISTORY_FORMATS,
   handoffs: HANDOFF_FORMATS,
   "ignored-events": IGNORED_EVENT_FORMATS,
+  "queued-runs": QUEUED_RUN_FORMATS,
   records: RECORD_FORMATS,
   recoveries: RECOVERY_FORMATS,
   retries: RETRY_FORMATS,

@@ -24,6 +24,7 @@ import { RETRY_FORMATS } from "./stored-retries.js";
 import { TAKEOVER_FORMATS } from "./stored-takeovers.js";
 import { CREATION_FORMATS, TRANSACTION_FORMATS } from "./stored-transactions.js";
 import { TYPED_VALUE_FORMATS } from "./stored-typed-values.js";
+import { QUEUED_RUN_FORMATS } from "./stored-queued-runs.js";
 import { WITHDRAWAL_FORMATS } from "./stored-withdrawals.js";
 
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
@@ -32,6 +33,7 @@ const FROZEN_ADDITIONS = fileURLToPath(new URL("frozen-additions", import.meta.u
 const FROZEN_BACKLOG = fileURLToPath(new URL("frozen-backlog", import.meta.url));
 const FROZEN_CREATE_OPTION = fileURLToPath(new URL("frozen-create-option", import.meta.url));
 const FROZEN_CREATIONS = fileURLToPath(new URL("frozen-creations", import.meta.url));
+const FROZEN_QUEUED_RUNS = fileURLToPath(new URL("frozen-queued-runs", import.meta.url));
 const FROZEN_WITHDRAWALS = fileURLToPath(new URL("frozen-withdrawals", import.meta.url));
 const FROZEN_DUE_TIMES = fileURLToPath(new URL("frozen-due-times", import.meta.url));
 const FROZEN_ENQUEUES = fileURLToPath(new URL("frozen-enqueues", import.meta.url));
@@ -198,6 +200,12 @@ describe.for(Object.entries(CHECKPOINT_FORMATS))("tasks with checkpoints and wak
 describe.for(Object.entries(TAKEOVER_FORMATS))("the work of the %s root", ([sample, format]) => {
   test.for(readdirSync(FROZEN_TAKEOVERS))("continues at once from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_TAKEOVERS, name, `${sample}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(QUEUED_RUN_FORMATS))("queued runs in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_QUEUED_RUNS))("keep their order in the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_QUEUED_RUNS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 
