@@ -113,19 +113,6 @@ export interface Tasks {
     options?: DeclaredTaskOptions & InTransaction,
     wait?: HostWaitOptions,
   ): Promise<Task<Result>>;
-  /**
-   * Enqueues a task for any worker that can run it. Resolves once the task is in the root's log. After a
-   * WaitTimeoutError the task may still be created, so repeat the call with the same `id`.
-   *
-   * @throws RequestRefusedError (`TOO_LARGE`, `TOO_MANY_TASKS`, `ROOT_TOO_OLD`; with `ifUnrunnable` also `NO_HANDLER`,
-   * `UNKNOWN_CAPABILITY`, `NOT_ABLE`), NotHostedError, InvalidOptionError
-   * @example
-   * ```ts
-   * const { result } = await tasks(node).create({ type: "resize", input: "https://example.org/cat.png", needs: ["gpu"] });
-   * console.log(await result);
-   * ```
-   */
-  create<Result = unknown>(options: TaskOptions & InTransaction, wait?: HostWaitOptions): Promise<Task<Result>>;
   /** Enqueues a task of a declared type for one named worker. */
   push<Input, Result>(
     worker: string,
@@ -134,11 +121,6 @@ export interface Tasks {
     options?: DeclaredTaskOptions,
     wait?: HostWaitOptions,
   ): Promise<Task<Result>>;
-  /**
-   * Enqueues a task for one named worker. It expires unless that worker takes it within `waitMs`, by default the root's
-   * `pushTimeoutMs`. @throws RequestRefusedError (`UNKNOWN_WORKER`, `NO_HANDLER`, `NOT_ABLE`)
-   */
-  push<Result = unknown>(worker: string, options: TaskOptions, wait?: HostWaitOptions): Promise<Task<Result>>;
   /**
    * Pushes an existing task to a named worker: only that worker runs it, once it is due and a slot is free. Null opens
    * the task to all workers again.
@@ -283,4 +265,27 @@ export interface Tasks {
    * ```
    */
   witness(sink: WitnessSink, options?: WitnessOptions, wait?: HostWaitOptions): Promise<Witness>;
+}
+
+// The compiler tries a later declaration's overloads first, and reports the error of the last overload that it tried. So a
+// wrong input is reported against the declared task, while `Parameters<Tasks["create"]>` still describes these overloads.
+export interface Tasks {
+  /**
+   * Enqueues a task for any worker that can run it. Resolves once the task is in the root's log. After a
+   * WaitTimeoutError the task may still be created, so repeat the call with the same `id`.
+   *
+   * @throws RequestRefusedError (`TOO_LARGE`, `TOO_MANY_TASKS`, `ROOT_TOO_OLD`; with `ifUnrunnable` also `NO_HANDLER`,
+   * `UNKNOWN_CAPABILITY`, `NOT_ABLE`), NotHostedError, InvalidOptionError
+   * @example
+   * ```ts
+   * const { result } = await tasks(node).create({ type: "resize", input: "https://example.org/cat.png", needs: ["gpu"] });
+   * console.log(await result);
+   * ```
+   */
+  create<Result = unknown>(options: TaskOptions & InTransaction, wait?: HostWaitOptions): Promise<Task<Result>>;
+  /**
+   * Enqueues a task for one named worker. It expires unless that worker takes it within `waitMs`, by default the root's
+   * `pushTimeoutMs`. @throws RequestRefusedError (`UNKNOWN_WORKER`, `NO_HANDLER`, `NOT_ABLE`)
+   */
+  push<Result = unknown>(worker: string, options: TaskOptions, wait?: HostWaitOptions): Promise<Task<Result>>;
 }

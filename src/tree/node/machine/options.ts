@@ -39,6 +39,8 @@ export interface MachineChildSpec extends MachineTemplate {
   readonly input?: SingletonInput | NonReducibleUnknown;
   /** Runs the child on only one of the replicas that declare it, and moves it when that replica ends. @default false */
   readonly singleton?: boolean;
+  /** Must be left out, because the parent starts the machine. */
+  readonly start?: undefined;
 }
 
 /** A template for children that run a machine. The `args` of `startChild` are the machine's input. */

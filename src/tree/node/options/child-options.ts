@@ -127,7 +127,7 @@ export interface SupervisionOptions {
   /**
    * The sliding window in which restarts are counted, milliseconds.
    *
-   * Unless it is given, runs that a `healthCheck` ends before any pass count until a check passes.
+   * Without this option, the restarts of a program that has not passed its `healthCheck` count however old they are.
    *
    * @default 30_000
    */
