@@ -19,6 +19,7 @@ export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
   ["nodes", async () => (await import("./nodes/nodes.js")).nodes],
   ["overhead", async () => (await import("./overhead/overhead.js")).overhead],
   ["overload", async () => (await import("./overload/overload.js")).overload],
+  ["recipes", async () => (await import("./recipes/recipes.js")).recipes],
   ["recovery", async () => (await import("./recovery/recovery.js")).recovery],
   ["routes", async () => (await import("./routes/routes.js")).routes],
   ["soak", async () => (await import("./soak/soak.js")).soak],

@@ -509,6 +509,33 @@ export const TOPICS: readonly Topic[] = [
     ],
   },
   {
+    title: "Recipes",
+    benchmarks: [
+      {
+        name: "recipes",
+        method:
+          "One replica creates and runs empty tasks for 20,000 items, with 1,000 tasks in flight. Its CPU time includes PostgreSQL's. The broadcasts go to rooms of 25 WebSockets on three replicas, over NATS. No other benchmark uses these recipes.",
+        figures: [
+          [
+            "CPU for an item, with ten in each task",
+            "ten items, CPU per item",
+            { "one in each": "plain, CPU per item" },
+          ],
+          [
+            "Broadcasts to corked sockets, 100 in flight",
+            "corked, broadcasts, rate",
+            { "not corked": "plain, broadcasts, rate" },
+          ],
+          [
+            "CPU for such a broadcast, one at a time",
+            "corked, broadcast, CPU",
+            { "not corked": "plain, broadcast, CPU" },
+          ],
+        ],
+      },
+    ],
+  },
+  {
     title: "Overload",
     benchmarks: [
       {

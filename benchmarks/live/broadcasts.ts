@@ -12,11 +12,14 @@ import { startRedis } from "../peers/redis.js";
 import { Chat, type ChatSetUp } from "./chat.js";
 import { idsIn, IN_FLIGHT, rateOf } from "./load.js";
 
-export interface ChatLoad {
+interface BroadcastLoad {
   readonly rooms: number;
   /** How many broadcasts are sent one at a time in a run. */
   readonly broadcasts: number;
   readonly fullLoadMs: number;
+}
+
+export interface ChatLoad extends BroadcastLoad {
   /** How long delays are measured before a kill, and again from the kill on. */
   readonly killMs: number;
   readonly peers: boolean;
@@ -59,7 +62,14 @@ export async function measureBroadcasts(measure: Measure, load: ChatLoad): Promi
   );
 }
 
-async function compare(measure: Measure, load: ChatLoad, ours: Variant, theirs: Variant | null): Promise<void> {
+export async function measureCorking(measure: Measure, storage: string, load: BroadcastLoad): Promise<void> {
+  await using nats = await startNatsServer();
+  const setUp: ChatSetUp = { product: "rooms", storage, broker: nats.url };
+  const plain: Variant = { variant: "plain", setUp, carrierMicros: () => cpuMicrosOf(nats.pid) };
+  await compare(measure, load, { ...plain, variant: "corked", setUp: { ...setUp, corks: true } }, plain);
+}
+
+async function compare(measure: Measure, load: BroadcastLoad, ours: Variant, theirs: Variant | null): Promise<void> {
   await using ourChat = new Chat();
   await using theirChat = new Chat();
   const subjects = [await warmSubject(ourChat, ours, load)];
@@ -67,7 +77,11 @@ async function compare(measure: Measure, load: ChatLoad, ours: Variant, theirs: 
   await measure(subjects);
 }
 
-async function warmSubject(chat: Chat, { variant, setUp, carrierMicros }: Variant, load: ChatLoad): Promise<Subject> {
+async function warmSubject(
+  chat: Chat,
+  { variant, setUp, carrierMicros }: Variant,
+  load: BroadcastLoad,
+): Promise<Subject> {
   const usedMicros = async (): Promise<number> => 1_000 * (await chat.cpuMs()) + carrierMicros();
   async function run(broadcasts: number): Promise<Reading[]> {
     const beforeMicros = await usedMicros();
@@ -83,7 +97,7 @@ async function warmSubject(chat: Chat, { variant, setUp, carrierMicros }: Varian
   return { variant, measure: () => run(load.broadcasts) };
 }
 
-function fullLoad(chat: Chat, { fullLoadMs }: ChatLoad): Promise<number> {
+function fullLoad(chat: Chat, { fullLoadMs }: BroadcastLoad): Promise<number> {
   const rate = rateOf(idsIn({ from: 0, count: IN_FLIGHT }), fullLoadMs, () => chat.broadcast());
   return within(PATIENCE_MS, "all broadcasts", rate);
 }

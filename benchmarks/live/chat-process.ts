@@ -1,7 +1,7 @@
 /** One server of a chat, on rooms or on socket.io. It broadcasts each message of a socket to that socket's room. */
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
-import type { AddressInfo } from "node:net";
+import type { AddressInfo, Socket } from "node:net";
 import { liveKind, type RoomGapEvent, startApp } from "fractal-tree/app";
 import { type WebSocket, WebSocketServer } from "ws";
 import { setup } from "xstate";
@@ -17,6 +17,8 @@ export interface ChatSettings {
   /** The URL of NATS for rooms, or of Redis for socket.io. Without it, messages go through PostgreSQL. */
   readonly broker?: string;
   readonly failoverMs?: number;
+  /** Rooms write a socket's messages of one event-loop iteration together. */
+  readonly corks?: boolean;
 }
 
 export interface ChatProcess {
@@ -25,7 +27,7 @@ export interface ChatProcess {
 }
 
 interface Connection {
-  readonly socket: WebSocket;
+  readonly socket: { send(text: string): void };
 }
 
 type ChatEvent = { readonly type: "say"; readonly message: unknown } | RoomGapEvent;
@@ -40,7 +42,19 @@ const machine = setup({
   },
 });
 
-async function serveRooms(server: Server, { name, storage, broker, failoverMs }: ChatSettings): Promise<void> {
+function corked(socket: WebSocket, tcp: Socket): Connection["socket"] {
+  return {
+    send(text) {
+      if (tcp.writableCorked === 0) {
+        tcp.cork();
+        setImmediate(() => tcp.uncork());
+      }
+      socket.send(text);
+    },
+  };
+}
+
+async function serveRooms(server: Server, { name, storage, broker, failoverMs, corks }: ChatSettings): Promise<void> {
   const app = await startApp({
     name,
     storage,
@@ -51,7 +65,7 @@ async function serveRooms(server: Server, { name, storage, broker, failoverMs }:
   const members = app.live.of(liveKind("member", machine, { publicContext: () => ({}) }));
   new WebSocketServer({ server }).on("connection", async (socket, request) => {
     const { id = "", room = "" } = Object.fromEntries(new URLSearchParams(request.url?.split("?")[1]));
-    const here = await members.start(id, { socket });
+    const here = await members.start(id, { socket: corks === true ? corked(socket, request.socket) : socket });
     await here.join(room);
     socket.on("message", (data: Buffer) => {
       const [, message] = JSON.parse(data.toString()) as readonly unknown[];
