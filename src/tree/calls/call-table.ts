@@ -153,8 +153,9 @@ export class CallTable implements DeadlinesPort {
     }
     if (this.slack > 0 || this.#isUrgentNow(call)) return this.#send(this.#newEntry(call));
     const bypassing = this.#bypassing?.size ?? 0;
-    if (bypasses(call) && bypassing === 0 && this.#mayBorrow) return this.#borrow(this.#newEntry(call));
-    const waiting = bypasses(call) ? bypassing : (this.#queue?.size ?? 0) - bypassing;
+    const isBypassing = bypasses(call);
+    if (isBypassing && bypassing === 0 && this.#mayBorrow) return this.#borrow(this.#newEntry(call));
+    const waiting = isBypassing ? bypassing : (this.#queue?.size ?? 0) - bypassing;
     if (waiting >= (call.content.idempotent ? 2 : 1) * this.#port.queueMax) {
       // K2
       const why = `${waiting} calls already wait for this link`;
@@ -459,7 +460,8 @@ export class CallTable implements DeadlinesPort {
       this.#leave(id);
       this.#send(entry);
     }
-    for (const id of this.#bypassing ?? []) {
+    if (this.#bypassing === null) return;
+    for (const id of this.#bypassing) {
       if (!this.#mayBorrow) return;
       this.#leave(id);
       this.#borrow(this.#entries.get(id) as CallEntry);

@@ -199,7 +199,8 @@ export class RetransmittingSender implements SequenceSender, RepairedSequence {
   /** Takes the acknowledged parts out of `extraParts`, and returns the bytes of the acknowledged bodies. */
   #countOff(untilSeq: number): number {
     let bytes = 0;
-    for (const message of this.#unacked.first(untilSeq - this.acknowledgedSeq)) {
+    for (let seq = this.acknowledgedSeq + 1; seq <= untilSeq; seq++) {
+      const message = this.#unacked.at(seq);
       bytes += bodyBytes(message);
       if (this.extraParts > 0 && isLeadingPart(message)) this.extraParts--;
     }
