@@ -541,7 +541,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "overload",
         method:
-          "Calls arrive at a fixed multiple of the capacity for 12 s, of which the last 8 s count, and then at 0.7 times for up to 20 s. A recovery near 19 deadlines therefore means that the service did not recover. Each service has four slots, handlers that wait for 100 ms, a deadline of 1 s, and room for 1,024 waiting calls; Moleculer uses its bulkhead. Its queue of 20 is sized by hand to fit the deadline. Calls cross a NATS server, with all nodes in one process. The actor is a live actor, and the runs are stored in memory and have no deadline.",
+          "Calls arrive at a fixed multiple of the capacity for 12 s, of which the last 8 s count, and then at 0.7 times for up to 20 s. A recovery near 19 deadlines therefore means that the service did not recover. Each service has four slots, handlers that wait for 100 ms, a deadline of 1 s, and room for 1,024 waiting calls; Moleculer uses its bulkhead. Its queue of 20 is sized by hand to fit the deadline. Calls cross a NATS server, with all nodes in one process. The actor is a live actor, and the runs are stored in memory and have no deadline. Their capacity counts only their two steps of 250 ms, although a run also holds its slot while it is loaded and stored.",
         picture: { description: "Answers in time against the offered load", draw: toCurve },
         figures: [
           underOverload(
@@ -558,7 +558,11 @@ export const TOPICS: readonly Topic[] = [
             ...OVERLOADED_PEERS,
           ]),
           underOverload("A hot actor at twice its capacity", goodputCase(2), "hot actor"),
-          underOverload("Runs with a child that complete, at three times", goodputCase(3), "workflows"),
+          [
+            "Runs with a child that complete, at three times",
+            `workflows, ${goodputCase(3)}`,
+            { "at the capacity": `workflows, ${goodputCase(1)}` },
+          ],
         ],
       },
     ],
