@@ -26,7 +26,7 @@ export type StoreLimits = Required<StoreOptions>;
 
 const KEY_LENGTH_MAX = 512;
 /** Checkpoints leave the rest of the store to workflows, which would wait for space, and to users' keys. */
-const CHECKPOINTS_SHARE = 0.75;
+export const CHECKPOINTS_SHARE = 0.75;
 
 interface Fault {
   readonly field: string;

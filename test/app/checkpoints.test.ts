@@ -1,6 +1,7 @@
 /** The rules of `checkpoint` that do not depend on the storage. */
 import { once } from "node:events";
-import { expect, it, vi } from "vitest";
+import { setImmediate as nextIteration } from "node:timers/promises";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { type App, snooze, startApp, type TaskContext } from "../../src/app.js";
 import { tasks } from "../../src/services.js";
 import { runningTask, testApp, type TestAppOptions } from "../../src/testing/index.js";
@@ -11,8 +12,25 @@ import { eventually } from "../support/eventually.js";
 const DAY_MS = 86_400_000;
 const JOB = { type: "job", id: "j" };
 
-function start(job: (task: TaskContext) => unknown, parts: TestAppOptions["parts"] = {}) {
-  return testApp({ name: "shop", logger: "silent", tasks: { job }, parts });
+async function start(job: (task: TaskContext) => unknown, parts: TestAppOptions["parts"] = {}) {
+  const warnings: string[] = [];
+  const ignore = (): void => {};
+  const warn = ({ event = "" }: { event?: string }): void => {
+    if (event.startsWith("checkpoints.")) warnings.push(event);
+  };
+  const logger = { debug: ignore, info: ignore, warn, error: ignore };
+  return Object.assign(await testApp({ name: "shop", logger, tasks: { job }, parts }), { warnings });
+}
+
+/** Takes this long on the date of a `testApp`. */
+async function elapse(app: App, delayMs: number): Promise<void> {
+  await app.tasks.work({ timer: () => {} });
+  const { result } = await app.tasks.create({ type: "timer", delayMs });
+  await result;
+}
+
+function never(): Promise<never> {
+  return new Promise(() => {});
 }
 
 async function storedKeys(app: Pick<App, "store">): Promise<number> {
@@ -125,4 +143,115 @@ it("finishes a task that crashes more often than interruptionsMax, if each attem
     else await cluster.settle(claim.complete(await claim.checkpoint("page 3", () => -1)));
   }
   expect(await cluster.settle(result)).toBe(3);
+});
+
+it("gives back Buffers, plain bytes, and errors without their secrets", async () => {
+  const { checkpoint } = runningTask();
+  const response = { authorization: "Bearer x1", body: "x".repeat(5_000_000) };
+  const error = Object.assign(new TypeError("no https://ada:pw@host"), { code: "E_DOWN", response });
+  const bytes = [Buffer.from("hi"), new Uint8Array([1])];
+  const value = await checkpoint("a", () => ({ bytes, errors: [error, new DOMException("late", "TimeoutError")] }));
+  expect(value.bytes).toStrictEqual(bytes);
+  expect(value.errors.map((each) => [each instanceof Error, String(each), Object.entries(each)])).toEqual([
+    [true, "TypeError: no https://***@host", [["code", "E_DOWN"]]],
+    [true, "TimeoutError: late", [["code", 23]]],
+  ]);
+});
+
+it("replaces a lone surrogate in a checkpoint and in a result", async () => {
+  const cut = "a🎉".slice(0, 2);
+  await using app = await start(async ({ checkpoint }) => [cut, await checkpoint("a", () => ({ [cut]: cut }))]);
+  expect(await (await app.tasks.create(JOB)).result).toEqual(["a\uFFFD", { "a\uFFFD": "a\uFFFD" }]);
+});
+
+it("delivers an error after its neighbours' work, and before their values and any new work", async () => {
+  const { checkpoint } = runningTask();
+  const events: string[] = [];
+  const slow = checkpoint("slow", async () => {
+    await nextIteration();
+    await nextIteration();
+    await checkpoint("inner", () => events.push("inner work"));
+  });
+  await Promise.all([
+    slow.then(() => events.push("value")),
+    checkpoint("bad", () => Promise.reject(new Error("busy"))).catch(() => events.push("error")),
+    nextIteration().then(() => checkpoint("late", () => events.push("late work"))),
+  ]);
+  expect(events.slice(0, 2)).toEqual(["inner work", "error"]);
+});
+
+it("delivers a final error at once, and any other at an abort", async () => {
+  const abort = new AbortController();
+  const { checkpoint } = runningTask({ signal: abort.signal });
+  void checkpoint("hung", never);
+  const final = Object.assign(new Error("no"), { isFinal: true });
+  await expect(checkpoint("a", () => Promise.reject(final))).rejects.toBe(final);
+  const failing = checkpoint("b", () => Promise.reject(new Error("busy")));
+  await nextIteration();
+  abort.abort();
+  await expect(failing).rejects.toThrow("busy");
+});
+
+it("settles under fake timers", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "setImmediate", "queueMicrotask"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { checkpoint } = runningTask();
+  await expect(checkpoint("a", () => Promise.reject(new Error("busy")))).rejects.toThrow("busy");
+  expect(await checkpoint("a", () => 1)).toBe(1);
+});
+
+it.for([
+  { timeoutMs: 600_000, waitMs: 60_000 },
+  { timeoutMs: 10_000, waitMs: 10_000 },
+])("a snooze waits $waitMs ms for a slow neighbour, and stays a snooze", async ({ timeoutMs, waitMs }) => {
+  await using app = await start(async ({ checkpoint }): Promise<void> => {
+    const slow = checkpoint("slow", () => elapse(app, DAY_MS));
+    const approval = checkpoint("approval", () => Promise.reject(snooze(DAY_MS)));
+    await Promise.all([slow, approval]).finally(() => elapse(app, 5_000));
+  });
+  await app.tasks.create({ ...JOB, timeoutMs });
+  await app.pass(waitMs + 4_900);
+  expect((await app.tasks.explain("j")).state).toBe("running");
+  await app.pass(200);
+  expect(await app.tasks.explain("j")).toMatchObject({ state: "delayed", failures: [] });
+  expect(app.warnings).toEqual(["checkpoints.unfinished"]);
+});
+
+it("still times out after an error has waited", async () => {
+  await using app = await start(async ({ checkpoint, signal }): Promise<void> => {
+    const slow = checkpoint("slow", () => Promise.race([elapse(app, DAY_MS), once(signal, "abort")]));
+    await Promise.allSettled([slow, checkpoint("bad", () => Promise.reject(new Error("busy")))]);
+  });
+  await app.tasks.create({ ...JOB, timeoutMs: 10_000, retry: { maxAttempts: 1 } });
+  await app.pass(20_100);
+  expect((await app.tasks.explain("j")).state).toBe("dead");
+});
+
+it.for([1, 2])("warns of unfinished work only if another of %i attempts follows", async (maxAttempts) => {
+  await using app = await start(async ({ checkpoint }) => {
+    void checkpoint("hung", never);
+    await checkpoint("quick", () => 1);
+    throw new Error("busy");
+  });
+  await app.tasks.create({ ...JOB, retry: { maxAttempts } });
+  await app.pass(0);
+  expect(app.warnings).toHaveLength(maxAttempts - 1);
+});
+
+it.for([
+  { fullMs: 200_000, state: "completed" },
+  { fullMs: 301_000, state: "dead" },
+])("tasks whose store is full for $fullMs ms end as $state, and pay once", async ({ fullMs, state }) => {
+  const scan = vi.fn<() => Uint8Array>(() => new Uint8Array(500_000));
+  const parts = { services: { store: { bytesMax: 1_000_000 } } };
+  await using app = await start(async ({ checkpoint }) => void (await checkpoint("scan", scan)), parts);
+  for (const key of "abcdef") await app.store.put(key, new Uint8Array(60_000));
+  for (const id of "xyz") await app.tasks.create({ ...JOB, id });
+  await app.pass(fullMs);
+  expect((await app.store.health()).bytes).toBeLessThan(370_000);
+  for (const key of "abcdef") await app.store.delete(key);
+  await app.pass(10_000);
+  expect(await app.tasks.list({ type: "job" })).toMatchObject([{ state }, { state }, { state }]);
+  expect(scan).toHaveBeenCalledTimes(3);
+  expect(app.warnings).toEqual(["checkpoints.storeFull"]);
 });

@@ -1,4 +1,4 @@
-/** Checkpoints and wakes beside release 0.5.0, and the backup file that it does not know. */
+/** Checkpoints and wakes beside earlier releases, and the backup file that 0.5.0 does not know. */
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
@@ -7,10 +7,12 @@ import { assertTaskFilesPresent, verifyTaskFiles } from "../../src/cli/backup/ba
 import type { LogImage } from "../../src/log/backup/image.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { queryOnce } from "../support/postgres-replica.js";
+import type { Release } from "./entry-points.js";
 import { emptyDatabase, stopPostgres } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
 import { startShop } from "./stored-app.js";
 import { restoreBackup, withQueue, writeBackup } from "./stored-backlog.js";
+import { MARKED_VALUES, markedValues } from "./stored-checkpoints.js";
 import { dataFolder } from "./stored-formats.js";
 
 const [previous, current] = await Promise.all([loadRelease("d39edd44"), loadRelease("current")]);
@@ -44,6 +46,25 @@ it.for(["postgres", "jetstream"])("checkpoints, wake and delete work under a roo
   await app.tasks.delete("t");
   expect([await stored(), old.isRoot]).toEqual([[], true]);
 });
+
+it.for(["postgres", "folder"])(
+  "0.6.0 takes over a task with a Buffer and an error, and hands it back, on %s",
+  async (engine) => {
+    await using data = await dataFolder();
+    const storage = engine === "postgres" ? await emptyDatabase() : `file:${data.path}`;
+    const attempt = async (release: Release, work: (name: string) => unknown): Promise<unknown[]> => {
+      await using app = await startShop(release, storage, {});
+      await app.tasks.create({ type: "job", id: "t" });
+      await using claim = await (await app.tasks.work({}, { types: ["job"] })).next();
+      await claim.checkpoint(`token ${claim.token}`, () => 1);
+      return await Promise.all(Object.keys(MARKED_VALUES).map((name) => claim.checkpoint(name, () => work(name))));
+    };
+    const plain = markedValues(new Uint8Array([104, 105]), { name: "Error", message: "gone", code: 404 });
+    expect(await attempt(current, (name) => MARKED_VALUES[name])).toStrictEqual(Object.values(MARKED_VALUES));
+    expect(await attempt(await loadRelease("60b15800"), () => "again")).toStrictEqual(Object.values(plain));
+    expect(await attempt(current, () => "again")).toStrictEqual(Object.values(MARKED_VALUES));
+  },
+);
 
 it("a backup has the largest checkpoints, and its check finds their file damaged, missing or outdated", async () => {
   await using data = await dataFolder();

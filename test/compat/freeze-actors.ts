@@ -17,6 +17,7 @@
  * With `--typed-values`, it writes runs with dates, bytes and bigints to test/compat/frozen-typed-values/NAME.
  * With `--withdrawals`, it writes a task that its step has cancelled to test/compat/frozen-withdrawals/NAME.
  * With `--checkpoints`, it writes checkpoints, a wake and their backup to test/compat/frozen-checkpoints/NAME.
+ * With `--marked-values`, it writes checkpoints with `Buffer`s and errors to test/compat/frozen-marked-values/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -26,7 +27,7 @@ import { fileURLToPath } from "node:url";
 import { stopPostgres } from "./postgres-dumps.js";
 import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
-import { CHECKPOINT_FORMATS } from "./stored-checkpoints.js";
+import { CHECKPOINT_FORMATS, CHECKPOINT_MARK_FORMATS } from "./stored-checkpoints.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
 import { DUE_TIME_FORMATS } from "./stored-due-times.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
@@ -52,6 +53,7 @@ const FORMATS = {
   additions: ADDITION_FORMATS,
   backlog: BACKLOG_FORMATS,
   checkpoints: CHECKPOINT_FORMATS,
+  "marked-values": CHECKPOINT_MARK_FORMATS,
   "create-option": CREATE_OPTION_FORMATS,
   creations: CREATION_FORMATS,
   "due-times": DUE_TIME_FORMATS,

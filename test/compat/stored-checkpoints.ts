@@ -57,3 +57,37 @@ export const CHECKPOINT_FORMATS: Readonly<Record<"folder" | "postgres" | "backup
     check: async (api, folder) => withQueue(api, await restoreBackup(api, folder), (tasks) => check(api, tasks)),
   },
 };
+
+/** Returns values with `Buffer`s and errors. The marks of `many` are too large for a head in the store. */
+export function markedValues(file: Uint8Array, error: object): Readonly<Record<string, unknown>> {
+  const many = Array.from({ length: 1_000 }, () => error);
+  return { file, error, mixed: { plain: new Uint8Array([1]), pages: [file, error] }, many };
+}
+
+export const MARKED_VALUES = markedValues(Buffer.from("hi"), Object.assign(new Error("gone"), { code: 404 }));
+
+async function writeMarked(tasks: Tasks): Promise<void> {
+  await using worker = await tasks.work({}, { types: ["crawl"] });
+  await tasks.create({ type: "crawl", id: "crawl" });
+  await using claim = await worker.next();
+  for (const [name, value] of Object.entries(MARKED_VALUES)) await claim.checkpoint(name, () => value);
+}
+
+async function checkMarked(tasks: Tasks): Promise<void> {
+  await using worker = await tasks.work({}, { types: ["crawl"] });
+  await using claim = await worker.next(WAIT);
+  for (const [name, value] of Object.entries(MARKED_VALUES))
+    assert.deepEqual(await claim.checkpoint(name, () => 0), value);
+}
+
+/** The keys name the archives in frozen-marked-values. */
+export const CHECKPOINT_MARK_FORMATS: typeof CHECKPOINT_FORMATS = {
+  ...onAppStorages({
+    write: (api, storage) => withApp(api, storage, writeMarked),
+    check: (api, storage) => withApp(api, storage, checkMarked),
+  }),
+  backup: {
+    write: (api, folder) => writeBackup(api, folder, (_, database) => withQueue(api, database, writeMarked)),
+    check: async (api, folder) => withQueue(api, await restoreBackup(api, folder), checkMarked),
+  },
+};

@@ -11,7 +11,7 @@ import { loadRelease, PREVIOUS } from "./releases.js";
 import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat } from "./stored-formats.js";
 import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
-import { CHECKPOINT_FORMATS } from "./stored-checkpoints.js";
+import { CHECKPOINT_FORMATS, CHECKPOINT_MARK_FORMATS } from "./stored-checkpoints.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
 import { DUE_TIME_FORMATS } from "./stored-due-times.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
@@ -45,6 +45,7 @@ const FROZEN_RECOVERIES = fileURLToPath(new URL("frozen-recoveries", import.meta
 const FROZEN_RETRIES = fileURLToPath(new URL("frozen-retries", import.meta.url));
 const FROZEN_TAKEOVERS = fileURLToPath(new URL("frozen-takeovers", import.meta.url));
 const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
+const FROZEN_MARKS = fileURLToPath(new URL("frozen-marked-values", import.meta.url));
 const FROZEN_CHECKPOINTS = fileURLToPath(new URL("frozen-checkpoints", import.meta.url));
 const FROZEN_TYPED_VALUES = fileURLToPath(new URL("frozen-typed-values", import.meta.url));
 
@@ -194,6 +195,12 @@ describe.for(Object.entries(CHECKPOINT_FORMATS))("tasks with checkpoints and wak
 
   test("continue in the previous release", async () => {
     await expect(checkRollback(format)).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(CHECKPOINT_MARK_FORMATS))("checkpoints with marks in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_MARKS))("give their Buffers and errors back from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_MARKS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 

@@ -86,7 +86,27 @@ describe.for(Object.entries(STORAGES))("on %s", ([name, options]) => {
     expect((await app.tasks.explain(id)).checkpoints).toEqual(names);
     await Promise.all([app.tasks.wake(id), app.tasks.wake("unknown"), app.tasks.result(id)]);
     expect(seen[1]).toStrictEqual(seen[0]);
+    expect(seen[1]).toContain(Buffer);
     expect(nothing).toHaveBeenCalledOnce();
+    await eventually(async () => expect(await countStored(app)).toBe(0));
+  });
+
+  it("parallel checkpoints finish beside a snooze, and resolve in the same order in every attempt", async () => {
+    const orders: number[][] = [];
+    const work = vi.fn<(page: number) => Uint8Array>((page) => new Uint8Array(page % 7 === 0 ? 60_000 : 1));
+    const job = async ({ checkpoint }: TaskContext): Promise<void> => {
+      const order: number[] = [];
+      const isFirst = orders.push(order) === 1;
+      const pages = Array.from({ length: 100 }, (_, page) => page);
+      await Promise.all(pages.map((page) => checkpoint(`${page}`, () => work(page)).then(() => order.push(page))));
+      const approval = checkpoint("approval", () => (isFirst ? Promise.reject(snooze(0)) : null));
+      await Promise.all([approval, checkpoint("mail", () => app.store.get("address").then(() => work(1)))]);
+    };
+    await using app: App = await start(name, { ...options, tasks: { job } });
+    await app.tasks.create({ type: "job", id: "parallel" });
+    await app.tasks.result("parallel");
+    expect(orders[1]).toEqual(orders[0]);
+    expect(work).toHaveBeenCalledTimes(101);
     await eventually(async () => expect(await countStored(app)).toBe(0));
   });
 

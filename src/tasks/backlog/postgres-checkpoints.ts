@@ -1,12 +1,24 @@
 /** Checkpoints in PostgreSQL. Workers read and write them without the root, so a value is written once. */
 import type { Database } from "../../base/postgres/database.js";
 import { isOutage } from "../../base/postgres/errors.js";
-import type { CheckpointOwner, CheckpointStorage, NewCheckpoint, OwnerPage, Retry } from "../checkpoints/storage.js";
+import type {
+  CheckpointOwner,
+  CheckpointStorage,
+  EncodedValue,
+  NewCheckpoint,
+  OwnerPage,
+  Retry,
+  StoredCheckpoint,
+} from "../checkpoints/storage.js";
 import { textOf } from "./postgres-record-reads.js";
 
 /** Takes `keyOf` as the first two parameters. */
 const IS_OF_OWNER = "id = $1 and created_ms = $2";
+const POSITION = "(extract(epoch from stored_at) * 1000000)::bigint";
+const CONTENT = "json_build_array(encode(value, 'base64'), encode(marks, 'base64'))";
 const PAGE_OWNERS = 500;
+
+type Content = readonly [value: string, marks: string | null];
 
 export class PostgresCheckpoints implements CheckpointStorage {
   readonly #database: Database;
@@ -17,24 +29,26 @@ export class PostgresCheckpoints implements CheckpointStorage {
     this.#table = `${database.schema}.task_checkpoints`;
   }
 
-  async read(owner: CheckpointOwner): Promise<Map<string, Uint8Array>> {
-    const rows = await this.#database.rows<[name: string, value: string]>(
-      `select json_build_array(encode(name, 'base64'), encode(value, 'base64'))::text as json
+  async read(owner: CheckpointOwner): Promise<readonly StoredCheckpoint[]> {
+    const rows = await this.#database.rows<[name: string, position: number, content: Content]>(
+      `select json_build_array(encode(name, 'base64'), ${POSITION}, ${CONTENT})::text as json
        from ${this.#table} where ${IS_OF_OWNER}`,
       keyOf(owner),
     );
-    return new Map(rows.map(([name, value]) => [textOf(name), Buffer.from(value, "base64")]));
+    return rows.map(([name, position, content]) => ({ name: textOf(name), position, ...bytesOf(content) }));
   }
 
   /** Unlike a select, the update also finds a row that was committed after the statement began (CKP1). */
-  async add(owner: CheckpointOwner, { name, value }: NewCheckpoint, retry: Retry): Promise<Uint8Array> {
-    const statement = `insert into ${this.#table} as c (id, created_ms, name_hash, name, value)
-      values ($1, $2, sha256($3), $3, $4)
+  async add(owner: CheckpointOwner, { name, value, marks }: NewCheckpoint, retry: Retry): Promise<StoredCheckpoint> {
+    const statement = `insert into ${this.#table} as c (id, created_ms, name_hash, name, value, marks)
+      values ($1, $2, sha256($3), $3, $4, $5)
       on conflict (id, created_ms, name_hash) do update set stored_at = c.stored_at
-      returning json_build_array(case when value <> $4 then encode(value, 'base64') end)::text as json`;
-    const values = [...keyOf(owner), Buffer.from(name), Buffer.from(value)];
-    const [[earlier]] = (await retry(() => this.#database.rows(statement, values))) as [[string | null]];
-    return earlier === null ? value : Buffer.from(earlier, "base64");
+      returning json_build_array(${POSITION},
+        case when value <> $4 or marks is distinct from $5 then ${CONTENT} end)::text as json`;
+    const values = [...keyOf(owner), Buffer.from(name), Buffer.from(value), marks && Buffer.from(marks)];
+    const rows = await retry(() => this.#database.rows(statement, values));
+    const [[position, earlier]] = rows as [[number, Content | null]];
+    return { name, position, ...(earlier === null ? { value, marks } : bytesOf(earlier)) };
   }
 
   async names(owner: CheckpointOwner): Promise<readonly string[]> {
@@ -70,6 +84,10 @@ export class PostgresCheckpoints implements CheckpointStorage {
   isOutage(error: unknown): boolean {
     return isOutage(error);
   }
+}
+
+function bytesOf([value, marks]: Content): EncodedValue {
+  return { value: Buffer.from(value, "base64"), marks: marks === null ? null : Buffer.from(marks, "base64") };
 }
 
 function keyOf({ id, createdMs }: CheckpointOwner): unknown[] {

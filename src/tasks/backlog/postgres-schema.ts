@@ -34,7 +34,7 @@ const PUBLIC_FUNCTIONS = [
  * The one row of `task_queue_status` has what the view and `create_task` cannot know without the root.
  *
  * Workers write `task_checkpoints`. A value is a MessagePack payload, and empty for `undefined`. The key has the name's
- * hash, because a long id and a long name together exceed an index entry.
+ * hash, because a long id and a long name together exceed an index entry. `marks` locates its `Buffer`s and errors.
  */
 export const BACKLOG_LEDGER: Ledger = {
   table: "backlog_migrations",
@@ -164,6 +164,11 @@ export const BACKLOG_LEDGER: Ledger = {
           primary key (id, created_ms, name_hash)
         ) with (autovacuum_vacuum_scale_factor = 0.05);
         ${copyGrants(`${s}.task_records`, `${s}.task_checkpoints`)}`,
+    },
+    {
+      name: "checkpoint marks",
+      oldestReader: 1,
+      sql: (s) => `alter table ${s}.task_checkpoints add marks bytea;`,
     },
   ],
 };

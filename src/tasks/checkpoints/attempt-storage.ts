@@ -6,18 +6,17 @@
  */
 import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import { unlessAborted } from "../../base/async/abort.js";
-import { SerialQueue } from "../../base/async/serial-queue.js";
 import { atMost, sleep } from "../../base/async/sleep.js";
 import { type TaskRevokedError, WrongStateError } from "../../base/errors.js";
 import type { Clock } from "../../base/time/clock.js";
-import type { CheckpointOwner, CheckpointStorage, Retry } from "./storage.js";
+import { FullStoreWaits } from "./full-store.js";
+import type { CheckpointOwner, CheckpointStorage, EncodedValue, Retry, StoredCheckpoint } from "./storage.js";
+import { byPosition, WriteOrder } from "./write-order.js";
 
 const RETRY_MIN_MS = 50;
 const RETRY_MAX_MS = 500;
 /** How long the end of an attempt waits for its writes, and for the removal. */
 const END_WAIT_MS = 2_000;
-/** Further writes of an attempt wait here, so that they do not queue up in front of the node's other work. */
-const WRITES_IN_FLIGHT_MAX = 64;
 
 export interface AttemptStoragePort {
   readonly clock: Clock;
@@ -28,12 +27,14 @@ export interface AttemptStoragePort {
   locate(): Promise<CheckpointStorage>;
   /** Called after the attempt's first write. Never rejects. */
   reportAdvance(): Promise<void>;
+  readonly warnOfFullStore: (name: string, reason: string) => void;
 }
 
 export class AttemptStorage {
   readonly #port: AttemptStoragePort;
   readonly #writes = new Set<Promise<unknown>>();
-  readonly #lanes = new SerialQueue();
+  readonly #order = new WriteOrder();
+  readonly #fullStore: FullStoreWaits;
   readonly #revoked = new AbortController();
   #storage: CheckpointStorage | null = null;
   #advance: Promise<void> | null = null;
@@ -41,37 +42,42 @@ export class AttemptStorage {
   #hasTaskEnded = false;
 
   constructor(port: AttemptStoragePort) {
+    const { clock, token, nodeEnded, warnOfFullStore: warn } = port;
     this.#port = port;
+    this.#fullStore = new FullStoreWaits({ clock, token, nodeEnded, warn, assertNeeded: () => this.#assertNeeded() });
   }
 
   get isWriting(): boolean {
     return this.#writes.size > 0;
   }
 
-  async read(): Promise<Map<string, Uint8Array>> {
+  async read(): Promise<readonly StoredCheckpoint[]> {
     const { owner, signal } = this.#port;
     const storage = await unlessAborted(this.#port.locate(), signal);
     this.#storage = storage;
     const retry = this.#retryOn(storage, signal);
     const reading = retry(() => storage.read(owner));
-    return await unlessAborted(reading, signal);
+    const stored = await unlessAborted(reading, signal);
+    for (const checkpoint of stored) this.#fullStore.count(checkpoint);
+    return stored.toSorted(byPosition);
   }
 
   /** Call it after `read`. After a lost lease the handler still waits, so that its node does not repeat the work. */
-  async write(name: string, value: Uint8Array): Promise<Uint8Array> {
+  async write(name: string, encoded: EncodedValue): Promise<EncodedValue> {
     const { owner, token, nodeEnded } = this.#port;
     const storage = this.#storage as CheckpointStorage;
     this.#writeCount += 1;
-    const checkpoint = { name, value, writeId: `${token}.${this.#writeCount}` };
-    const add = (): Promise<Uint8Array> => {
-      if (this.#hasTaskEnded || nodeEnded.aborted) throw new WrongStateError(`task ${owner.id} or its node has ended`);
+    const checkpoint = { name, ...encoded, writeId: `${token}.${this.#writeCount}` };
+    const add = (): Promise<StoredCheckpoint> => {
+      this.#assertNeeded();
       return storage.add(owner, checkpoint, this.#retryOn(storage, nodeEnded)); // CKP3
     };
-    const writing = this.#lanes.run(add, String(this.#writeCount % WRITES_IN_FLIGHT_MAX));
+    const writing = this.#fullStore.run(checkpoint, () => this.#order.run(add));
     const forget = (): void => void this.#writes.delete(writing);
     this.#writes.add(writing);
     writing.then(forget, forget);
     const first = await unlessAborted(writing, this.#revoked.signal);
+    this.#fullStore.count(first);
     await (this.#advance ??= this.#port.reportAdvance());
     return first;
   }
@@ -92,6 +98,11 @@ export class AttemptStorage {
     this.#hasTaskEnded = true;
     if (this.#storage === null) return;
     await atMost(this.#port.clock, END_WAIT_MS, this.#storage.remove(this.#port.owner)).catch(() => {});
+  }
+
+  #assertNeeded(): void {
+    const { owner, nodeEnded } = this.#port;
+    if (this.#hasTaskEnded || nodeEnded.aborted) throw new WrongStateError(`task ${owner.id} or its node has ended`);
   }
 
   #retryOn(storage: CheckpointStorage, until: AbortSignal): Retry {

@@ -6,6 +6,7 @@ import type { ServiceClient } from "../../coordination/client/client.js";
 import { STORE } from "../../coordination/host/store-pushes.js";
 import { type BoardLine, TASKS } from "../client/board-line.js";
 import { reasonOf, type RemoteBoard } from "../client/task-board.js";
+import { CheckpointWarnings } from "./checkpoint-warnings.js";
 import { removeLeftovers } from "./leftovers.js";
 import type { CheckpointPlace, CheckpointRequest } from "./requests.js";
 import type { CheckpointStorage } from "./storage.js";
@@ -15,6 +16,7 @@ export class CheckpointClient {
   /** Undefined until the node is given a backlog. */
   inBacklog: CheckpointStorage | undefined;
   readonly nodeEnded: AbortSignal;
+  readonly warnings: CheckpointWarnings;
   readonly #inStore: CheckpointStorage;
   readonly #client: ServiceClient;
   readonly #board: RemoteBoard;
@@ -23,6 +25,7 @@ export class CheckpointClient {
   constructor(client: ServiceClient, board: RemoteBoard) {
     this.#client = client;
     this.#board = board;
+    this.warnings = new CheckpointWarnings(client.node);
     this.#inStore = new StoreCheckpoints({
       read: (request) => client.ask({ service: STORE, request }).then(answerOf),
       write: async (request) => {

@@ -2,49 +2,78 @@
  * The rules of `checkpoint` within one attempt: names, sizes, and when `work` may run.
  *
  * CKP1. Every attempt gets the first value that was stored under a name.
- * CKP2. Once the attempt is aborted or over, no work starts. What returns then may be partial, and is not stored.
+ * CKP2. Once the attempt is aborted or over, no work starts. What returns then may be partial, and is not stored. Work
+ *       that has thrown may also have cut its inner checkpoints short, so these first let its error end the attempt.
+ * CKP7. A stopping node starts work only inside a running checkpoint, and hands the task over when none is left.
  */
-import { exceedsBytes } from "../../../machines/state/value-size.js";
-import { textOf } from "../../base/mishaps.js";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { unlessAborted } from "../../base/async/abort.js";
 import { callable } from "../../base/option-checks.js";
+import type { Clock } from "../../base/time/clock.js";
 import { HandlerError } from "../../tree/node/options/handler-error.js";
-import { decodePayload, encodeKept } from "../../tree/protocol/payload.js";
+import { retryHintsOf } from "../../tree/protocol/stored-error.js";
 import { limitKey } from "../task-names.js";
-import { packResult } from "../client/task-values.js";
+import { decodeCheckpoint, encodeCheckpoint, invalidCheckpoint, SIZE_ADVICE } from "./checkpoint-values.js";
+import { ErrorWaits } from "./error-waits.js";
+import { Scope } from "./scope.js";
+import type { EncodedValue, StoredCheckpoint } from "./storage.js";
+import { WaitGroup } from "./wait-group.js";
 
-const VALUE_BYTES_MAX = 4_194_304;
 const TASK_BYTES_MAX = 33_554_432;
-const SIZE_ADVICE = "write large data to a file or a database, and return a reference";
 
 export interface CheckpointsPort {
-  read(): Promise<Map<string, Uint8Array>>;
-  /** Returns the value that counts (CKP1). */
-  write(name: string, value: Uint8Array): Promise<Uint8Array>;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Returns the oldest first. */
+  read(): Promise<readonly StoredCheckpoint[]>;
+  /** Returns the value that counts (CKP1). Writes resolve in the order in which `read` will return them. */
+  write(name: string, encoded: EncodedValue): Promise<EncodedValue>;
   /** Throws if the attempt is aborted or over. */
   assertActive(): void;
-  /** Called before new work starts while no other runs. It may abort the attempt. */
-  handOverIfStopping(): void;
+  isStopping(): boolean;
+  /** Aborts the attempt, so that another worker continues the task. */
+  handOver(): void;
 }
 
+interface Replay {
+  readonly encoded: EncodedValue;
+  readonly rank: number;
+}
+
+/** Disabled while no checkpoint runs, because before Node.js 24 it slows every promise of the process. */
+const enclosing = new AsyncLocalStorage<{ readonly root: Scope; readonly scope: Scope }>();
+let runningInProcess = 0;
+
 export class Checkpoints {
+  readonly errorWaits: ErrorWaits;
   readonly #port: CheckpointsPort;
+  readonly #handlerScope: Scope;
   readonly #usedNames = new Set<string>();
-  #stored: Promise<Map<string, Uint8Array>> | null = null;
-  #running = 0;
+  readonly #unfinished = new Set<string>();
+  readonly #running = new WaitGroup();
+  #stored: Promise<Map<string, Replay>> | null = null;
   #bytes = 0;
 
   constructor(port: CheckpointsPort) {
     this.#port = port;
+    this.#handlerScope = new Scope(port.clock);
+    this.errorWaits = new ErrorWaits(port.clock, port.signal);
+  }
+
+  /** The names of the checkpoints whose work is lost if the attempt ends now. */
+  get unfinished(): ReadonlySet<string> {
+    return this.#unfinished;
   }
 
   run<Value>(name: string, work: () => Value | PromiseLike<Value>): Promise<Value> {
-    const result = this.#run(name, work);
+    const context = enclosing.getStore();
+    const result = this.#run(name, work, context?.root === this.#handlerScope ? context.scope : this.#handlerScope);
     // An abort rejects all open checkpoints. Those that the handler no longer awaits must not end the process.
     result.catch(() => {});
     return result as Promise<Value>;
   }
 
-  async #run(name: string, work: () => unknown): Promise<unknown> {
+  async #run(name: string, work: () => unknown, caller: Scope): Promise<unknown> {
     limitKey("name", name);
     callable("work", work);
     this.#port.assertActive();
@@ -52,46 +81,85 @@ export class Checkpoints {
     this.#usedNames.add(name);
     try {
       const stored = await (this.#stored ??= this.#read());
-      const value = stored.get(name) ?? (await this.#produce(name, work));
+      const replay = stored.get(name);
+      if (replay !== undefined) await caller.nearestRunning.turn(replay.rank);
+      const encoded = replay?.encoded ?? (await this.#produce(name, work, caller));
       this.#port.assertActive();
       stored.delete(name);
-      return decodePayload(value, "checkpoint");
+      return decodeCheckpoint(encoded);
     } catch (error) {
       this.#usedNames.delete(name);
       throw error;
     }
   }
 
-  async #read(): Promise<Map<string, Uint8Array>> {
+  async #read(): Promise<Map<string, Replay>> {
     const stored = await this.#port.read().catch((error: unknown) => {
       this.#stored = null;
       this.#port.assertActive();
       throw error;
     });
-    for (const [name, value] of stored) this.#bytes += sizeOf(name, value);
-    return stored;
+    for (const { name, value } of stored) this.#bytes += sizeOf(name, value);
+    return new Map(stored.map((encoded, index) => [encoded.name, { encoded, rank: index - stored.length }]));
   }
 
-  async #produce(name: string, work: () => unknown): Promise<Uint8Array> {
-    if (this.#running === 0) this.#port.handOverIfStopping();
+  async #produce(name: string, work: () => unknown, caller: Scope): Promise<EncodedValue> {
+    if (caller.isOrphaned) await caller.afterEnclosingErrors(); // CKP2
+    while (!caller.nearestRunning.errors.isIdle) await caller.nearestRunning.errors.idle(); // CKP6
+    const scope = caller.nearestRunning;
+    if (scope === this.#handlerScope && this.#port.isStopping()) await this.#handOver(); // CKP7
     this.#port.assertActive(); // CKP2
-    this.#running += 1;
+    const inner = this.#begin(name, scope);
+    let encoded: EncodedValue;
     try {
-      const result = await work();
+      // A synchronous throw must not keep the checkpoints that were asked for with this one from starting.
+      const result = await enclosing.run({ root: this.#handlerScope, scope: inner }, async () => await work());
+      inner.state = "returned";
+      if (scope.isOrphaned) await scope.afterEnclosingErrors(); // CKP2
       this.#port.assertActive(); // CKP2
-      return await this.#write(name, encode(name, result));
-    } finally {
-      this.#running -= 1;
+      this.#unfinished.delete(name);
+      encoded = await this.#write(name, encodeCheckpoint(name, result));
+    } catch (error) {
+      inner.state = "threw";
+      this.#end(name, scope);
+      await (retryHintsOf(error).isFinal === true ? scope.turn() : scope.turnOfError(this.errorWaits));
+      throw error;
     }
+    this.#end(name, scope);
+    await scope.turn();
+    return encoded;
   }
 
-  async #write(name: string, value: Uint8Array): Promise<Uint8Array> {
-    const bytes = sizeOf(name, value);
+  #begin(name: string, scope: Scope): Scope {
+    runningInProcess += 1;
+    this.#running.add();
+    this.#unfinished.add(name);
+    return scope.open();
+  }
+
+  #end(name: string, scope: Scope): void {
+    runningInProcess -= 1;
+    if (runningInProcess === 0) enclosing.disable();
+    this.#running.done();
+    this.#unfinished.delete(name);
+    scope.close();
+  }
+
+  /** The handler first gets the last outcomes, because a snooze or a failure among them must count. */
+  async #handOver(): Promise<void> {
+    await unlessAborted(this.#running.idle(), this.#port.signal).catch(() => {});
+    await this.#handlerScope.turn();
+    this.#port.assertActive();
+    this.#port.handOver();
+  }
+
+  async #write(name: string, encoded: EncodedValue): Promise<EncodedValue> {
+    const bytes = sizeOf(name, encoded.value);
     if (this.#bytes + bytes > TASK_BYTES_MAX)
       throw invalidCheckpoint(name, `the task's checkpoints would exceed ${TASK_BYTES_MAX} bytes; ${SIZE_ADVICE}`);
     this.#bytes += bytes;
     try {
-      return await this.#port.write(name, value);
+      return await this.#port.write(name, encoded);
     } catch (error) {
       this.#bytes -= bytes;
       this.#port.assertActive();
@@ -102,26 +170,6 @@ export class Checkpoints {
 
 function sizeOf(name: string, value: Uint8Array): number {
   return name.length + value.length;
-}
-
-function encode(name: string, result: unknown): Uint8Array {
-  try {
-    return packResult("value", result, encodeWithinLimit) as Uint8Array;
-  } catch (error) {
-    throw invalidCheckpoint(name, textOf(error));
-  }
-}
-
-function encodeWithinLimit(field: string, value: unknown): Uint8Array {
-  const bytes = exceedsBytes(value, VALUE_BYTES_MAX) ? null : encodeKept(value, field);
-  if (bytes !== null && bytes.length <= VALUE_BYTES_MAX) return bytes;
-  throw new RangeError(`it is larger than ${VALUE_BYTES_MAX} bytes; ${SIZE_ADVICE}`);
-}
-
-/** The error is final, because a retry would pay for the work again. */
-export function invalidCheckpoint(name: string, reason: string): Error {
-  const message = `the work of checkpoint ${JSON.stringify(name)} has run, but its value cannot be stored: ${reason}`;
-  return new HandlerError("INVALID_CHECKPOINT", { message, retryable: false });
 }
 
 function duplicateCheckpoint(name: string): Error {

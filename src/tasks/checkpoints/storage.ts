@@ -6,9 +6,22 @@ export interface CheckpointOwner {
   readonly createdMs: number;
 }
 
-export interface NewCheckpoint {
-  readonly name: string;
+export interface EncodedValue {
   readonly value: Uint8Array;
+  /** Says where the value has `Buffer`s and errors. Null if it has none. */
+  readonly marks: Uint8Array | null;
+}
+
+export interface Checkpoint extends EncodedValue {
+  readonly name: string;
+}
+
+export interface StoredCheckpoint extends Checkpoint {
+  /** Grows with the time of the write. */
+  readonly position: number;
+}
+
+export interface NewCheckpoint extends Checkpoint {
   /** Unique among the writes of all attempts at the task. */
   readonly writeId: string;
 }
@@ -23,9 +36,9 @@ export interface OwnerPage {
 export type Retry = <Value>(request: () => Promise<Value>) => Promise<Value>;
 
 export interface CheckpointStorage {
-  read(owner: CheckpointOwner): Promise<Map<string, Uint8Array>>;
-  /** Returns the first value that was stored under the name (CKP1). */
-  add(owner: CheckpointOwner, checkpoint: NewCheckpoint, retry: Retry): Promise<Uint8Array>;
+  read(owner: CheckpointOwner): Promise<readonly StoredCheckpoint[]>;
+  /** Returns the first value that was stored under the name (CKP1). @throws StoreFullError */
+  add(owner: CheckpointOwner, checkpoint: NewCheckpoint, retry: Retry): Promise<StoredCheckpoint>;
   /** Returns the names, oldest first. */
   names(owner: CheckpointOwner): Promise<readonly string[]>;
   remove(owner: CheckpointOwner): Promise<void>;

@@ -3,22 +3,36 @@
  *
  * - `owners/TASK` names the task for the sweep. Every write renews it, so no other key exists without it.
  * - `data/TASK/head/NAME` has a checkpoint's name, and its value or the keys of its pieces. The first head wins (CKP1).
+ *   It may also have the value's marks, or the keys of their pieces.
  * - `data/TASK/piece/WRITE/N` has a part of a large value. Pieces are written before their head, and removed after it.
  *
  * Heads and pieces are binary, so the store erases their history when they are deleted.
  */
 import { createHash } from "node:crypto";
 import { CHECKPOINTS_PREFIX } from "../../../machines/store/ledger.js";
+import { CHECKPOINTS_SHARE } from "../../../machines/store/refusals.js";
 import type { StoreAnswer, StoreRequest, StoreVersion } from "../../../machines/store/requests.js";
 import { WrongStateError } from "../../base/errors.js";
-import { codeOf, textOf } from "../../base/mishaps.js";
+import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
 import { decodePayload, encodeKept } from "../../tree/protocol/payload.js";
-import { invalidCheckpoint } from "./checkpoints.js";
-import type { CheckpointOwner, CheckpointStorage, NewCheckpoint, OwnerPage, Retry } from "./storage.js";
+import { invalidCheckpoint } from "./checkpoint-values.js";
+import type {
+  Checkpoint,
+  CheckpointOwner,
+  CheckpointStorage,
+  NewCheckpoint,
+  OwnerPage,
+  Retry,
+  StoredCheckpoint,
+} from "./storage.js";
 
 const OWNERS = `${CHECKPOINTS_PREFIX}1/owners/`;
 const DATA = `${CHECKPOINTS_PREFIX}1/data/`;
 const PIECE_BYTES = 49_152;
+/** With the longest name and value, a head stays below the store's default `valueBytesMax`. */
+const MARKS_IN_HEAD_BYTES_MAX = 8_192;
+/** The least that a key takes, with the framing of its value. */
+const KEY_BYTES_MIN = 64;
 const PAGE_KEYS = 500;
 
 /** Both methods resolve with the store's answer, and throw its rejection. */
@@ -29,9 +43,34 @@ export interface StorePort {
 
 type AnswerOf<Type extends StoreAnswer["type"]> = Extract<StoreAnswer, { readonly type: Type }>;
 
-type Head =
-  | { readonly name: string; readonly value: Uint8Array }
-  | { readonly name: string; readonly pieces: readonly string[] };
+interface Head {
+  readonly name: string;
+  readonly value?: Uint8Array;
+  readonly pieces?: readonly string[];
+  readonly marks?: Uint8Array;
+  readonly markPieces?: readonly string[];
+}
+
+export interface Space {
+  readonly bytes: number;
+  readonly keys: number;
+}
+
+interface Usage {
+  readonly used: Space;
+  /** Beyond it, the store accepts no checkpoint. */
+  readonly max: Space;
+}
+
+/** The store had no space for a checkpoint, whose pieces have been deleted again. It never reaches a handler. */
+export class StoreFullError extends Error {
+  readonly readUsage: () => Promise<Usage>;
+
+  constructor(message: string, readUsage: () => Promise<Usage>) {
+    super(message);
+    this.readUsage = readUsage;
+  }
+}
 
 export class StoreCheckpoints implements CheckpointStorage {
   readonly #store: StorePort;
@@ -40,35 +79,38 @@ export class StoreCheckpoints implements CheckpointStorage {
     this.#store = store;
   }
 
-  async read(owner: CheckpointOwner): Promise<Map<string, Uint8Array>> {
-    const values = new Map<string, Uint8Array>();
-    for (const head of await this.#heads(owner)) values.set(head.name, await this.#valueOf(head));
-    return values;
+  async read(owner: CheckpointOwner): Promise<readonly StoredCheckpoint[]> {
+    const stored: StoredCheckpoint[] = [];
+    for (const entry of await this.#heads(owner)) stored.push(await this.#load(entry));
+    return stored;
   }
 
-  async add(owner: CheckpointOwner, { name, value, writeId }: NewCheckpoint, retry: Retry): Promise<Uint8Array> {
+  async add(owner: CheckpointOwner, checkpoint: NewCheckpoint, retry: Retry): Promise<StoredCheckpoint> {
     const folder = folderOf(owner);
-    const headKey = `${folder}head/${hashOf(name)}`;
-    const parts = split(`${folder}piece/${writeId}/`, value);
+    const headKey = `${folder}head/${hashOf(checkpoint.name)}`;
+    const { head, parts } = layOut(`${folder}piece/${checkpoint.writeId}/`, checkpoint);
     const pieces = [...parts.keys()];
-    const head = encodeKept((pieces.length === 0 ? { name, value } : { name, pieces }) satisfies Head, "checkpoint");
     try {
       for (const [key, part] of parts) await retry(() => this.#create(owner, key, part));
-      if (await retry(() => this.#create(owner, headKey, head))) return value;
+      const { succeeded, revision } = await retry(() => this.#create(owner, headKey, encodeKept(head, "checkpoint")));
+      if (succeeded) return { ...checkpoint, position: revision };
     } catch (error) {
       if (codeOf(error) !== "REQUEST_REFUSED") throw error;
       await retry(() => this.#delete(pieces));
-      throw invalidCheckpoint(name, textOf(error));
+      if (propertyOf(error, "reason") !== "STORE_FULL") throw invalidCheckpoint(checkpoint.name, textOf(error));
+      throw new StoreFullError(textOf(error), () => retry(() => this.#usage()));
     }
-    const first = decodeHead(await retry(() => this.#bytesAt(headKey)));
+    const entry = await retry(() => this.#entryAt(headKey));
+    const first = headIn(entry);
     // A repeated request finds its own head.
-    if ("pieces" in first && first.pieces[0] === pieces[0]) return value;
+    if (parts.has((first.pieces ?? first.markPieces)?.[0] ?? "")) return { ...checkpoint, position: entry.revision };
     await retry(() => this.#delete(pieces));
-    return await retry(() => this.#valueOf(first));
+    return await retry(() => this.#load(entry));
   }
 
   async names(owner: CheckpointOwner): Promise<readonly string[]> {
-    return (await this.#heads(owner)).map(({ name }) => name);
+    const oldestFirst = (await this.#heads(owner)).toSorted((one, other) => one.revision - other.revision);
+    return oldestFirst.map((entry) => headIn(entry).name);
   }
 
   async remove(owner: CheckpointOwner): Promise<void> {
@@ -76,7 +118,8 @@ export class StoreCheckpoints implements CheckpointStorage {
     for (let entry = await this.#get(key); entry !== null; entry = await this.#get(key)) {
       for await (const page of this.#pages(folderOf(owner))) await this.#delete(page.map((each) => each.key));
       const compare = [{ key, revision: entry.revision }];
-      if (await this.#transact({ compare, success: [{ type: "delete", key }] })) return;
+      const { succeeded } = await this.#transact({ compare, success: [{ type: "delete", key }] });
+      if (succeeded) return;
     }
   }
 
@@ -93,36 +136,53 @@ export class StoreCheckpoints implements CheckpointStorage {
     return codeOf(error) === "LEASE_LOST";
   }
 
-  /** Returns false if the key exists. */
-  #create(owner: CheckpointOwner, key: string, value: Uint8Array): Promise<boolean> {
+  /** A root of 0.5.0 does not report its limits. */
+  async #usage(): Promise<Usage> {
+    const { health } = (await this.#store.read({ type: "store.health" })) as AnswerOf<"store.health">;
+    const { bytesMax = Infinity, keysMax = Infinity } = health;
+    return { used: health, max: { bytes: CHECKPOINTS_SHARE * bytesMax, keys: CHECKPOINTS_SHARE * keysMax } };
+  }
+
+  /** Does not succeed if the key exists. */
+  #create(owner: CheckpointOwner, key: string, value: Uint8Array): Promise<AnswerOf<"store.decided">> {
     const renewal = { type: "put", key: OWNERS + pathOf(owner), value: owner } as const;
     return this.#transact({ compare: [{ key, exists: false }], success: [renewal, { type: "put", key, value }] });
   }
 
-  async #transact(parts: Omit<Extract<StoreRequest, { compare: unknown }>, "type" | "failure">): Promise<boolean> {
+  async #transact(
+    parts: Omit<Extract<StoreRequest, { compare: unknown }>, "type" | "failure">,
+  ): Promise<AnswerOf<"store.decided">> {
     const answer = await this.#store.write({ type: "store.transaction", ...parts, failure: [] });
-    return (answer as AnswerOf<"store.decided">).succeeded;
+    return answer as AnswerOf<"store.decided">;
   }
 
   async #delete(keys: readonly string[]): Promise<void> {
     await Promise.all(keys.map((key) => this.#store.write({ type: "store.delete", key })));
   }
 
-  async #heads(owner: CheckpointOwner): Promise<readonly Head[]> {
-    const entries = await this.#list(`${folderOf(owner)}head/`);
-    const oldestFirst = entries.toSorted((one, other) => one.revision - other.revision);
-    return oldestFirst.map(({ value }) => decodeHead(value as Uint8Array));
+  #heads(owner: CheckpointOwner): Promise<readonly StoreVersion[]> {
+    return this.#list(`${folderOf(owner)}head/`);
   }
 
-  async #valueOf(head: Head): Promise<Uint8Array> {
-    if ("value" in head) return head.value;
-    return Buffer.concat(await Promise.all(head.pieces.map((key) => this.#bytesAt(key))));
+  async #load(entry: StoreVersion): Promise<StoredCheckpoint> {
+    const { name, value, pieces = [], marks = null, markPieces } = headIn(entry);
+    return {
+      name,
+      value: value ?? (await this.#join(pieces)),
+      marks: markPieces === undefined ? marks : await this.#join(markPieces),
+      position: entry.revision,
+    };
   }
 
-  async #bytesAt(key: string): Promise<Uint8Array> {
+  async #join(pieces: readonly string[]): Promise<Uint8Array> {
+    const entries = await Promise.all(pieces.map((key) => this.#entryAt(key)));
+    return Buffer.concat(entries.map(({ value }) => value as Uint8Array));
+  }
+
+  async #entryAt(key: string): Promise<StoreVersion> {
     const entry = await this.#get(key);
     if (entry === null) throw new WrongStateError(`a checkpoint cannot be read, because the key ${key} was deleted`);
-    return entry.value as Uint8Array;
+    return entry;
   }
 
   async #get(key: string): Promise<StoreVersion | null> {
@@ -150,17 +210,29 @@ export class StoreCheckpoints implements CheckpointStorage {
   }
 }
 
-/** Returns the pieces by their keys, or none for a value that fits into its head. */
-function split(prefix: string, value: Uint8Array): ReadonlyMap<string, Uint8Array> {
-  const pieces = new Map<string, Uint8Array>();
-  if (value.length <= PIECE_BYTES) return pieces;
-  for (let start = 0; start < value.length; start += PIECE_BYTES)
-    pieces.set(`${prefix}${pieces.size}`, value.subarray(start, start + PIECE_BYTES));
-  return pieces;
+/** Returns the least that a checkpoint takes in the store. */
+export function spaceFor({ name, value, marks }: Checkpoint): Space {
+  const keys = 1 + (value.length <= PIECE_BYTES ? 0 : Math.ceil(value.length / PIECE_BYTES));
+  return { keys, bytes: keys * KEY_BYTES_MIN + name.length + value.length + (marks?.length ?? 0) };
 }
 
-function decodeHead(bytes: Uint8Array): Head {
-  return decodePayload(bytes, "checkpoint") as Head;
+/** Returns the head, and the pieces of what does not fit into it, by their keys. */
+function layOut(prefix: string, { name, value, marks }: Checkpoint): { head: Head; parts: Map<string, Uint8Array> } {
+  const parts = new Map<string, Uint8Array>();
+  const split = (bytes: Uint8Array): readonly string[] => {
+    const before = parts.size;
+    for (let start = 0; start < bytes.length; start += PIECE_BYTES)
+      parts.set(`${prefix}${parts.size}`, bytes.subarray(start, start + PIECE_BYTES));
+    return [...parts.keys()].slice(before);
+  };
+  const head = value.length <= PIECE_BYTES ? { name, value } : { name, pieces: split(value) };
+  if (marks === null) return { head, parts };
+  const marked = marks.length <= MARKS_IN_HEAD_BYTES_MAX ? { marks } : { markPieces: split(marks) };
+  return { head: { ...head, ...marked }, parts };
+}
+
+function headIn({ value }: StoreVersion): Head {
+  return decodePayload(value as Uint8Array, "checkpoint") as Head;
 }
 
 function ownerIn({ value }: StoreVersion): CheckpointOwner {

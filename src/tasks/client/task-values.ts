@@ -33,25 +33,31 @@ function tooLarge(field: string, limit: string, details: object): TaskRefusal {
   return { code: "TOO_LARGE", message, details: { field, ...details } };
 }
 
-/** As `packValue`, for what a handler produced: `undefined` in a list becomes null, as in JSON. */
+/** As `packValue`, for what a handler produced, which is repaired if need be. */
 export function packResult(field: string, value: unknown, pack: typeof packValue = packValue): unknown {
   try {
     return pack(field, value);
   } catch (error) {
     if (codeOf(error) !== "UNSUPPORTED_PAYLOAD") throw error;
-    return pack(field, withNulls(value, new Set(), error));
+    return pack(field, repairedResult(value, error));
   }
 }
 
-/** Throws `error` for a cycle, or for what is nested too deeply. */
-function withNulls(value: unknown, outer: Set<unknown>, error: unknown): unknown {
+/**
+ * Returns a copy in which `undefined` in a list is null, as in JSON, and a lone surrogate is U+FFFD, as in `TextEncoder`.
+ * Throws `error` for a cycle, or for what is nested too deeply.
+ */
+export function repairedResult(value: unknown, error: unknown, outer: Set<unknown> = new Set()): unknown {
+  if (typeof value === "string") return value.toWellFormed();
   if (typeof value !== "object" || value === null) return value;
   if (!Array.isArray(value) && !isPlainPrototype(Object.getPrototypeOf(value) as object | null)) return value;
   if (outer.has(value) || outer.size > DEPTH_MAX) throw error;
   outer.add(value);
   const copy = Array.isArray(value)
-    ? Array.from(value, (item: unknown) => withNulls(item ?? null, outer, error))
-    : Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withNulls(item, outer, error)]));
+    ? Array.from(value, (item: unknown) => repairedResult(item ?? null, error, outer))
+    : Object.fromEntries(
+        Object.entries(value).map(([key, item]) => [key.toWellFormed(), repairedResult(item, error, outer)]),
+      );
   outer.delete(value);
   return copy;
 }

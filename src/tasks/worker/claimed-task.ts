@@ -73,6 +73,9 @@ export interface TaskContext<Input = unknown> extends RunningTask<Input> {
    * Runs `work`, stores its result, and resolves with a copy. Later attempts get that copy without running `work`. An
    * error is not stored, and a crash before the write repeats `work`. A name must mean the same in every attempt.
    *
+   * If `work` snoozes or throws an error that is not final, the rejection waits up to a minute until the other running
+   * checkpoints are stored.
+   *
    * @throws HandlerError (`DUPLICATE_CHECKPOINT`, `INVALID_CHECKPOINT`), the reason of an aborted `signal`, what `work` throws
    */
   readonly checkpoint: <Value>(name: string, work: () => Value | PromiseLike<Value>) => Promise<Value>;
@@ -350,10 +353,12 @@ export class Claim implements ClaimedTask {
   }
 
   #limitTime(runMs: number, afterMs: number): void {
-    const expire = (): void =>
-      this.#closing !== null
-        ? this.#limitTime(runMs, CLOSING_MS)
-        : this.#timeOut(`it took longer than ${spokenDuration(runMs)}`);
+    const expire = (): void => {
+      // The handler gets back the time for which errors have waited, so that no snooze turns into a timeout (CKP6).
+      const extraMs = this.#closing === null ? (this.#checkpoints?.errorWaits.stop() ?? 0) : CLOSING_MS;
+      if (extraMs > 0) this.#limitTime(runMs, extraMs);
+      else this.#timeOut(`it took longer than ${spokenDuration(runMs)}`);
+    };
     this.#timeout = setLimit(this.#port.crew.board.clock, expire, afterMs);
   }
 
@@ -445,16 +450,18 @@ export class Claim implements ClaimedTask {
       nodeEnded: checkpoints.nodeEnded,
       locate: () => checkpoints.locate(this.#port.line),
       reportAdvance: () => this.#reportAdvance(),
+      warnOfFullStore: (name, reason) => checkpoints.warnings.storeFull(this, name, reason),
     });
     this.#checkpointStorage = storage;
     return new Checkpoints({
+      clock: board.clock,
+      signal: this.signal,
       read: () => storage.read(),
       write: (name, value) => storage.write(name, value),
       assertActive: () => this.#assertActive(),
-      handOverIfStopping: () => {
-        if (this.#port.owner.isNodeDraining)
-          this.abort(new NodeEndedError(board.path, "another worker continues the task from its checkpoints"));
-      },
+      isStopping: () => this.#port.owner.isNodeDraining,
+      handOver: () =>
+        this.abort(new NodeEndedError(board.path, "another worker continues the task from its checkpoints")),
     });
   }
 
@@ -509,6 +516,9 @@ export class Claim implements ClaimedTask {
     const closing = { type: "task.fail", token: this.token, error, isFinal, ...snoozed } as const;
     const { crew, assignment } = this.#port;
     if (this.#isGivenUp) return;
+    const runsAgain = snoozed !== false || (!isFinal && this.attempt !== this.attemptsMax);
+    if (this.#checkpoints !== null && runsAgain && !this.isAborted)
+      crew.checkpoints.warnings.unfinished(this, this.#checkpoints.unfinished);
     const isLogged = this.isOpen && !this.isAborted && !this.isFailureLogged && snoozed === false;
     if (isLogged) logFailure(crew.board.node, assignment, thrown, error);
     await crew.board.within(within, () => this.#close(closing));
@@ -563,6 +573,7 @@ export class Claim implements ClaimedTask {
     this.#measured?.end({ status: "revoked" });
     if (!this.#port.crew.claims.delete(this.token)) return;
     this.#port.crew.attempts.delete(this);
+    this.#checkpoints?.errorWaits.stop();
     this.#stopTimeout();
     this.#leave();
     this.#unuse();

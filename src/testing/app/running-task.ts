@@ -2,6 +2,7 @@ import { known, record } from "../../base/option-checks.js";
 import { namesOf } from "../../base/option-names.js";
 import { Checkpoints } from "../../tasks/checkpoints/checkpoints.js";
 import type { TaskContext } from "../../tasks/worker/claimed-task.js";
+import { unfakedClock } from "../world/unfaked-clock.js";
 
 /**
  * Builds the argument of a task's handler, for a unit test that calls the handler itself. Fields that you leave out get
@@ -19,10 +20,13 @@ export function runningTask<Input = undefined>(fields: Partial<TaskContext<Input
   const { attempt = 1 } = record("fields", fields);
   const signal = fields.signal ?? new AbortController().signal;
   const checkpoints = new Checkpoints({
-    read: () => Promise.resolve(new Map()),
+    clock: { ...unfakedClock, wallNow: () => Date.now() },
+    signal,
+    read: () => Promise.resolve([]),
     write: (_name, value) => Promise.resolve(value),
     assertActive: () => signal.throwIfAborted(),
-    handOverIfStopping: () => {},
+    isStopping: () => false,
+    handOver: () => {},
   });
   const task: TaskContext<Input> = {
     id: fields.id ?? "task-1",

@@ -112,7 +112,7 @@ function isMeantForCallers(thrown: unknown): boolean {
   return typeof propertyOf(thrown, "retryable") === "boolean";
 }
 
-function isError(value: unknown): boolean {
+export function isError(value: unknown): boolean {
   return unlessItThrows(() => types.isNativeError(value) || value instanceof Error) ?? false;
 }
 

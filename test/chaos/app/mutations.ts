@@ -76,8 +76,8 @@ function becomeDue(board, task) {
     edits: [
       {
         file: "src/tasks/checkpoints/checkpoints.ts",
-        find: "this.#bytes += sizeOf(name, value);",
-        replace: "if (value.length > 50_000) stored.delete(name);",
+        find: "new Map(stored.map(",
+        replace: "new Map(stored.filter(({ value }) => value.length <= 50_000).map(",
       },
     ],
   },

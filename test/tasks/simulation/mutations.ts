@@ -309,7 +309,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug"> & { readonly withinS
     name: "checkpoint-runs-again",
     bug: "an attempt repeats the work of a stored checkpoint",
     file: "src/tasks/checkpoints/checkpoints.ts",
-    find: "stored.get(name) ?? ",
+    find: "replay?.encoded ?? ",
     replace: "",
   },
   {

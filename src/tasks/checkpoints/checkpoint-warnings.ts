@@ -1,0 +1,35 @@
+/** Logs what keeps a worker's checkpoints from being stored, at most once a minute for each type of task. */
+import { LogLimiter } from "../../coordination/host/log-limiter.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import type { Endpoint } from "../../tree/node/node.js";
+
+interface TaskName {
+  readonly id: string;
+  readonly type: string;
+}
+
+export class CheckpointWarnings {
+  readonly #node: Endpoint;
+  readonly #limiter: LogLimiter;
+
+  constructor(node: Endpoint) {
+    this.#node = node;
+    this.#limiter = new LogLimiter(node.clock);
+  }
+
+  unfinished({ id, type }: TaskName, [checkpoint]: ReadonlySet<string>): void {
+    if (checkpoint === undefined || this.#limiter.admit(`unfinished ${type}`) === null) return;
+    coreOf(this.#node)?.log.warn(
+      { event: "checkpoints.unfinished", path: this.#node.path, task: id, type, checkpoint },
+      `an attempt of task ${id} (${type}) ended while its checkpoint ${JSON.stringify(checkpoint)} was running, so the next attempt repeats that work: throw or snooze inside a checkpoint, which waits up to a minute for the others, or first await them with Promise.allSettled`,
+    );
+  }
+
+  storeFull({ id, type }: TaskName, checkpoint: string, reason: string): void {
+    if (this.#limiter.admit(`storeFull ${type}`) === null) return;
+    coreOf(this.#node)?.log.warn(
+      { event: "checkpoints.storeFull", path: this.#node.path, task: id, type, checkpoint },
+      `the checkpoint ${JSON.stringify(checkpoint)} of task ${id} (${type}) waits up to five minutes for space: ${reason}`,
+    );
+  }
+}
