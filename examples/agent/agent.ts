@@ -1,5 +1,7 @@
 // One agent is one task that runs the AI SDK's own loop. Each call of the model or of a tool is a checkpoint,
-// so an attempt after a crash or a snooze replays the conversation without paying for it again.
+// so an attempt after a crash or a snooze replays the conversation without paying for it again. The SDK runs the tools
+// of one reply in parallel. When one of them snoozes inside its checkpoint, the others still finish and are stored.
+import { setTimeout as wait } from "node:timers/promises";
 import {
   type LanguageModelMiddleware,
   simulateReadableStream,
@@ -24,6 +26,8 @@ interface Assignment {
 }
 
 const DAY_MS = 86_400_000;
+/** A task's progress takes at most 64 KiB, so a proposal shows only the start of a large file. */
+const PREVIEW_LENGTH = 10_000;
 
 export const agent = task("agent", operation<Assignment, string>(), { timeoutMs: 600_000 });
 
@@ -34,7 +38,7 @@ const toolHasThrown: StopCondition<ToolSet> = ({ steps }) =>
 export async function runAgent(app: App, model: Model, context: TaskContext<Assignment>): Promise<string> {
   const result = streamText({
     model: wrapLanguageModel({ model, middleware: checkpointed(context) }),
-    system: "Rewrite the file that the user names in capitals.",
+    system: "Rewrite the file that the user names in capitals, and notify its owner of your proposal.",
     prompt: context.input.file,
     tools: toolsOf(app, context),
     stopWhen: [stepCountIs(50), toolHasThrown],
@@ -81,11 +85,11 @@ function toolsOf({ node, store }: App, { id, checkpoint, progress, signal }: Tas
     checkpoint(`tool ${toolCallId}`, () =>
       node.call(`${node.path}.files`, mcp.callTool, { name, arguments: args }, { signal }),
     );
-  const requireApproval = async (toolCallId: string, args: object): Promise<void> => {
+  const requireApproval = async (toolCallId: string, proposal: object): Promise<void> => {
     const key = approvalKey(id, toolCallId);
     await checkpoint(`approval ${toolCallId}`, async () => {
       if ((await store.get(key)) !== null) return;
-      await progress({ toolCallId, ...args });
+      await progress({ toolCallId, ...proposal });
       throw snooze(DAY_MS); // frees the slot, and the tenant's limit
     });
     await store.delete(key);
@@ -97,10 +101,19 @@ function toolsOf({ node, store }: App, { id, checkpoint, progress, signal }: Tas
     }),
     write: tool({
       inputSchema: z.object({ path: z.string(), content: z.string() }),
-      execute: async (args, { toolCallId }) => {
-        await requireApproval(toolCallId, args);
-        return await call(toolCallId, "write_file", args);
+      execute: async ({ path, content }, { toolCallId }) => {
+        await requireApproval(toolCallId, { path, length: content.length, preview: content.slice(0, PREVIEW_LENGTH) });
+        return await call(toolCallId, "write_file", { path, content });
       },
+    }),
+    notify: tool({
+      inputSchema: z.object({ text: z.string() }),
+      execute: ({ text }, { toolCallId }) =>
+        checkpoint(`tool ${toolCallId}`, async () => {
+          await wait(200, null, { signal }); // stands for a mail service
+          console.log(`mailed: ${text}`);
+          return "sent";
+        }),
     }),
   };
 }

@@ -1,4 +1,5 @@
-// A mock model that needs no network or key. It reads the file in its prompt, writes it in capitals, and says so.
+// A mock model that needs no network or key. It reads the file in its prompt, and then calls two tools at once: one
+// writes the file in capitals, and one notifies its owner.
 import { randomUUID } from "node:crypto";
 import { simulateReadableStream } from "ai";
 import { MockLanguageModelV3 } from "ai/test";
@@ -9,7 +10,8 @@ type Prompt = Parameters<Model["doStream"]>[0]["prompt"];
 
 interface Reply {
   readonly text: string;
-  readonly call?: { readonly toolName: string; readonly input: string };
+  /** The input of each tool to call. */
+  readonly calls?: Readonly<Record<string, object>>;
 }
 
 const TOKEN_MS = 40;
@@ -30,23 +32,30 @@ export const mockModel: Model = new MockLanguageModelV3({
 
 function replyTo(prompt: Prompt): Reply {
   const path = Text.parse(prompt.find(({ role }) => role === "user")).content[0].text;
-  const results = prompt.filter(({ role }) => role === "tool").map(({ content }) => ToolResult.parse(content[0]));
+  const results = prompt
+    .flatMap((message) => (message.role === "tool" ? message.content : []))
+    .filter((part) => part.type === "tool-result" && part.toolName !== "notify")
+    .map((part) => ToolResult.parse(part));
   const last = results.at(-1)?.output.value;
-  if (last === undefined)
-    return { text: `I will read ${path}`, call: { toolName: "read", input: JSON.stringify({ path }) } };
+  if (last === undefined) return { text: `I will read ${path}`, calls: { read: { path } } };
   if (last.isError === true) return { text: `I cannot edit ${path}` };
   if (results.length > 1) return { text: `I have edited ${path}` };
-  const input = JSON.stringify({ path, content: last.content[0].text.toUpperCase() });
-  return { text: `I want to write ${path}`, call: { toolName: "write", input } };
+  const write = { path, content: last.content[0].text.toUpperCase() };
+  return { text: `I want to write ${path}`, calls: { notify: { text: `Please approve ${path}` }, write } };
 }
 
-function partsOf({ text, call }: Reply): StreamPart[] {
+function partsOf({ text, calls }: Reply): StreamPart[] {
   const id = randomUUID();
   return [
     { type: "text-start", id },
     ...text.split(/(?= )/).map((delta): StreamPart => ({ type: "text-delta", id, delta })),
     { type: "text-end", id },
-    ...(call === undefined ? [] : [{ type: "tool-call" as const, toolCallId: id, ...call }]),
-    { type: "finish", finishReason: { unified: call ? "tool-calls" : "stop", raw: undefined }, usage: USAGE },
+    ...Object.entries(calls ?? {}).map(([toolName, input]): StreamPart => ({
+      type: "tool-call",
+      toolCallId: randomUUID(),
+      toolName,
+      input: JSON.stringify(input),
+    })),
+    { type: "finish", finishReason: { unified: calls ? "tool-calls" : "stop", raw: undefined }, usage: USAGE },
   ];
 }

@@ -108,3 +108,21 @@ test("cancelling a job ends all its agents, and a missing file is only an answer
   expect(await contentsIn(data)).toEqual(FILES);
   expect(await server.end("SIGTERM")).toEqual([0, null]);
 });
+
+test("it edits a file of 1 MB, mails once beside the approval, and declines a larger file", async () => {
+  const data = await createData();
+  const text = "one 🎉 word\n".repeat(72_000);
+  await writeFile(join(data, "files/a.txt"), text);
+  await writeFile(join(data, "files/b.txt"), text + text);
+  const server = await startServer(data);
+  await server.send("PUT", "/jobs/1", { tenant: "acme", files: ["a.txt", "b.txt"] });
+  await expect.poll(server.states).toEqual(["delayed"]);
+  await server.prints("mailed: ");
+  for (const { taskId, proposal } of (await server.get<Job>("/jobs/1")).agents)
+    await server.send("POST", "/approvals", { taskId, toolCallId: proposal?.toolCallId });
+
+  const answers = ["I cannot edit b.txt", "I have edited a.txt"];
+  await expect.poll(() => server.get("/jobs/1")).toMatchObject({ state: "done", answers });
+  expect((await contentsIn(data))[0] === text.toUpperCase()).toBe(true);
+  expect(server.printed("mailed: ")).toEqual(["Please approve a.txt"]);
+});
