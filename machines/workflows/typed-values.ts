@@ -4,8 +4,14 @@
  * `encodeRecord` turns each into a string, and adds the field `$types`, which has the shape of the paths to them:
  * `{ result: { at: "2030-01-31T12:00:00.000Z" }, $types: { result: { at: "date" } } }`. The field is beside the user's
  * data and never inside it, so no data can pass for a tag. A record without typed values stays as it is.
+ *
+ * In a step's result, the base64 text of a `Buffer` ends in a space. 0.6.0 skips the space, and drops it when it writes
+ * the value. It would reject another type name, and would keep another field even after replacing the value.
  */
 // oxlint-disable no-restricted-globals -- Date converts times here; nothing reads the clock
+import { asBuffer } from "../state/buffer-marks.js";
+
+const BUFFER_SUFFIX = " ";
 
 type TypeName = "date" | "bytes" | "bigint";
 type Types = TypeName | { readonly [key: string]: Types };
@@ -31,13 +37,22 @@ export function hasTypedValues(value: unknown): boolean {
 
 /** Returns the value with a string in place of each typed value: RFC 3339, base64 or decimal. */
 export function asJson(value: unknown): unknown {
-  return hasTypedValues(value) ? split(value).json : value;
+  return hasTypedValues(value) ? split(value, "").json : value;
 }
 
 /** Returns the JSON form of one of our own records, or the record itself if it is JSON already. */
 export function encodeRecord<Stored extends object>(record: Stored): Stored {
+  return encode(record, "");
+}
+
+/** As `encodeRecord`, for a record with the results of steps, whose `Buffer`s are decoded as `Buffer`s. */
+export function encodeResults<Stored extends object>(record: Stored): Stored {
+  return encode(record, BUFFER_SUFFIX);
+}
+
+function encode<Stored extends object>(record: Stored, bufferSuffix: string): Stored {
   if (!hasTypedValues(record)) return record;
-  const { json, types } = split(record);
+  const { json, types } = split(record, bufferSuffix);
   return { ...(json as Stored), $types: types };
 }
 
@@ -48,15 +63,18 @@ export function decodeRecord<Stored extends object>(stored: Stored): Stored {
   return join(json, $types) as Stored;
 }
 
-function split(value: unknown): { readonly json: unknown; readonly types?: Types } {
+function split(value: unknown, bufferSuffix: string): { readonly json: unknown; readonly types?: Types } {
   if (typeof value === "bigint") return { json: String(value), types: "bigint" };
   if (isDate(value)) return { json: value.toISOString(), types: "date" };
-  if (ArrayBuffer.isView(value)) return { json: Buffer.from(value as Uint8Array).toString("base64"), types: "bytes" };
+  if (ArrayBuffer.isView(value)) {
+    const text = Buffer.from(value as Uint8Array).toString("base64");
+    return { json: Buffer.isBuffer(value) ? text + bufferSuffix : text, types: "bytes" };
+  }
   if (!isObject(value)) return { json: value };
   const json = shallowCopy(value);
   const types: [string, Types][] = [];
   for (const key of Object.keys(value)) {
-    const part = split(value[key]);
+    const part = split(value[key], bufferSuffix);
     if (part.types === undefined) continue;
     json[key] = part.json;
     types.push([key, part.types]);
@@ -77,7 +95,10 @@ function join(json: unknown, types: unknown): unknown {
 
 function parse(text: string, type: unknown): Date | Uint8Array | bigint {
   if (type === "date") return new Date(text);
-  if (type === "bytes") return new Uint8Array(Buffer.from(text, "base64"));
+  if (type === "bytes") {
+    const bytes = new Uint8Array(Buffer.from(text, "base64"));
+    return text.endsWith(BUFFER_SUFFIX) ? asBuffer(bytes) : bytes;
+  }
   if (type === "bigint" && /^-?\d{1,20}$/.test(text)) return BigInt(text);
   throw misfit();
 }

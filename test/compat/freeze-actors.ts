@@ -15,6 +15,7 @@
  * With `--due-times`, it writes snoozed, rescheduled and rate-limited tasks to test/compat/frozen-due-times/NAME.
  * With `--takeovers`, it writes the evidence of a root's death to test/compat/frozen-takeovers/NAME.
  * With `--typed-values`, it writes runs with dates, bytes and bigints to test/compat/frozen-typed-values/NAME.
+ * With `--buffers`, it writes an actor and a run that hold a `Buffer` to test/compat/frozen-buffers/NAME.
  * With `--withdrawals`, it writes a task that its step has cancelled to test/compat/frozen-withdrawals/NAME.
  * With `--checkpoints`, it writes checkpoints, a wake and their backup to test/compat/frozen-checkpoints/NAME.
  * With `--marked-values`, it writes checkpoints with `Buffer`s and errors to test/compat/frozen-marked-values/NAME.
@@ -28,6 +29,7 @@ import { stopPostgres } from "./postgres-dumps.js";
 import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CHECKPOINT_FORMATS, CHECKPOINT_MARK_FORMATS } from "./stored-checkpoints.js";
+import { BUFFER_FORMATS } from "./stored-buffers.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
 import { DUE_TIME_FORMATS } from "./stored-due-times.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
@@ -51,6 +53,7 @@ if (!/^\w[\w.-]*$/.test(name)) throw new Error("usage: npx tsx test/compat/freez
 const FORMATS = {
   actors: ACTOR_FORMATS,
   additions: ADDITION_FORMATS,
+  buffers: BUFFER_FORMATS,
   backlog: BACKLOG_FORMATS,
   checkpoints: CHECKPOINT_FORMATS,
   "marked-values": CHECKPOINT_MARK_FORMATS,

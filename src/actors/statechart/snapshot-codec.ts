@@ -1,9 +1,11 @@
 /**
  * Converts stored snapshots to bytes and back, with the payload codec. Two kinds of value that the codec rejects are
  * common in a context, and are stored as markers: references to actors of the same tree, and errors. Fields
- * that are `undefined` are listed in a fourth element, which earlier releases ignore.
+ * that are `undefined` are listed in a fourth element, and `Buffer`s in a fifth. Earlier releases ignore these
+ * elements, and drop them when they write the snapshot.
  */
 import type { StateValue } from "xstate";
+import { type FieldMarks, fieldMarksOf, withBuffers } from "../../../machines/state/buffer-marks.js";
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import { propertyOf } from "../../base/mishaps.js";
 import { decodePayload } from "../../tree/protocol/payload.js";
@@ -58,13 +60,13 @@ export interface Reviver {
   error(error: ContextError): unknown;
 }
 
-type Layout = [root: StoredSnapshot, serial: number, isMarked: boolean, undefinedFields?: UndefinedFields];
+type Layout = [root: StoredSnapshot, serial: number, isMarked: boolean, undefinedFields?: UndefinedFields, buffers?: FieldMarks];
 type Fields = Record<string, unknown>;
 /** Returns undefined for a value that is no actor of this tree. */
 export type Locate = (value: object) => StoredReference | undefined;
 
-/** The MessagePack header of a list with four elements. */
-const LIST_OF_FOUR = 0x94;
+/** The MessagePack header of a list with three elements. */
+const LIST_OF_THREE = 0x93;
 const NO_BYTES = new Uint8Array(0);
 const MARKER = "fractal$";
 /** An awake actor keeps the whole buffer alive that its bytes were written to, so these buffers are small. */
@@ -79,10 +81,10 @@ export function encodeSnapshot(
   bytesMax: number,
 ): Uint8Array {
   const plain = encoder.encode([root, serial, false]);
-  if (isBytes(plain)) return withUndefinedFields(plain, root, [], bytesMax);
+  if (isBytes(plain)) return withAnnotations(plain, root, bytesMax);
   const markedRoot = mark(root, locate);
   const marked = encoder.encode([markedRoot, serial, true]);
-  if (isBytes(marked)) return withUndefinedFields(marked, markedRoot, [], bytesMax);
+  if (isBytes(marked)) return withAnnotations(marked, markedRoot as object, bytesMax);
   const place = marked.place.replace(/^\[0\]\.?/, "") || "the snapshot";
   throw new StepFailure(
     "notStorable",
@@ -90,13 +92,28 @@ export function encodeSnapshot(
   );
 }
 
-/** Call this right after `value` was encoded. A snapshot that fits only without the list is stored without it. */
-function withUndefinedFields(bytes: Uint8Array, value: unknown, path: readonly string[], bytesMax: number): Uint8Array {
-  if (!encoder.hasOmitted) return bytes;
-  const fields = findUndefinedFields(value, path).filter(([{ length }]) => length > 0);
-  const extended = encoder.encode(fields, { before: bytes, after: NO_BYTES, depth: 1 });
-  if (!isBytes(extended) || extended.length > bytesMax) return bytes;
-  extended[0] = LIST_OF_FOUR;
+/**
+ * Appends what the codec has lost. Call this right after encoding; `root` has the fields of the snapshot that were encoded.
+ * What does not fit into `bytesMax` is left out, the `undefined` fields first.
+ */
+function withAnnotations(bytes: Uint8Array, root: object, bytesMax: number): Uint8Array {
+  const { hasOmitted, hasBuffers } = encoder;
+  if (!hasOmitted && !hasBuffers) return bytes;
+  const fields = hasOmitted ? findUndefinedFields(root).filter(([{ length }]) => length > 0) : [];
+  const buffers = hasBuffers ? fieldMarksOf(root) : undefined;
+  if (buffers === undefined) return append(bytes, [fields], bytesMax) ?? bytes;
+  return append(bytes, [fields, buffers], bytesMax) ?? append(bytes, [[], buffers], bytesMax) ?? bytes;
+}
+
+/** Returns a `Layout` of three elements with further ones, or null if they do not fit. */
+function append(bytes: Uint8Array, elements: readonly unknown[], bytesMax: number): Uint8Array | null {
+  let extended = bytes;
+  for (const element of elements) {
+    const next = encoder.encode(element, { before: extended, after: NO_BYTES, depth: 1 });
+    if (!isBytes(next) || next.length > bytesMax) return null;
+    extended = next;
+  }
+  extended[0] = LIST_OF_THREE + elements.length;
   return extended;
 }
 
@@ -114,11 +131,11 @@ export function storedBytesOf(value: unknown, locate: Locate): number {
 
 /**
  * Returns the bytes of a snapshot before and after its context, which must be its third field. Null if the rest of the
- * snapshot needs markers, or has fields that are `undefined`.
+ * snapshot needs markers, or has `Buffer`s or fields that are `undefined`.
  */
 export function surroundOfContext(root: StoredSnapshot<unknown>, serial: number): Surround | null {
   const bytes = encoder.encode([{ ...root, context: null }, serial, false]);
-  if (!isBytes(bytes) || encoder.hasOmitted) return null;
+  if (!isBytes(bytes) || encoder.hasOmitted || encoder.hasBuffers) return null;
   // The headers of the list and the map take a byte each. Two fields and the name of the third follow.
   let at = 2;
   for (let skipped = 0; skipped < 5; skipped++) at = survey(bytes, at, { allowTimestamps: true }).end;
@@ -128,15 +145,20 @@ export function surroundOfContext(root: StoredSnapshot<unknown>, serial: number)
 /** As `encodeSnapshot`. Returns null if the context needs markers, or cannot be stored. */
 export function encodeContext(context: unknown, surround: Surround, bytesMax: number): Uint8Array | null {
   const bytes = encoder.encode(context, surround);
-  return isBytes(bytes) ? withUndefinedFields(bytes, context, ["context"], bytesMax) : null;
+  return isBytes(bytes) ? withAnnotations(bytes, { context }, bytesMax) : null;
 }
 
-/** Returns a new copy each time. Callers are not shown the fields that are `undefined`. @throws if the bytes are damaged */
+/**
+ * Returns a new copy each time. A caller gets what a call would deliver: plain bytes, and no fields that are `undefined`.
+ *
+ * @throws if the bytes are damaged
+ */
 export function decodeSnapshot(bytes: Uint8Array, reader: "machine" | "caller" = "machine"): DecodedSnapshot {
-  const [root, serial, isMarked, undefinedFields] = decodePayload(bytes, "the snapshot") as Layout;
+  const [root, serial, isMarked, undefinedFields, buffers] = decodePayload(bytes, "the snapshot") as Layout;
   if (typeof root?.status !== "string" || typeof serial !== "number") throw new Error("the snapshot is damaged");
-  if (undefinedFields !== undefined && reader === "machine") restoreUndefinedFields(root, undefinedFields);
-  return { root, serial, isMarked };
+  if (undefinedFields === undefined || reader === "caller") return { root, serial, isMarked };
+  restoreUndefinedFields(root, undefinedFields);
+  return { root: withBuffers(root, buffers), serial, isMarked };
 }
 
 function mark(root: unknown, locate: Locate): unknown {

@@ -10,10 +10,10 @@ type Fields = Record<string | number, unknown>;
 /** For each object with such fields: its path, and the position and name of each field. */
 export type UndefinedFields = readonly (readonly [Path, readonly (readonly [number, string])[]])[];
 
-/** The value must have been encoded, which proves that it is finite. `path` leads to the value. */
-export function findUndefinedFields(value: unknown, path: Path): UndefinedFields {
+/** The value must have been encoded, which proves that it is finite. */
+export function findUndefinedFields(value: object): UndefinedFields {
   const found: UndefinedFields[number][] = [];
-  const keys = [...path];
+  const keys: (string | number)[] = [];
   const visit = (key: string | number, part: unknown): void => {
     if (typeof part !== "object" || part === null) return;
     keys.push(key);
@@ -31,7 +31,7 @@ export function findUndefinedFields(value: unknown, path: Path): UndefinedFields
     });
     if (missing.length > 0) found.push([[...keys], missing]);
   };
-  if (typeof value === "object" && value !== null) search(value);
+  search(value);
   return found;
 }
 

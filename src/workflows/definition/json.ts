@@ -1,4 +1,5 @@
 /** A run keeps JSON, dates, bytes and bigints, as a task does. Anything else is rejected where it is given. */
+import { asBuffer } from "../../../machines/state/buffer-marks.js";
 import { exceedsBytes } from "../../../machines/state/value-size.js";
 import { isName, NAME_RULE } from "../../../machines/workflows/records.js";
 import { asJson } from "../../../machines/workflows/typed-values.js";
@@ -36,9 +37,14 @@ export function copyJson<Value>(
   return copy(value, [field], substitute) as Value;
 }
 
-/** As `copyJson`, but keeps dates, bytes and bigints. */
+/** As `copyJson`, but keeps dates, bytes, `Buffer`s and bigints. */
 export function copyValue<Value>(field: string, value: Value): Value {
-  return copyJson(field, value, copyTyped);
+  return copyJson(field, value, copyKeepingBuffers);
+}
+
+/** The `Substitute` for a step's result: as `copyTyped`, but a `Buffer` stays one. */
+export function copyKeepingBuffers(value: unknown, path: Path): unknown {
+  return Buffer.isBuffer(value) ? asBuffer(new Uint8Array(value)) : copyTyped(value, path);
 }
 
 /** The `Substitute` that keeps dates, bytes and bigints. A `Buffer` becomes a plain `Uint8Array`, as in any payload. */
@@ -53,7 +59,7 @@ export function copyTyped(value: unknown, path: Path): unknown {
   return value;
 }
 
-/** As `copyValue`, for a value of at most `bytesMax` as JSON. @throws InvalidOptionError if it is larger */
+/** As `copyJson`, for a value of at most `bytesMax` as JSON. @throws InvalidOptionError if it is larger */
 export function boundedJson<Value>(
   field: string,
   value: Value,
@@ -85,7 +91,7 @@ export function boundedResult(value: unknown, bytesMax: number): unknown {
   return boundedJson("result", value, bytesMax, nullForUndefined);
 }
 
-const nullForUndefined: Substitute = (value, path) => (value === undefined ? null : copyTyped(value, path));
+const nullForUndefined: Substitute = (value, path) => (value === undefined ? null : copyKeepingBuffers(value, path));
 
 /** @throws InvalidOptionError */
 export function checkName(option: string, value: string): string {

@@ -1,5 +1,6 @@
 /** From a step of a run to what its executor gets, directly or as a handoff message. */
 import { createHash } from "node:crypto";
+import { fieldMarksOf, withBuffers } from "../../../machines/state/buffer-marks.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
@@ -50,6 +51,7 @@ export function attemptId({ id, createdMs }: RunSummary, stepId: string, token: 
 export function toHandoff(assignment: Assignment, summary: RunSummary, path: string): HandoffMessage {
   const { runId, stepId, step, input, previousResults, variables, workflowContext: shared, ...numbers } = assignment;
   const { type = step.id, agentId = step.node ?? type, description = stepId } = step;
+  const $buffers = fieldMarksOf({ input, previousResults });
   return HandoffProtocol.create({
     handoffId: attemptId(summary, stepId, assignment.token),
     timestamp: new Date(summary.updatedMs).toISOString(),
@@ -61,7 +63,7 @@ export function toHandoff(assignment: Assignment, summary: RunSummary, path: str
     taskDescription: description,
     context: { input, previousResults, variables, shared },
     progress: { completedSteps: summary.progress.ended, totalSteps: summary.progress.total },
-    metadata: { stepId, step: { ...step, map: undefined, input: undefined }, ...numbers },
+    metadata: { stepId, step: { ...step, map: undefined, input: undefined }, ...numbers, $buffers },
   });
 }
 
@@ -73,7 +75,7 @@ export function fromHandoff({
   context,
   metadata = {},
 }: HandoffMessage): Assignment {
-  const { input, previousResults = [], variables = {}, shared: workflowContext = {} } = context;
+  const { input, previousResults = [], variables = {}, shared: workflowContext = {} } = withBuffers(context, metadata["$buffers"]);
   const {
     stepId = target.agentType,
     step = { id: stepId },

@@ -1,4 +1,5 @@
 /** Turns what a node, a worker or a child workflow answered, or the failure to reach it, into an attempt's outcome. */
+import { withBuffers } from "../../../machines/state/buffer-marks.js";
 import { saysNodeStopped } from "../../../machines/state/legacy-wording.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import { codeOf, propertyOf, textOf } from "../../base/mishaps.js";
@@ -34,7 +35,10 @@ export function notDelivered({ assignment }: Attempt, error: unknown): AttemptOu
 /** The answer may come from code that does not use this package. */
 export function readAnswer({ assignment: { stepId }, valueBytesMax }: Attempt, answer: unknown): AttemptOutcome {
   const status = propertyOf(answer, "status");
-  if (status === "completed") return completed(stepId, propertyOf(answer, "result"), valueBytesMax);
+  if (status === "completed") {
+    const result = withBuffers(propertyOf(answer, "result"), propertyOf(answer, "buffers"));
+    return completed(stepId, result, valueBytesMax);
+  }
   if (status === "failed") return { status, error: readStepError(propertyOf(answer, "error")) };
   if (status === "skipped" || status === "unrunnable" || status === "lost") {
     const reason = shortText(textOf(propertyOf(answer, "reason")));

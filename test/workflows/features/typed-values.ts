@@ -18,9 +18,10 @@ import { fail, type OpenBackend, openStage, untilSteps } from "../conformance/st
 const AT = new Date("2001-03-01T10:00:00.123Z");
 const LOOKALIKE = { at: AT.toISOString(), $types: { at: "date" }, getTime: 1, tag: { $date: 0 } };
 const ROW = { at: AT, pdf: new Uint8Array([0, 255]), ids: [1, 2n ** 64n - 1n, -1n], data: LOOKALIKE };
+const RESULT = { ...ROW, scan: Buffer.from("hi") };
 
 const executors: Executors = {
-  row: () => ({ ...ROW, pdf: Buffer.from(ROW.pdf) }),
+  row: () => RESULT,
   echo: ({ input }) => input,
   bad: () => fail(),
   all: ({ input, variables, workflowContext, previousResults }) => [
@@ -59,9 +60,9 @@ function testReaders(open: OpenBackend): void {
     const { steps, failed } = await next.get(id);
     expect(failed).toEqual(["bad"]);
     const results = ["row", "go", "each", "each[-1]", "child", "row[undo]"].map((step) => steps[step]?.result);
-    expect(results).toStrictEqual([ROW, ROW, ROW.ids, -1n, { at: AT }, ROW]);
+    expect(results).toStrictEqual([RESULT, ROW, ROW.ids, -1n, { at: AT }, RESULT]);
     const records = (await next.history(id)).flatMap((change) => change.steps);
-    expect(records.findLast((record) => record.id === "row")?.result).toStrictEqual(ROW);
+    expect(records.findLast((record) => record.id === "row")?.result).toStrictEqual(RESULT);
   });
 
   it.for([0, 1_500_000])("sends them to nodes and workers, beside %i bytes of variables", async (length) => {
@@ -74,7 +75,7 @@ function testReaders(open: OpenBackend): void {
       [{ id: "row" }, { id: "node", node: agent.path, ...all }, { id: "task", needs: ["gpu"], ...all }],
       { variables: { row: ROW, large: new Uint8Array(length) }, context: { row: ROW } },
     );
-    for (const id of ["node", "task"]) expect(steps[id]?.result).toStrictEqual([ROW, ROW, ROW, ROW]);
+    for (const id of ["node", "task"]) expect(steps[id]?.result).toStrictEqual([RESULT, ROW, ROW, RESULT]);
   });
 
   it("gives each executor its own copy, also as a serialized handoff", async () => {
@@ -82,10 +83,26 @@ function testReaders(open: OpenBackend): void {
     flows.register("spoil", ({ input, handoff }) => {
       (input as typeof ROW).at.setTime(0);
       (input as typeof ROW).pdf.fill(7);
+      (input as typeof RESULT).scan.fill(7);
       return HandoffProtocol.deserialize(HandoffProtocol.serialize(handoff)).context.input;
     });
     const { steps } = await flows.run([{ id: "row" }, { id: "spoil", input: resultOf("row") }]);
-    expect([steps["row"]?.result, steps["spoil"]?.result]).toStrictEqual([ROW, ROW]);
+    expect([steps["row"]?.result, steps["spoil"]?.result]).toStrictEqual([RESULT, { ...ROW, scan: new Uint8Array(RESULT.scan) }]);
+  });
+
+  it("keeps a Buffer that is set by hand, mapped over or returned by a child, but not one in a variable", async () => {
+    const { flows } = await openStage(open, { executors });
+    const { scan } = RESULT;
+    const steps = [
+      { id: "go", signal: "go" },
+      { id: "each", type: "echo", map: { over: resultOf("go") } },
+      { id: "child", workflow: [{ id: "row" }] },
+      echo("given", variable("scan")),
+    ];
+    const id = await flows.start(steps, { variables: { scan } });
+    await flows.updateStep(id, "go", { status: "completed", result: [scan] });
+    await flows.result(id);
+    expect((await flows.get(id)).output).toStrictEqual({ each: [scan], child: { row: RESULT }, given: new Uint8Array(scan) });
   });
 
   it("shows them as strings to the dashboard and the command line", async () => {
@@ -94,7 +111,7 @@ function testReaders(open: OpenBackend): void {
     const observer = new Observer(root, { runs: () => Promise.resolve(flows) });
     const { selected } = await observer.read("run", { id, step: "row" }, { payloads: true });
     const value = { at: AT.toISOString(), pdf: "AP8=", ids: [1, "18446744073709551615", "-1"], data: LOOKALIKE };
-    expect(selected?.result).toEqual({ kind: "shown", value });
+    expect(selected?.result).toEqual({ kind: "shown", value: { ...value, scan: "aGk=" } });
   });
 
   it("delivers the types of a declared workflow", async () => {
