@@ -1,9 +1,13 @@
 /** What a task emits reaches the readers of the actor that waits for it. */
 import { once } from "node:events";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { setup } from "xstate";
+import { emit as emitEvent, setup } from "xstate";
 import type { StreamChunk } from "../../src/actors.js";
+import type { Router } from "../../src/actors/cluster/calls/router.js";
+import { StreamFollower } from "../../src/actors/cluster/streams/stream-follower.js";
 import * as current from "../../src/app.js";
+import { connectActors } from "../../src/browser.js";
+import { actorGateway, expose } from "../../src/gateway.js";
 import { testApp } from "../../src/testing/index.js";
 import { recorder } from "../app/shop.js";
 import { loadRelease, PREVIOUS } from "../compat/releases.js";
@@ -25,7 +29,7 @@ function declared({ actorKind, fromTask, task, operation }: Library) {
   const answer = task("answer", operation<null, unknown>(), { retry: { initialDelayMs: 1 } });
   const machine = setup({ actors: { answer: fromTask(answer) } }).createMachine({
     initial: "idle",
-    on: { end: ".done" },
+    on: { end: ".done", touch: { actions: emitEvent({ type: "touched" }) } },
     states: {
       idle: { on: { ask: "answering" } },
       answering: { invoke: { id: "reply", src: "answer", input: null, onDone: "done" }, on: { cancel: "idle" } },
@@ -62,7 +66,7 @@ async function apart(handler: Handler, hostLibrary: Library = current) {
     onTestFinished(() => host[Symbol.asyncDispose]());
     return host;
   };
-  return { host: await startHost(hostLibrary), startHost, warnings, ...(await ask(worker)) };
+  return { worker, host: await startHost(hostLibrary), startHost, warnings, ...(await ask(worker)) };
 }
 
 async function together(handler: Handler) {
@@ -121,7 +125,7 @@ describe.each([
   });
 });
 
-test("after the actor has moved, a new run continues the offsets", async () => {
+test("after the actor has moved, the attempt continues its run", async () => {
   const [moved, end] = [gate(), gate()];
   const { all, chunks, host, startHost } = await apart(async ({ emit }) => {
     emit({ type: "before" });
@@ -135,7 +139,51 @@ test("after the actor has moved, a new run continues the offsets", async () => {
   await startHost(current);
   await expect.poll(() => chunks).toHaveLength(2);
   end.open();
-  expect(await all).toEqual(["0:0:before", "1:1:after"]);
+  expect(await all).toEqual(["0:0:before", "0:1:after"]);
+});
+
+test("pages see no gap after a move, also behind a hidden chunk or if they open later", async () => {
+  const [moved, end] = [gate(), gate()];
+  const { all, chats, worker, host, startHost } = await apart(async ({ emit }) => {
+    emit({ type: "token" });
+    emit({ type: "hidden" });
+    await moved.opened;
+    emit({ type: "token" });
+    await end.opened;
+  });
+  const kinds = [expose(chat, { allow: () => true, events: {}, emits: ["token", "touched"] })];
+  const gateway = actorGateway(worker, { basePath: "/actors", authenticate: () => "ann", kinds });
+  let isTouched = false;
+  const openPage = (): readonly (number | "gap")[] => {
+    const offsets: (number | "gap")[] = [];
+    const client = connectActors<typeof gateway>("http://127.0.0.1/actors", { fetch: (url, init) => gateway.fetch(new Request(url, init)) });
+    onTestFinished(() => client.close());
+    client.ref("chat", "c").on("token", (_, { offset, hasGap }) => void offsets.push(hasGap ? "gap" : offset));
+    client.ref("chat", "c").on("touched", () => void (isTouched = true));
+    return offsets;
+  };
+  const early = openPage();
+  await expect.poll(() => early).toEqual([0]);
+  await host.stop();
+  await startHost(current);
+  // The event shows that the gateway has reached the new host before the task does.
+  await chats.send("c", { type: "touch" });
+  await expect.poll(() => isTouched).toBe(true);
+  moved.open();
+  await expect.poll(() => early).toEqual([0, 1]);
+  const late = openPage();
+  await expect.poll(() => late).toEqual([0, 1]);
+  end.open();
+  await all;
+});
+
+test("a reader skips the batch that a worker repeats at the actor's next host", () => {
+  const offsets: number[] = [];
+  const router = { clock: { now: () => 0 } } as Router;
+  const follower = new StreamFollower(router, { chunk: ({ offset }) => void offsets.push(offset) }, { run: "r", offset: 1 }, false);
+  follower.receive("next", { known: [] }, 0);
+  for (const offset of [1, 2]) follower.receive("next", { run: "r", offset, invocation: "reply", event: { type: "token" } }, 0);
+  expect(offsets).toEqual([2]);
 });
 
 test("a host of the previous release passes the chunks on", async () => {

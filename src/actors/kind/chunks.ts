@@ -3,7 +3,7 @@ import type { AnyEventObject } from "xstate";
 
 /** Identifies one chunk of an actor's stream. */
 export interface StreamPosition {
-  /** Names one execution of an invocation. It changes when the invocation starts again, as after a retry or a move. */
+  /** Names one execution of an invocation, or one attempt of a task. It changes when that work starts again. */
   readonly run: string;
   /** Counts from 0 in each run. A jump shows that chunks were lost. */
   readonly offset: number;

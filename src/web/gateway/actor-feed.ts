@@ -190,7 +190,7 @@ export class ActorFeed {
   }
 
   #chunk({ run: name, offset, event }: StreamChunk): void {
-    const run = this.#runs.get(name) ?? { name, next: 0, from: 0, end: null };
+    const run = this.#runs.get(name) ?? this.#openRun(name, offset);
     this.#runs.set(name, run);
     if (offset !== run.next) run.from = offset;
     run.next = offset + 1;
@@ -198,6 +198,14 @@ export class ActorFeed {
     this.log.append({ chunk: event, run: name, offset, from: run.from }, { type: "run", run, offset });
     run.from = run.next;
     this.#notify();
+  }
+
+  /** Continues a task's run that a move of the actor has interrupted, or else begins a new run. */
+  #openRun(name: string, offset: number): Run {
+    const last = this.log.entries.findLast((entry) => entry.type === "run" && entry.run.name === name);
+    if (last?.type !== "run" || offset < last.run.next) return { name, next: 0, from: 0, end: null };
+    last.run.end = null;
+    return last.run;
   }
 
   #endRun(name: string, count: number | null, step: StepMark | null = null): void {

@@ -13,7 +13,7 @@ import type { Router } from "../calls/router.js";
 export interface ChunkListener {
   /** No chunk comes twice, and the offsets of a run rise. `bytes` is the size of the encoded chunk. */
   chunk(chunk: StreamChunk, bytes: number): void;
-  /** A run emits no more. `count` is its number of chunks, or null if the actor's owner does not know the run. */
+  /** `count` is the run's number of chunks. It is null if the actor's owner does not know the run, which a task may continue. */
   runEnded?(run: string, count: number | null, step?: StepMark): void;
   /** The actor's owner runs a release without streams. Views still come, and chunks once a newer host has the actor. */
   unsupported?(error: Error): void;
@@ -41,6 +41,8 @@ export class StreamFollower {
   #replay: ReplayListener | undefined;
   /** The next offset of each run that has not ended. */
   readonly #next: Map<string, number>;
+  /** The same for runs that a new owner did not know. A task continues its run there, and may repeat its last batch. */
+  readonly #interrupted = new Map<string, number>();
   /** Monotonic time of the start, or of the last item. */
   #receivedAtMs: number;
   /** The last session of which it is known whether its host has streams. */
@@ -76,12 +78,11 @@ export class StreamFollower {
     if ("emitted" in item) return this.#replay?.emitted(item.emitted, item.step);
     if ("replayed" in item) return this.#replay?.replayed(item.replayed, item.step);
     if ("known" in item) {
-      for (const run of this.#next.keys()) if (!item.known.includes(run)) this.#end(run, null);
+      for (const [run, next] of this.#next) if (!item.known.includes(run)) this.#interrupt(run, next);
       return;
     }
-    if (item.offset < (this.#next.get(item.run) ?? 0)) return;
-    this.#next.set(item.run, item.offset + 1);
-    if (this.#next.size > RUNS_MAX) this.#next.delete(this.#next.keys().next().value as string);
+    if (item.offset < (this.#next.get(item.run) ?? this.#interrupted.get(item.run) ?? 0)) return;
+    setOffset(this.#next, item.run, item.offset + 1);
     this.#listener.chunk(item, bytes);
   }
 
@@ -93,10 +94,20 @@ export class StreamFollower {
     this.#listener.unsupported?.(new WrongStateError(tooOldMessage(peer)));
   }
 
+  #interrupt(run: string, next: number): void {
+    setOffset(this.#interrupted, run, next);
+    this.#end(run, null);
+  }
+
   #end(run: string, count: number | null, step?: StepMark): void {
     this.#next.delete(run);
     this.#listener.runEnded?.(run, count, step);
   }
+}
+
+function setOffset(offsets: Map<string, number>, run: string, offset: number): void {
+  offsets.set(run, offset);
+  if (offsets.size > RUNS_MAX) offsets.delete(offsets.keys().next().value as string);
 }
 
 function positionsOf(after: StreamOptions["after"]): readonly StreamPosition[] {

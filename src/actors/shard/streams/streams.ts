@@ -61,9 +61,9 @@ export class Streams {
     this.#actorBytesMax = Math.min(options.actorStreamBytesMax ?? 4_194_304, this.#hostBytesMax);
   }
 
-  /** Starts a run. `revision` is that of the step that has started the invocation. */
-  write(id: string, invocation: string, revision: number): StreamWriter {
-    const name = randomId(this.#options.random, RUN_ID_LENGTH);
+  /** Starts a run, by default with a random id. `revision` is that of the step that has started the invocation. */
+  write(id: string, invocation: string, revision: number, runId?: string): StreamWriter {
+    const name = runId ?? randomId(this.#options.random, RUN_ID_LENGTH);
     const run: StreamRun = { id: name, revision, end: null };
     let count = 0;
     let hasFailed = false;

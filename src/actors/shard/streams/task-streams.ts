@@ -3,6 +3,7 @@
  * or the actor stops waiting. Only an attempt's first batch loads the actor, and none causes a step.
  */
 import type { AnyEventObject } from "xstate";
+import { digestOf } from "../../../base/digest.js";
 import type { ChunkBatch } from "../../../tasks/worker/chunk-sender.js";
 import { decodePayload } from "../../../tree/protocol/payload.js";
 import { invocationName } from "../../statechart/durable-persist.js";
@@ -87,7 +88,9 @@ export class TaskStreams {
     const last = { createdAtMs, revision };
     const runs = this.#runs.get(id) ?? new Map<string, TaskRun>();
     runs.get(taskId)?.writer.end(last);
-    const writer = this.#streams.write(id, invocationName(invocation), revision);
+    // Every host derives the same id, so the run continues when the actor moves.
+    const runId = digestOf(`${token} ${taskId}`);
+    const writer = this.#streams.write(id, invocationName(invocation), revision, runId);
     runs.set(taskId, { token, serial: invocation.serial, writer, last });
     this.#runs.set(id, runs);
   }
