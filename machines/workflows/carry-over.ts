@@ -54,7 +54,7 @@ export function carryOver({ steps, reset, changed }: Reset): (step: Step) => Ste
 }
 
 /** Declared steps that run only after a failure: by their own trigger rule, or because they need such a step. */
-function failureHandlersOf(steps: Steps): ReadonlySet<Step> {
+export function failureHandlersOf(steps: Steps): ReadonlySet<Step> {
   const handlers = new Set<Step>();
   for (const step of steps.byId.values()) {
     const { trigger } = step.definition;

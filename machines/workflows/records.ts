@@ -21,6 +21,14 @@ export interface Plan {
   readonly restartVersion?: number;
   /** In a child run: the token of the parent's latest attempt that resumed or undid it. */
   readonly parentToken?: number;
+  /** @internal In a child run that replaces one that has timed out: what its steps inherit, by their ids. */
+  readonly inherited?: Readonly<Record<string, Inherited>>;
+}
+
+/** A step's idempotency key in a former child run, or the ids of a `workflow` step's children there. */
+export interface Inherited {
+  readonly key?: string;
+  readonly childIds?: readonly string[];
 }
 
 /** How far the compensation of a run is. */
@@ -170,6 +178,8 @@ export interface UnknownOutcome {
   readonly inputDigest: string;
   /** In a `workflow` step that was reset: the token of the attempt that created the child. */
   readonly childToken?: number;
+  /** @internal The tokens of children that cannot be resumed, the latest first. The next child inherits keys from one. */
+  readonly formerChildren?: readonly number[];
 }
 
 /** A child run whose undo has failed, and the token of the attempt that created it. */

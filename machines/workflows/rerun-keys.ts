@@ -1,7 +1,8 @@
 /**
  * Decides which steps with an unknown outcome keep their idempotency key in a re-run, and which may take effect twice.
  *
- * WRK1. Such a step keeps its key while its input has the same value. A `workflow` step keeps its child instead.
+ * WRK1. Such a step keeps its key while its input has the same value. A `workflow` step keeps its child instead,
+ *      or has a new child inherit the keys of one that cannot be resumed (`inherited-keys.ts`).
  * WRK2. It gets a new key if it is named in `from`, or if a later step has reacted to its failure: that step may have
  *      reversed the effect, and the old key would then report a success without one. The same holds inside its child.
  */
@@ -11,7 +12,7 @@ import { fillIn, namesIn } from "./references.js";
 import type { Run, StepFields } from "./run.js";
 import type { Step } from "./step.js";
 import type { Steps } from "./steps.js";
-import { doubtOf, hasUnknownOutcome, inputDigestOf, isRejectedResult } from "./unknown-outcome.js";
+import { childTokensOf, doubtOf, hasUnknownOutcome, inputDigestOf, isRejectedResult } from "./unknown-outcome.js";
 
 export interface KeyedReset {
   /** The plan after the re-run, and its steps with the records from before. */
@@ -46,7 +47,8 @@ export function withKeptKeys(run: Run, reset: KeyedReset): KeyedRecords {
     if (step === undefined || record.status !== "pending" || reset.undone.has(step.id)) return record;
     const { token, renewsKeys } = step.record;
     const kept = { ...record, ...(token === undefined && renewsKeys && { renewsKeys }), ...keptFields(step) };
-    const key = step.vertex.kind === "workflow" ? kept.childToken : kept.firstToken;
+    const needsChild = step.vertex.kind === "workflow" && kept.unknownOutcome?.formerChildren === undefined;
+    const key = needsChild ? kept.childToken : kept.firstToken;
     if (key === undefined && mayHaveTakenEffect(step)) mayTakeEffectTwice.push(step.id);
     return kept;
   });
@@ -55,10 +57,12 @@ export function withKeptKeys(run: Run, reset: KeyedReset): KeyedRecords {
 
 /** A key that is certain to be kept also goes into the fields that release 0.5.0 reads. */
 function keptKey(step: Step, doubt: UnknownOutcome, isCertain: boolean): StepFields {
-  if (step.vertex.kind !== "workflow") return { unknownOutcome: doubt, ...(isCertain && { firstToken: doubt.token }) };
+  const { token, inputDigest } = doubt;
+  const key = isCertain ? { firstToken: token } : {};
+  if (step.vertex.kind !== "workflow") return { unknownOutcome: doubt, ...key };
   const childToken = resumableChildOf(step);
-  if (childToken === undefined) return {};
-  return { unknownOutcome: { ...doubt, childToken }, ...(isCertain && { childToken }) };
+  if (childToken === undefined) return { unknownOutcome: { ...doubt, formerChildren: childTokensOf(step) }, ...key };
+  return { unknownOutcome: { token, inputDigest, childToken }, ...(isCertain && { childToken }) };
 }
 
 /** A child that has timed out was cancelled, which is final. */
@@ -98,7 +102,7 @@ function knownInputDigest(
 }
 
 /** Returns, for each step, the token of the latest attempt that its end has led to, directly or through other steps. */
-function latestReactions(steps: Steps): ReadonlyMap<Step, number> {
+export function latestReactions(steps: Steps): ReadonlyMap<Step, number> {
   const latest = new Map<Step, number>();
   const lastFirst = [...steps.byId.values()].toReversed();
   const declared = lastFirst.filter(({ group }) => group === null);
@@ -121,7 +125,7 @@ function runsRegardless({ definition: { trigger }, countsAs }: Step, dependency:
   return trigger === "one_success" && countsAs === "completed" && dependency.countsAs !== "completed";
 }
 
-function latestAttemptOf({ mapping, record: { status, token, by } }: Step): number {
+export function latestAttemptOf({ mapping, record: { status, token, by } }: Step): number {
   if (mapping !== null) return mapping.members.reduce((max, member) => Math.max(max, latestAttemptOf(member)), 0);
   return status === "skipped" && by === undefined ? 0 : (token ?? 0);
 }

@@ -48,7 +48,7 @@ export interface RerunDifference {
   readonly kept: readonly string[];
   /**
    * Steps that have had their effect, or may have had it, were not undone, and may run again with a new idempotency key.
-   * A step of a resumed child workflow is `parentStep/childStep`. Absent if there are none.
+   * A step of a child workflow is `parentStep/childStep`. Absent if there are none.
    */
   readonly mayTakeEffectTwice?: readonly string[];
 }

@@ -34,6 +34,8 @@ const UNKNOWN_OUTCOME_CODES: ReadonlySet<string | undefined> = new Set([
   "UND_ERR_BODY_TIMEOUT",
 ]);
 
+export const FORMER_CHILDREN_MAX = 16;
+
 /** The part of a run that fills in the references of an input. */
 interface Inputs {
   fill(step: Step, value: unknown): unknown;
@@ -61,8 +63,27 @@ export function hasUnknownOutcome(step: Step): boolean {
 
 /** Returns the key and the input with which a step that has started may have had its effect. */
 export function doubtOf(run: Inputs, step: Step): UnknownOutcome {
-  const { token = step.record.firstToken ?? 0, inputDigest = inputDigestOf(run, step) } = noteOf(step) ?? {};
-  return { token, inputDigest };
+  const {
+    token = step.record.firstToken ?? 0,
+    inputDigest = inputDigestOf(run, step),
+    formerChildren,
+  } = noteOf(step) ?? {};
+  return { token, inputDigest, ...(formerChildren && { formerChildren }) };
+}
+
+/** Returns the tokens of the children whose keys a `workflow` step's latest attempt inherits. A retry inherits none. */
+export function formerChildrenOf(step: Step): readonly number[] {
+  const { status, failures = 0 } = step.record;
+  const isRetried = failures > (status === "failed" ? 1 : 0);
+  return isRetried ? [] : (noteOf(step)?.formerChildren ?? []);
+}
+
+/** Returns the token of a `workflow` step's latest child, and then those that count if that child was never created. */
+export function childTokensOf(step: Step): readonly number[] {
+  const { childToken, token, unknownOutcome } = step.record;
+  const latest = childToken ?? token ?? unknownOutcome?.childToken;
+  const former = formerChildrenOf(step);
+  return latest === undefined ? former : [latest, ...former].slice(0, FORMER_CHILDREN_MAX);
 }
 
 /** Returns the note whose key a step takes over at its first start after a re-run, if its input is still the same. */

@@ -15,6 +15,7 @@ import { resolve } from "./definition/catalog.js";
 import { checkVariables, checkWorkflow } from "./definition/definition-checks.js";
 import { boundedFields } from "./definition/json.js";
 import { attemptId, attemptNameOf } from "./execution/assignment.js";
+import { repeatedInFormerChild } from "./orchestration/former-children.js";
 import type { ResolvedOptions } from "./orchestration/options.js";
 import { findRun, loadRun } from "./reading.js";
 import type { StateManager } from "./state/state-manager.js";
@@ -56,7 +57,7 @@ export async function replan(
   };
 }
 
-/** Returns the steps that may take effect twice in the children that a run resumes. `run` is a copy after its re-run. */
+/** Returns the steps that may take effect twice in a run's children. `run` is a copy after its re-run. */
 async function repeatedInChildren(
   state: StateManager,
   run: Run,
@@ -64,7 +65,10 @@ async function repeatedInChildren(
 ): Promise<readonly string[]> {
   const found: string[] = [];
   for (const id of typeof difference === "string" ? [] : difference.reset) {
-    const { childToken, renewsKeys } = run.steps.byId.get(id)?.record ?? run.steps.strays.get(id) ?? {};
+    const { childToken, renewsKeys, firstToken, unknownOutcome } =
+      run.steps.byId.get(id)?.record ?? run.steps.strays.get(id) ?? {};
+    const former = firstToken === undefined ? undefined : unknownOutcome?.formerChildren;
+    if (former !== undefined) for (const step of await repeatedInFormerChild(state, run, id, former)) found.push(step);
     const child = childToken === undefined ? null : await findRun(state, attemptId(run.summary, id, childToken));
     if (child?.status !== "failed") continue;
     const inner = rerun(child, { plan: child.plan, from: null, downstream: true, renewsKeys });

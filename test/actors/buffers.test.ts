@@ -1,8 +1,13 @@
 /** A `Buffer` in a snapshot comes back as one, and plain bytes stay plain. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { assign, createMachine } from "xstate";
-import { decodeSnapshot, encodeContext, encodeSnapshot, surroundOfContext } from "../../src/actors/statechart/snapshot-codec.js";
+import {
+  decodeSnapshot,
+  encodeContext,
+  encodeSnapshot,
+  surroundOfContext,
+} from "../../src/actors/statechart/snapshot-codec.js";
 import type { Stored } from "../../src/actors/statechart/stored-snapshot.js";
 import { actorKind, fromWorkflow, operation, stepType, workflow } from "../../src/app.js";
 import { testApp } from "../../src/testing/index.js";
@@ -10,7 +15,8 @@ import type { Surround } from "../../src/tree/protocol/payload-encoder.js";
 
 const snapshotOf = (context: unknown): Stored => ({ status: "active", value: "idle", context });
 const encode = (root: Stored, bytesMax = Infinity): Uint8Array => encodeSnapshot(root, 1, () => undefined, bytesMax);
-const reload = (context: unknown, bytesMax?: number): unknown => decodeSnapshot(encode(snapshotOf(context), bytesMax)).root.context;
+const reload = (context: unknown, bytesMax?: number): unknown =>
+  decodeSnapshot(encode(snapshotOf(context), bytesMax)).root.context;
 
 const { value: contexts } = fc.letrec((tie) => ({
   value: fc.oneof(
@@ -48,7 +54,7 @@ it("needs only a few bytes for a thousand Buffers", () => {
   expect(reload(buffers, encode(snapshotOf(plain)).length + 16)).toStrictEqual(buffers);
 });
 
-it("keeps a step's Buffer in an actor through a restart under testApp, and gives callers plain bytes", async () => {
+it("keeps a step's Buffer in an actor through a reload under testApp, and gives callers plain bytes", async () => {
   const sign = stepType("sign", operation<void, Buffer>());
   const signing = workflow("signing", operation<object, { signature: Buffer }>())
     .step("sign", sign, {})
@@ -57,13 +63,23 @@ it("keeps a step's Buffer in an actor through a restart under testApp, and gives
   const show = assign(({ context }) => ({ text: (context["signature"] as Buffer).toString("base64") }));
   const machine = createMachine({
     initial: "signing",
-    states: { signing: { invoke: { src: fromWorkflow(signing), input: {}, onDone } }, signed: { on: { show: { actions: show } } } },
+    on: { fail: { actions: assign(() => expect.unreachable("as planned")) } },
+    states: {
+      signing: { invoke: { src: fromWorkflow(signing), input: {}, onDone } },
+      signed: { on: { show: { actions: show } } },
+    },
   } as never);
   const workflows = { definitions: [signing], executors: sign.implement(() => Buffer.from("hi")) };
-  await using app = await testApp({ name: "shop", actors: [actorKind("contract", machine)], workflows });
+  await using app = await testApp({
+    name: "shop",
+    logger: "silent",
+    actors: [actorKind("contract", machine)],
+    workflows,
+  });
   await app.actors.of("contract").create("c");
   await app.actors.of("contract").until("c", "signed");
-  await app.restart();
+  // After a failed step, the actor is loaded from its snapshot.
+  await expect(app.actors.of("contract").send("c", { type: "fail" })).rejects.toThrow("as planned");
   const { context } = await app.actors.of("contract").send("c", { type: "show" });
   expect(context).toStrictEqual({ signature: Uint8Array.of(104, 105), text: "aGk=" });
 });

@@ -3,27 +3,38 @@ import { afterAll, expect, it } from "vitest";
 import { WAIT } from "./expectations.js";
 import { emptyDatabase, stopPostgres } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
-import { AS_PLAIN_BYTES, AS_WRITTEN, describeFiles, seenByActor, seenByStep, startArchive, writeBuffers } from "./stored-buffers.js";
+import {
+  AS_PLAIN_BYTES,
+  AS_WRITTEN,
+  describeFiles,
+  seenByActor,
+  seenByStep,
+  startArchive,
+  writeBuffers,
+} from "./stored-buffers.js";
 import { dataFolder } from "./stored-formats.js";
 
 const [previous, current] = await Promise.all([loadRelease("60b15800"), loadRelease("current")]);
 afterAll(stopPostgres);
 
-it.for(["folder", "postgres"])("0.6.0 reads plain bytes in %s, and leaves no mark on what it writes", async (engine) => {
-  await using data = await dataFolder();
-  const storage = engine === "folder" ? `file:${data.path}` : await emptyDatabase();
-  await writeBuffers(current, storage);
+it.for(["folder", "postgres"])(
+  "0.6.0 reads plain bytes in %s, and leaves no mark on what it writes",
+  async (engine) => {
+    await using data = await dataFolder();
+    const storage = engine === "folder" ? `file:${data.path}` : await emptyDatabase();
+    await writeBuffers(current, storage);
 
-  await using old = await startArchive(previous, storage);
-  expect(await seenByActor(old)).toEqual(AS_PLAIN_BYTES);
-  expect(await seenByStep(old)).toEqual(AS_PLAIN_BYTES);
-  await old.workflows.rerun("scan", { from: "scan", downstream: false });
-  await old.workflows.result("scan", WAIT);
-  await old.stop();
+    await using old = await startArchive(previous, storage);
+    expect(await seenByActor(old)).toEqual(AS_PLAIN_BYTES);
+    expect(await seenByStep(old)).toEqual(AS_PLAIN_BYTES);
+    await old.workflows.rerun("scan", { from: "scan", downstream: false });
+    await old.workflows.result("scan", WAIT);
+    await old.stop();
 
-  await using app = await startArchive(current, storage);
-  expect(await seenByActor(app)).toEqual(AS_PLAIN_BYTES);
-  const records = (await app.workflows.history("scan")).flatMap(({ steps }) => steps);
-  const scans = records.filter(({ id, status }) => id === "scan" && status === "completed");
-  expect(scans.map(({ result }) => describeFiles(result))).toEqual([AS_WRITTEN, AS_PLAIN_BYTES]);
-});
+    await using app = await startArchive(current, storage);
+    expect(await seenByActor(app)).toEqual(AS_PLAIN_BYTES);
+    const records = (await app.workflows.history("scan")).flatMap(({ steps }) => steps);
+    const scans = records.filter(({ id, status }) => id === "scan" && status === "completed");
+    expect(scans.map(({ result }) => describeFiles(result))).toEqual([AS_WRITTEN, AS_PLAIN_BYTES]);
+  },
+);

@@ -16,6 +16,7 @@
  * With `--takeovers`, it writes the evidence of a root's death to test/compat/frozen-takeovers/NAME.
  * With `--typed-values`, it writes runs with dates, bytes and bigints to test/compat/frozen-typed-values/NAME.
  * With `--buffers`, it writes an actor and a run that hold a `Buffer` to test/compat/frozen-buffers/NAME.
+ * With `--inherited-keys`, it writes a re-run after a child's timeout to test/compat/frozen-inherited-keys/NAME.
  * With `--withdrawals`, it writes a task that its step has cancelled to test/compat/frozen-withdrawals/NAME.
  * With `--checkpoints`, it writes checkpoints, a wake and their backup to test/compat/frozen-checkpoints/NAME.
  * With `--marked-values`, it writes checkpoints with `Buffer`s and errors to test/compat/frozen-marked-values/NAME.
@@ -38,6 +39,7 @@ import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
 import { IGNORED_EVENT_FORMATS } from "./stored-ignored-events.js";
 import { QUEUED_RUN_FORMATS } from "./stored-queued-runs.js";
+import { INHERITED_KEY_FORMATS } from "./stored-inherited-keys.js";
 import { RECORD_FORMATS } from "./stored-records.js";
 import { RECOVERY_FORMATS } from "./stored-recoveries.js";
 import { RETRY_FORMATS } from "./stored-retries.js";
@@ -65,6 +67,7 @@ const FORMATS = {
   handoffs: HANDOFF_FORMATS,
   "ignored-events": IGNORED_EVENT_FORMATS,
   "queued-runs": QUEUED_RUN_FORMATS,
+  "inherited-keys": INHERITED_KEY_FORMATS,
   records: RECORD_FORMATS,
   recoveries: RECOVERY_FORMATS,
   retries: RETRY_FORMATS,

@@ -19,6 +19,7 @@ import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
 import { IGNORED_EVENT_FORMATS } from "./stored-ignored-events.js";
+import { IGNORED_KEY_FORMATS, INHERITED_KEY_FORMATS } from "./stored-inherited-keys.js";
 import { RECORD_FORMATS } from "./stored-records.js";
 import { RECOVERY_FORMATS } from "./stored-recoveries.js";
 import { RETRY_FORMATS } from "./stored-retries.js";
@@ -45,6 +46,7 @@ const FROZEN_RECORDS = fileURLToPath(new URL("frozen-records", import.meta.url))
 const FROZEN_RECOVERIES = fileURLToPath(new URL("frozen-recoveries", import.meta.url));
 const FROZEN_RETRIES = fileURLToPath(new URL("frozen-retries", import.meta.url));
 const FROZEN_BUFFERS = fileURLToPath(new URL("frozen-buffers", import.meta.url));
+const FROZEN_INHERITED_KEYS = fileURLToPath(new URL("frozen-inherited-keys", import.meta.url));
 const FROZEN_TAKEOVERS = fileURLToPath(new URL("frozen-takeovers", import.meta.url));
 const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
 const FROZEN_MARKS = fileURLToPath(new URL("frozen-marked-values", import.meta.url));
@@ -183,6 +185,19 @@ describe.for(Object.entries(DUE_TIME_FORMATS))(
 describe.for(Object.entries(BUFFER_FORMATS))("Buffers in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_BUFFERS))("come back from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_BUFFERS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(INHERITED_KEY_FORMATS))("inherited keys in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_INHERITED_KEYS))("are used from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_INHERITED_KEYS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+
+  test("do not keep 0.6.0 from finishing the run", async () => {
+    await using data = await dataFolder();
+    await format.write(current, data.path);
+    const ignored = IGNORED_KEY_FORMATS[engine as keyof typeof IGNORED_KEY_FORMATS];
+    await expect(ignored.check(await loadRelease("60b15800"), data.path, data.path)).resolves.toBeUndefined();
   });
 });
 

@@ -156,7 +156,9 @@ test("pages see no gap after a move, also behind a hidden chunk or if they open 
   let isTouched = false;
   const openPage = (): readonly (number | "gap")[] => {
     const offsets: (number | "gap")[] = [];
-    const client = connectActors<typeof gateway>("http://127.0.0.1/actors", { fetch: (url, init) => gateway.fetch(new Request(url, init)) });
+    const client = connectActors<typeof gateway>("http://127.0.0.1/actors", {
+      fetch: (url, init) => gateway.fetch(new Request(url, init)),
+    });
     onTestFinished(() => client.close());
     client.ref("chat", "c").on("token", (_, { offset, hasGap }) => void offsets.push(hasGap ? "gap" : offset));
     client.ref("chat", "c").on("touched", () => void (isTouched = true));
@@ -180,9 +182,15 @@ test("pages see no gap after a move, also behind a hidden chunk or if they open 
 test("a reader skips the batch that a worker repeats at the actor's next host", () => {
   const offsets: number[] = [];
   const router = { clock: { now: () => 0 } } as Router;
-  const follower = new StreamFollower(router, { chunk: ({ offset }) => void offsets.push(offset) }, { run: "r", offset: 1 }, false);
+  const follower = new StreamFollower(
+    router,
+    { chunk: ({ offset }) => void offsets.push(offset) },
+    { run: "r", offset: 1 },
+    false,
+  );
   follower.receive("next", { known: [] }, 0);
-  for (const offset of [1, 2]) follower.receive("next", { run: "r", offset, invocation: "reply", event: { type: "token" } }, 0);
+  for (const offset of [1, 2])
+    follower.receive("next", { run: "r", offset, invocation: "reply", event: { type: "token" } }, 0);
   expect(offsets).toEqual([2]);
 });
 

@@ -60,7 +60,13 @@ export interface Reviver {
   error(error: ContextError): unknown;
 }
 
-type Layout = [root: StoredSnapshot, serial: number, isMarked: boolean, undefinedFields?: UndefinedFields, buffers?: FieldMarks];
+type Layout = [
+  root: StoredSnapshot,
+  serial: number,
+  isMarked: boolean,
+  undefinedFields?: UndefinedFields,
+  buffers?: FieldMarks,
+];
 type Fields = Record<string, unknown>;
 /** Returns undefined for a value that is no actor of this tree. */
 export type Locate = (value: object) => StoredReference | undefined;

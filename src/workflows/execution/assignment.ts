@@ -1,17 +1,36 @@
 /** From a step of a run to what its executor gets, directly or as a handoff message. */
 import { createHash } from "node:crypto";
 import { fieldMarksOf, withBuffers } from "../../../machines/state/buffer-marks.js";
+import { INHERITED_TOKEN } from "../../../machines/workflows/inherited-keys.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
+import { FORMER_CHILDREN_MAX } from "../../../machines/workflows/unknown-outcome.js";
 import { HandoffProtocol } from "../handoff/protocol.js";
 import type { HandoffMessage, PreviousResult } from "../handoff/schema.js";
 import type { Assignment } from "./executor.js";
 import type { AttemptName } from "./running-executors.js";
 
-export function attemptNameOf({ summary: { id: runId, createdMs } }: Run, { id: stepId, record }: Step): AttemptName {
+export function attemptNameOf(run: Run, { id: stepId, record }: Step): AttemptName {
   const { failures = 0, firstToken } = record;
-  return { runId, stepId, attempt: failures + 1, idempotencyKey: `${runId}/${stepId}/${createdMs}.${firstToken}` };
+  return {
+    runId: run.summary.id,
+    stepId,
+    attempt: failures + 1,
+    idempotencyKey: idempotencyKeyOf(run, stepId, firstToken),
+  };
+}
+
+export function idempotencyKeyOf({ summary, plan }: Run, stepId: string, firstToken: number | undefined): string {
+  const inherited = firstToken === INHERITED_TOKEN ? plan.inherited?.[stepId]?.key : undefined;
+  return inherited ?? `${summary.id}/${stepId}/${summary.createdMs}.${firstToken}`;
+}
+
+/** Returns the ids of the child runs that a step's attempts with these tokens have created, or were to create. */
+export function childIdsOf({ summary, plan }: Run, stepId: string, tokens: readonly number[]): readonly string[] {
+  const inherited = plan.inherited?.[stepId]?.childIds ?? [];
+  const ids = tokens.flatMap((token) => (token === INHERITED_TOKEN ? inherited : attemptId(summary, stepId, token)));
+  return ids.slice(0, FORMER_CHILDREN_MAX);
 }
 
 export function assignmentOf(run: Run, step: Step): Assignment {
@@ -75,7 +94,12 @@ export function fromHandoff({
   context,
   metadata = {},
 }: HandoffMessage): Assignment {
-  const { input, previousResults = [], variables = {}, shared: workflowContext = {} } = withBuffers(context, metadata["$buffers"]);
+  const {
+    input,
+    previousResults = [],
+    variables = {},
+    shared: workflowContext = {},
+  } = withBuffers(context, metadata["$buffers"]);
   const {
     stepId = target.agentType,
     step = { id: stepId },

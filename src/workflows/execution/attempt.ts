@@ -4,13 +4,14 @@ import { ancestryBelow } from "../../../machines/workflows/queue-entry.js";
 import type { Ancestry, RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
+import { formerChildrenOf } from "../../../machines/workflows/unknown-outcome.js";
 import { WrongStateError } from "../../base/errors.js";
 import { guardedController } from "../../base/guarded-signal.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { intervalNow } from "../../base/time/manual-clock.js";
 import type { HandoffMessage } from "../handoff/schema.js";
 import type { StateManager, UserWrite } from "../state/state-manager.js";
-import { assignmentOf, attemptId, toHandoff } from "./assignment.js";
+import { assignmentOf, attemptId, childIdsOf, toHandoff } from "./assignment.js";
 import { type AbortReason, type Assignment, attemptIsOver, type Surroundings } from "./executor.js";
 import { wallMs } from "./waiting.js";
 
@@ -31,6 +32,8 @@ export class Attempt implements Surroundings {
   readonly order: ChildOrder;
   /** Of its child workflow, if it has one. */
   readonly ancestry: Ancestry | undefined;
+  /** Its child workflow inherits idempotency keys from the first of these runs that exists. */
+  readonly formerChildIds: readonly string[] | undefined;
   readonly writes: UserWrite[] = [];
   /** Its child workflow inherits this from its run. */
   readonly allowMissingVariables: boolean;
@@ -71,6 +74,7 @@ export class Attempt implements Surroundings {
     this.alarmMs = step.alarmMs;
     this.order = childOrderOf(step);
     this.ancestry = step.vertex.kind === "workflow" ? ancestryBelow(run) : undefined;
+    if (step.vertex.kind === "workflow") this.formerChildIds = childIdsOf(run, step.id, formerChildrenOf(step));
     this.#child = step.child;
   }
 

@@ -13,6 +13,7 @@ import { boundedFields, countParts } from "../definition/json.js";
 import type { Attempt } from "../execution/attempt.js";
 import { wallMs } from "../execution/waiting.js";
 import type { DefinitionReader, SqlSession, StateManager } from "../state/state-manager.js";
+import { inheritKeys } from "./former-children.js";
 import type { ResolvedOptions, RunOptions } from "./options.js";
 import { placed } from "./parking.js";
 import type { Operation } from "./run-writer.js";
@@ -130,8 +131,8 @@ export function begin(run: Run, by: string): boolean {
   return run.turn("run.resumed");
 }
 
-/** An input that is no object is the variable `input`. */
-export async function childCreation(creator: Creator, attempt: Attempt): Promise<Operation> {
+/** An input that is no object is the variable `input`. A new child inherits the idempotency keys of `former`. */
+export async function childCreation(creator: Creator, attempt: Attempt, former: Run | null): Promise<Operation> {
   const { id, summary: parent, assignment, order } = attempt;
   const direct = (run: Run): boolean => directChild(run, order, creator.node.path);
   if (order.action === "undo") return { apply: direct };
@@ -153,5 +154,10 @@ export async function childCreation(creator: Creator, attempt: Attempt): Promise
     context,
     allowMissingVariables: attempt.allowMissingVariables,
   });
-  return { ...created, apply: (run) => created.apply(run) || direct(run) };
+  const create = (): Run => {
+    const child = created.create();
+    if (former !== null) inheritKeys(child, former);
+    return child;
+  };
+  return { ...created, create, apply: (run) => created.apply(run) || direct(run) };
 }

@@ -2,6 +2,7 @@
 import type { AttemptOutcome, AttemptRules } from "../../../machines/workflows/attempts.js";
 import { cancelChild, type ChildEnd } from "../../../machines/workflows/children.js";
 import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
+import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import { queueEntryOf } from "../../../machines/workflows/queue-entry.js";
 import type { Recall, RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
@@ -39,6 +40,7 @@ import type { FreeRun, Peer, StateManager } from "../state/state-manager.js";
 import { childCreation, createInTransaction, creation, type NewRun } from "./creation.js";
 import { Deployments } from "./deployments.js";
 import { Endings, type Waiter } from "./endings.js";
+import { findFormerChild } from "./former-children.js";
 import { Isolation, OWN_PROCESS } from "./isolation.js";
 import { Lookout } from "./lookout.js";
 import { DEFAULT_POLL_MS, type ResolvedOptions } from "./options.js";
@@ -255,7 +257,16 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   }
 
   async startChild(attempt: Attempt): Promise<void> {
-    await this.write(attempt.id, await childCreation(this, attempt));
+    const former = await this.#stopFormerChild(attempt);
+    await this.write(attempt.id, await childCreation(this, attempt, former));
+  }
+
+  /** A re-run may overtake the recall of the former child, which could then start steps after its keys were read. */
+  async #stopFormerChild({ formerChildIds = [] }: Attempt): Promise<Run | null> {
+    const former = await findFormerChild(this.state, formerChildIds);
+    if (former === null || hasEnded(former)) return former;
+    await this.cancelChild(former.summary.id, "immediate");
+    return await findFormerChild(this.state, [former.summary.id]);
   }
 
   /** Resolves with whether the child may have steps to undo. */

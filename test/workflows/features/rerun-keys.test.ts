@@ -148,10 +148,87 @@ it("names a completed step that is repeated, but not an undone one", async () =>
   expect(await rerun()).toEqual({ status: "failed", keys: 2, named: ["work"] });
 });
 
-it("names a step whose child has timed out, because a new child starts", async () => {
-  const { run, rerun } = await shop(hangs);
-  await run([{ ...PAY, workflow: [{ id: "pay" }] }]);
-  expect(await rerun()).toEqual({ status: "completed", keys: 2, named: ["pay"] });
+describe.each<[string, (steps: readonly StepDefinition[]) => readonly StepDefinition[], string]>([
+  ["a child", (steps) => steps, "pay"],
+  ["a grandchild", (steps) => [{ id: "inner", workflow: steps }], "pay/inner"],
+])("after the timeout of %s", (_depth, nested, path) => {
+  const late = (...steps: readonly (StepDefinition | string)[]): StepDefinition => ({
+    ...PAY,
+    input: variable("cents"),
+    workflow: nested(sequential(...steps)),
+  });
+  const succeeds: Executor = () => {};
+
+  it.each<[string, readonly (StepDefinition | string)[], number, string[]?]>([
+    ["a completed step", ["pay", "forever"], 1],
+    ["mapped steps", [{ id: "pay", map: { over: [1, 2] } }, "forever"], 2],
+    ["a step with needs", [{ id: "pay", needs: ["bank"] }, "forever"], 1],
+    ["a step behind an undone one", [{ id: "echo", undo: "echo" }, "pay", "forever"], 1],
+    [
+      "a step of a partly undone child",
+      [{ id: "both", workflow: [{ id: "echo", undo: "echo" }, { id: "pay" }] }, "forever"],
+      1,
+    ],
+    ["a step whose undo was skipped", [{ id: "pay", undo: "skip" }, "forever"], 1],
+    ["an undone step", [{ id: "pay", undo: "echo" }, "forever"], 3],
+    ["a step of an undone child", [{ id: "all", workflow: [{ id: "pay" }], undo: "echo" }, "forever"], 3],
+    [
+      "a step before a clean-up",
+      ["pay", { id: "go", signal: "go" }, { id: "echo", runOnCancel: true }],
+      3,
+      ["pay", "echo"],
+    ],
+    [
+      "a step before a failure handler",
+      ["pay", "bad", { id: "forever", trigger: "one_failed" }],
+      3,
+      ["pay", "forever"],
+    ],
+    ["a step whose input changes", ["runId", { id: "pay", input: resultOf("runId") }, "forever"], 3, ["pay"]],
+  ])("two re-runs give the right keys to %s", async (_what, steps, keys, named) => {
+    const { flows, world, run, rerun } = await shop();
+    flows.register("runId", ({ runId }) => runId);
+    await run([late(...steps)]);
+    await rerun();
+    await world.run(500);
+    expect(await rerun()).toEqual({ status: "failed", keys, named: named?.map((id) => `${path}/${id}`) });
+  });
+
+  it.each<[string, readonly Executor[], number]>([
+    ["keeps its key through a refused connection", [hangs, refused], 1],
+    ["gets a new key after a final error", [hangs, throws({ isFinal: true })], 2],
+  ])("an aborted step %s", async (_what, script, keys) => {
+    const { run, rerun } = await shop(...script);
+    await run([late("pay")]);
+    expect(await rerun()).toEqual({ status: "failed", keys: 1 });
+    expect(await rerun()).toEqual({ status: "completed", keys });
+  });
+
+  it.each([hangs, refused])("a key outlasts a child that does not reach its step", async (second) => {
+    const { flows, run, rerun } = await shop(hangs);
+    const script = [succeeds, second];
+    flows.register("first", (context) => script.shift()?.(context));
+    await run([late("first", { id: "pay", map: { over: [1] } })]);
+    await rerun();
+    expect(await rerun()).toEqual({ status: "completed", keys: 1 });
+  });
+
+  it("an inherited key is not used again once it is undone, not even by a retry", async () => {
+    const { keys, run, rerun } = await shop(refused, hangs);
+    await run([{ ...late({ id: "pay", undo: "echo" }, "forever"), ...RETRY }]);
+    await rerun();
+    expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 1, 1, 3]);
+  });
+
+  it.each<[RerunOptions, readonly StepDefinition[]]>([
+    [{ from: "pay" }, []],
+    [{ variables: { cents: 6 } }, []],
+    [{}, [REVERSE]],
+  ])("the steps get new keys with the options %j and the successors %j", async (options, successors) => {
+    const { run, rerun } = await shop(hangs);
+    await run([late("pay"), ...successors]);
+    expect(await rerun(options)).toEqual({ status: "completed", keys: 2, named: ["pay"] });
+  });
 });
 
 it.each(["stop", "crash"])("keeps the key of a step that a %s has interrupted", async (how) => {

@@ -87,7 +87,10 @@ function testReaders(open: OpenBackend): void {
       return HandoffProtocol.deserialize(HandoffProtocol.serialize(handoff)).context.input;
     });
     const { steps } = await flows.run([{ id: "row" }, { id: "spoil", input: resultOf("row") }]);
-    expect([steps["row"]?.result, steps["spoil"]?.result]).toStrictEqual([RESULT, { ...ROW, scan: new Uint8Array(RESULT.scan) }]);
+    expect([steps["row"]?.result, steps["spoil"]?.result]).toStrictEqual([
+      RESULT,
+      { ...ROW, scan: new Uint8Array(RESULT.scan) },
+    ]);
   });
 
   it("keeps a Buffer that is set by hand, mapped over or returned by a child, but not one in a variable", async () => {
@@ -102,7 +105,11 @@ function testReaders(open: OpenBackend): void {
     const id = await flows.start(steps, { variables: { scan } });
     await flows.updateStep(id, "go", { status: "completed", result: [scan] });
     await flows.result(id);
-    expect((await flows.get(id)).output).toStrictEqual({ each: [scan], child: { row: RESULT }, given: new Uint8Array(scan) });
+    expect((await flows.get(id)).output).toStrictEqual({
+      each: [scan],
+      child: { row: RESULT },
+      given: new Uint8Array(scan),
+    });
   });
 
   it("shows them as strings to the dashboard and the command line", async () => {

@@ -169,6 +169,20 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
     "null",
   ],
   [
+    "late-child-new-keys",
+    "a re-run after a child's timeout charges again",
+    `${ORCHESTRATION}/creation.ts`,
+    "former !== null",
+    "false",
+  ],
+  [
+    "late-child-undone-key",
+    "a new child inherits the key of a refunded charge",
+    "machines/workflows/inherited-keys.ts",
+    "undone.has(step) || ",
+    "",
+  ],
+  [
     "recall-unawaited",
     "an orchestrator does not wait for the child that it aborted",
     `${ORCHESTRATION}/orchestrator.ts`,

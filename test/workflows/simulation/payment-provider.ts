@@ -8,6 +8,10 @@ export const scriptedError = (fields: object = {}): Error =>
 
 const FAULTS = ["none", "none", "unreachable", "declined", "silent", "reset", "garbled"] as const;
 
+function silence(signal: AbortSignal): Promise<never> {
+  return new Promise((_, reject) => signal.addEventListener("abort", () => reject(scriptedError())));
+}
+
 export class PaymentProvider {
   /** The faults are over. A key that was declined stays declined. */
   isCalm = false;
@@ -32,9 +36,12 @@ export class PaymentProvider {
     if (this.#declined.has(key)) throw scriptedError({ code: "DECLINED", isFinal: true });
     if (!this.#paid.has(key)) this.#paid.set(key, cents);
     if (fault === "reset") throw scriptedError({ cause: scriptedError({ code: "ECONNRESET" }) });
-    if (fault === "silent")
-      await new Promise((_, reject) => signal.addEventListener("abort", () => reject(scriptedError())));
+    if (fault === "silent") await silence(signal);
     return fault === "garbled" ? new Map() : key;
+  }
+
+  async confirm(signal: AbortSignal): Promise<void> {
+    if (!this.isCalm && this.#random() < 0.5) await silence(signal);
   }
 
   refund(paymentId: string): void {

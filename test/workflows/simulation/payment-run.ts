@@ -26,6 +26,8 @@ const FAULTY_ROUNDS = 4;
 /** The first calm round may still use a key that was declined. */
 const ROUNDS_MAX = FAULTY_ROUNDS + 2;
 const ROUND_MS = 60_000;
+/** Longer than the takeover after a crash, so that a calm round completes. */
+const CHILD_MS = 8_000;
 
 export class PaymentRun {
   readonly #world: World;
@@ -95,6 +97,8 @@ export class PaymentRun {
       { ...charge, input: resultOf("quote", "cents") },
       { ...charge, map: { over: resultOf("quote", "parts") } },
       { id: "pay", input: resultOf("quote"), workflow: [{ ...charge, input: variable("cents") }] },
+      this.#lateChild(charge),
+      this.#lateChild(charge),
     ]);
     const reversal: StepDefinition = { id: "reverse", dependencies: ["pay"], trigger: "all_failed" };
     return [
@@ -107,12 +111,34 @@ export class PaymentRun {
     ];
   }
 
+  /** A child that times out during the charge or after it. Either the charge has the undo, or the child as a whole. */
+  #lateChild(charge: StepDefinition): StepDefinition {
+    const hasOwnUndo = this.#pick([true, false]);
+    const whole = { input: variable("cents") };
+    // A child that pays in parts can fail half paid, which only the charge's own undo repairs.
+    const amount = hasOwnUndo ? this.#pick([whole, { map: { over: variable("parts") } }]) : whole;
+    const steps: readonly StepDefinition[] = [
+      { ...charge, ...amount, timeoutMs: this.#pick([1_000, ROUND_MS]), undo: hasOwnUndo ? "refund" : false },
+      { id: "confirm", dependencies: ["pay"] },
+    ];
+    const input = { cents: variable("cents"), parts: variable("parts") };
+    const workflow = this.#pick([steps, [{ id: "inner", input, workflow: steps }]]);
+    return {
+      id: "pay",
+      input: resultOf("quote"),
+      timeoutMs: CHILD_MS,
+      workflow,
+      ...(!hasOwnUndo && { undo: "reverse" }),
+    };
+  }
+
   #executors(): Executors {
     const provider = this.#provider;
     return {
       quote: () => ({ cents: PRICE_CENTS, parts: [100, PRICE_CENTS - 100] }),
       release: () => {},
       pay: ({ idempotencyKey, input, signal }) => provider.charge(idempotencyKey, Number(input), signal),
+      confirm: ({ signal }) => provider.confirm(signal),
       refund: ({ input }) => provider.refund(String(input)),
       reverse: () => provider.refundAll(),
       reserve: () => (this.#isSoldOut ? Promise.reject(scriptedError()) : null),
