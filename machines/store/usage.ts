@@ -22,12 +22,17 @@ export function highUsageOf(
   return percentOf(usage) >= WARNING_PERCENT ? usage : undefined;
 }
 
-export function rejectsNewRuns(usage: StoreUsage): boolean {
-  return percentOf(usage) >= NEW_RUNS_PERCENT;
+export function rejectsNewRuns({ used, max }: StoreUsage): boolean {
+  return used > usedMaxForNewRun(max);
+}
+
+/** Returns how much of a limit may be in use when a new run is admitted. */
+export function usedMaxForNewRun(max: number): number {
+  return Math.ceil((NEW_RUNS_PERCENT * max) / 100) - 1;
 }
 
 export function describeUsage(usage: StoreUsage): string {
-  return `${percentOf(usage)} % full (${usage.bound} is ${usage.max}), and takes no new workflow runs from ${NEW_RUNS_PERCENT} % on`;
+  return `${percentOf(usage)} % full (${usage.bound} is ${usage.max}), and from ${NEW_RUNS_PERCENT} % on new workflow runs displace ended ones or are rejected`;
 }
 
 export function remedyForUsage({ bound }: StoreUsage): string {

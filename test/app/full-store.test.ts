@@ -44,6 +44,26 @@ it.each([
   });
 });
 
+it.each([
+  [{}, "started"],
+  [{ retention: { endedMax: 1_000 } }, "rejected"],
+])("with the worker's options %o, a web replica's run in a store full of ended runs is %s", async (given, expected) => {
+  const common = {
+    ...(await shopOn("JetStream")),
+    logger: "silent",
+    parts: { services: { store: { bytesMax: 60_000 } } },
+  } as const;
+  await using worker = await startApp({ ...common, workflows: { executors: { text }, ...given } });
+  await using web = await startApp({ ...common, workflows: { runsMax: 0 } });
+  while ((await worker.store.health()).bytes < 48_000) await worker.workflows.run([{ id: "text" }]);
+  expect(
+    await web.workflows.create(STEPS).then(
+      () => "started",
+      () => "rejected",
+    ),
+  ).toBe(expected);
+});
+
 it("starts an actor's run when the store has space again", async () => {
   const invoke = { src: fromWorkflow(welcome), input: { name: "Ada" }, onDone: "greeted" };
   const guest = actorKind("guest", createMachine({ initial: "new", states: { new: { invoke }, greeted: {} } }));

@@ -35,7 +35,7 @@ export interface WorkflowsOptions {
   readonly interruptionsMax?: number;
   /** The size limit of a result, a signal's value or a run's variables, as JSON. @default 1_048_576 */
   readonly valueBytesMax?: number;
-  /** When runs that have ended are deleted; `{}` for never. @default never on PostgreSQL, { endedMax: 1_000 } in the store */
+  /** When runs that have ended are deleted; `{}` for never. @default never on PostgreSQL, { endedMax: 1_000 } in the store, or fewer if new runs need the space */
   readonly retention?: Retention;
   /** Returns the random numbers for the jitter of retries. @default Math.random */
   readonly random?: Random;

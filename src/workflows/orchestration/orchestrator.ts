@@ -36,7 +36,7 @@ import { runAsTask, taskEndedMs } from "../execution/task-steps.js";
 import { pollPause, sleep } from "../../base/async/sleep.js";
 import { isManual } from "../../base/time/manual-clock.js";
 import { predecessorOf } from "./predecessors.js";
-import type { FreeRun, Peer, StateManager } from "../state/state-manager.js";
+import type { FreeRun, Peer, Retention, StateManager } from "../state/state-manager.js";
 import { childCreation, createInTransaction, creation, type NewRun } from "./creation.js";
 import { Deployments } from "./deployments.js";
 import { Endings, type Waiter } from "./endings.js";
@@ -49,6 +49,7 @@ import { queuedRunCounters } from "./queued-runs.js";
 import { applyQueuedSignals } from "./queued-signals.js";
 import { Pruner } from "./retention.js";
 import { type DriverPort, RunDriver } from "./run-driver.js";
+import { RunEvictor } from "./run-evictor.js";
 import { RunSlots } from "./run-slots.js";
 import type { Operation } from "./run-writer.js";
 
@@ -79,6 +80,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   /** Is called when a run that an actor holds ends in this process. */
   onHeldEnd: ((run: Run) => void) | undefined;
   readonly #executors: Map<string, Executor>;
+  readonly #evictor: RunEvictor | null;
   readonly #lookout: Lookout;
   readonly #endings: Endings;
   readonly #deployments: Deployments;
@@ -90,6 +92,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   #draining: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
   #hasJoined = false;
+  #isRetentionDefault: boolean;
   #unhook: () => void;
   #complainedMs = -Infinity;
   readonly lookSoon: () => void;
@@ -116,7 +119,11 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     this.isolation = new Isolation(interruptionsMax, () => this.drivers.values());
     this.running = new RunningExecutors(node);
     const { retention, pollMs } = options;
-    this.pruner = new Pruner({ state, retention, clock: this.clock, signal: this.signal, graceMs: 4 * pollMs });
+    const pruning = { state, signal: this.signal, graceMs: 4 * pollMs };
+    this.pruner = new Pruner({ ...pruning, retention, clock: this.clock });
+    this.#evictor = state.space === undefined ? null : new RunEvictor({ ...pruning, node, space: state.space });
+    // A process that executes no runs does not know the retention of the others, unless `setRetention` tells it.
+    this.#isRetentionDefault = retention === state.retention && options.runsMax > 0;
     this.#unhook = this.#hook();
     this.#removeService = addService(node, {
       drain: () => this.#drainWithNode(),
@@ -144,6 +151,16 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     const types = isRunning && this.options.runsMax > 0 ? [...this.#executors.keys()] : [];
     const hasRoom = this.takesRuns && this.slots.hasRoom;
     return { id: this.id, types, hasRoom, workflows: isRunning ? this.#deployments.announced : [] };
+  }
+
+  get evictor(): RunEvictor | null {
+    return this.#isRetentionDefault ? this.#evictor : null;
+  }
+
+  /** Applies the retention that an application's replicas share. It is undefined if none of them has set one. */
+  setRetention(retention: Retention | undefined): void {
+    this.#isRetentionDefault = retention === undefined;
+    this.pruner.setRetention(retention ?? this.state.retention);
   }
 
   hasFreeSlot(run: Run): boolean {

@@ -17,6 +17,7 @@ import type { Clock } from "../../base/time/clock.js";
 import { pauseAfterMs, wallMs } from "../execution/waiting.js";
 import { sleep } from "../../base/async/sleep.js";
 import type { Commit, CommitOutcome, StateManager, UserWrite } from "../state/state-manager.js";
+import type { RunEvictor } from "./run-evictor.js";
 
 export interface Operation {
   /** Decides, perhaps several times. False if it has nothing to do; an error refuses it, and has changed nothing. */
@@ -38,6 +39,8 @@ export interface WriterPort {
   readonly state: StateManager;
   /** Aborts when nothing more is to be written. */
   readonly signal: AbortSignal;
+  /** Null unless ended runs may be deleted early for a new run. */
+  readonly evictor: RunEvictor | null;
   complain(error: unknown): void;
 }
 
@@ -199,7 +202,7 @@ export class RunWriter {
 
   async #commit({ summary }: Run, change: RunChange, writing: readonly Operation[]): Promise<boolean> {
     const writes = writing.flatMap((operation) => operation.writes ?? []);
-    const outcome = await this.#untilCertain({
+    const outcome = await this.#write({
       summary,
       change,
       writes,
@@ -215,6 +218,15 @@ export class RunWriter {
     }
     if (outcome.type === "committed") this.#cursor = outcome.cursor;
     return outcome.type === "committed";
+  }
+
+  #write(commit: Commit): Promise<CommitOutcome> {
+    const written = this.#untilCertain(commit);
+    const evictor = commit.change.version === 1 && commit.summary.parent === null ? this.#port.evictor : null;
+    if (evictor === null) return written;
+    return written.then((outcome) =>
+      outcome.type === "refused" ? evictor.admit(commit, outcome, () => this.#untilCertain(commit)) : outcome,
+    );
   }
 
   async #untilCertain(commit: Commit): Promise<CommitOutcome> {

@@ -137,6 +137,21 @@ export interface LongQueue {
   count(nowMs: number): Promise<number>;
 }
 
+export interface StoredSize {
+  readonly bytes: number;
+  readonly keys: number;
+}
+
+/** Measures runs in a state that rejects new ones when it is nearly full. */
+export interface LimitedSpace {
+  /** Whether deleting other runs can help a commit that was rejected with this error. */
+  isLackOfSpace(error: unknown): boolean;
+  /** Returns how much must be freed for the first commit of a run. It is zero or less if the run fits. */
+  shortfall(creation: Commit): Promise<StoredSize>;
+  /** Returns what a run takes without its children, or null if it is no longer at this version. */
+  sizeOf(run: RunSummary): Promise<StoredSize | null>;
+}
+
 export interface Survey {
   /** Those that are alive. */
   readonly peers: readonly Peer[];
@@ -179,6 +194,8 @@ export interface StateManager {
   readonly signals?: SignalQueue;
   /** @internal */
   readonly longQueue?: LongQueue;
+  /** @internal */
+  readonly space?: LimitedSpace;
   /** @throws InvalidOptionError if it is not of the kind that this state takes */
   checkWrite(write: UserWrite): void;
   commit(commit: Commit): Promise<CommitOutcome>;

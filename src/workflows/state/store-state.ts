@@ -47,6 +47,7 @@ import {
   undoKey,
 } from "./store-layout.js";
 import { StoreLongQueue } from "./store-long-queue.js";
+import { StoreSpace } from "./store-space.js";
 import { StoreSurvey } from "./store-survey.js";
 
 /** Of one transaction: well within what a store takes by default. */
@@ -80,6 +81,7 @@ export function storeState(node: Endpoint): StateManager {
 export class StoreState implements StateManager {
   readonly retention = { endedMax: 1_000 };
   readonly longQueue: StoreLongQueue;
+  readonly space: StoreSpace;
   readonly #store: Store;
   readonly #clock: Clock;
   readonly #definitions: StoreDefinitions;
@@ -101,6 +103,7 @@ export class StoreState implements StateManager {
     this.longQueue = new StoreLongQueue(this.#store);
     this.#survey = new StoreSurvey(this.#store, node.clock);
     this.#unique = () => `${node.boot}.${++count}`;
+    this.space = new StoreSpace(this.#store, this.#unique);
   }
 
   checkWrite(write: UserWrite): void {

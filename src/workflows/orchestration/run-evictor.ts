@@ -1,0 +1,156 @@
+/**
+ * Deletes ended runs early when the store rejects a new run. The default retention counts runs and not bytes, so large
+ * runs would otherwise fill the store for good. Call `admit` only while that default applies.
+ *
+ * WEV1. Nothing is deleted unless that frees enough for the new run, and no more than it needs.
+ * WEV2. Completed runs go first and failed ones last, the oldest of each first. What the retention always keeps stays.
+ */
+import type { RunSummary } from "../../../machines/workflows/records.js";
+import { SerialQueue } from "../../base/async/serial-queue.js";
+import { sleep } from "../../base/async/sleep.js";
+import { isManual } from "../../base/time/manual-clock.js";
+import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import type { Endpoint } from "../../tree/node/node.js";
+import { wallMs } from "../execution/waiting.js";
+import type { Commit, CommitOutcome, LimitedSpace, StateManager, StoredSize } from "../state/state-manager.js";
+import { deleteRun, ENDED, GRACE_WAIT_MAX_MS, needsOperator, type Pruning } from "./retention.js";
+
+export interface EvictorOptions extends Omit<Pruning, "nowMs"> {
+  readonly node: Endpoint;
+  readonly state: StateManager;
+  readonly space: LimitedSpace;
+}
+
+/** A list of the ended runs. Listing reads every run, so the starts of one second share a list. */
+interface Listing {
+  /** In the order of WEV2, without those that this process has deleted since. */
+  readonly runs: Set<RunSummary>;
+  readonly expiresAtMs: number;
+  /** What all of them take, once that has proved too little. */
+  total?: StoredSize;
+}
+
+const STATUS_ORDER = ["completed", "cancelled", "failed"] as const;
+const LISTING_MS = 1_000;
+/** Other writers may take the space before the new run does. */
+const ROUNDS_MAX = 10;
+
+export class RunEvictor {
+  readonly #options: EvictorOptions;
+  /** One new run at a time, or a burst of starts would compete for the space that one of them has freed. */
+  readonly #queue = new SerialQueue();
+  #listing: Listing | null = null;
+  #hasWarned = false;
+
+  constructor(options: EvictorOptions) {
+    this.#options = options;
+  }
+
+  /** Frees space for a creation that was rejected, and calls `retry`. Returns the last outcome. */
+  async admit(creation: Commit, rejection: CommitOutcome, retry: () => Promise<CommitOutcome>): Promise<CommitOutcome> {
+    if (!this.#lacksSpace(rejection)) return rejection;
+    return await this.#queue.run(async () => {
+      let outcome = rejection;
+      for (let round = 0; round < ROUNDS_MAX && this.#lacksSpace(outcome); round += 1) {
+        if (!(await this.#freeSpaceFor(creation))) break;
+        outcome = await retry();
+      }
+      return outcome;
+    });
+  }
+
+  #lacksSpace(outcome: CommitOutcome): boolean {
+    return outcome.type === "refused" && this.#options.space.isLackOfSpace(outcome.error);
+  }
+
+  /** Returns whether the creation is worth another try. */
+  async #freeSpaceFor(creation: Commit): Promise<boolean> {
+    const { node, state, space, signal } = this.#options;
+    signal.throwIfAborted();
+    const runs = await this.#choose(await space.shortfall(creation));
+    if (runs === null) return false; // WEV1
+    const waitMs = this.#graceLeftMs(runs);
+    if (waitMs > GRACE_WAIT_MAX_MS) return false;
+    if (waitMs > 0) await sleep(node.clock, waitMs, signal);
+    for (const run of runs) {
+      signal.throwIfAborted();
+      this.#listing?.runs.delete(run);
+      if (await deleteRun(state, run, needsOperator)) this.#warnOnce();
+    }
+    return true;
+  }
+
+  /** Returns the runs to delete, or null if all of them would not be enough. */
+  async #choose(needed: StoredSize): Promise<readonly RunSummary[] | null> {
+    const { clock } = this.#options.node;
+    const recent = this.#listing;
+    if (recent !== null && clock.now() < recent.expiresAtMs && !isManual(clock)) {
+      if (recent.total !== undefined && !covers(recent.total, needed)) return null;
+      const runs = await this.#firstCovering(recent, needed);
+      // Otherwise runs that have completed since may have to go first.
+      if (runs?.every(({ status }) => status === "completed") === true) return runs;
+    }
+    const oldestFirst = (await this.#options.state.list({ ...ENDED, limit: Number.MAX_SAFE_INTEGER })).toReversed();
+    const runs = STATUS_ORDER.flatMap((status) => oldestFirst.filter((run) => run.status === status)); // WEV2
+    this.#listing = { runs: new Set(runs), expiresAtMs: clock.now() + LISTING_MS };
+    return await this.#firstCovering(this.#listing, needed);
+  }
+
+  async #firstCovering(listing: Listing, needed: StoredSize): Promise<readonly RunSummary[] | null> {
+    const chosen: RunSummary[] = [];
+    let freed: StoredSize = { bytes: 0, keys: 0 };
+    for (const run of listing.runs) {
+      if (covers(freed, needed)) break;
+      const size = await this.#sizeWithChildren(run);
+      if (size === null) {
+        listing.runs.delete(run);
+        continue;
+      }
+      chosen.push(run);
+      freed = sumOf(freed, size);
+    }
+    if (covers(freed, needed)) return chosen;
+    listing.total = freed;
+    return null;
+  }
+
+  /** Returns null if the run or one of its descendants must stay, or has changed. */
+  async #sizeWithChildren(run: RunSummary): Promise<StoredSize | null> {
+    const { state, space } = this.#options;
+    if (run.endedMs === null || run.dueMs !== null || needsOperator(run)) return null; // WEV2
+    let total = await space.sizeOf(run);
+    if (total === null) return null;
+    for (const child of await state.list({ parent: run.id, limit: Number.MAX_SAFE_INTEGER })) {
+      const size = await this.#sizeWithChildren(child);
+      if (size === null) return null;
+      total = sumOf(total, size);
+    }
+    return total;
+  }
+
+  /** Other processes may still be waiting to read a result. A test's application has none, and its time stands still. */
+  #graceLeftMs(runs: readonly RunSummary[]): number {
+    const { node, graceMs } = this.#options;
+    if (isManual(node.clock)) return 0;
+    const lastEndMs = runs.reduce((last, { endedMs }) => Math.max(last, endedMs ?? 0), -Infinity);
+    return Math.min(graceMs, lastEndMs + graceMs - wallMs(node.clock));
+  }
+
+  #warnOnce(): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const { node } = this.#options;
+    coreOf(node)?.log.warn(
+      { event: "workflows.retentionCut", path: node.path },
+      "the store is too full for new runs, so the oldest ended runs are deleted early; set the workflows' retention, raise the limits in parts.services.store, or use PostgreSQL",
+    );
+  }
+}
+
+function covers(freed: StoredSize, needed: StoredSize): boolean {
+  return freed.bytes >= needed.bytes && freed.keys >= needed.keys;
+}
+
+function sumOf(one: StoredSize, other: StoredSize): StoredSize {
+  return { bytes: one.bytes + other.bytes, keys: one.keys + other.keys };
+}

@@ -1,0 +1,123 @@
+/** The default retention gives way to new runs in a full store. */
+import { randomBytes } from "node:crypto";
+import { expect, it } from "vitest";
+import { createMachine } from "xstate";
+import { actorKind, fromWorkflow } from "../../src/app.js";
+import { stores } from "../../src/services.js";
+import { testApp } from "../../src/testing/index.js";
+import { sequential, type StepDefinition, workflows, type WorkflowsOptions } from "../../src/workflows.js";
+import { heldRunsOf } from "../../src/workflows/workflows.js";
+import { recorder, welcome } from "../app/shop.js";
+import { orchestrated, settling } from "./kit.js";
+
+const BYTES_MAX = 500_000;
+const RUN_BYTES = 20_000;
+const ECHO = [{ id: "echo" }];
+const sized = (bytes: number) => ({ variables: { text: randomBytes(bytes).toString("base64") } });
+
+async function shop(options: WorkflowsOptions = {}) {
+  const stage = await orchestrated(options, { store: { bytesMax: BYTES_MAX, valueBytesMax: BYTES_MAX } });
+  const { world, flows, a, ended } = stage;
+  const store = stores(a);
+  let ballasts = 0;
+  const add = async (id: string, steps: readonly StepDefinition[] = ECHO): Promise<void> => {
+    await ended(await flows.start(steps, { id, ...sized(RUN_BYTES) }));
+    await world.run(10);
+  };
+  /** Fills the store to this much beyond the limit for new runs. */
+  const overfill = async (excessBytes: number): Promise<void> => {
+    const { bytes } = await world.settle(store.health());
+    await world.settle(store.put(`ballast/${ballasts++}`, new Uint8Array(0.8 * BYTES_MAX + excessBytes - bytes)));
+  };
+  const kept = async (): Promise<readonly string[]> =>
+    (await flows.list({ parent: null }))
+      .filter(({ endedMs }) => endedMs !== null)
+      .map(({ id }) => id)
+      .toSorted();
+  return { ...stage, add, overfill, kept };
+}
+
+it("deletes only what a run needs: completed runs before failed ones, and the oldest first", async () => {
+  const { flows, add, overfill, kept } = await shop();
+  await add("failed-1", [{ id: "bad" }]);
+  await add("failed-2", [{ id: "bad" }]);
+  await add("done-1");
+  await add("done-2");
+  await overfill(100);
+  await flows.create(ECHO);
+  expect(await kept()).toEqual(["done-2", "failed-1", "failed-2"]);
+  await add("done-3");
+  await overfill(2.5 * RUN_BYTES);
+  await flows.create(ECHO);
+  expect(await kept()).toEqual(["failed-2"]);
+});
+
+it("counts a run's children, and the parts of a large new run", async () => {
+  const { flows, add, overfill, kept } = await shop();
+  await add("parent", [{ id: "child", workflow: ECHO, input: sized(RUN_BYTES).variables }]);
+  await add("next");
+  await overfill(-5_000);
+  await flows.create(ECHO, sized(100_000));
+  expect(await kept()).toEqual(["next"]);
+});
+
+it("deletes nothing for a run that exists, or that would still not fit", async () => {
+  const { flows, add, overfill, kept } = await shop();
+  await add("done");
+  await overfill(100);
+  await flows.start(ECHO, { id: "done", ...sized(60_000) });
+  await expect(flows.create(ECHO, sized(200_000))).rejects.toThrow("STORE_FULL");
+  await overfill(2 * RUN_BYTES);
+  await expect(flows.create(ECHO)).rejects.toThrow("STORE_FULL");
+  expect(await kept()).toEqual(["done"]);
+});
+
+it("keeps runs that an actor holds, or in which an undo has failed", async () => {
+  const { flows, world, a, add, overfill, kept } = await shop();
+  const stuck = sequential({ id: "echo", undo: { type: "bad", retry: { maxAttempts: 1 } } }, "bad");
+  await add("stuck", stuck);
+  await add("stuck-child", [{ id: "child", workflow: stuck, allowFailure: true }]);
+  await add("held");
+  const hold = { holder: "cart/0", cancelMode: "graceful", digest: 0 } as const;
+  await world.settle(Promise.resolve(heldRunsOf(a)?.holdAgain("held", hold)));
+  await add("done");
+  await overfill(1.5 * RUN_BYTES);
+  await expect(flows.create(ECHO)).rejects.toThrow("STORE_FULL");
+  expect(await kept()).toEqual(["done", "held", "stuck", "stuck-child"]);
+});
+
+it("never shortens the user's retention, not even from a client that has the default", async () => {
+  const { flows, world, b, add, overfill, kept } = await shop({ retention: { endedMax: 1_000 } });
+  await add("done");
+  await overfill(100);
+  await expect(flows.create(ECHO)).rejects.toThrow("STORE_FULL");
+  await expect(settling(world, workflows(b, { runsMax: 0 })).create(ECHO)).rejects.toThrow("STORE_FULL");
+  expect(await kept()).toEqual(["done"]);
+});
+
+it("admits a burst of starts from two processes", async () => {
+  const { world, a, b, add, overfill, kept } = await shop();
+  for (let count = 0; count < 16; count++) await add(`done-${count}`);
+  await overfill(100);
+  const starts = Array.from({ length: 12 }, (_, count) =>
+    workflows(count % 2 === 0 ? a : b).create(ECHO, sized(RUN_BYTES)),
+  );
+  await world.settle(Promise.all(starts));
+  expect((await kept()).length).toBeGreaterThanOrEqual(3);
+});
+
+it.each([{ bytesMax: 20_000 }, { keysMax: 20 }])(
+  "admits actors' runs under testApp with %o, and warns once",
+  async (store) => {
+    const { logger, warnings } = recorder();
+    const invoke = { src: fromWorkflow(welcome), input: { name: "Ada" }, onDone: "greeted" };
+    const guest = actorKind("guest", createMachine({ initial: "new", states: { new: { invoke }, greeted: {} } }));
+    const hosted = { actors: [guest], workflows: { executors: { greet: () => "hello" } } };
+    await using app = await testApp({ name: "shop", logger, parts: { services: { store } }, ...hosted });
+    for (let count = 0; count < 25; count++) {
+      await app.actors.of(guest).create(`g-${count}`);
+      await app.actors.of(guest).until(`g-${count}`, "greeted");
+    }
+    expect(warnings.filter(({ event }) => event === "workflows.retentionCut")).toHaveLength(1);
+  },
+);
