@@ -85,7 +85,7 @@ export class TypesFile {
     }
   }
 
-  /** Overloads add to what is there. */
+  /** Overloads, and further declarations of an interface, add to what is there. */
   #declare(node: Node, statement: Span): void {
     const [name, kind] = [declaredName(node), KINDS[node.type]];
     if (kind === undefined) return;
@@ -94,6 +94,10 @@ export class TypesFile {
     const before = this.#own.get(name);
     const members = (body?.body ?? []).map((member) => this.#member(member)).filter((each) => each.name !== "#private");
     const inlineMembers = inlineMembersOf(node).map((member) => this.#member(member));
+    if (node.type === "TSInterfaceDeclaration" && before?.signature === head.trim()) {
+      this.#own.set(name, { ...before, members: withOverloads(before.members, members) });
+      return;
+    }
     const [signature, doc] = [
       `${before?.signature ?? ""}\n${head}`,
       `${before?.doc ?? ""}\n\n${this.#docOf(statement)}`,
@@ -136,4 +140,11 @@ function declaredName(node: Node): string {
 
 function nameOf(name: { readonly name: string } | { readonly value: string }): string {
   return "name" in name ? name.name : name.value;
+}
+
+/** Puts each added member after the members of its name, or at the end. */
+function withOverloads(members: readonly Documented[], added: readonly Documented[]): readonly Documented[] {
+  const all = [...members, ...added];
+  const placeOf = ({ name }: Documented): number => all.findIndex((each) => each.name === name);
+  return all.toSorted((one, other) => placeOf(one) - placeOf(other));
 }
