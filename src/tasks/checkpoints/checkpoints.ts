@@ -126,7 +126,7 @@ export class Checkpoints {
       throw error;
     }
     this.#end(name, scope);
-    await scope.turn();
+    if (!scope.isIdle) await scope.turn();
     return encoded;
   }
 

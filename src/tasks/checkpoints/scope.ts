@@ -39,6 +39,11 @@ export class Scope {
     this.parent = parent;
   }
 
+  /** Whether no checkpoint runs or waits for its turn, so that a new value needs none. */
+  get isIdle(): boolean {
+    return this.#children.isIdle && !this.#isDelivering;
+  }
+
   /** This scope, or the nearest enclosing one whose function still runs. */
   get nearestRunning(): Scope {
     return this.state === "running" || this.parent === null ? this : this.parent.nearestRunning;
