@@ -5,9 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { createMachine, fromCallback, fromPromise } from "xstate";
+import { createMachine, fromCallback } from "xstate";
 import { actorKind, type App, type AppOptions, startApp } from "../../src/app.js";
-import { currentStart } from "../../src/base/start-observer.js";
 import { createNode, type NodeFactory } from "../../src/index.js";
 import { recorder } from "./shop.js";
 
@@ -25,7 +24,7 @@ async function withTunnel() {
   await earlier.actors.of(tunnel).create("warehouse");
   await earlier.stop();
   const opened = new Promise<void>((resolve) => (open = resolve)).then(() => order.push("invocation"));
-  return { start, opened, order, warnings };
+  return { start, tunnel, opened, order, warnings };
 }
 
 /** The start that awaits `load` is `depth` levels below the returned one. */
@@ -37,19 +36,30 @@ function nested(depth: number, load: () => Promise<unknown>, limit: { initTimeou
 
 const STARTED = [{ state: "running", generation: 1 }];
 
-it.each([1, 3])("starts long before its time limit, %i levels down", async (depth) => {
-  const { start, opened, warnings } = await withTunnel();
-  const children = [{ id: "web", start: nested(depth, () => sleep(10).then(() => opened)) }];
-  await using app = await start({ children, signal: AbortSignal.timeout(10_000) });
+it("starts at once and without a warning if it calls the actor first, as the warning advises", async () => {
+  const { start, tunnel, opened, warnings } = await withTunnel();
+  const load = async (app: App): Promise<void> => {
+    await app.actors.of(tunnel).get("warehouse");
+    await opened;
+  };
+  await using app = await start({ children: (own) => [{ id: "web", start: nested(3, () => load(own)) }] });
   expect(app.node.whichChildren()).toMatchObject(STARTED);
   expect(warnings).toEqual([]);
 });
 
-it("still holds invocations back for a nested start that is only slow", async () => {
-  const { start, opened, order } = await withTunnel();
-  const slow = { id: "pdf", start: nested(1, () => sleep(1_500).then(() => order.push("ready"))) };
-  await using _ = await start({ children: [slow, { id: "web", start: nested(1, () => opened) }] });
+it("holds invocations back while it awaits I/O that other code has opened", async () => {
+  const { start, opened, order, warnings } = await withTunnel();
+  const connection = new EventEmitter();
+  const answer = once(connection, "query").then(() => sleep(2_000));
+  const load = async (): Promise<void> => {
+    connection.emit("query");
+    await answer;
+    order.push("ready");
+  };
+  await using _ = await start({ children: [{ id: "risk", start: nested(1, load) }] });
+  await opened;
   expect(order).toEqual(["ready", "invocation"]);
+  expect(warnings).toEqual([]);
 });
 
 it.each([
@@ -62,37 +72,5 @@ it.each([
   };
   await using app = await start({ children: [{ id: "web", start: nested(2, poll, limit) }], ...options });
   expect(app.node.whichChildren()).toMatchObject(STARTED);
-  expect(warnings).toEqual([]);
+  expect(warnings).toMatchObject([{ event: "app.startOverdue", message: expect.stringContaining("call that actor") }]);
 });
-
-it.each(["at once", "after a call to an actor", "after the start"])(
-  "fails no invocation that needs a nested child which awaits a shared promise, and throws %s",
-  async (when) => {
-    let render = (): Promise<void> => new Promise(() => {});
-    const invoke = { src: fromPromise(() => render()), onDone: "sent", onError: "failed" };
-    const states = { rendering: { invoke }, sent: {}, failed: {} };
-    const invoice = actorKind("invoice", createMachine({ initial: "rendering", states }), { finishTimeoutMs: 0 });
-    const { start, warnings } = await withTunnel();
-    const earlier = await start({ actors: [invoice] });
-    await earlier.actors.of(invoice).create("first");
-    await earlier.stop();
-    (warnings as unknown[]).length = 0;
-    const events = new EventEmitter();
-    let isReady = false;
-    const fonts = once(events, "tried")
-      .then(() => sleep(100))
-      .then(() => (isReady = true));
-    render = async () => {
-      if (isReady) return;
-      events.emit("tried");
-      if (when === "after a call to an actor") currentStart()?.callsActor();
-      if (when === "after the start") await once(events, "started").then(() => sleep(50));
-      throw new Error("the renderer does not run");
-    };
-    await using app = await start({ actors: [invoice], children: [{ id: "pdf", start: nested(1, () => fonts) }] });
-    events.emit("started");
-    const ended = await app.actors.of(invoice).until("first", ({ value }) => value !== "rendering");
-    expect(ended.value).toBe("sent");
-    expect(warnings).toEqual([]);
-  },
-);

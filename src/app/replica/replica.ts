@@ -48,6 +48,11 @@ import { runtimeOf } from "../../tree/node/runtime-of.js";
 
 type ChildrenOfApp = Extract<ResolvedAppOptions["children"], (app: App) => unknown>;
 
+const OVERDUE_WARNING =
+  "a start is about to time out, so actors' invocations now run before all children have started. If a child's start " +
+  "awaits an invocation, let it call that actor first, such as with get(id), and invocations run at once. " +
+  "If it is only slow, raise its startTimeoutMs or initTimeoutMs";
+
 export class Replica implements App {
   readonly name: string;
   readonly node: Node;
@@ -187,13 +192,14 @@ export class Replica implements App {
   }
 
   #stepsOf(options: ResolvedAppOptions, closers: Closers): LifecycleSteps {
-    const { children } = options;
+    const { name: app, children, logger } = options;
     return {
       standForRoot: (signal) => this.#standForRoot(signal),
       join: (signal) => this.#join(signal),
       reportSettings: (signal) => this.#reportSettings(signal),
       hostActors: (signal) => this.#despiteOutage(() => this.#hostActors(signal), signal),
       addChildren: typeof children === "function" ? (observer) => this.#addChildren(children, observer) : null,
+      reportOverdue: () => logger.warn({ event: "app.startOverdue", app }, OVERDUE_WARNING),
       takeTasks: (signal) => this.#despiteOutage(() => this.#work(signal), signal),
       chooseSuccessor: () => this.#chooseSuccessor(),
       closeStorage: () => closers.closeAll(),
