@@ -29,7 +29,7 @@ function emptyScope(): AsyncResource {
  * that inherits from `rootScope` costs a fifth of a new resource, which would slow commands in one process by 8%.
  */
 const inheritedScope = (): AsyncResource => Object.create(rootScope) as AsyncResource;
-const constructedScope = (): AsyncResource => rootScope.runInAsyncScope(() => new AsyncResource("fractal-tree"));
+const constructedScope = (): AsyncResource => copyOf(rootScope);
 const newScope = canInherit() ? inheritedScope : constructedScope;
 
 /** False in a runtime whose `AsyncResource` has private fields. */
@@ -49,6 +49,19 @@ export function runInRootContext<Result>(code: () => Result): Result {
 /** Runs code without the current values of users' storages. The library's own storages keep theirs. */
 export function runDetached<Result>(code: () => Result): Result {
   return runInRootContext(keeping(userContext.tests, keeping(startScopes, keeping(userCodeObserver, code))));
+}
+
+/** Runs code in an asynchronous context other than the current one. */
+export type ContextRunner = <Result>(code: () => Result) => Result;
+
+/** Returns a function that runs code with the current values of all storages. What one run sets, the next does not see. */
+export function captureContext(): ContextRunner {
+  const captured = new AsyncResource("fractal-tree");
+  return (code) => copyOf(captured).runInAsyncScope(code);
+}
+
+function copyOf(scope: AsyncResource): AsyncResource {
+  return scope.runInAsyncScope(() => new AsyncResource("fractal-tree"));
 }
 
 function keeping<Store, Result>(storage: AsyncLocalStorage<Store> | undefined, code: () => Result): () => Result {

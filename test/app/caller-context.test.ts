@@ -1,7 +1,7 @@
 /** User code that reads an `AsyncLocalStorage` gets its own caller's value or none, on every storage and transport. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { createNode, inProcess, machineAt, memoryTransport } from "fractal-tree";
+import { createNode, inProcess, machineAt, memoryTransport, type NodeFactory } from "fractal-tree";
 import { actorKind, type App, type AppOptions, liveKind, startApp } from "fractal-tree/app";
 import { workstreams } from "fractal-tree/services";
 import { item, serveSteps, workSteps } from "fractal-tree/workflows";
@@ -224,10 +224,24 @@ describe("a node", () => {
 
   test("runs its machine and its listeners without another caller's value", async () => {
     await using node = createNode({ path: "shop", transport: memoryTransport(), machine });
-    node.on("state.changed", () => read("listener", null));
     await user.run("starter", () => node.start());
+    node.on("state.changed", () => read("listener", null));
     await asEach((name) => machineAt(node, "shop").send(add(name)));
     expect(await leaksAt(...IN_MACHINE)).toEqual([]);
+  });
+
+  test("gives the value around start() to the listeners during it, and to no later one", async () => {
+    await using node = createNode({ path: "shop", transport: memoryTransport() });
+    node.onStart("database", () => nextTurn());
+    node.on("state.changed", () => handle("listener", "first"));
+    node.on("state.changed", () => handle("listener", "second"));
+    node.actor.subscribe(() => read("subscriber", null));
+    const seen = (): unknown[] => ["listener", "subscriber"].flatMap((place) => [...new Set(seenAt(place))]);
+    await user.run("starter", () => node.start());
+    expect(seen()).toEqual(["starter", "starter"]);
+    readings = [];
+    await user.run("stopper", () => node.stop());
+    expect(seen()).toEqual([undefined, undefined]);
   });
 
   test("starts one caller's child without another's value", async () => {
@@ -269,5 +283,38 @@ describe("a node", () => {
     for (const node of [root, web, bank]) await node.start();
     await asEach((name) => web.call("shop.bank", name, null));
     expect(await leaksAt("authorize")).toEqual([]);
+  });
+});
+
+describe("the value around a start", () => {
+  const leaf: NodeFactory = async ({ id, path, transport }) => {
+    await handle("starter", id);
+    return createNode({ path, transport, commands: { greet: () => read("command", null) } });
+  };
+  const branch: NodeFactory = ({ path, transport }) =>
+    createNode({ path, transport, children: [{ id: "nested", start: leaf }] });
+  const children = [
+    { id: "first", start: leaf },
+    { id: "branch", start: branch },
+    { id: "last", start: leaf },
+  ];
+
+  test("reaches each child's first start, but no restart and no handler", async () => {
+    const options = { path: "shop", transport: memoryTransport(), children, logger: "silent" } as const;
+    await using node = user.run("creator", () => createNode(options));
+    await user.run("starter", () => node.start());
+    await node.until("SYNCHRONIZED");
+    expect(seenAt("starter")).toEqual(Array(3).fill("starter"));
+    await node.call("shop.first", "greet", null);
+    expect(seenAt("command")).toEqual([undefined]);
+    readings = [];
+    node.fail("a test");
+    await expect.poll(() => seenAt("starter")).toEqual(Array(3).fill(undefined));
+  });
+
+  test.for(["list", "function"])("reaches the children of startApp, given as a %s", async (form) => {
+    const options = { name: "shop", storage: "memory", children: form === "list" ? children : () => children };
+    await using _ = await user.run("starter", () => startApp(options));
+    expect(seenAt("starter")).toEqual(Array(3).fill("starter"));
   });
 });

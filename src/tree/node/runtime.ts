@@ -210,7 +210,9 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     if (this.hooks !== null) await this.#callHooks(this.hooks);
     if (this.phase !== "created") return;
     if (this.core.takesOwnEpoch) this.core.epoch = Object.freeze([await this.#rootEpoch()]); // N1
-    if (this.phase === "created") this.begin();
+    if (this.phase !== "created") return;
+    this.owned.inheritContext();
+    this.core.emitter.withCallerContext(() => this.begin());
   }
 
   /** All of the start that need not be waited for. */

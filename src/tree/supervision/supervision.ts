@@ -4,7 +4,7 @@
  * The machine in `machines/supervision/supervisor.ts` decides who runs. Only the order in which a node ends all its children is set here, in
  * `endAll`.
  */
-import { runDetached } from "../../base/async-context.js";
+import { captureContext, type ContextRunner, runDetached } from "../../base/async-context.js";
 import type { Logger } from "../../base/logging/logger.js";
 import type { Trial } from "../../../machines/supervision/child-life.js";
 import type { ChildPlan } from "../../../machines/supervision/child-spec.js";
@@ -93,6 +93,8 @@ export class Supervision {
   readonly #waits = new DecisionWaits();
   #timer: Timer | null = null;
   #timerAtMs = Infinity;
+  /** The asynchronous context for each listed child's first start, until that start. */
+  readonly #firstContexts = new Map<string, ContextRunner>();
   #work: UserWork | null = null;
   #isClosed = false;
 
@@ -152,7 +154,14 @@ export class Supervision {
 
   declare(spec: OwnedSpec, options?: { readonly isTrial: boolean }): void {
     this.#specs.set(spec.plan.id, spec);
+    if (spec.plan.isDynamic !== true) this.#firstContexts.set(spec.plan.id, captureContext());
     this.#do(this.#machine.declare(spec.plan, this.nowMs, options), spec.plan.id);
+  }
+
+  /** Gives the caller's asynchronous context to the first starts of the children that are listed so far. */
+  inheritContext(): void {
+    const context = captureContext();
+    for (const id of this.#firstContexts.keys()) this.#firstContexts.set(id, context);
   }
 
   /** Starts the children that are to run. */
@@ -334,8 +343,7 @@ export class Supervision {
     const port = this.#port;
     switch (action.type) {
       case "child.start":
-        if (action.id === requestedId) return this.#start(action.id, action.generation);
-        return runDetached(() => this.#start(action.id, action.generation));
+        return this.#startInContext(action.id, action.generation, action.id === requestedId);
       case "child.stop":
         return this.#stop(
           action.id,
@@ -347,6 +355,7 @@ export class Supervision {
         return port.wanted(action.id, action.wanted, action.isMissed);
       case "child.forgotten":
         this.#specs.delete(action.id);
+        this.#firstContexts.delete(action.id);
         return port.forgotten(action.id);
       case "supervisor.failed":
         return port.failed(action.reason, action.exit);
@@ -356,6 +365,15 @@ export class Supervision {
         port.decided(action.decision);
         return this.#waits.decided(action.decision);
     }
+  }
+
+  #startInContext(id: string, generation: number, isRequested: boolean): void {
+    const start = (): void => this.#start(id, generation);
+    const runInFirstContext = this.#firstContexts.get(id);
+    this.#firstContexts.delete(id);
+    if (runInFirstContext !== undefined) runInFirstContext(start);
+    else if (isRequested) start();
+    else runDetached(start);
   }
 
   #start(id: string, generation: number): void {

@@ -20,7 +20,7 @@ import type {
   coordinationMachine,
 } from "../../../../machines/node/coordination.js";
 import { InvalidOptionError, WrongStateError } from "../../../base/errors.js";
-import { callListener, propertyOf } from "../../../base/mishaps.js";
+import { propertyOf } from "../../../base/mishaps.js";
 import type { NodeCore } from "../core/core.js";
 import type { CoordinationActor } from "./coordination-run.js";
 import { UserCopies } from "./user-copies.js";
@@ -196,6 +196,7 @@ export class NodeActorRef implements NodeActor {
 
   #notify<Value>(listener: ((value: Value) => void) | undefined, value: Value): void {
     if (listener === undefined) return;
-    callListener(listener, value, (thrown) => this.#port.core.complain("a subscriber of node.actor", thrown));
+    const { core } = this.#port;
+    core.emitter.notify(listener, value, (thrown) => core.complain("a subscriber of node.actor", thrown));
   }
 }

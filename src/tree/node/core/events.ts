@@ -4,7 +4,8 @@ import type { LinkState } from "../../../../machines/node/link.js";
 import type { SupervisionDecision } from "../../../../machines/supervision/supervision.js";
 import type { CommandError, DuplicatePathError, NodeFencedError } from "../../../base/errors.js";
 import { EventStream } from "../../../base/event-stream.js";
-import { callListener } from "../../../base/mishaps.js";
+import { captureContext, type ContextRunner, runDetached } from "../../../base/async-context.js";
+import { callUser, type Complain } from "../../../base/mishaps.js";
 import { callable } from "../../../base/option-checks.js";
 import { onAbort } from "../../../base/shared-listeners.js";
 import type { ChildExit } from "../../supervision/starter.js";
@@ -125,6 +126,7 @@ export class NodeEmitter {
   /** Made for the first listener: most nodes have none. */
   #listeners: Map<string, Set<Listener<never>>> | null = null;
   #streams: Set<() => void> | null = null;
+  #runListener: ContextRunner = runDetached;
   #isClosed = false;
 
   constructor(port: EmitterPort) {
@@ -150,7 +152,22 @@ export class NodeEmitter {
     const listeners = this.#listeners?.get(name);
     if (listeners === undefined) return;
     const complain = (thrown: unknown): void => this.#port.complain(`a listener of ${name}`, thrown);
-    for (const listener of listeners) callListener(listener as Listener<NodeEvents[K]>, event, complain);
+    for (const listener of listeners) this.notify(listener as Listener<NodeEvents[K]>, event, complain);
+  }
+
+  /** Calls one listener of the node. Outside `withCallerContext`, it sees no caller's asynchronous context. */
+  notify<Event>(listener: Listener<Event>, event: Event, complain: Complain): void {
+    this.#runListener(() => callUser(listener, event, complain));
+  }
+
+  /** Runs synchronous work of a single caller. The listeners that it triggers see that caller's asynchronous context. */
+  withCallerContext(work: () => void): void {
+    this.#runListener = captureContext();
+    try {
+      work();
+    } finally {
+      this.#runListener = runDetached;
+    }
   }
 
   /** Events from now on, until the node ends, the signal aborts or the consumer breaks off. */

@@ -84,6 +84,11 @@ export class OwnedChildren {
     return this.#supervision;
   }
 
+  /** Gives the caller's asynchronous context to the first starts of the listed children. */
+  inheritContext(): void {
+    this.#supervision?.inheritContext();
+  }
+
   /** Starts the children that are to run, now or once they are declared. */
   start(): void {
     this.#isStarted = true;
