@@ -3,7 +3,7 @@
  * the start, so only a restart can replace it. A login that succeeds or fails in another way ends the suspicion.
  */
 import type { AddressState } from "../../base/postgres/address-state.js";
-import { isRejectedLogin } from "../../base/postgres/errors.js";
+import { isOutage, isRejectedLogin, toStateError } from "../../base/postgres/errors.js";
 import { realClock } from "../../base/time/real-clock.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 
@@ -40,14 +40,19 @@ export class RejectedLogins {
   }
 
   get #problem(): string {
-    const remedy = this.#hasFixedPassword
-      ? "restart this replica with the current password"
-      : "check the pool's credentials";
-    return `PostgreSQL has rejected every login for ${Math.round(this.#lastAtMs - this.#firstAtMs)} ms; ${remedy}`;
+    const forMs = Math.round(this.#lastAtMs - this.#firstAtMs);
+    return this.#hasFixedPassword
+      ? `PostgreSQL has rejected every login for ${forMs} ms; restart this replica with the current password`
+      : `every login to PostgreSQL has failed for ${forMs} ms; check the pool's credentials and its password function`;
+  }
+
+  /** A password function can throw anything. */
+  #isRejection(error: unknown): boolean {
+    return isRejectedLogin(error) || (!this.#hasFixedPassword && !isOutage(toStateError(error, [])));
   }
 
   readonly #record = (error: unknown): void => {
-    if (error === null || !isRejectedLogin(error)) {
+    if (error === null || !this.#isRejection(error)) {
       this.#firstAtMs = Infinity;
       return;
     }

@@ -20,7 +20,7 @@ import { CLIENT_TIMEOUT_MS, clientTimeoutOf, setClientTimeout } from "./client-t
 import { ConnectionLimit, limitOf } from "./connection-limit.js";
 import { serverUrlsOf } from "./connection-url.js";
 import { DatabaseHost } from "./database-host.js";
-import { isLockTimeout, secretsIn, toStateError } from "./errors.js";
+import { isLockTimeout, markFailedLogin, secretsIn, toStateError } from "./errors.js";
 import { FailoverPool } from "./failover-pool.js";
 import { heartbeatPoolOf } from "./kept-connection.js";
 import { type DatabaseIdentity, IDENTITY, identityOf, isSameIdentity } from "./identity.js";
@@ -115,6 +115,16 @@ export class Database {
   /** How many connections work may use at a time. */
   get connectionsMax(): number {
     return this.#limit.max;
+  }
+
+  /** Whether `open` has succeeded, so that the address and the credentials were right then. */
+  get hasOpened(): boolean {
+    return this.#isOpen;
+  }
+
+  /** Whether `startApp` has created it, and so logs its problems. */
+  get isOfApp(): boolean {
+    return this.#reports !== undefined;
   }
 
   /** As `open` or `identify` has last read it. */
@@ -391,6 +401,7 @@ export class Database {
       return await Checkout.from(isHeartbeat ? heartbeatPoolOf(pool) : pool, this.silenceMs, signal, isHeartbeat);
     } catch (thrown) {
       const error = explainError(thrown, this.#options);
+      markFailedLogin(error);
       if (this.#connections === 0) this.#limit.rejectWaiting(error);
       throw error;
     }

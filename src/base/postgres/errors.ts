@@ -132,6 +132,23 @@ export function isOutage(error: unknown): boolean {
   return (OUTAGE_CODE.test(code) && !code.startsWith("ERR_")) || OUTAGE_TEXT.test(text);
 }
 
+/** A password function can throw anything, so only the place of such a failure identifies it. */
+const failedLogins = new WeakSet<StateManagerError>();
+const POOL_ENDED = /after calling end/;
+
+/** Records that a pool has answered a request for a connection with this error. */
+export function markFailedLogin(error: StateManagerError): void {
+  if (!POOL_ENDED.test(error.message)) failedLogins.add(error);
+}
+
+/**
+ * Whether a `StateManagerError` is a failed login, such as by an expired token or a password function that has thrown.
+ * That is an outage for a caller that has used the database before, and may be a wrong configuration for any other.
+ */
+export function isFailedLogin(error: unknown): boolean {
+  return error instanceof StateManagerError && failedLogins.has(error);
+}
+
 /** Loggers print a cause with all its fields. One that contains a secret is replaced by its message and code. */
 function safeCause(thrown: unknown, secrets: readonly string[]): unknown {
   const printed = inspect(thrown, { depth: 4 });

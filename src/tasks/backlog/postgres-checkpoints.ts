@@ -1,6 +1,8 @@
 /** Checkpoints in PostgreSQL. Workers read and write them without the root, so a value is written once. */
+import { textOf as messageOf, WARNING_NAME } from "../../base/mishaps.js";
 import type { Database } from "../../base/postgres/database.js";
-import { isOutage } from "../../base/postgres/errors.js";
+import { isFailedLogin, isOutage } from "../../base/postgres/errors.js";
+import { realClock } from "../../base/time/real-clock.js";
 import type {
   CheckpointOwner,
   CheckpointStorage,
@@ -17,12 +19,14 @@ const IS_OF_OWNER = "id = $1 and created_ms = $2";
 const POSITION = "(extract(epoch from stored_at) * 1000000)::bigint";
 const CONTENT = "json_build_array(encode(value, 'base64'), encode(marks, 'base64'))";
 const PAGE_OWNERS = 500;
+const WARNING_INTERVAL_MS = 60_000;
 
 type Content = readonly [value: string, marks: string | null];
 
 export class PostgresCheckpoints implements CheckpointStorage {
   readonly #database: Database;
   readonly #table: string;
+  #warnedAtMs = -Infinity;
 
   constructor(database: Database) {
     this.#database = database;
@@ -82,7 +86,17 @@ export class PostgresCheckpoints implements CheckpointStorage {
   }
 
   isOutage(error: unknown): boolean {
-    return isOutage(error);
+    if (isOutage(error)) return true;
+    if (!this.#database.hasOpened || !isFailedLogin(error)) return false;
+    this.#warnOfLogin(error);
+    return true;
+  }
+
+  /** A worker without an application may use the database for nothing else, so no other part would report this. */
+  #warnOfLogin(error: unknown): void {
+    if (this.#database.isOfApp || realClock.now() - this.#warnedAtMs < WARNING_INTERVAL_MS) return;
+    this.#warnedAtMs = realClock.now();
+    process.emitWarning(`checkpoints wait for a login: ${messageOf(error)}`, WARNING_NAME, "app.loginRejected");
   }
 }
 

@@ -191,6 +191,10 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     else await createInTransaction(this, run, this.id);
   }
 
+  get hasJoined(): boolean {
+    return this.#hasJoined;
+  }
+
   /** Resolves when it is written. */
   async write(id: string, operation: Omit<Operation, "caller">): Promise<void> {
     if (!this.#hasJoined && !this.signal.aborted) await this.#look();

@@ -3,26 +3,34 @@ import type { WaitOptions } from "../../base/async/deadline.js";
 import { sleep } from "../../base/async/sleep.js";
 import { FractalTreeError, StateManagerError } from "../../base/errors.js";
 import { codeOf } from "../../base/mishaps.js";
-import { isOutage } from "../../base/postgres/errors.js";
+import { isFailedLogin, isOutage } from "../../base/postgres/errors.js";
 import type { Clock } from "../../base/time/clock.js";
 import { pauseAfterMs } from "../execution/waiting.js";
+
+interface OutagePort {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Whether the storage has answered before. Until then, a failed login is a wrong configuration. */
+  readonly hasJoined: boolean;
+}
 
 /**
  * Repeats the write during an outage, until `timeoutMs` has passed or a signal aborts. Without `timeoutMs` it writes
  * once. The caller's own deadline reports the timeout.
  */
 export async function writeDespiteOutage(
-  { clock, signal: closed }: { readonly clock: Clock; readonly signal: AbortSignal },
+  port: OutagePort,
   { timeoutMs, signal }: WaitOptions,
   write: () => Promise<void>,
 ): Promise<void> {
   if (timeoutMs === undefined) return await write();
+  const { clock, signal: closed } = port;
   const endMs = clock.now() + timeoutMs;
   for (let failures = 1; ; failures++) {
     try {
       return await write();
     } catch (error) {
-      if (!isPassing(error)) throw error;
+      if (!isPassing(error, port.hasJoined)) throw error;
       await sleep(clock, pauseAfterMs(failures), closed);
       if (closed.aborted || signal?.aborted === true || clock.now() > endMs) throw error;
     }
@@ -30,7 +38,8 @@ export async function writeDespiteOutage(
 }
 
 /** A run's writer wraps the storage's error in its own. */
-function isPassing(error: unknown): boolean {
+function isPassing(error: unknown, hasJoined: boolean): boolean {
   if (!(error instanceof StateManagerError)) return codeOf(error) === "LEASE_LOST";
-  return error.cause instanceof FractalTreeError ? isPassing(error.cause) : isOutage(error);
+  if (hasJoined && isFailedLogin(error)) return true;
+  return error.cause instanceof FractalTreeError ? isPassing(error.cause, hasJoined) : isOutage(error);
 }

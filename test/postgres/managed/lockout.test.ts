@@ -1,0 +1,109 @@
+/** Logins that begin to fail after the start are an outage: work waits, and uses no attempt. */
+import { EventEmitter, once } from "node:events";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { createMachine, fromPromise } from "xstate";
+import { actorKind, startApp, type TaskContext } from "../../../src/app.js";
+import { createNode, memoryTransport } from "../../../src/index.js";
+import { partsOf } from "../../../src/tasks/backlog/table.js";
+import { postgresBacklog } from "../../../src/tasks/backlog/postgres-backlog.js";
+import { postgresState, type StepContext, workflows } from "../../../src/workflows.js";
+import { recorder } from "../../app/shop.js";
+import { PATIENCE_MS } from "../../support/patience.js";
+import { managedServer } from "./server.js";
+
+const valid = (): string => "first";
+
+describe.each([
+  ["a rejected password", (): string => "expired", "password authentication failed"],
+  ["a failing password function", (): Promise<string> => Promise.reject(new Error("no token")), "no token"],
+])("%s", (_, failing, reason) => {
+  it("delays checkpoints, a step's write, an actor's commit and a run's start, with a warning", async () => {
+    const { poolOf, sql, endSessions } = await managedServer();
+    await sql("create table paid (attempt int); grant all on paid to shop");
+    let password: () => string | Promise<string> = valid;
+    const events = new EventEmitter();
+    const lockout = once(events, "lockout");
+    const begun: string[] = [];
+    const work = async (name: string): Promise<void> => {
+      begun.push(name);
+      await lockout;
+    };
+    const tasks = {
+      write: ({ checkpoint, attempt }: TaskContext) => checkpoint("a", () => work("write")).then(() => attempt),
+      read: ({ checkpoint, attempt }: TaskContext) => work("read").then(() => checkpoint("a", () => attempt)),
+    };
+    const pay = async ({ write, attempt }: StepContext): Promise<void> => {
+      await work("step");
+      write({ text: "insert into public.paid values ($1)", values: [attempt] });
+    };
+    const invoke = { src: fromPromise(() => work("promise")), onDone: "sent", onError: "failed" };
+    const mail = actorKind(
+      "mail",
+      createMachine({ initial: "new", states: { new: { invoke }, sent: {}, failed: {} } }),
+    );
+    const { logger, warnings } = recorder();
+    const storage = poolOf({ password: () => password() });
+    const options = { name: "shop", storage, failoverMs: 3_000, logger };
+    await using app = await startApp({ ...options, tasks, actors: [mail], workflows: { executors: { pay } } });
+    const created = await Promise.all(Object.keys(tasks).map((type) => app.tasks.create({ type })));
+    const running = await app.workflows.start([{ id: "pay" }]);
+    await app.actors.of(mail).create("m-1");
+    await expect.poll(() => begun.length).toBe(4);
+
+    password = failing;
+    await endSessions();
+    await expect.poll(() => storage.idleCount).toBe(0);
+    events.emit("lockout");
+    const starting = app.workflows.start([{ id: "pay" }], { timeoutMs: PATIENCE_MS });
+    starting.catch(() => {});
+    await expect.poll(() => warnings.map(({ event }) => event)).toContain("app.loginRejected");
+    password = valid;
+
+    expect(await Promise.all(created.map(({ result }) => result))).toEqual([1, 1]);
+    expect(begun.filter((name) => name === "write")).toHaveLength(1);
+    await Promise.all([running.result, (await starting).result]);
+    expect(await sql("select attempt from paid")).toEqual([{ attempt: 1 }, { attempt: 1 }]);
+    expect(await app.actors.of(mail).until("m-1", ({ value }) => value !== "new")).toMatchObject({ value: "sent" });
+  });
+
+  it("fails the first use at once, also on a pool that has worked before", async () => {
+    let password: () => string | Promise<string> = valid;
+    const pool = (await managedServer()).poolOf({ password: () => password(), maxUses: 1 });
+    await postgresBacklog({ pool }).migrate();
+    password = failing;
+    const { logger, warnings } = recorder();
+    await expect(startApp({ name: "shop", storage: pool, logger })).rejects.toThrow(reason);
+    expect(warnings).toEqual([]);
+
+    await using node = createNode({ path: "shop", transport: memoryTransport(), logger: "silent" });
+    await node.start();
+    const flows = workflows(node, { state: postgresState({ pool }), onError: () => {} });
+    await expect(flows.start([{ id: "pay" }], { timeoutMs: PATIENCE_MS })).rejects.toThrow(reason);
+  });
+
+  it("is an outage for the checkpoints of a plain node once they have opened, and warns once", async () => {
+    const warned = vi.spyOn(process, "emitWarning").mockReturnValue();
+    onTestFinished(() => warned.mockRestore());
+    let password: () => string | Promise<string> = failing;
+    const pool = (await managedServer()).poolOf({ password: () => password(), maxUses: 1 });
+    await using backlog = postgresBacklog({ pool });
+    const { checkpoints } = partsOf(backlog);
+    const sweep = async (): Promise<string> => {
+      try {
+        await checkpoints?.owners(null);
+        return "done";
+      } catch (error) {
+        return checkpoints?.isOutage(error) === true ? "waits" : "fails";
+      }
+    };
+    expect(await sweep()).toBe("fails");
+    password = valid;
+    await backlog.migrate();
+    expect(await sweep()).toBe("done");
+    password = failing;
+    expect([await sweep(), await sweep()]).toEqual(["waits", "waits"]);
+    expect(warned.mock.calls).toEqual([[expect.stringContaining(reason), "FractalTreeWarning", "app.loginRejected"]]);
+    await pool.end();
+    expect(await sweep()).toBe("fails");
+  });
+});
