@@ -1,5 +1,16 @@
 /** Parses users' YAML. Its errors give a position and a cause but never quote the text, which may contain passwords. */
-import { type Document, type ErrorCode, isAlias, isMap, isNode, isScalar, isSeq, parseDocument, visit } from "yaml";
+import {
+  type Document,
+  type ErrorCode,
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseDocument,
+  visit,
+} from "yaml";
 import { encodingProblem, positionOf } from "./text-input.js";
 
 export class YamlError extends Error {
@@ -47,7 +58,8 @@ const REASONS: Readonly<Partial<Record<ErrorCode, string>>> = {
 
 /** Parses the result of `decodeText`. @throws YamlError */
 export function parseYaml(text: string): ParsedYaml {
-  const document = parseDocument(text, { prettyErrors: false, merge: true, logLevel: "error" });
+  const lineCounter = new LineCounter();
+  const document = documentOf(text, lineCounter);
   const problem = encodingProblem(text);
   const [error] = document.errors;
   if (text.includes("\0")) throw new YamlError(problem ?? "", positionOf(text, 0));
@@ -55,13 +67,45 @@ export function parseYaml(text: string): ParsedYaml {
     throw new YamlError(pastingMistakeIn(text) ?? reasonOf(error.code), positionOf(text, error.pos[0]));
   const mistake = isScalar(document.contents) ? pastingMistakeIn(text) : undefined;
   if (mistake !== undefined) throw new YamlError(mistake, positionOf(text, 0));
+  checkKeys(document, text);
   checkAliases(document, text);
-  const warnings = document.warnings.map(({ code, pos }) => `line ${positionOf(text, pos[0]).line}: ${reasonOf(code)}`);
+  const warnings = document.warnings.map(
+    ({ code, pos }) => `line ${lineCounter.linePos(pos[0]).line}: ${reasonOf(code)}`,
+  );
   return {
     data: dataOf(document),
     fields: fieldsOf(document, text),
     warnings: problem === undefined ? warnings : [problem, ...warnings],
   };
+}
+
+/** The parser keeps an `Error` for every mistake, whose stack trace would take several times the memory of a token. */
+function documentOf(text: string, lineCounter: LineCounter): Document {
+  const { stackTraceLimit } = Error;
+  Reflect.set(Error, "stackTraceLimit", 0);
+  try {
+    return parseDocument(text, { prettyErrors: false, merge: true, logLevel: "error", uniqueKeys: false, lineCounter });
+  } finally {
+    Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
+  }
+}
+
+/** Rejects a repeated key. The parser's own check takes quadratic time. */
+function checkKeys(document: Document, text: string): void {
+  visit(document, {
+    Map(_, { items }) {
+      const seen = new Set<unknown>();
+      for (const { key } of items) {
+        if (!isScalar(key)) continue;
+        if (seen.has(key.value))
+          throw new YamlError(
+            pastingMistakeIn(text) ?? reasonOf("DUPLICATE_KEY"),
+            positionOf(text, key.range?.[0] ?? 0),
+          );
+        seen.add(key.value);
+      }
+    },
+  });
 }
 
 /** Mistakes that come with text copied from a web page, and that the parser reports as something else. */

@@ -105,6 +105,7 @@ describe("a config file", () => {
 
   it.each([
     ["log:\n  pools: {}", "FILE, line 2: log.pools must be"],
+    ["log:\n  replicas: 1\n  'replicas': 3", "line 3, column 3: a key appears twice"],
     ["log: { replicas: 0 }", "replicas must be"],
     ["log: { engine: raft, dir: data, preset: moon }", "preset must be"],
   ])("is rejected if the root would not start with %j", async (content, message) => {
@@ -175,9 +176,30 @@ describe("the input of call", () => {
   });
 });
 
-it("reads a file of 128 KiB, and rejects a larger one before it is parsed", async () => {
-  const largest = "root: depot\n#".padEnd(131_072, "-");
-  expect(await check(largest)).toBe("the settings of the root depot are valid");
-  for (const content of [`${largest}-`, "[".repeat(5_000_000)])
-    expect(await check(content)).toContain("FILE is too large: the limit of --config is 128 KiB");
+describe("a large config file", () => {
+  const MIB = 1_048_576;
+
+  it("loads with 1 MiB of children in a heap of 256 MB", async () => {
+    const children = Array.from({ length: 26_000 }, (_, n) => `    - id: site-${n}\n      critical: false\n`).join("");
+    expect(children.length).toBeGreaterThan(MIB);
+    writeFileSync(file, `root: depot\nnode:\n  childrenMax: 30000\n  children:\n${children}`);
+    const env = { NODE_OPTIONS: "--max-old-space-size=256" };
+    const { stdout } = await runCli(["serve", "--check", "--tree", "t", "--config", file], { env });
+    expect(stdout).toContain("are valid");
+  });
+
+  it("is rejected above 2 MiB", async () => {
+    const largest = "root: depot\n#".padEnd(2 * MIB, "-");
+    expect(await check(largest)).toBe("the settings of the root depot are valid");
+    expect(await check(`${largest}-`)).toContain("FILE is too large: the limit of --config is 2 MiB");
+  });
+
+  it.each([
+    ["values", "[".padEnd(MIB, "1,")],
+    ["levels", "[".repeat(MIB)],
+    ["deep values", "[".repeat(500).padEnd(MIB / 8, "1,")],
+    ["escapes", '"'.padEnd(2 * MIB, "\\q")],
+  ])("is rejected before its %s fill the heap", async (_, content) => {
+    expect(await check(content)).toContain("it has too many values, or is nested too deeply");
+  });
 });

@@ -7,12 +7,13 @@ import { decodeText, quoteInput } from "../../base/text-input.js";
 import { type ParsedYaml, parseYaml, YamlError, type YamlField } from "../../base/yaml-input.js";
 import { describeSetting, describeType } from "../environment.js";
 import { UsageError } from "../usage.js";
+import { fitsYamlBudget } from "./yaml-budget.js";
 
 /** Where not even a number or a single word is shown. */
 const SECRET_SETTINGS = /^(?:connection|postgres|dashboard)\b|connectionString|token|pass/i;
 const UNKNOWN_KEY_RULE = "one of the options ";
-/** The parser needs several hundred times the size of its input. */
-const FILE_BYTES_MAX = 131_072;
+const FILE_MIB_MAX = 2;
+const FILE_BYTES_MAX = FILE_MIB_MAX * 1_048_576;
 const NO_FILE: ParsedYaml = { data: null, fields: [], warnings: [] };
 
 export class ConfigFile {
@@ -80,8 +81,14 @@ export class ConfigFile {
 function read(path: string, usage: string): ParsedYaml {
   try {
     const bytes = readAtMost(path, FILE_BYTES_MAX + 1);
-    if (bytes.length <= FILE_BYTES_MAX) return parseYaml(decodeText(bytes));
+    if (bytes.length > FILE_BYTES_MAX)
+      throw new UsageError(`${path} is too large: the limit of --config is ${FILE_MIB_MAX} MiB`, usage);
+    const text = decodeText(bytes);
+    if (!fitsYamlBudget(text))
+      throw new UsageError(`${path} is too large for --config: it has too many values, or is nested too deeply`, usage);
+    return parseYaml(text);
   } catch (error) {
+    if (error instanceof UsageError) throw error;
     if (error instanceof YamlError) {
       const place = `line ${error.line}, column ${error.column}`;
       throw new UsageError(`${path} must be a file of YAML or JSON: ${place}: ${error.message}`, usage);
@@ -90,7 +97,6 @@ function read(path: string, usage: string): ParsedYaml {
     const cause = codeOf(error) || "it is nested too deeply";
     throw new UsageError(`--config (or FRACTAL_TREE_CONFIG) must be a readable file, got ${shown}: ${cause}`, usage);
   }
-  throw new UsageError(`${path} is too large: the limit of --config is ${FILE_BYTES_MAX / 1_024} KiB`, usage);
 }
 
 /** A pipe has no size to check beforehand. */
