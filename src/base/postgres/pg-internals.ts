@@ -1,6 +1,9 @@
 /**
  * What this library needs of `pg` beyond its documented interface: a client's socket, and the start of a login. Each
  * function checks the shape first, so any other driver only goes without the features that rest on them.
+ *
+ * The options `Client` and `stream` could serve the library's own pools, but not a user's, which exists already. So all
+ * pools use these functions.
  */
 import type { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
