@@ -61,7 +61,7 @@ describe.each([
 
     expect(await Promise.all(created.map(({ result }) => result))).toEqual([1, 1]);
     expect(begun.filter((name) => name === "write")).toHaveLength(1);
-    await Promise.all([running.result, (await starting).result]);
+    for (const id of [running, await starting]) await app.workflows.result(id);
     expect(await sql("select attempt from paid")).toEqual([{ attempt: 1 }, { attempt: 1 }]);
     expect(await app.actors.of(mail).until("m-1", ({ value }) => value !== "new")).toMatchObject({ value: "sent" });
   });
