@@ -154,7 +154,7 @@ export class Supervision {
 
   declare(spec: OwnedSpec, options?: { readonly isTrial: boolean }): void {
     this.#specs.set(spec.plan.id, spec);
-    if (spec.plan.isDynamic !== true) this.#firstContexts.set(spec.plan.id, captureContext());
+    if (!spec.plan.isDynamic) this.#firstContexts.set(spec.plan.id, captureContext());
     this.#do(this.#machine.declare(spec.plan, this.nowMs, options), spec.plan.id);
   }
 
