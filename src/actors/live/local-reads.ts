@@ -6,10 +6,10 @@ import { fitting } from "../../tree/node/operating/fitting.js";
 import { sendableText } from "../../tree/protocol/fields.js";
 import { encodePayload } from "../../tree/protocol/payload.js";
 import { describeMachine } from "../../tree/statechart/describe.js";
+import { revealedData } from "../../tree/statechart/revealed-data.js";
 import { activeStates, type MachineView } from "../../tree/statechart/view.js";
 import { compareIds } from "../state/names.js";
 import type { ListedLiveActor } from "./api.js";
-import { encodeView } from "./encoded-views.js";
 import type { LocalActors } from "./local-actors.js";
 import {
   type ActorQuestion,
@@ -24,7 +24,6 @@ import {
   type MembersQuestion,
   type ReadQuestion,
   type RoomsQuestion,
-  viewIn,
 } from "./messages.js";
 import type { Presence } from "./rooms/presence.js";
 
@@ -86,12 +85,13 @@ function detail(core: NodeCore, actors: LocalActors, question: ActorQuestion): M
   const boot = `${core.boot}.${actor.serial}`;
   const isKnown = question.boot === boot;
   const steps = actor.recentSteps.map((step) => ({ ...step, type: sendableText(step.type) }));
-  const revealed = revealPayloads ? encodeView(actor, actor.view, REVEALED_BYTES_MAX) : null;
+  const readContext = (): unknown => actor.publicView(actor.view).context;
+  const context = revealPayloads ? revealedData(readContext, REVEALED_BYTES_MAX) : undefined;
   const latest = steps.pop();
   const current = latest && {
     ...latest,
     ...(actor.view.error !== undefined && { error: sendableText(actor.view.error) }),
-    ...(revealed !== null && "view" in revealed && { context: viewIn(revealed).context as unknown }),
+    ...(context !== undefined && { context }),
   };
   return {
     id: actor.machine.id,

@@ -11,7 +11,7 @@ const LARGE_SIZE = 64;
 const knownData = new WeakSet<object>();
 
 /** Calls `copyObject` once for each object that it reaches. A cycle stays a cycle, which the payload codec rejects. */
-export function copyWith(root: unknown, copyObject: typeof copyOf): unknown {
+export function copyWith(root: unknown, copyObject: typeof plainCopyOf): unknown {
   const copies = new Map<object, unknown>();
   const visit = (value: unknown, depth: number): unknown => {
     if (typeof value !== "object" || value === null || depth > NESTING_MAX) return value;
@@ -26,10 +26,11 @@ export function copyWith(root: unknown, copyObject: typeof copyOf): unknown {
 
 /** Returns a copy in which each actor is `{ id }` and each error is `{ name, message, code }`, as durable actors send them. */
 export function asPlainData(value: unknown): unknown {
-  return copyWith(value, copyOf);
+  return copyWith(value, plainCopyOf);
 }
 
-function copyOf(value: object, copyPart: (part: unknown) => unknown): unknown {
+/** Copies one object for `asPlainData`. */
+export function plainCopyOf(value: object, copyPart: (part: unknown) => unknown): unknown {
   if (Array.isArray(value)) return value.map(copyPart);
   if (isActorRef(value)) return { id: propertyOf(value, "id") };
   if (isPlainPrototype(Object.getPrototypeOf(value))) {

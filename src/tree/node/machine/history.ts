@@ -14,6 +14,7 @@ import { encodePayload } from "../../protocol/payload.js";
 import { describeMachine } from "../../statechart/describe.js";
 import type { PendingTimer, PlainStep } from "../../statechart/plain-actor.js";
 import { asPlainData } from "../../statechart/plain-context.js";
+import { revealedData } from "../../statechart/revealed-data.js";
 import { activeStates, type MachineView } from "../../statechart/view.js";
 import type { NodeCore } from "../core/core.js";
 import { fitting, fittingLast } from "../operating/fitting.js";
@@ -267,8 +268,8 @@ export class MachineHistory {
     const maxBytes = Math.min(REVEALED_BYTES_MAX, this.#roomBytes / 16);
     return {
       ...step,
-      ...(Object.keys(data).length > 0 && { data: ifSmall(() => data, maxBytes) }),
-      context: ifSmall(() => this.#publicContext(view), maxBytes),
+      ...(Object.keys(data).length > 0 && { data: revealedData(() => data, maxBytes) }),
+      context: revealedData(() => this.#publicContext(view), maxBytes),
     };
   }
 }
@@ -276,16 +277,6 @@ export class MachineHistory {
 function isIn({ value, status }: MachineView, states: readonly string[]): boolean {
   const active = activeStates(value);
   return status === "active" && states.every((path) => active.includes(path));
-}
-
-/** Returns undefined for a value that is too large or cannot be sent. */
-function ifSmall(read: () => unknown, maxBytes: number): unknown {
-  try {
-    const value = asPlainData(read());
-    return encodePayload(value, "value").length <= maxBytes ? value : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 function checked(question: FollowQuestion): FollowQuestion {
