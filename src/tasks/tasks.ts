@@ -109,6 +109,11 @@ export function withdrawTask(node: Endpoint, withdrawal: Withdrawal): Promise<vo
   return serviceOf(node).withdraw(withdrawal);
 }
 
+/** Gives an error to the telemetry of the attempt with this token, although its task will complete. */
+export function recordTaskError(node: Endpoint, token: number, error: Error): void {
+  serviceOf(node).recordError(token, error);
+}
+
 export function heldTasksOf(node: Endpoint): HeldTasks {
   return serviceOf(node).held;
 }
@@ -131,6 +136,10 @@ class TasksOfNode implements Tasks {
     this.#followed = new FollowedTasks(this.#board);
     this.#creator = new TaskCreator(this.#board, this.#followed);
     this.#crew = new Crew(this.#board, this.#followed, new CheckpointClient(client, this.#board));
+  }
+
+  recordError(token: number, error: Error): void {
+    this.#crew.claims.get(token)?.recordError(error);
   }
 
   useBacklog(backlog: TaskBacklog): void {

@@ -17,6 +17,7 @@ import { packResult } from "../tasks/client/task-values.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";
 import { stores } from "../coordination/store/store.js";
 import { retryHintsOf } from "../tree/protocol/stored-error.js";
+import { reportFailure } from "./attempt-failure.js";
 import type { AttemptPort } from "./attempt-port.js";
 import { copyOf } from "./copy.js";
 import { FileAccess } from "./files/file-access.js";
@@ -97,7 +98,7 @@ export class Attempt {
 
   /** Resolves when the machine knows how it has ended. @throws LeaseLostError */
   async run(handler: WorkstreamHandler): Promise<AttemptEnd["kind"]> {
-    const working = this.#work(handler).catch(toFailure);
+    const working = this.#work(handler).catch((thrown: unknown) => this.#fail(thrown));
     const end = await unlessAborted(working, this.#port.signal).catch(() => this.#stop(working));
     this.#hasEnded = true;
     this.abort(new StreamAbortedError(this.#port.id, "its handler has ended"));
@@ -106,9 +107,16 @@ export class Attempt {
     await Promise.allSettled(this.#underWay);
     await this.#tell(end).catch((error: unknown) => {
       if (isOver(error)) throw error;
+      reportFailure(this.#options, error);
       return this.#port.say("attempt.end", { end: outcomeOf({ type: "unstorable", error: toFailure(error) }).error });
     });
     return end.kind;
+  }
+
+  /** After an abort, a handler mostly throws because of it. */
+  #fail(thrown: unknown): AttemptEnd {
+    if (!isSnooze(thrown) && !this.#port.signal.aborted) reportFailure(this.#options, thrown);
+    return toFailure(thrown);
   }
 
   async #tell(end: AttemptEnd): Promise<void> {

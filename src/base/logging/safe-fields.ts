@@ -25,6 +25,12 @@ export function safeFields(fields: object): object {
   return new Copier().record(fields);
 }
 
+/** Copies an error as a log line does. */
+export function safeError(error: Error): Error {
+  const copy = propertyOf(safeFields({ error }), "error");
+  return types.isNativeError(copy) ? copy : new Error("the error cannot be read");
+}
+
 class Copier {
   readonly #ancestors = new Set<object>();
   #objects = 0;

@@ -3,6 +3,7 @@ import type { AnyEventObject } from "xstate";
 import { spokenDuration } from "../../../machines/state/spoken-duration.js";
 import { graceMsOf } from "../../../machines/state/grace-period.js";
 import { outcomeOf } from "../../../machines/state/handler-outcome.js";
+import type { StoredError } from "../../../machines/state/stored-error.js";
 import type { Assignment, RequestOf } from "../../../machines/tasks/requests.js";
 import { runDetached } from "../../base/async-context.js";
 import { waitOptionsOf } from "../../base/async/deadline.js";
@@ -370,8 +371,7 @@ export class Claim implements ClaimedTask {
   /** The root hears of it before anything that the aborted handler reports. */
   #timeOut(message: string): void {
     const error = new TaskRevokedError(this.id, message, "timeout");
-    if (!this.isRevoked && this.#closing === null)
-      logFailure(this.#port.crew.board.node, this.#port.assignment, error, { message });
+    if (!this.isRevoked && this.#closing === null) this.#reportFailure(error, { message });
     this.#isOverdue = true;
     this.#tell("task.overdue");
     if (this.#hasStarted) this.#abandonAfter(graceMsOf(this.#port.assignment.runMs));
@@ -514,14 +514,24 @@ export class Claim implements ClaimedTask {
     const outcome = outcomeOf({ type: "threw", error: { ...error, isFinal: flag("isFinal", isFinal) } });
     const snoozed = outcome.type === "snoozed" && ({ isSnooze: true } as const);
     const closing = { type: "task.fail", token: this.token, error, isFinal, ...snoozed } as const;
-    const { crew, assignment } = this.#port;
+    const { crew } = this.#port;
     if (this.#isGivenUp) return;
     const runsAgain = snoozed !== false || (!isFinal && this.attempt !== this.attemptsMax);
     if (this.#checkpoints !== null && runsAgain && !this.isAborted)
       crew.checkpoints.warnings.unfinished(this, this.#checkpoints.unfinished);
     const isLogged = this.isOpen && !this.isAborted && !this.isFailureLogged && snoozed === false;
-    if (isLogged) logFailure(crew.board.node, assignment, thrown, error);
+    if (isLogged) this.#reportFailure(thrown, error);
     await crew.board.within(within, () => this.#close(closing));
+  }
+
+  #reportFailure(thrown: unknown, stored: StoredError): void {
+    this.recordError(thrown);
+    logFailure(this.#port.crew.board.node, this.#port.assignment, thrown, stored);
+  }
+
+  /** Gives the attempt's telemetry this error, however the task ends. */
+  recordError(thrown: unknown): void {
+    this.#measured?.recordError(thrown);
   }
 
   release(wait?: HostWaitOptions): Promise<void> {

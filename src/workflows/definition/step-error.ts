@@ -14,6 +14,11 @@ export function toStepError(thrown: unknown): StepError {
   return { name: "Error", ...toStoredError(thrown), ...retryHintsOf(thrown) };
 }
 
+/** Returns an `Error` with the fields and the stack of a stored one. */
+export function fromStepError(error: StepError): Error {
+  return Object.assign(new Error(error.message), { stack: `${error.name}: ${error.message}` }, error);
+}
+
 /**
  * Reads an error that is plain data already: the answer of a node or a worker, or the `error` of `updateStep`. Anything
  * that does not have the fields of a `StepError`, or is too large, is treated as a thrown value. Never throws.

@@ -4,7 +4,7 @@ import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import type { StepDefinition } from "../../../machines/workflows/definition.js";
 import type { Values } from "../../../machines/workflows/records.js";
 import { WrongStateError } from "../../base/errors.js";
-import { codeOf, textOf } from "../../base/mishaps.js";
+import { codeOf, textOf, toError } from "../../base/mishaps.js";
 import { boundedJson, boundedResult, copyValue, shortText } from "../definition/json.js";
 import { toStepError } from "../definition/step-error.js";
 import type { HandoffMessage, PreviousResult } from "../handoff/schema.js";
@@ -86,8 +86,18 @@ export async function execute(
     );
   } catch (thrown) {
     if (codeOf(thrown) === SKIPPED) return { status: "skipped", reason: shortText(textOf(thrown)) };
-    return { status: "failed", error: toStepError(thrown) };
+    const outcome: AttemptOutcome = { status: "failed", error: toStepError(thrown) };
+    if (toError(thrown) === thrown) thrownErrors.set(outcome, thrown as Error);
+    return outcome;
   }
+}
+
+/** An outcome is stored and sent, so it has neither the error's class nor its whole stack. */
+const thrownErrors = new WeakMap<AttemptOutcome, Error>();
+
+/** Returns the error behind an outcome of `execute` in this process. */
+export function thrownErrorOf(outcome: AttemptOutcome): Error | undefined {
+  return thrownErrors.get(outcome);
 }
 
 /** A result that cannot be kept is not asked for again. */

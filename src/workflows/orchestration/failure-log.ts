@@ -4,6 +4,7 @@ import type { StepError } from "../../../machines/workflows/retry.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Endpoint } from "../../tree/node/node.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
+import { fromStepError } from "../definition/step-error.js";
 import { topRunOf } from "../state/top-run.js";
 import type { StateManager } from "../state/state-manager.js";
 
@@ -49,7 +50,7 @@ function log({ node, state }: LogPort, { summary, hold }: Run, record: StepRecor
   const { id: stepId, status, failures = 1, undoes } = record;
   const goesToOwner = undoes === undefined && (hold !== undefined || parent !== null);
   const willRetry = status !== "failed" && status !== "cancelled";
-  const err = Object.assign(new Error(error.message), { stack: `${error.name}: ${error.message}` }, error);
+  const err = fromStepError(error);
   const message = `step ${stepId} of run ${runId} failed: ${error.message}`;
   const logger = coreOf(node)?.log;
   const write = (actor: RunSummary["actor"]): void => {

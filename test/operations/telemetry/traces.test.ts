@@ -346,3 +346,50 @@ test("propagator writes and reads the headers in place of the global one", async
   const { world, shop } = await measuredTree(openTelemetryTraces({ propagator }), { commands });
   expect(await world.settle(shop.command("a", "baggage"))).toBe("acme");
 });
+
+test("work stays connected under a propagator that, like Sentry's, writes only the active context", async () => {
+  const propagator: TextMapPropagator<Record<string, string>> = {
+    fields: () => ["sentry-trace"],
+    inject(given, carrier) {
+      const headers = { traceparent: "" };
+      propagation.inject(given, headers);
+      if (given === context.active()) carrier["sentry-trace"] = headers.traceparent;
+    },
+    extract: (base, carrier) => propagation.extract(base, { traceparent: carrier["sentry-trace"] }),
+  };
+  const { world, shop } = await measuredTree(openTelemetryTraces({ propagator }), { commands });
+  const flows = workflows(shop, { executors: { here: query } });
+  await world.settle(within("GET", () => shop.command("a", "stock")));
+  await world.settle(within("POST", () => flows.run({ name: "order", steps: [{ id: "here" }] })));
+  expect(ways()).toEqual(["GET > call stock > handle stock > query", "POST > start order ~ step here > query"]);
+});
+
+test("a call stays connected without a context manager", async () => {
+  context.disable();
+  const { world, shop } = await measuredTree(openTelemetryTraces(), { commands });
+  await world.settle(shop.command("a", "baggage"));
+  expect(ways()).toEqual(["call baggage > handle baggage"]);
+});
+
+test("the span of the code that threw has the error's class and stack, without secrets", async () => {
+  class PaymentError extends Error {}
+  function charge(): never {
+    throw new PaymentError("postgres://shop:hunter2@db/shop is down");
+  }
+  const { world, shop } = await measuredTree(openTelemetryTraces(), { commands: { charge } });
+  const machine = createMachine({ id: "till", on: { pay: { actions: charge } } });
+  const flows = workflows(shop, { executors: { charge } });
+  await world.settle(shop.startChild({ id: "till", machine }));
+  await world.failure(shop.command("a", "charge"));
+  await world.failure(machineAt(shop, "shop.till").send({ type: "pay" }));
+  await world.failure(flows.run([{ id: "charge", retry: { maxAttempts: 1 } }]));
+  const exception = {
+    "exception.type": "PaymentError",
+    "exception.message": "postgres://***@db/shop is down",
+    "exception.stacktrace": expect.stringMatching(/^Error: postgres:\/\/\*{3}@db\/shop is down\n.*charge/),
+  };
+  const recorded = exporter
+    .getFinishedSpans()
+    .flatMap(({ name, events }) => events.map((each) => [name, each.attributes]));
+  expect(recorded).toEqual(["handle charge", "event till", "step charge"].map((name) => [name, exception]));
+});

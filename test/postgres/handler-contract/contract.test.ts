@@ -9,8 +9,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
+import { SpanStatusCode } from "@opentelemetry/api";
+import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
 import { beforeAll, describe, expect, it, vi } from "vitest";
 import { type App, snooze, startApp } from "../../../src/app.js";
+import { openTelemetryTraces } from "../../../src/opentelemetry.js";
 import { testApp } from "../../../src/testing/index.js";
 import { recorder } from "../../app/shop.js";
 import { PATIENTLY } from "../../support/patience.js";
@@ -56,14 +59,21 @@ describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
   function row(behaviour: Behaviour, policy?: Policy) {
     const work = recorded(behaviour, policy);
     const { logger, warnings } = recorder();
+    const exporter = new InMemorySpanExporter();
+    const tracerProvider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
+    const telemetry = openTelemetryTraces({ tracerProvider });
+    const exceptions = () =>
+      exporter
+        .getFinishedSpans()
+        .flatMap(({ status, events }) => events.map((each) => ({ status: status.code, ...each.attributes })));
     let app: App;
     beforeAll(async () => {
-      app = await startApp({ ...work.options, ...newStorage(), failoverMs: 60_000, logger });
+      app = await startApp({ ...work.options, ...newStorage(), failoverMs: 60_000, logger, telemetry });
       await work.serve(app);
       await work.startAll(app);
       return () => app.stop();
     });
-    return { ...work, warnings, ended: (kind: Kind) => work.ended(app, kind) };
+    return { ...work, warnings, exceptions, ended: (kind: Kind) => work.ended(app, kind) };
   }
 
   describe("returns dates and bytes", () => {
@@ -98,6 +108,29 @@ describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
     });
   });
 
+  describe("has a bug", () => {
+    const { ended, warnings, exceptions } = row(function formatAddress(_call, _context, kind) {
+      throw Object.assign(new TypeError(`no street in ${kind}`), { code: "NO_STREET", isFinal: true });
+    });
+    const stackOf = (kind: Kind): RegExp => new RegExp(`no street in ${kind}\\s+at formatAddress`);
+    // A promise's error goes to its machine. If that pauses the actor, the log has only the message.
+    it.each(KINDS.filter((kind) => kind !== "promise"))("has its stack in the log: %s", async (kind) => {
+      await expect.poll(() => inspect(warnings, { depth: null })).toMatch(stackOf(kind));
+    });
+    it.each(KINDS)("has its class and stack in one failed span: %s", async (kind) => {
+      await ended(kind);
+      await expect
+        .poll(() => exceptions().filter((each) => inspect(each).includes(`in ${kind}`)))
+        .toMatchObject([
+          {
+            status: SpanStatusCode.ERROR,
+            "exception.type": "TypeError",
+            "exception.stacktrace": expect.stringMatching(stackOf(kind)),
+          },
+        ]);
+    });
+  });
+
   describe("throws with isFinal", () => {
     const { ended, attempts } = row(() => failWith({ isFinal: true }), QUICK_RETRY);
     it.each(KINDS)("is not retried: %s", async (kind) => {
@@ -119,12 +152,13 @@ describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
   const snoozing: Behaviour = (call) => (call < 7 ? Promise.reject(snooze(call === 1 ? 300 : -20)) : "ready");
 
   describe("snoozes", () => {
-    const { ended, attempts, gapMs, warnings } = row(snoozing);
+    const { ended, attempts, gapMs, warnings, exceptions } = row(snoozing);
     it.each(KINDS)("runs again then, without an attempt or a warning: %s", async (kind) => {
       expect(await ended(kind)).toEqual({ result: "ready" });
       expect(attempts(kind)).toEqual([1, 1, 1, 1, 1, 1, 1]);
       expect(gapMs(kind)).toBeGreaterThanOrEqual(270);
       expect(inspect(warnings)).not.toContain("snooze");
+      expect(inspect(exceptions())).not.toContain("snooze");
     });
   });
 
@@ -159,11 +193,11 @@ describe.each(["memory", "PostgreSQL"])("in %s, a handler that", (where) => {
 
   describe("quotes a secret in its error", () => {
     const message = "postgres://shop:hunter2@db/shop rejects Bearer abc123def456ghi789";
-    const { ended, warnings } = row(() => failWith({ message, isFinal: true }));
-    it.each(KINDS)("has it hidden in the log: %s", async (kind) => {
+    const { ended, warnings, exceptions } = row(() => failWith({ message, isFinal: true }));
+    it.each(KINDS)("has it hidden in the log and in spans: %s", async (kind) => {
       await ended(kind);
       await expect.poll(() => inspect(warnings)).toContain("rejects Bearer");
-      expect(inspect(warnings, { depth: null })).not.toMatch(/hunter2|abc123def456/);
+      expect(inspect([warnings, exceptions()], { depth: null })).not.toMatch(/hunter2|abc123def456/);
     });
   });
 

@@ -546,7 +546,9 @@ export class Executor implements DeadlinesPort, HandlerQueuePort<Entry> {
 
   /** After its call has ended, a handler mostly fails because it was aborted. */
   #logFailure(entry: Entry, error: Error): void {
-    if (entry.state !== "ended") logFailure(this.#core, entry, error);
+    if (entry.state === "ended") return;
+    if (!isReservedName(entry.name)) entry.measured?.recordError(error);
+    logFailure(this.#core, entry, error);
   }
 
   #encodeResult(entry: Entry, result: unknown): Outcome {

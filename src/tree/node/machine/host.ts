@@ -144,6 +144,7 @@ export class MachineHost {
       measured.end({ status: "completed", states: this.#innermostStates() });
       return view;
     } catch (thrown) {
+      measured.recordError(codeOf(thrown) === "MACHINE_CRASHED" ? this.#history.latest?.thrown : thrown);
       measured.end({
         status: "failed",
         code: codeOf(thrown),
