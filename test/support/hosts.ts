@@ -35,6 +35,12 @@ export function whyNoHosts(): string | null {
   return trial.status === 0 ? null : `this system allows no network namespace with nftables: ${trial.stderr.trim()}`;
 }
 
+/** Returns a command that runs `line` in a new network namespace, which has only loopback. Killing it kills all in there. */
+export function withOnlyLoopback(line: readonly string[]): [program: string, args: string[]] {
+  const start = ["/bin/sh", "-c", '"$0" link set lo up && exec "$@"', pathOf("ip")];
+  return [pathOf("unshare"), ["--net", "--pid", "--mount-proc", "--kill-child", ...start, ...line]];
+}
+
 /** Disposing of the hosts kills all that runs on them. So does the end of this process. */
 export class Hosts implements AsyncDisposable {
   readonly names: readonly string[];
