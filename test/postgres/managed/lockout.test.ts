@@ -66,6 +66,36 @@ describe.each([
     expect(await app.actors.of(mail).until("m-1", ({ value }) => value !== "new")).toMatchObject({ value: "sent" });
   });
 
+  it("lets no timer overtake an event that was posted in time", async () => {
+    const { poolOf } = await managedServer();
+    let password: () => string | Promise<string> = valid;
+    const dueMs = 3_000;
+    const open = { on: { pay: "paid" }, after: { [dueMs]: "expired" } };
+    const order = actorKind("order", createMachine({ initial: "open", states: { open, paid: {}, expired: {} } }));
+    const { logger, warnings } = recorder();
+    const storage = poolOf({ password: () => password(), maxUses: 1 });
+    await using app = await startApp({ name: "shop", storage, failoverMs: 60_000, logger, actors: [order] });
+    const orders = app.actors.of(order);
+    const transaction = await poolOf().connect();
+    onTestFinished(() => transaction.release(true));
+    await transaction.query("begin");
+    await orders.post("o-1", { type: "pay" }, { transaction });
+    await orders.create("o-1");
+
+    // After a longer lockout, the commit of a wrongly fired timer would fail too.
+    const recoveryAtMs = Date.now() + dueMs + 1_000;
+    await new Promise<void>((lockedOut) => {
+      password = () => {
+        lockedOut();
+        return Date.now() < recoveryAtMs ? failing() : valid();
+      };
+    });
+    await transaction.query("commit");
+
+    expect(await orders.until("o-1", ({ value }) => value !== "open")).toMatchObject({ value: "paid" });
+    expect(warnings.map(({ event }) => event)).not.toContain("actors.postsDelayed");
+  });
+
   it("fails the first use at once, also on a pool that has worked before", async () => {
     let password: () => string | Promise<string> = valid;
     const pool = (await managedServer()).poolOf({ password: () => password(), maxUses: 1 });

@@ -1,7 +1,7 @@
 /** Moves the stored posts of a kind's open shards to their actors. From there on they are messages like any other. */
 import { codeOf, textOf, toError } from "../../../base/mishaps.js";
 import type { NodeCore } from "../../../tree/node/core/core.js";
-import { isOutage } from "../../../base/postgres/errors.js";
+import { isFailedLogin, isOutage } from "../../../base/postgres/errors.js";
 import { GroupCommit } from "../../../base/async/group-commit.js";
 import type { Clock } from "../../../base/time/clock.js";
 import type { ActorKind } from "../../kind/actor-kind.js";
@@ -118,5 +118,5 @@ class ShardDelivery implements PostSource {
 }
 
 function isPassing(error: unknown): boolean {
-  return codeOf(error) === "ACTOR_UNAVAILABLE" || isOutage(error);
+  return codeOf(error) === "ACTOR_UNAVAILABLE" || isOutage(error) || isFailedLogin(error);
 }
