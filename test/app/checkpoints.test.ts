@@ -255,3 +255,17 @@ it.for([
   expect(scan).toHaveBeenCalledTimes(3);
   expect(app.warnings).toEqual(["checkpoints.storeFull"]);
 });
+
+it("caught errors wait one minute in total, and a later snooze still waits", async () => {
+  let caught = 0;
+  await using app = await start(async ({ checkpoint }): Promise<void> => {
+    void checkpoint("upload", () => elapse(app, 100_000));
+    for (; caught < 5; caught += 1) await checkpoint("poll", () => Promise.reject(new Error("busy"))).catch(() => {});
+    await checkpoint("approval", () => Promise.reject(snooze(DAY_MS)));
+  });
+  await app.tasks.create({ ...JOB, timeoutMs: DAY_MS });
+  await app.pass(61_000);
+  expect(caught).toBe(5);
+  await app.pass(40_000);
+  expect(await app.tasks.explain("j")).toMatchObject({ state: "delayed", checkpoints: ["upload"] });
+});

@@ -122,7 +122,7 @@ export class Checkpoints {
     } catch (error) {
       inner.state = "threw";
       this.#end(name, scope);
-      await (retryHintsOf(error).isFinal === true ? scope.turn() : scope.turnOfError(this.errorWaits));
+      await (retryHintsOf(error).isFinal === true ? scope.turn() : scope.turnOfError(error, this.errorWaits));
       throw error;
     }
     this.#end(name, scope);

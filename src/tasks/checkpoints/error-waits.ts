@@ -2,10 +2,12 @@
  * Bounds and measures the time for which the errors of one attempt wait for running checkpoints (CKP6).
  *
  * A wait needs a limit, because the running work may itself wait for the error, or for the handler's `finally`.
+ * Errors share that limit, or a handler that catches them would stall again at each one. A snooze has its own.
  */
 import { whenAborted } from "../../base/async/abort.js";
 import type { Clock } from "../../base/time/clock.js";
 import { intervalNow, setLimit } from "../../base/time/manual-clock.js";
+import { isSnooze } from "../worker/snooze.js";
 
 const WAIT_MAX_MS = 60_000;
 
@@ -24,10 +26,13 @@ export class ErrorWaits {
     this.#signal = signal;
   }
 
-  /** Resolves with `stored`, at an abort, at `stop`, or after a minute. */
-  async waitFor(stored: Promise<void>): Promise<void> {
+  /** Resolves with `stored`, at an abort, at `stop`, or at the limit. */
+  async waitFor(stored: Promise<void>, error: unknown): Promise<void> {
     if (this.#isStopped || this.#signal.aborted) return;
     const clock = this.#clock;
+    const usedMs = this.#waitedMs + (this.#open.size === 0 ? 0 : this.#elapsedMs());
+    const limitMs = isSnooze(error) ? WAIT_MAX_MS : Math.ceil(WAIT_MAX_MS - usedMs);
+    if (limitMs <= 0) return;
     if (this.#open.size === 0) this.#since = { realMs: clock.now(), dateMs: intervalNow(clock) };
     await new Promise<void>((resolve) => {
       const end = (): void => {
@@ -37,7 +42,7 @@ export class ErrorWaits {
         unsubscribe();
         resolve();
       };
-      const timer = setLimit(clock, end, WAIT_MAX_MS);
+      const timer = setLimit(clock, end, limitMs);
       const unsubscribe = whenAborted(this.#signal, end);
       this.#open.add(end);
       void stored.then(end);

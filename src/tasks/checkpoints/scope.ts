@@ -69,9 +69,9 @@ export class Scope {
     return this.#enqueue(rank, null);
   }
 
-  turnOfError(waits: ErrorWaits): Promise<void> {
+  turnOfError(thrown: unknown, waits: ErrorWaits): Promise<void> {
     this.errors.add();
-    const wait = this.#children.isIdle ? Promise.resolve() : waits.waitFor(this.#children.idle());
+    const wait = this.#children.isIdle ? Promise.resolve() : waits.waitFor(this.#children.idle(), thrown);
     return this.#enqueue(this.#nextRank, wait);
   }
 
