@@ -1,11 +1,13 @@
 /** The default retention gives way to new runs in a full store. */
 import { randomBytes } from "node:crypto";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, fromWorkflow, type TaskContext } from "../../src/app.js";
+import { sleep } from "../../src/base/async/sleep.js";
 import { stores } from "../../src/services.js";
 import { testApp } from "../../src/testing/index.js";
 import { sequential, type StepDefinition, workflows, type WorkflowsOptions } from "../../src/workflows.js";
+import { StoreSpace } from "../../src/workflows/state/store-space.js";
 import { heldRunsOf } from "../../src/workflows/workflows.js";
 import { recorder, welcome } from "../app/shop.js";
 import { orchestrated, settling } from "./kit.js";
@@ -139,4 +141,18 @@ it.each([
   await app.pass(0);
   expect(await app.tasks.explain("j")).toMatchObject({ state });
   expect(await app.workflows.list()).toHaveLength(left);
+});
+
+it("rejects a burst of starts after one slow search, if the ended runs are too small", async () => {
+  const { world, a, add, overfill } = await shop();
+  await add("done");
+  await overfill(2 * RUN_BYTES);
+  const measure = vi.spyOn(StoreSpace.prototype, "sizeOf").mockImplementation(async () => {
+    await sleep(world.clock, 1_500);
+    return { bytes: RUN_BYTES, keys: 1 };
+  });
+  onTestFinished(() => measure.mockRestore());
+  const starts = await world.settle(Promise.allSettled([1, 2, 3].map(() => workflows(a).create(ECHO))));
+  expect(starts.map(({ status }) => status)).toEqual(["rejected", "rejected", "rejected"]);
+  expect(measure).toHaveBeenCalledTimes(1);
 });

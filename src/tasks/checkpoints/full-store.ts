@@ -66,7 +66,7 @@ export class FullStoreWaits {
       if (waitedMs >= WAIT_MAX_MS || !fits(sum(this.#own, needed), max))
         throw invalidCheckpoint(checkpoint.name, full.message);
       if (!mayReclaim) continue;
-      // A search in vain reads every ended run, so it is not repeated at each poll.
+      // A failed search reads every ended run, so it is not repeated at each poll.
       mayReclaim = await this.#port.reclaim(needed);
       // The first retry needs no pause, but counts as one, so that further ones back off.
       if (mayReclaim && waitedMs === 0) return POLL_MIN_MS;

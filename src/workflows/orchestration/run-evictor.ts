@@ -27,13 +27,15 @@ export interface EvictorOptions extends Omit<Pruning, "nowMs"> {
 interface Listing {
   /** In the order of WEV2, without those that this process has deleted since. */
   readonly runs: Set<RunSummary>;
-  readonly expiresAtMs: number;
+  expiresAtMs: number;
   /** What all of them take, once that has proved too little. */
   total?: StoredSize;
 }
 
 const STATUS_ORDER = ["completed", "cancelled", "failed"] as const;
 const LISTING_MS = 1_000;
+/** A search that finds too little has measured every run, so its result lasts this many times as long as it took. */
+const FAILED_SEARCH_FACTOR = 5;
 /** Other writers may take the space before the new run does. */
 const ROUNDS_MAX = 10;
 
@@ -105,6 +107,8 @@ export class RunEvictor {
   }
 
   async #firstCovering(listing: Listing, needed: StoredSize): Promise<readonly RunSummary[] | null> {
+    const { clock } = this.#options.node;
+    const startMs = clock.now();
     const chosen: RunSummary[] = [];
     let freed: StoredSize = { bytes: 0, keys: 0 };
     for (const run of listing.runs) {
@@ -119,6 +123,7 @@ export class RunEvictor {
     }
     if (covers(freed, needed)) return chosen;
     listing.total = freed;
+    listing.expiresAtMs = clock.now() + Math.max(LISTING_MS, FAILED_SEARCH_FACTOR * (clock.now() - startMs));
     return null;
   }
 
