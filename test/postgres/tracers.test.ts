@@ -18,7 +18,7 @@ import { findPostgres, startPostgres } from "../support/postgres.js";
 interface Report {
   /** `cause` is the id of the parent, or else of the linked span. */
   readonly spans: { id: string; cause?: string; name: string; startMs: number }[];
-  readonly errors: { span: string; type: string; message: string; stack: string }[];
+  readonly errors: { span: string; type: string; message: string; stack: string; tags?: object }[];
   readonly output: string;
 }
 
@@ -91,6 +91,7 @@ it.for(["OpenTelemetry", "Sentry", "Datadog"])(
         type: "TypeError",
         message: `${kind} at postgres://***@db/shop`,
         stack: expect.stringContaining("formatAddress"),
+        ...(sdk === "Sentry" && { tags: { [kind]: true } }),
       })),
     );
     expect.soft(JSON.stringify(errors)).not.toContain("hunter2");

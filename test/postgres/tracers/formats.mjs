@@ -58,9 +58,10 @@ function fromSentry(lines) {
       name: span.attributes["db.query.text"]?.value ?? span.name,
       startMs: span.start_timestamp * 1_000,
     })),
-    errors: lines.flatMap(({ exception, contexts }) =>
+    errors: lines.flatMap(({ exception, contexts, tags }) =>
       (exception?.values ?? []).map(({ type, value, stacktrace }) => ({
         span: contexts.trace.span_id,
+        tags,
         type,
         message: value,
         stack: stacktrace?.frames.map((frame) => frame.function).join("\n"),

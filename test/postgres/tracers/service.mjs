@@ -12,11 +12,13 @@ const { trace } = createRequire(new URL("../../../package.json", import.meta.url
 
 const [setupModule, storage, idleMs] = process.argv.slice(2);
 const { telemetry } = await import(setupModule);
+const sentry = setupModule.endsWith("Sentry.mjs") ? await import("@sentry/node") : undefined;
 const pool = new pg.Pool({ connectionString: storage });
 const within = (name, work) =>
   trace.getTracer("shop").startActiveSpan(name, (span) => work().finally(() => span.end()));
 
 async function formatAddress(kind, hasBug) {
+  sentry?.setTag(kind, true);
   if (hasBug) throw Object.assign(new TypeError(`${kind} at postgres://shop:hunter2@db/shop`), { isFinal: true });
   await pool.query(`select now() as in_${kind}`);
 }
