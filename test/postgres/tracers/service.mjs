@@ -1,7 +1,7 @@
 /** A replica that starts within a request, runs each kind of handler once well and once with a bug, and then idles. */
 import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
-import pg from "pg";
+import { Pool } from "pg";
 import { fromPromise, setup } from "xstate";
 import { actorKind, operation, startApp } from "../../../dist/src/app.js";
 import { contract } from "../../../dist/src/index.js";
@@ -13,7 +13,7 @@ const { trace } = createRequire(new URL("../../../package.json", import.meta.url
 const [setupModule, storage, idleMs] = process.argv.slice(2);
 const { telemetry } = await import(setupModule);
 const sentry = setupModule.endsWith("Sentry.mjs") ? await import("@sentry/node") : undefined;
-const pool = new pg.Pool({ connectionString: storage });
+const pool = new Pool({ connectionString: storage });
 const within = (name, work) =>
   trace.getTracer("shop").startActiveSpan(name, (span) => work().finally(() => span.end()));
 
