@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createMachine } from "xstate";
-import { actorKind, fromWorkflow, type TaskContext } from "../../src/app.js";
+import { actorKind, fromWorkflow } from "../../src/app.js";
 import { sleep } from "../../src/base/async/sleep.js";
 import { stores } from "../../src/services.js";
 import { testApp } from "../../src/testing/index.js";
@@ -123,25 +123,6 @@ it.each([{ bytesMax: 20_000 }, { keysMax: 20 }])(
     expect(warnings.filter(({ event }) => event === "workflows.retentionCut")).toHaveLength(1);
   },
 );
-
-it.each([
-  { name: "large runs give way to checkpoints", runs: 10, given: {}, state: "completed", left: 7 },
-  { name: "runs that take little of the store stay", runs: 1, given: {}, state: "running", left: 1 },
-  { name: "the user's retention outranks checkpoints", runs: 10, given: { retention: {} }, state: "running", left: 10 },
-])("$name", async ({ runs, given, state, left }) => {
-  const job = async ({ checkpoint }: TaskContext): Promise<void> => {
-    await Promise.all(["a", "b", "c"].map((name) => checkpoint(name, () => name)));
-  };
-  const parts = { services: { store: { bytesMax: BYTES_MAX, valueBytesMax: BYTES_MAX } } };
-  const hosted = { tasks: { job }, workflows: { executors: { echo: () => 1 }, ...given } };
-  await using app = await testApp({ name: "shop", logger: "silent", parts, ...hosted });
-  for (let count = 0; count < runs; count++) await app.workflows.run(ECHO, sized(RUN_BYTES / 2));
-  await app.store.put("ballast", new Uint8Array(0.76 * BYTES_MAX - (await app.store.health()).bytes));
-  await app.tasks.create({ type: "job", id: "j" });
-  await app.pass(0);
-  expect(await app.tasks.explain("j")).toMatchObject({ state });
-  expect(await app.workflows.list()).toHaveLength(left);
-});
 
 it("rejects a burst of starts after one slow search, if the ended runs are too small", async () => {
   const { world, a, add, overfill } = await shop();

@@ -450,7 +450,6 @@ export class Claim implements ClaimedTask {
       nodeEnded: checkpoints.nodeEnded,
       locate: () => checkpoints.locate(this.#port.line),
       reportAdvance: () => this.#reportAdvance(),
-      reclaim: (size) => checkpoints.reclaim(size),
       warnOfFullStore: (name, reason) => checkpoints.warnings.storeFull(this, name, reason),
     });
     this.#checkpointStorage = storage;
