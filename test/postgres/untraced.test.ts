@@ -2,7 +2,7 @@
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { trace } from "@opentelemetry/api";
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
-import pg from "pg";
+import { Client, Pool } from "pg";
 import { expect, onTestFinished, test } from "vitest";
 import { startApp } from "../../src/app.js";
 import { untraced } from "../../src/base/untraced.js";
@@ -29,8 +29,8 @@ test("only the user's statements make spans or see the request that has started 
     tracer.startSpan(name).end();
     if (requests.getStore()) inRequest.push(name);
   };
-  beforeEachCall(pg.Client.prototype, "query", record);
-  beforeEachCall(pg.Pool.prototype, "connect", record);
+  beforeEachCall(Client.prototype, "query", record);
+  beforeEachCall(Pool.prototype, "connect", record);
   await requests.run(true, async () => {
     await using app = await startApp({
       name: "shop",
