@@ -514,7 +514,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "recipes",
         method:
-          "One replica creates and runs empty tasks for 20,000 items, with 1,000 tasks in flight. Its CPU time includes PostgreSQL's. The broadcasts go to rooms of 25 WebSockets on three replicas, over NATS. No other benchmark uses these recipes.",
+          "One replica creates and runs empty tasks, with 1,000 tasks in flight. Its CPU time includes PostgreSQL's. The broadcasts go to rooms of 25 WebSockets on three replicas, over NATS. No other benchmark uses these recipes.",
         figures: [
           [
             "CPU for an item, with ten in each task",
