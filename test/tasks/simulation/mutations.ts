@@ -253,8 +253,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug"> & { readonly withinS
     name: "failure-not-logged",
     bug: "a failed attempt reaches no logger",
     file: "src/tasks/worker/claimed-task.ts",
-    find: "if (isLogged) logFailure",
-    replace: "if (false) logFailure",
+    find: "if (isLogged) this.#reportFailure",
+    replace: "if (false) this.#reportFailure",
   },
   {
     name: "cause-dropped",
