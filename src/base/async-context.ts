@@ -60,6 +60,12 @@ export function captureContext(): ContextRunner {
   return (code) => copyOf(captured).runInAsyncScope(code);
 }
 
+/** Binds a callback to the current context, at a fraction of the cost of `AsyncResource.bind`. */
+export function boundToContext(callback: () => void): () => void {
+  const scope = new AsyncResource("fractal-tree");
+  return () => scope.runInAsyncScope(callback);
+}
+
 function copyOf(scope: AsyncResource): AsyncResource {
   return scope.runInAsyncScope(() => new AsyncResource("fractal-tree"));
 }

@@ -1,8 +1,7 @@
 /** One actor in memory: its inbox, its uncommitted steps, and what follows their commit. */
-import { AsyncResource } from "node:async_hooks";
 import type { AnyEventObject } from "xstate";
 import { handoffOf } from "../../../../machines/actors/progress.js";
-import { runDetached } from "../../../base/async-context.js";
+import { boundToContext, runDetached } from "../../../base/async-context.js";
 import { ActorError } from "../../../base/errors.js";
 import { callUser, toError } from "../../../base/mishaps.js";
 import type { Meta } from "../../../tree/protocol/messages.js";
@@ -302,7 +301,7 @@ export class Resident implements StepOwner, Callee {
   #yields(input: Input, own: Call | undefined): boolean {
     if (input.type === "amend" || !mustYield(this.#context.clock) || this.#port.isClosing()) return false;
     if (this.#isYielding) return true;
-    afterYield("event", input === own ? AsyncResource.bind(this.#resume.bind(this, own)) : this.#resume.bind(this));
+    afterYield("event", input === own ? boundToContext(this.#resume.bind(this, own)) : this.#resume.bind(this));
     this.#isYielding = true;
     return true;
   }
