@@ -109,6 +109,14 @@ it.for([{ bytesMax: 1_000_000 }, { keysMax: 40 }])("leaves space for other work 
   for (const key of "abcd") await app.store.put(key, new Uint8Array(60_000));
 });
 
+it("fails at once for a value that would fit into the store only without its marks", async () => {
+  const errors = Array.from({ length: 20_000 }, () => new Error("a"));
+  const services = { store: { keysMax: 18 } };
+  await using app = await start(({ checkpoint }) => checkpoint("errors", () => errors), { services });
+  await expect((await app.tasks.create(JOB)).result).rejects.toThrow("raise the store's keysMax");
+  expect(app.warnings).toEqual([]);
+});
+
 it("hands a task over between checkpoints at a stop, also if its handler swallows the error", async () => {
   await using data = await dataFolder();
   const pages: number[] = [];

@@ -212,8 +212,13 @@ export class StoreCheckpoints implements CheckpointStorage {
 
 /** Returns the least that a checkpoint takes in the store. */
 export function spaceFor({ name, value, marks }: Checkpoint): Space {
-  const keys = 1 + (value.length <= PIECE_BYTES ? 0 : Math.ceil(value.length / PIECE_BYTES));
-  return { keys, bytes: keys * KEY_BYTES_MIN + name.length + value.length + (marks?.length ?? 0) };
+  const marksBytes = marks?.length ?? 0;
+  const keys = 1 + pieceCount(value.length, PIECE_BYTES) + pieceCount(marksBytes, MARKS_IN_HEAD_BYTES_MAX);
+  return { keys, bytes: keys * KEY_BYTES_MIN + name.length + value.length + marksBytes };
+}
+
+function pieceCount(bytes: number, inHeadBytesMax: number): number {
+  return bytes <= inHeadBytesMax ? 0 : Math.ceil(bytes / PIECE_BYTES);
 }
 
 /** Returns the head, and the pieces of what does not fit into it, by their keys. */
