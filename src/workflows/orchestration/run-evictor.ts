@@ -133,7 +133,7 @@ export class RunEvictor {
     return total;
   }
 
-  /** Other processes may still be waiting to read a result. A test's application has none, and its time stands still. */
+  /** Other processes may still be waiting to read a result. Under `testApp` there are none, and time does not pass. */
   #graceLeftMs(runs: readonly RunSummary[]): number {
     const { node, graceMs } = this.#options;
     if (isManual(node.clock)) return 0;
