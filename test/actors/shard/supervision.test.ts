@@ -166,6 +166,16 @@ describe("an invocation", () => {
     expect((await rig.run(shard.get("p")))?.status).toBe("paused");
   });
 
+  it("logs the error that pauses its actor", async () => {
+    const rig = new Rig();
+    const { kind, runs } = payment();
+    await rig.run((await rig.host(kind)).create("p", undefined));
+    const error = Object.assign(new Error("no such card"), { isFinal: true });
+    runs[0]?.reject(error);
+    await rig.clock.advance(1);
+    expect(rig.logs).toMatchObject([{ event: "actor.paused", err: { stack: error.stack } }]);
+  });
+
   it("gives its error to onError, which may keep it in the context", async () => {
     const rig = new Rig();
     const { kind, runs } = payment({

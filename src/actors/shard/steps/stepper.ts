@@ -330,9 +330,9 @@ export class Stepper {
     this.add(this.#pausing({ ...head, pause }));
   }
 
-  #pausing(paused: ActorRecord, meta?: Meta): Change {
+  #pausing(paused: ActorRecord, meta?: Meta, failure?: StepFailure): Change {
     const cause = runtimeCause("paused", meta);
-    return { record: this.#revise(paused, cause), cause, done: () => reportPause(this.#context, paused) };
+    return { record: this.#revise(paused, cause), cause, done: () => reportPause(this.#context, paused, failure) };
   }
 
   #fireTimer(): void {
@@ -385,7 +385,7 @@ export class Stepper {
     const change: Change =
       record.pause === null
         ? { record, done: () => reportFailure(this.#context, this.#id, failing, failure) }
-        : this.#pausing(record, failing.step.meta);
+        : this.#pausing(record, failing.step.meta, failure);
     const done = (): void => {
       traceFailure(this.#context, this.#id, failing, failure);
       change.done?.();

@@ -96,10 +96,14 @@ export function traceFailure({ tracing }: ShardContext, id: string, failing: Fai
 }
 
 export function reportFailure(context: ShardContext, id: string, failing: Failing, failure: StepFailure): void {
-  const err = failure.problem === "threw" ? toError(failure.thrown) : failure;
+  const err = loggedErrorOf(failure);
   const text = `${describe(failing)} failed, and will be retried`;
   context.logger.warn({ event: "actor.retrying", kind: context.kind.name, id, err }, text);
   context.observer.count?.("retry");
+}
+
+function loggedErrorOf(failure: StepFailure): Error {
+  return failure.problem === "threw" ? toError(failure.thrown) : failure;
 }
 
 /** Returns why an actor is paused, and the remedy. */
@@ -109,10 +113,15 @@ export function describePause(record: ActorRecord): string {
   return `${record.pause?.reason}; fix the cause, ${retry}${ADVICE.resume}`;
 }
 
-export function reportPause({ kind, logger, observer }: ShardContext, record: ActorRecord): void {
+export function reportPause(
+  { kind, logger, observer }: ShardContext,
+  record: ActorRecord,
+  failure?: StepFailure,
+): void {
   const { id, pause } = record;
   const text = `actor ${kind.name} ${JSON.stringify(shortened(id, 80))} is paused: ${describePause(record)}`;
-  logger.error({ event: "actor.paused", kind: kind.name, id, cause: pause?.cause }, text);
+  const error = failure && { err: loggedErrorOf(failure) };
+  logger.error({ event: "actor.paused", kind: kind.name, id, cause: pause?.cause, ...error }, text);
   observer.count?.("pause");
   observer.incident?.(text);
 }
