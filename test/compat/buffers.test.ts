@@ -1,5 +1,6 @@
 /** Release 0.6.0 takes over an actor and a run that hold a `Buffer`, and hands them back. */
-import { afterAll, expect, it } from "vitest";
+import { createRequire } from "node:module";
+import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { WAIT } from "./expectations.js";
 import { emptyDatabase, stopPostgres } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
@@ -9,8 +10,10 @@ import {
   describeFiles,
   seenByActor,
   seenByStep,
+  seenByWorker,
   startArchive,
   writeBuffers,
+  writeWaitingStep,
 } from "./stored-buffers.js";
 import { dataFolder } from "./stored-formats.js";
 
@@ -38,3 +41,12 @@ it.for(["folder", "postgres"])(
     expect(scans.map(({ result }) => describeFiles(result))).toEqual([AS_WRITTEN, AS_PLAIN_BYTES]);
   },
 );
+
+it("a worker of 0.6.0 reads plain bytes in the input of a step that waits as a task", async () => {
+  // The frozen bundle of 0.6.0 loads ajv with `require`, and has no banner that defines it.
+  vi.stubGlobal("require", createRequire(import.meta.url));
+  onTestFinished(() => void vi.unstubAllGlobals());
+  await using data = await dataFolder();
+  await writeWaitingStep(current, `file:${data.path}`);
+  expect(await seenByWorker(previous, `file:${data.path}`)).toEqual(AS_PLAIN_BYTES);
+});

@@ -16,6 +16,7 @@
  * With `--takeovers`, it writes the evidence of a root's death to test/compat/frozen-takeovers/NAME.
  * With `--typed-values`, it writes runs with dates, bytes and bigints to test/compat/frozen-typed-values/NAME.
  * With `--buffers`, it writes an actor and a run that hold a `Buffer` to test/compat/frozen-buffers/NAME.
+ * With `--step-buffers`, it writes a step's task with a `Buffer` in its input to test/compat/frozen-step-buffers/NAME.
  * With `--inherited-keys`, it writes a re-run after a child's timeout to test/compat/frozen-inherited-keys/NAME.
  * With `--withdrawals`, it writes a task that its step has cancelled to test/compat/frozen-withdrawals/NAME.
  * With `--checkpoints`, it writes checkpoints, a wake and their backup to test/compat/frozen-checkpoints/NAME.
@@ -30,7 +31,7 @@ import { stopPostgres } from "./postgres-dumps.js";
 import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CHECKPOINT_FORMATS, CHECKPOINT_MARK_FORMATS } from "./stored-checkpoints.js";
-import { BUFFER_FORMATS } from "./stored-buffers.js";
+import { BUFFER_FORMATS, STEP_BUFFER_FORMATS } from "./stored-buffers.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
 import { DUE_TIME_FORMATS } from "./stored-due-times.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
@@ -71,6 +72,7 @@ const FORMATS = {
   records: RECORD_FORMATS,
   recoveries: RECOVERY_FORMATS,
   retries: RETRY_FORMATS,
+  "step-buffers": STEP_BUFFER_FORMATS,
   takeovers: TAKEOVER_FORMATS,
   transactions: TRANSACTION_FORMATS,
   withdrawals: WITHDRAWAL_FORMATS,

@@ -55,3 +55,23 @@ async function check(api: Release, storage: string): Promise<void> {
 
 /** The keys name the archives in frozen-buffers. */
 export const BUFFER_FORMATS = onAppStorages({ write: writeBuffers, check });
+
+/** The last step runs as a task, which no worker takes. */
+export async function writeWaitingStep(api: Release, storage: string): Promise<void> {
+  await using app = await startArchive(api, storage);
+  const steps = api.sequential("scan", { id: "look", input: api.resultOf("scan"), needs: ["eyes"] });
+  await app.workflows.start(steps, { id: "scan" });
+  await until(async () => (await app.tasks.list()).length === 1);
+}
+
+export async function seenByWorker(api: Release, storage: string): Promise<unknown> {
+  await using app = await startArchive(api, storage);
+  await api.workSteps(app.node, { look: ({ input }) => describeFiles(input) }, { capabilities: ["eyes"] });
+  return (await app.workflows.result("scan", WAIT)).output["look"];
+}
+
+/** The keys name the archives in frozen-step-buffers. */
+export const STEP_BUFFER_FORMATS = onAppStorages({
+  write: writeWaitingStep,
+  check: async (api, storage) => assert.deepEqual(await seenByWorker(api, storage), AS_WRITTEN),
+});

@@ -12,7 +12,7 @@ import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat 
 import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CHECKPOINT_FORMATS, CHECKPOINT_MARK_FORMATS } from "./stored-checkpoints.js";
-import { BUFFER_FORMATS } from "./stored-buffers.js";
+import { BUFFER_FORMATS, STEP_BUFFER_FORMATS } from "./stored-buffers.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
 import { DUE_TIME_FORMATS } from "./stored-due-times.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
@@ -46,6 +46,7 @@ const FROZEN_RECORDS = fileURLToPath(new URL("frozen-records", import.meta.url))
 const FROZEN_RECOVERIES = fileURLToPath(new URL("frozen-recoveries", import.meta.url));
 const FROZEN_RETRIES = fileURLToPath(new URL("frozen-retries", import.meta.url));
 const FROZEN_BUFFERS = fileURLToPath(new URL("frozen-buffers", import.meta.url));
+const FROZEN_STEP_BUFFERS = fileURLToPath(new URL("frozen-step-buffers", import.meta.url));
 const FROZEN_INHERITED_KEYS = fileURLToPath(new URL("frozen-inherited-keys", import.meta.url));
 const FROZEN_TAKEOVERS = fileURLToPath(new URL("frozen-takeovers", import.meta.url));
 const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
@@ -185,6 +186,12 @@ describe.for(Object.entries(DUE_TIME_FORMATS))(
 describe.for(Object.entries(BUFFER_FORMATS))("Buffers in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_BUFFERS))("come back from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_BUFFERS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(STEP_BUFFER_FORMATS))("Buffers in a step's task in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_STEP_BUFFERS))("reach the worker from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_STEP_BUFFERS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 
