@@ -165,7 +165,9 @@ export class ChildInbox implements ChildrenPort {
 
   #ready(link: ChildLink, stateIndex: number): void {
     const state = STATES[stateIndex];
-    if (state === "SYNCHRONIZED" || state === "DEGRADED") link.ready();
+    if (state !== "SYNCHRONIZED" && state !== "DEGRADED") return;
+    if (link.state === "opening") this.#port.work.sendFirstDocument(link);
+    link.ready();
   }
 
   /** A report repeats what READY says, so that losing that does no harm. */

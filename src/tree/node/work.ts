@@ -165,6 +165,10 @@ export class Work implements Workload {
     this.#documents?.flush();
   }
 
+  sendFirstDocument(link: ChildLink): void {
+    this.#documents?.sendFirst(link);
+  }
+
   /** A child says which version of our document it has. */
   childHas(link: ChildLink, version: number): void {
     this.#documents?.childHas(link, version);

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from "vitest";
-import { pool } from "../../../src/index.js";
+import { type Node, pool } from "../../../src/index.js";
 import { loggerFrom } from "../../../src/base/logging/logger.js";
 import { documentsOf, Fleet, type Options } from "./fleet-kit.js";
 
@@ -78,6 +78,21 @@ it("sends an unchanged document to a new process", async () => {
   const next = fleet.node("hq.a");
   await fleet.run();
   expect(next.synced?.document).toBe("a");
+});
+
+it.each<[string, unknown]>([
+  ["its own document", () => "prices"],
+  ["a shared document", "prices"],
+])("gives a new process %s before the calls that wait for it", async (_, source) => {
+  const hq = fleet.node("hq", { children: [{ id: "a", remote: true }] });
+  hq.synchronize(source);
+  await fleet.run(100);
+  for (let life = 1; life <= 2; life++) {
+    const answer = hq.command("a", "quote", null, { idempotent: true });
+    const a: Node = fleet.node("hq.a", { commands: { quote: () => a.synced?.document } });
+    expect(await fleet.settle(answer)).toBe("prices");
+    fleet.host(a).kill();
+  }
 });
 
 it("alternates with a shared document, which is sent even if it is unchanged", async () => {

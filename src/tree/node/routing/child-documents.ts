@@ -8,6 +8,7 @@
  * DO5. Documents do not queue up on a slow link. A child with a backlog gets the latest one when that has cleared, or when
  *      the parent leaves. Meanwhile no document is broadcast, because it would cross that link too. A child that
  *      has fallen silent may be dead, and does not prevent broadcasts.
+ * DO6. A new process gets its document before its first call.
  */
 import { digestOf } from "../../../base/digest.js";
 import { coalesced } from "../../../base/time/turns.js";
@@ -96,6 +97,11 @@ export class ChildDocuments {
   /** Call it whenever a child says which version it has. */
   childHas(link: ChildLink, version: number): void {
     if (version < this.version || typeof this.#source === "function") this.#update(link); // DO2
+  }
+
+  /** Call it before a child that has become ready gets its waiting calls. */
+  sendFirst(link: ChildLink): void {
+    if (this.#sent.get(link)?.boot !== link.boot) this.#update(link); // DO6
   }
 
   /** Sends the updates that wait for a backlog. Call it before the parent ends its sessions. */
