@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { startApp } from "../../../src/app.js";
+import { loggerFrom } from "../../../src/base/logging/logger.js";
 import { createNode, memoryTransport, type Node, pool, type Starter } from "../../../src/index.js";
 import { Fleet, type Options } from "./fleet-kit.js";
 
@@ -24,6 +25,13 @@ describe("without its parent", () => {
     expect(await fleet.settle(hq.command("site.till", "ping"))).toBe("pong");
     expect(states).toEqual(["CONNECTING", "DEGRADED", "SYNCHRONIZED"]);
     expect([node.epoch, fleet.starts]).toEqual([epoch, ["hq.site.till"]]);
+  });
+
+  it("warns that it is running without its parent", async () => {
+    const warnings: unknown[] = [];
+    site({ logger: loggerFrom((level) => (_fields, message) => void (level === "warn" && warnings.push(message))) });
+    await fleet.run(60_000);
+    expect(warnings).toContainEqual(expect.stringContaining("hq.site runs autonomously until it can join"));
   });
 
   it("recovers from each of many rare failures as quickly as from the first", async () => {

@@ -324,8 +324,9 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
 
   announce(attempt: number, parentEpoch = this.parentEpoch): void {
     if (attempt === UNANSWERED_ATTEMPTS && this.session === "" && this.#refusal === "") {
-      const { log, path, outage } = this.core;
-      log.warn({ event: "parent.missing", path }, `${path} cannot join: ${outage || this.absence}`);
+      const { log, path, outage, isAutonomous } = this.core;
+      const effect = isAutonomous ? "runs autonomously until it can join" : "cannot join";
+      log.warn({ event: "parent.missing", path }, `${path} ${effect}: ${outage || this.absence}`);
     }
     this.tell({
       kind: "ready.announce",
