@@ -43,6 +43,9 @@ const start = (options: Partial<AppOptions>): Promise<App> =>
 beforeAll(async () => {
   process.stdout.setMaxListeners(0); // each command adds a listener for the rest of its process
   server = await startPostgres(await findPostgres());
+  // The tests' servers run without fsync, about which `doctor` warns.
+  await sql("alter system set fsync = on");
+  await sql("select pg_reload_conf()");
   folder = mkdtempSync(join(tmpdir(), "fractal-tree-cli-"));
   shop = await start({ ...HOSTED, failoverMs: 10_000 });
 });
@@ -221,6 +224,8 @@ test("backup and restore include the backlog, and reject a damaged or missing on
   {
     await using app = await start({ name: "queue", schema: "queue", parts });
     for (const id of ["a", "b", "c"]) await app.tasks.create({ id, type: "print", input: id });
+    // A task waits in the log until the root has written it to the table.
+    await expect.poll(() => sql("select from queue.task_backlog")).toHaveLength(2);
     expect(await cli(`backup ${file} --schema queue`)).toContain("holds the backlog of 2 tasks");
     await app.tasks.pause("fax");
     for (const id of ["d", "e"]) await app.tasks.create({ id, type: "fax", limit: { key: "k", max: 1 } });
