@@ -60,6 +60,16 @@ function crashed(interruptions: number, more: AppRecord[]): AppRecord[] {
   return runWith([create(17_900, "t"), more, afterDeploy(1)], { tasks });
 }
 
+const HANDOVER_TIMEOUT = at(
+  19_900,
+  { type: "logged", event: "user.failed", message: "", code: "WAIT_TIMED_OUT" },
+  "r2",
+);
+
+function stall(atMs: number): AppRecord {
+  return at(atMs, { type: "logged", event: "node.stalled", message: "" }, "r1");
+}
+
 const PAIRS: readonly Pair[] = [
   ...[false, true].flatMap((isStep): Pair[] => [
     [
@@ -95,6 +105,16 @@ const PAIRS: readonly Pair[] = [
     "count as 1 crashes",
     (isBroken) => crashed(1, [...fault(isBroken ? 1_000 : 15_000, isBroken ? 2_000 : 18_500), ...deploy("r2", 20_000)]),
   ],
+  ...[
+    { missing: "a stall", rest: [HANDOVER_TIMEOUT] },
+    { missing: "a timeout of its handover", rest: [stall(19_800)] },
+    { missing: "a stall at that time", rest: [HANDOVER_TIMEOUT, stall(17_000)] },
+  ].map(({ missing, rest }): Pair => [
+    `a stop on a starved machine may be a crash, but not without ${missing}`,
+    11,
+    "count as 1 crashes",
+    (isBroken) => crashed(1, [...deploy("r2", 20_000), ...(isBroken ? rest : [HANDOVER_TIMEOUT, stall(19_800)])]),
+  ]),
   [
     "only kills let a task run alone",
     3,

@@ -28,8 +28,18 @@ function hasFault(history: History, span: Span, matches: (what: string) => boole
     .some(({ what, atMs }, place) => matches(what) && overlaps(span, [atMs, ends[place]?.atMs ?? Infinity]));
 }
 
-export function hasStoppedInOrder(history: History, { stoppingMs, goneMs }: Process): boolean {
-  return stoppingMs < goneMs && hasOnlyOrderlyStops(history, [stoppingMs, goneMs]);
+export function hasStoppedInOrder(history: History, process: Process): boolean {
+  const { stoppingMs, goneMs } = process;
+  if (stoppingMs >= goneMs || wasStarvedDuringStop(history, process)) return false;
+  return hasOnlyOrderlyStops(history, [stoppingMs, goneMs]);
+}
+
+/** Whether the handover ran out of time while a replica's event loop stalled. A timeout without a stall is a bug. */
+function wasStarvedDuringStop(history: History, { id, stoppingMs, goneMs }: Process): boolean {
+  const logs = history.of("logged").filter(({ atMs }) => atMs >= stoppingMs && atMs <= goneMs);
+  const hasStall = logs.some(({ event }) => event === "node.stalled");
+  const ownLogs = logs.filter(({ process }) => process === id);
+  return hasStall && ownLogs.some(({ event, code }) => event === "user.failed" && code === "WAIT_TIMED_OUT");
 }
 
 /** Whether an orderly stop aborted the execution before a timeout, a cancellation or the loss of its lease did. */
