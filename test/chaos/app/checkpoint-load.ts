@@ -78,7 +78,7 @@ export async function wakeRemaining(caller: Caller, records: readonly AppRecord[
 }
 
 async function wake(caller: Caller, id: string, approvedMs: number): Promise<void> {
-  while (sharedNowMs() < approvedMs) await sleep(approvedMs - sharedNowMs());
+  while (sharedNowMs() < approvedMs) await sleep(Math.max(1, approvedMs - sharedNowMs()));
   await caller.repeat(() => caller.app.tasks.wake(id));
   caller.journal.write({ type: "surveyWoken", id });
 }
