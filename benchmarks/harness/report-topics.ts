@@ -541,7 +541,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "overload",
         method:
-          "Calls arrive at a fixed multiple of the capacity for 12 s, of which the last 8 s count, and then at 0.7 times for up to 20 s. A recovery near 19 deadlines therefore means that the service did not recover. Each service has four slots, handlers that wait for 100 ms, a deadline of 1 s, and room for 1,024 waiting calls; Moleculer uses its bulkhead. Its queue of 20 is sized by hand to fit the deadline. Calls cross a NATS server, with all nodes in one process. The actor is a live actor, and the runs are stored in memory and have no deadline. Their capacity counts only their two steps of 250 ms, although a run also holds its slot while it is loaded and stored.",
+          "Calls arrive at a fixed multiple of the capacity for 12 s, of which the last 8 s count, and then at 0.7 times for up to 20 s. A recovery near 19 deadlines therefore means that the service did not recover. Each service has four slots, handlers that wait for 100 ms, a deadline of 1 s, and room for 1,024 waiting calls; Moleculer uses its bulkhead. Its queue of 20 is sized by hand to fit the deadline. With random durations the capacity follows from their mean, so a share can slightly exceed 100%. Calls cross a NATS server, with all nodes in one process. The actor is a live actor, and the runs are stored in memory and have no deadline. Their capacity counts only their two steps of 250 ms, although a run also holds its slot while it is loaded and stored.",
         picture: { description: "Answers in time against the offered load", draw: toCurve },
         figures: [
           underOverload(
