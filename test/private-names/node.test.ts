@@ -1,6 +1,8 @@
 /** What the library assumes of Node.js, V8 and cross-spawn beyond their documentation. */
 import { AsyncLocalStorage, AsyncResource, executionAsyncResource } from "node:async_hooks";
 import { execFileSync } from "node:child_process";
+import { Socket } from "node:net";
+import { TLSSocket } from "node:tls";
 import crossSpawn from "cross-spawn";
 import { expect, it, vi } from "vitest";
 import { runInRootContext } from "../../src/base/async-context.js";
@@ -11,6 +13,13 @@ it("a resource keeps the values of storages under kResourceStore or context_fram
   vi.resetModules();
   const lazy = await user.run("ada", () => import("../../src/base/async-context.js"));
   expect(lazy.runInRootContext(() => user.getStore())).toBeUndefined();
+});
+
+it("a TLS socket has the socket that it wraps as _parent", () => {
+  const tcp = new Socket();
+  const tls = new TLSSocket(tcp);
+  expect(Reflect.get(tls, "_parent")).toBe(tcp);
+  tls.destroy();
 });
 
 it("an object that inherits from an AsyncResource works as one", () => {

@@ -4,6 +4,7 @@ import { whenAborted } from "../async/abort.js";
 import { codeOf, propertyOf } from "../mishaps.js";
 import { realClock } from "../time/real-clock.js";
 import { whenSilent } from "../time/silence.js";
+import { resetSocket } from "./reset-socket.js";
 import { queryJson, type SqlConnection, type SqlPool } from "./session.js";
 import { within } from "./within.js";
 
@@ -71,7 +72,7 @@ export class DatabaseHost {
 
   /** Closes all connections, so that their statements fail at once. */
   disconnect(): void {
-    for (const socket of this.#sockets) socket.destroy();
+    for (const socket of this.#sockets) resetSocket(socket);
   }
 
   /** Lends a connection that accepts writes. If `signal` aborts before that, the attempt's socket is closed. */

@@ -12,6 +12,7 @@ import { realClock } from "../time/real-clock.js";
 import { whenSilent } from "../time/silence.js";
 import { OWN_SESSIONS } from "./own-sessions.js";
 import type { PgClient } from "./pg-internals.js";
+import { resetSocket } from "./reset-socket.js";
 import { queryJson, type SqlSession } from "./session.js";
 
 export interface SentStatement {
@@ -95,7 +96,9 @@ export class SilentConnections {
     const end = (): void => {
       if (!this.inFlight.has(statement) || !this.isSuspect(client)) return;
       const reason = "PostgreSQL did not answer on a connection that has fallen silent";
-      client.connection.stream.destroy(new StateManagerError(reason, "unless it has failed over, check the network"));
+      const { stream } = client.connection;
+      stream.emit("error", new StateManagerError(reason, "unless it has failed over, check the network"));
+      resetSocket(stream);
     };
     // The constant count makes it a timer that a blocked event loop cannot use up.
     whenSilent(realClock, GRACE_MS, () => 0, end);

@@ -1,0 +1,47 @@
+/** Statements that were given up while the network dropped their packets, on test hosts with a real PostgreSQL. */
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { expect, inject, it } from "vitest";
+import { Hosts } from "../support/hosts.js";
+import { needsHosts } from "../support/needs-hosts.js";
+import { type Postgres, serverUser } from "../support/postgres.js";
+import { queryOnce } from "../support/postgres-replica.js";
+import { requiredProgram } from "../support/required-programs.js";
+import { postgresOn } from "../support/servers-on-hosts.js";
+
+async function enableTls(server: Postgres): Promise<void> {
+  await requiredProgram("openssl");
+  const request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=db -keyout server.key -out server.crt".split(" ");
+  execFileSync("openssl", request, { cwd: join(server.folder, "data"), stdio: "ignore", ...serverUser() });
+  await queryOnce(server, "alter system set ssl = on");
+  await queryOnce(server, "select pg_reload_conf()");
+  await expect.poll(() => queryOnce(server, "show ssl")).toEqual([{ ssl: "on" }]);
+}
+
+it.for(["disable", "no-verify"])("do not reach the server when the network returns, with sslmode=%s", async (mode) => {
+  needsHosts();
+  await using hosts = new Hosts("app", "db");
+  await using server = await postgresOn(hosts, "db");
+  const isTls = mode !== "disable";
+  if (isTls) await enableTls(server);
+  await queryOnce(server, "create table orders ()");
+  const sessions = (): Promise<unknown> =>
+    queryOnce(server, "select ssl from pg_stat_activity join pg_stat_ssl using (pid) where client_addr is not null");
+
+  const program = join(inject("programs"), "test/postgres/late-writer.js");
+  const writer = hosts.spawn("app", [process.execPath, program, `${server.url}?sslmode=${mode}`], {
+    stdio: ["ignore", "ignore", "inherit", "ipc"],
+  });
+  await once(writer, "message");
+  expect(await sessions()).toEqual([{ ssl: isTls }]);
+  hosts.cut(["app"]);
+  writer.send("write");
+  const [outcome] = await once(writer, "message");
+  expect(outcome).toContain("did not answer within 300 ms");
+
+  hosts.heal();
+  await expect.poll(sessions).toEqual([]);
+  expect(await queryOnce(server, "select from orders")).toEqual([]);
+  expect(writer.exitCode).toBeNull();
+});
