@@ -85,7 +85,7 @@ export class Replica implements App {
     this.#options = options;
     this.#storage = storage;
     this.#cutoff = new OutageCutoff(this.node, options, storage.ping);
-    this.#contact = new RootContact(this.node, storage.votes, options);
+    this.#contact = new RootContact(this.node, storage, options);
     const hearsRoot = (): boolean => this.#contact.hearsRoot;
     const isShared = options.address.kind === "postgres" || options.address.kind === "jetstream";
     const { standbys } = storage;

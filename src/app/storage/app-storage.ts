@@ -31,6 +31,8 @@ export interface AppStorage {
   readonly standbys?: StandbyList;
   /** Only where replicas can reach the storage without reaching each other. */
   readonly votes?: RootVotes;
+  /** Moves to another NATS server. Only beside PostgreSQL, because on JetStream the logs notice a split server. */
+  readonly leaveServer?: () => void;
   /** Rejects unless the storage answers in time. */
   readonly ping?: (timeoutMs: number) => Promise<unknown>;
   /** Whether an error of the storage may pass, so that the start should try again. */

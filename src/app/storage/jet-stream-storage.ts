@@ -16,13 +16,12 @@ import { jetStreamLogWith } from "../../log/jet-stream-log.js";
 import type { Log } from "../../log/log.js";
 import { streamOfLog } from "../../tree/protocol/subjects.js";
 import { apiPrefixOf } from "../../tree/transport/jet-stream-prefix.js";
-import { destroySocket, knowsAnotherServer, preferOtherServers } from "../../tree/transport/nats-client.js";
 import type { Transport } from "../../tree/transport/transport.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "../closers.js";
 import { findLostLogs, isEmptied } from "./jet-stream-losses.js";
 import { AppStreamPolicy } from "./jet-stream-policy.js";
-import { openNats } from "./nats.js";
+import { leaveServer, openNats } from "./nats.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import { logStorage } from "./storage-log.js";
 import { timeoutsOf } from "../options/timeouts.js";
@@ -38,11 +37,7 @@ export async function openJetStream(
   const transport = await openNats(options, closers, signal);
   const { silenceMs, leaseMs } = timeoutsOf(options);
   const { connection } = transport as Transport & { readonly connection: JetStreamConnection };
-  const policy = new AppStreamPolicy(options, () => {
-    if (!transport.connected || !knowsAnotherServer(connection)) return;
-    preferOtherServers(connection);
-    destroySocket(connection);
-  });
+  const policy = new AppStreamPolicy(options, () => leaveServer(transport));
   const log = jetStreamLogWith(policy, transport, { silenceMs, leaseMs, replicas: policy.replicas });
   const actors = closers.add(logActors(log));
   const api = { transport, connection, policy, apiPrefix: apiPrefixOf({}), clock: options.clock, random: Math.random };

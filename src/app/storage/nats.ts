@@ -1,4 +1,6 @@
 /** Connects an application to NATS. */
+import { destroySocket, knowsAnotherServer, preferOtherServers } from "../../tree/transport/nats-client.js";
+import type { NatsTransport } from "../../tree/transport/nats.js";
 import type { Transport } from "../../tree/transport/transport.js";
 import { isUnreachable } from "../../tree/transport/unreachable.js";
 import type { Closers } from "../closers.js";
@@ -15,4 +17,12 @@ export async function openNats(options: ResolvedAppOptions, closers: Closers, si
   const settings = { onError, ...given, tree: name, waitOnFirstConnect: false };
   const connect = async (): Promise<Transport> => closers.add(await connectNats(settings));
   return untilReachable(connect, isUnreachable, options, signal);
+}
+
+/** Makes a transport of `openNats` reconnect to another server of its cluster, if it knows one. */
+export function leaveServer(transport: Transport): void {
+  const { connection } = transport as NatsTransport;
+  if (!transport.connected || !knowsAnotherServer(connection)) return;
+  preferOtherServers(connection);
+  destroySocket(connection);
 }

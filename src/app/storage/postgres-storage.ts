@@ -26,7 +26,7 @@ import { reportSchemaTo } from "../../base/postgres/schema-reports.js";
 import { SchemaLog } from "./schema-log.js";
 import { APP_LEDGER, type ClaimedSchema, claimSchema } from "./app-schema.js";
 import type { Closers } from "../closers.js";
-import { openNats } from "./nats.js";
+import { leaveServer, openNats } from "./nats.js";
 import type { ResolvedAppOptions } from "../options/options.js";
 import { Registration } from "./registration.js";
 import { RejectedLogins } from "./rejected-logins.js";
@@ -100,6 +100,7 @@ export async function openPostgres(
     findSuspects: () => registration.suspects.find(),
     standbys: registration,
     votes: registration,
+    ...(options.nats !== undefined && { leaveServer: () => leaveServer(transport) }),
     ping: (timeoutMs) => database.heartbeat("select 'true' as json", [], timeoutMs),
     isDown,
     whyRestart: watchLogins(pool, options, closers),

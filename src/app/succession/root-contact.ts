@@ -4,6 +4,8 @@
  *
  * RN1. Contact needs both directions: the root's heartbeats arrive, and the root acknowledges what the replica sends.
  * RN2. A disconnected replica does not vote against the root, because it could not reach another root either.
+ * RN3. A NATS server that is split from its cluster still answers pings, and may stay split for minutes after a cut has
+ *      healed. So a replica that has long reached no root tries another server, once in each `failoverMs`.
  */
 import { sleep } from "../../base/async/sleep.js";
 import { addServiceToCore } from "../../tree/node/core/services.js";
@@ -11,9 +13,13 @@ import type { Node } from "../../tree/node/node.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import type { Channel } from "../../tree/session/channel.js";
 import type { ResolvedAppOptions } from "../options/options.js";
+import type { AppStorage } from "../storage/app-storage.js";
 import type { RootVotes } from "./root-votes.js";
 import { timeoutsOf } from "../options/timeouts.js";
 import { runtimeOf } from "../../tree/node/runtime-of.js";
+
+/** A majority may need this many `failoverMs` for a new root. A sooner move could take one of them to the split server. */
+const MOVE_AFTER_FAILOVERS = 3;
 
 /** How far the root has acknowledged a session, and when that last advanced or nothing was outstanding. */
 interface AckProgress {
@@ -25,16 +31,19 @@ interface AckProgress {
 export class RootContact {
   readonly #member: NodeRuntime;
   readonly #votes: RootVotes | undefined;
+  readonly #leaveServer: (() => void) | undefined;
   readonly #options: ResolvedAppOptions;
   #acks: AckProgress | null = null;
   #contactAtMs: number;
+  #movedAtMs = -Infinity;
   #wasLate = false;
   #isLost = false;
   #hasWarned = false;
 
-  constructor(member: Node, votes: RootVotes | undefined, options: ResolvedAppOptions) {
+  constructor(member: Node, { votes, leaveServer }: AppStorage, options: ResolvedAppOptions) {
     this.#member = runtimeOf(member);
     this.#votes = votes;
+    this.#leaveServer = leaveServer;
     this.#options = options;
     this.#contactAtMs = options.clock.now();
   }
@@ -79,6 +88,15 @@ export class RootContact {
     this.#votes?.setRootless(isRootless);
     if (isRootless) this.#warn();
     else if (!this.#isLost) this.#reportReturn();
+    if (isRootless) this.#tryAnotherServer(); // RN3
+  }
+
+  #tryAnotherServer(): void {
+    const { clock, failoverMs } = this.#options;
+    if (this.#silentMs < MOVE_AFTER_FAILOVERS * failoverMs) return;
+    if (clock.now() - this.#movedAtMs < failoverMs) return;
+    this.#movedAtMs = clock.now();
+    this.#leaveServer?.();
   }
 
   /** Brings the time of the last contact up to date, and returns whether it is too long ago. */
