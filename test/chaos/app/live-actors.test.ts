@@ -37,23 +37,6 @@ const KILLED: Records = [
 
 const ROOT_KILLED = (["fault", "recovered"] as const).map((type) => at(5_000, { type, what: "killRoot" }, "driver"));
 
-/** The actor's replica has reported that it reaches no root, and a caller finds no actor. */
-function goneWithoutRoot(atMs: number, more: Records): Records {
-  return [
-    connect(1_000, "old"),
-    answered(2_000, "old"),
-    logged(5_000, "app.rootMissing"),
-    answered(atMs, null),
-    ...more,
-  ];
-}
-
-function logged(atMs: number, event: string): AppRecord {
-  return at(atMs, { type: "logged", event, message: "" }, "r1");
-}
-
-const CUT = fault(3_000, 5_500);
-
 const PAIRS: readonly (readonly [message: string, history: (isBroken: boolean) => Records])[] = [
   [
     "new was replaced, but no start was newer",
@@ -91,12 +74,6 @@ const PAIRS: readonly (readonly [message: string, history: (isBroken: boolean) =
       isBroken ? ROOT_KILLED : fault(3_000, 5_500),
       answered(6_000, null),
     ],
-  ],
-  ["old was reported as gone", (isBroken) => goneWithoutRoot(isBroken ? 15_000 : 13_000, [CUT])],
-  ["old was reported as gone", (isBroken) => goneWithoutRoot(13_000, [isBroken ? ROOT_KILLED : CUT])],
-  [
-    "old was reported as gone",
-    (isBroken) => goneWithoutRoot(13_000, [CUT, logged(isBroken ? 12_000 : 14_000, "app.rootFound")]),
   ],
   ["old is not reported as gone", (isBroken) => [...KILLED, answered(5_100, isBroken ? "old" : null)]],
   [

@@ -7,7 +7,6 @@ import { groupBy } from "../check.js";
 import { broken, type Finding, held, undecided } from "../finding.js";
 import { type History, indexBy } from "../history.js";
 import type { RecordOf } from "../records.js";
-import { RECOVERY_FAILOVERS } from "./majority-serves.js";
 
 /** A `start` that resolves sooner has not given up waiting for its registration. */
 const REGISTERED_MS = 2_900;
@@ -123,9 +122,7 @@ function* neverFalselyGone(
 /** Whether the replica ran and could be reached. The end of another replica, also of the root, is no excuse. */
 function wasHealthy(history: History, replica: string, [fromMs, toMs]: Span): boolean {
   const { failoverMs } = history.plan;
-  // After a cut, NATS servers can take long to find each other. Promise 15 limits how long a replica may lack a root.
-  const failovers = lacksRoot(history, replica, fromMs) ? RECOVERY_FAILOVERS : 2;
-  const sinceMs = fromMs - failovers * failoverMs;
+  const sinceMs = fromMs - 2 * failoverMs;
   const recoveries = history.of("recovered");
   const isDisturbed = history
     .of("fault")
@@ -137,12 +134,6 @@ function wasHealthy(history: History, replica: string, [fromMs, toMs]: Span): bo
   const next = times.findIndex((atMs) => atMs > toMs);
   const isSteady = times.slice(1, next + 1).every((atMs, place) => atMs - (times[place] as number) < failoverMs);
   return !isDisturbed && next !== -1 && isSteady;
-}
-
-function lacksRoot(history: History, replica: string, whenMs: number): boolean {
-  const logs = history.of("logged").filter(({ process, atMs }) => process === replica && atMs <= whenMs);
-  const latest = logs.findLast(({ event }) => event === "app.rootMissing" || event === "app.rootFound");
-  return latest?.event === "app.rootMissing";
 }
 
 function* goneWithReplica(
