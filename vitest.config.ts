@@ -34,7 +34,7 @@ function virtualTime(files: string[], options = {}): TestProjectInlineConfigurat
       name: "virtual time",
       maxWorkers: SHARED_WORKERS,
       include: files.filter((file) => IN_VIRTUAL_TIME.includes(file)),
-      setupFiles: "test/support/seed-math-random.ts",
+      setupFiles: ["test/support/seed-math-random.ts", "test/support/end-outages.ts"],
       isolate: false, // nothing of ours is global, and loading the modules again for each file doubles the time
       ...options,
     },
