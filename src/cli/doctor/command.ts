@@ -26,7 +26,7 @@ as a "Publish Violation", and delivers none.
   --root NAME          FRACTAL_TREE_ROOT. Default: the first id of --node, or the tree's name
   --as NAME            the credentials are those of this client. Default: FRACTAL_TREE_CLIENT, or cli
   --node PATH          they are those of this node instead; the tree is then not checked. As for natsPermissions():
-  --subtree, --members, --pool ID, --log NAME, --raft-member NAME
+  --subtree, --confined, --members, --pool ID, --log NAME, --raft-member NAME
   --direct             the client or node takes direct calls, as for the option direct
   --direct-to PATH     the client or node calls this direct pool or actor host, as for the option directTo
   --tree-id ID         the nodes' option treeId, if they have one
@@ -42,7 +42,7 @@ ${CONNECTION_HELP}
 
 Exit codes: 0 nothing failed (there may be warnings), 1 something failed, 2 bad arguments.`;
 
-const OF_NODE = { subtree: FLAG, members: FLAG, pool: TEXTS, log: TEXTS, "raft-member": TEXT };
+const OF_NODE = { subtree: FLAG, confined: FLAG, members: FLAG, pool: TEXTS, log: TEXTS, "raft-member": TEXT };
 const OPTIONS = {
   ...VISIT_OPTIONS,
   ...OF_NODE,
@@ -119,7 +119,7 @@ function userOf(
   nats: Examination["nats"],
   { root, name, treeId }: ReturnType<typeof identityOf>,
 ): Pick<Examination, "who" | "needed" | "client"> {
-  const { node, subtree, members, pool: pools, log: logs, "raft-member": raftMember } = flags;
+  const { node, subtree, confined, members, pool: pools, log: logs, "raft-member": raftMember } = flags;
   const stray = (node === undefined ? Object.keys(OF_NODE) : ["as"]).find((flag) => flag in flags);
   if (stray !== undefined)
     throw new UsageError(`--${stray} ${node === undefined ? "needs" : "excludes"} --node`, USAGE);
@@ -131,6 +131,7 @@ function userOf(
     return { who: `the client ${name}`, client: { name, treeId }, needed: clientPermissions({ ...names, root, name }) };
   const more = present({
     subtree,
+    confined,
     members,
     pools,
     logs,

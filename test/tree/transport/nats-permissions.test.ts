@@ -55,6 +55,12 @@ describe("natsPermissions", () => {
     ]);
   });
 
+  test("lets a confined user read the end notices of its own subtree and of watched nodes only", () => {
+    const options = { tree: "prod", confined: true, watch: ["shop.b"], watchSubtrees: ["shop.c"] };
+    const ends = natsPermissions("shop.a", options).subscribe.allow.filter((subject) => subject.includes(".end."));
+    expect(ends).toEqual(["a", "a.>", "b", "c", "c.>"].map((path) => `ft.prod.end.shop.${path}`));
+  });
+
   test("adds what JetStream needs to keep a log, for its stream alone", () => {
     const { publish, subscribe } = natsPermissions("shop", { tree: "prod", logs: ["acme.shop"], inboxPrefix: "mine" });
     expect(subscribe.allow.slice(4)).toEqual(["mine.>"]);
@@ -81,6 +87,7 @@ describe("natsPermissions", () => {
     ["shop", { namespace: ">" }, InvalidPathError],
     ["shop", { watch: ["shop.a", "*"] }, InvalidPathError],
     ["shop", { watchSubtrees: ["shop.>"] }, InvalidPathError],
+    ["shop", { confined: "yes" }, InvalidOptionError],
     ["shop", { logs: ["*"] }, InvalidPathError],
     ["shop", { logs: ["shop"], inboxPrefix: ">" }, InvalidPathError],
   ])("refuses path %o with %o: a wildcard would give away more than one node", (path, wrong, error) => {
