@@ -12,7 +12,9 @@ cd "$work"
 for entry in index nats raft services workflows actors postgres app gateway browser; do
   if [ -f "src/$entry.ts" ]; then echo "export * from \"./src/$entry.js\";"; fi
 done >index.ts
-"$root/node_modules/.bin/esbuild" index.ts --bundle --minify --keep-names --format=esm --platform=node --target=node20 --packages=external --outfile=index.js
+# The bundle loads ajv with `require`, which an ES module lacks.
+banner='import { createRequire } from "node:module"; const require = createRequire(import.meta.url);'
+"$root/node_modules/.bin/esbuild" index.ts --banner:js="$banner" --bundle --minify --keep-names --format=esm --platform=node --target=node20 --packages=external --outfile=index.js
 npm pkg delete scripts devDependencies bin exports files
 npm pkg set exports=./index.js 'files[0]=index.js'
 mv "$(npm pack --silent)" "$root/test/versions/$2.tgz"
