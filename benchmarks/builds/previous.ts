@@ -6,8 +6,8 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 
-export const PREVIOUS_VERSION = "0.6.0";
-export const PREVIOUS = "60b15800";
+export const PREVIOUS_VERSION = "0.7.0";
+export const PREVIOUS = "e67a37e7";
 
 const SOURCES = ["src", "machines", "package.json", "tsconfig.json"];
 

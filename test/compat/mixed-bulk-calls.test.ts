@@ -1,4 +1,4 @@
-/** Bulk calls, lists and counts between replicas of this release and of the previous one, or of 0.5.0 (d39edd44). */
+/** Bulk calls, lists and counts between replicas of this release and of 0.5.0 (d39edd44) or a later one. */
 import { expect, it } from "vitest";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { loadRelease, PREVIOUS } from "./releases.js";
@@ -6,6 +6,8 @@ import { loadRelease, PREVIOUS } from "./releases.js";
 it.for([
   [PREVIOUS, "current"],
   ["current", PREVIOUS],
+  ["60b15800", "current"],
+  ["current", "60b15800"],
   ["d39edd44", "current"],
   ["current", "d39edd44"],
 ] as const)("work under a root of %s, from a replica of %s", async ([rootRelease, otherRelease]) => {

@@ -8,6 +8,7 @@ import { loadRelease, PREVIOUS } from "./releases.js";
 it.for([
   [PREVIOUS, "current"],
   ["current", PREVIOUS],
+  ["current", "60b15800"],
   ["current", "d39edd44"],
   ["current", "ca6f2a5a"],
   ["current", "14d962d3"],

@@ -40,13 +40,16 @@ test.for(OLDER)("under a root of %s, the services reject with an error that name
   await expect(current.workstreams(node).open("docs")).rejects.toMatchObject(TOO_OLD);
 });
 
-test.for([PREVIOUS, "d39edd44", ...OLDER])("a client of %s creates and runs a task under this root", async (name) => {
-  const older = await loadRelease(name);
-  const queue = older.tasks(await childUnder(current, older));
-  await queue.work({ echo: ({ input }) => input });
-  const { result } = await queue.create({ type: "echo", input: "hello" });
-  expect(await result).toBe("hello");
-});
+test.for([PREVIOUS, "60b15800", "d39edd44", ...OLDER])(
+  "a client of %s creates and runs a task under this root",
+  async (name) => {
+    const older = await loadRelease(name);
+    const queue = older.tasks(await childUnder(current, older));
+    await queue.work({ echo: ({ input }) => input });
+    const { result } = await queue.create({ type: "echo", input: "hello" });
+    expect(await result).toBe("hello");
+  },
+);
 
 test("startApp rejects under a root of 0.4.0, and takes over its work once that root has stopped", async () => {
   await using postgres = await startPostgres(await findPostgres());

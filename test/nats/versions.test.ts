@@ -35,6 +35,7 @@ async function start(version: Version, options: Omit<NodeOptions, "transport">):
 
 const RELEASES = [
   PREVIOUS,
+  "60b15800",
   "d39edd44",
   "ca6f2a5a",
   "14d962d3",

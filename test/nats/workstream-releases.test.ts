@@ -29,6 +29,7 @@ it.each([
   [PREVIOUS, "current"],
   ["current", "13405a03"],
   ["current", "ffb50437"],
+  ["current", "60b15800"],
   ["current", "d39edd44"],
   ["current", "ca6f2a5a"],
   ["current", "14d962d3"],

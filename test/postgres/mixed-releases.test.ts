@@ -59,10 +59,10 @@ describe.each(["PostgreSQL", "the store"])("on %s", (kind) => {
     expect(errors).toEqual([]);
   });
 
-  it("the latest release and this one continue each other's queued children", async () => {
+  // Release 0.6.0 (60b15800) stores no rank and no ancestry.
+  it.each([PREVIOUS, "60b15800"])("release %s and this one continue each other's queued children", async (name) => {
     const { start, errors } = await deploy();
-    const latest = await loadRelease(PREVIOUS);
-    const older = await start(latest, "older", { runsMax: 1, executors: { a: () => 1 } });
+    const older = await start(await loadRelease(name), "older", { runsMax: 1, executors: { a: () => 1 } });
     const newer = await start(current, "newer", { runsMax: 1, executors: { b: () => 2 } });
     const order = current.sequential("a", { id: "child", workflow: current.sequential("b", "a") }, "b");
     const runs = await Promise.all([older, newer, older, newer].map((flows) => flows.run(order)));
