@@ -29,6 +29,13 @@ export function load<Value>(file: string, schema: z.ZodType<Value>): Value | nul
   }
 }
 
+/** Like `load`, but also throws if there is no file. */
+export function loadRequired<Value>(file: string, schema: z.ZodType<Value>): Value {
+  const value = load(file, schema);
+  if (value === null) throw new Error(`${file} is missing`);
+  return value;
+}
+
 /**
  * Keeps a node's epoch growing, even if the clock is reset. A damaged file throws, because a guess could lower the
  * fencing token. To recover, set the clock and delete the file.

@@ -4,11 +4,12 @@ import { isDeepStrictEqual } from "node:util";
 import { createNode, type Node, type Transport } from "fractal-tree";
 import { z } from "zod";
 import { Settings, SiteState } from "./contract.js";
-import { fileEpochStore, load, save } from "./files.js";
+import { fileEpochStore, loadRequired, save } from "./files.js";
 
 const Overrides = Settings.partial().strict();
-const Registry = z.strictObject({ defaults: Settings.strict(), sites: z.record(z.string(), Overrides) });
-type Registry = z.infer<typeof Registry>;
+const SiteId = z.string().regex(/^[\w-]+$/);
+export const Registry = z.strictObject({ defaults: Settings.strict(), sites: z.record(SiteId, Overrides) });
+export type Registry = z.infer<typeof Registry>;
 
 export class HeadOffice {
   readonly node: Node;
@@ -17,14 +18,12 @@ export class HeadOffice {
 
   constructor(transport: Transport, folder: string) {
     this.#file = join(folder, "registry.json");
-    const registry = load(this.#file, Registry);
-    if (registry === null) throw new Error(`${this.#file} is missing`);
-    this.#registry = registry;
+    this.#registry = loadRequired(this.#file, Registry);
     this.node = createNode({
       path: "hq",
       transport,
       epochStore: fileEpochStore(join(folder, "epoch.json")),
-      children: Object.keys(registry.sites).map((id) => ({ id })),
+      children: Object.keys(this.#registry.sites).map((id) => ({ id })),
       acceptJoining: false,
       // Offline sites neither delay the start nor fail the node.
       initTimeoutMs: 1,
