@@ -1,4 +1,4 @@
-/** The configuration of the hub and of a site's server. Both listen on free loopback ports; a real hub needs TLS. */
+/** The configuration of the hub and of a site's server. They suit a trial on one machine; see `production`. */
 import { natsPermissions } from "fractal-tree/nats";
 import { TREE } from "./contract.js";
 
@@ -9,7 +9,7 @@ export function hubConfig(officePassword: string, sitePasswords: ReadonlyMap<str
     user: id,
     password,
     allowed_connection_types: ["LEAFNODE"],
-    permissions: natsPermissions(`hq.${id}`, { tree: TREE, subtree: true }),
+    permissions: natsPermissions(`hq.${id}`, { tree: TREE, subtree: true, confined: true }),
   }));
   const address = { host: "127.0.0.1", port: -1 };
   return { ...address, leafnodes: address, authorization: { users: [office, ...sites] } };
