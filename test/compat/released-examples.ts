@@ -3,6 +3,7 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, vi } from "vitest";
 import { temporaryFolder } from "../package/user-shell.js";
+import { findNatsServer } from "../support/find-nats-server.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { PATIENTLY } from "../support/patience.js";
 import { freePort } from "../support/ports.js";
@@ -134,6 +135,13 @@ export const EXAMPLES: Readonly<Record<string, Check>> = {
     await vi.waitUntil(async () => (await job()).state === "done", PATIENTLY);
     expect(await readFile(file, "utf8")).toBe("HELLO");
     await server.ended("SIGTERM");
+  },
+
+  async "fleet/main"(start) {
+    const output = await start({ NATS_SERVER: await findNatsServer() }).ended();
+    expect(output).toContain("It has booted offline, and sells at 40");
+    expect(output).toContain("Firmware: airport 2.1, harbour 2.1, village 2.1");
+    expect(output).toContain("Chargers restarted: 0 of 6");
   },
 
   /** It fails by itself if its counts are wrong. */
