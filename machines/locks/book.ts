@@ -51,6 +51,11 @@ export class Book extends Draft<LockNotice> {
     return this.isUsed(name) ? (this.get(`held ${name}`, keyOf(owner)) as LockHolder | undefined) : undefined;
   }
 
+  /** Returns the owner's place in the lock's queue. */
+  place(name: string, owner: LockOwner): Place | undefined {
+    return this.get(`queue ${name}`, keyOf(owner)) as Place | undefined;
+  }
+
   /** The names of the locks that it holds. */
   owned(owner: LockOwner): readonly string[] {
     return (this.get(`owns ${owner.lease}`, owner.owner) as readonly string[] | undefined) ?? [];

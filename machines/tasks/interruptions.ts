@@ -110,6 +110,12 @@ export function resume(board: Board, { leases, tokens }: RequestOf<"task.resume"
   return { type: "task.resumed", tokens: moved };
 }
 
+/** Returns the tasks for which the end of one of these leases counts as a crash. */
+export function tasksInterruptedBy(board: Board, leases: readonly string[]): readonly string[] {
+  const ids = Array.from(board.entries("interrupted"), ([id]) => id);
+  return ids.filter((id) => interruptedOf(board, id)?.leases.some((lease) => leases.includes(lease)));
+}
+
 function takeCrashesBack(board: Board, alive: readonly string[]): void {
   for (const [id] of Array.from(board.entries("interrupted"))) {
     const row = interruptedOf(board, id);

@@ -114,7 +114,7 @@ export class StoreCheckpoints implements CheckpointStorage {
   }
 
   async remove(owner: CheckpointOwner): Promise<void> {
-    const key = OWNERS + pathOf(owner);
+    const key = OWNERS + checkpointPathOf(owner);
     for (let entry = await this.#get(key); entry !== null; entry = await this.#get(key)) {
       for await (const page of this.#pages(folderOf(owner))) await this.#delete(page.map((each) => each.key));
       const compare = [{ key, revision: entry.revision }];
@@ -145,7 +145,7 @@ export class StoreCheckpoints implements CheckpointStorage {
 
   /** Does not succeed if the key exists. */
   #create(owner: CheckpointOwner, key: string, value: Uint8Array): Promise<AnswerOf<"store.decided">> {
-    const renewal = { type: "put", key: OWNERS + pathOf(owner), value: owner } as const;
+    const renewal = { type: "put", key: OWNERS + checkpointPathOf(owner), value: owner } as const;
     return this.#transact({ compare: [{ key, exists: false }], success: [renewal, { type: "put", key, value }] });
   }
 
@@ -245,10 +245,11 @@ function ownerIn({ value }: StoreVersion): CheckpointOwner {
 }
 
 function folderOf(owner: CheckpointOwner): string {
-  return `${DATA}${pathOf(owner)}/`;
+  return `${DATA}${checkpointPathOf(owner)}/`;
 }
 
-function pathOf({ id, createdMs }: CheckpointOwner): string {
+/** Returns the part of the keys that names the task. */
+export function checkpointPathOf({ id, createdMs }: CheckpointOwner): string {
   return `${hashOf(id)}/${createdMs}`;
 }
 

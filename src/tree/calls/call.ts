@@ -147,6 +147,10 @@ export function withRouteOffer(outcome: Outcome): Outcome {
   return { status, code, message, handlerCode, output, retryable, details, direct: true };
 }
 
+export function withoutRouteOffer(outcome: Outcome): Outcome {
+  return outcome.direct === true ? { ...outcome, direct: false } : outcome;
+}
+
 /** Bytes that details may have where a message may have so many. */
 export function detailsMaxBytes(bodyMaxBytes: number): number {
   return bodyMaxBytes - FAILURE_BYTES;

@@ -1,4 +1,7 @@
-/** Finds overloaded nodes, abandoned handlers that still run, and handlers that hold the slots which they wait for. */
+/**
+ * Finds what only a node's detail shows: an overload, abandoned handlers that still run, handlers that hold the slots
+ * which they wait for, and children whose requests `confine` has rejected.
+ */
 import { describeHandler } from "../../../tree/node/core/abandoned-handlers.js";
 import { describeHeldSlots, type HeldSlots, remedyForHeldSlots } from "../../../tree/node/core/held-slots.js";
 import { type NodeDetail, nodeOperations } from "../../../tree/node/operating/node-operations.js";
@@ -13,6 +16,7 @@ interface Finding {
   readonly abandoned: NodeDetail["abandoned"];
   readonly heldSlots: HeldSlots | undefined;
   readonly overload: Overload | undefined;
+  readonly rejected: NodeDetail["rejected"];
 }
 
 const NODES_MAX = 200;
@@ -20,10 +24,11 @@ const NODES_MAX = 200;
 const NODE_KEPT_MS = 10_000;
 
 export async function checkHandlers(source: Source): Promise<readonly Report[]> {
-  const problems = (await findAll(source)).flatMap(({ row: { path }, abandoned, heldSlots, overload }) => [
+  const problems = (await findAll(source)).flatMap(({ row: { path }, abandoned, heldSlots, overload, rejected }) => [
     ...(abandoned === undefined ? [] : [problemOf(path, abandoned)]),
     ...(heldSlots === undefined ? [] : [slotsProblem(path, heldSlots)]),
     ...(overload === undefined ? [] : [overloadProblem(path, overload)]),
+    ...(rejected === undefined ? [] : rejectionProblems(path, rejected)),
   ]);
   return [{ check: "handlers", problems }];
 }
@@ -51,8 +56,9 @@ async function askNodes({ endpoint, within }: Source, rows: readonly TreeRow[]):
   const briefly = { ...within, timeoutMs: Math.ceil(within.timeoutMs / 3) };
   const answers = asked.map(async (row) => {
     const detail = await endpoint.call(row.path, nodeOperations.detail, undefined, briefly).catch(() => null);
-    const { abandoned, heldSlots, overload } = detail ?? {};
-    return (abandoned ?? heldSlots ?? overload) === undefined ? [] : [{ row, abandoned, heldSlots, overload }];
+    const { abandoned, heldSlots, overload, rejected } = detail ?? {};
+    const isFine = (abandoned ?? heldSlots ?? overload ?? rejected) === undefined;
+    return isFine ? [] : [{ row, abandoned, heldSlots, overload, rejected }];
   });
   return (await Promise.all(answers)).flat();
 }
@@ -78,6 +84,23 @@ function slotsProblem(path: string, held: HeldSlots): Problem {
 function overloadProblem(path: string, overload: Overload): Problem {
   const seenBy = overload.target === path ? "" : ` (reported by ${path})`;
   return { state: "slow", text: describeOverload(overload) + seenBy, remedy: overload.remedy, link: ["node", path] };
+}
+
+function rejectionProblems(path: string, { count, latest }: NonNullable<NodeDetail["rejected"]>): readonly Problem[] {
+  const remedy = "fix the child's program, or its grant";
+  const problems = latest.map(({ path: child, message }): Problem => ({
+    state: "warning",
+    text: message,
+    remedy,
+    link: ["node", child],
+  }));
+  const others = count - latest.length;
+  if (others === 0) return problems;
+  const text = `${path} has rejected requests of ${others} more confined ${others === 1 ? "child" : "children"}`;
+  return [
+    ...problems,
+    { state: "warning", text, remedy: `see child.rejected in the log of ${path}`, link: ["node", path] },
+  ];
 }
 
 function depthOf({ path }: TreeRow): number {

@@ -7,6 +7,7 @@ import { counted } from "../words.js";
 import { ifAny, named, type Problem, type Report } from "./problem.js";
 
 const AGREE = "finish the deploy, or give the same value in all replicas";
+const CONFINE_ALL = `a root without confine confines no child, so ${AGREE}`;
 const RESET = "give the value in a replica; to return to the default, give the default";
 /** Settings change only with a deploy. */
 const KEPT_MS = 60_000;
@@ -20,7 +21,9 @@ export async function checkSettings({ endpoint, memo }: Source): Promise<readonl
   );
   if (health === null) return [];
   const { settings, disagreements, disagreementCount } = health;
-  const problems = disagreements.map((each) => warning(describeDisagreement(each), AGREE));
+  const problems = disagreements.map((each) =>
+    warning(describeDisagreement(each), each.setting === "parts.root.confine" ? CONFINE_ALL : AGREE),
+  );
   const further = disagreementCount - disagreements.length;
   if (further > 0) problems.push(warning(`running replicas disagree on ${counted(further, "further setting")}`, AGREE));
   const values: string[] = [];

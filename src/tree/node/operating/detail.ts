@@ -9,6 +9,7 @@ import type { ProcessInfo } from "../../supervision/spawned.js";
 import type { ChildLink } from "../children/child-link.js";
 import { abandonedHandlersOf } from "../core/abandoned-handlers.js";
 import { heldSlotsOf } from "../core/held-slots.js";
+import { rejectedChildrenOf } from "../core/rejected-children.js";
 import { describeHandlers } from "../handlers/prepared-handlers.js";
 import { isBuiltIn } from "../routing/built-in-lane.js";
 import { whyNot } from "./actions.js";
@@ -36,12 +37,14 @@ export function detailOf(node: OperatedNode, input?: unknown): NodeDetail {
   };
   const links = listedLinks(node);
   const overload = overloadOf(core);
+  const rejected = rejectedChildrenOf(core);
   const bare = {
     ...conditionOf(node),
     ...refusals,
     ...abandonedOf(node),
     ...slotsOf(node),
     ...(overload && { overload }),
+    ...(rejected && { rejected: { ...rejected, latest: fittingLast(rejected.latest, core.maxBodyBytes() / 5) } }),
     ...programsOf(node, links),
     ...reportedOf(node, propertyOf(input, "reportedOf")),
     totals,

@@ -42,6 +42,11 @@ export interface NodeDetail extends Pick<TreeRow, "path" | "state" | "reasons" |
   readonly abandoned?: { readonly count: number; readonly oldest: readonly AbandonedHandler[] };
   /** Present for a minute after calls of the operation `name` have failed because too many waited for `target`. */
   readonly overload?: { readonly target: string; readonly name: string; readonly remedy: string };
+  /** The children whose requests the option `confine` has rejected in the last ten minutes, with at most five listed. */
+  readonly rejected?: {
+    readonly count: number;
+    readonly latest: readonly { readonly path: string; readonly message: string }[];
+  };
   /** Present while handlers of the types `holders` have all slots, and tasks of the types `awaited` need one. */
   readonly heldSlots?: {
     readonly slots: number;

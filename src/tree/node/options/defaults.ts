@@ -58,6 +58,7 @@ export const POOL_DEFAULTS = {
   spare: { afterFailures: 5, forMs: 10_000 },
   direct: false,
   ticketMs: 60_000,
+  confine: null,
 } as const;
 
 /** What the option `detection` stands for. */

@@ -4,6 +4,7 @@ import { InvalidOptionError } from "../../../base/errors.js";
 import {
   atLeast,
   boundedText,
+  callable,
   delay,
   flag,
   known,
@@ -14,6 +15,7 @@ import {
 import { namesOf } from "../../../base/option-names.js";
 import type { Meta } from "../../protocol/messages.js";
 import { POOL_DEFAULTS } from "./defaults.js";
+import type { Confine } from "./options.js";
 
 export interface PoolOptions {
   /** Ready members that make the pool ready. With fewer it is DEGRADED, and those that are there still serve. @default 1 */
@@ -46,10 +48,17 @@ export interface PoolOptions {
    * @default 60_000
    */
   readonly ticketMs?: number;
+  /**
+   * Limits each member to what this function grants its id, as the option of `createNode` does for a child. It cannot be
+   * combined with `direct`.
+   * @default every member is trusted
+   */
+  readonly confine?: Confine;
 }
 
-export interface ResolvedPoolOptions extends Required<Omit<PoolOptions, "spare">> {
+export interface ResolvedPoolOptions extends Required<Omit<PoolOptions, "spare" | "confine">> {
   readonly spare: SpareOptions | null;
+  readonly confine: Confine | null;
 }
 
 /** @throws InvalidOptionError */
@@ -69,7 +78,15 @@ export function resolvePoolOptions(options: PoolOptions): ResolvedPoolOptions {
     spare: spare === false ? null : resolveSpare(spare),
     direct: resolveDirect(options),
     ticketMs: delay("ticketMs", options.ticketMs ?? usual.ticketMs),
+    confine: resolveConfine(options),
   };
+}
+
+function resolveConfine({ confine, direct }: PoolOptions): Confine | null {
+  if (confine === undefined) return POOL_DEFAULTS.confine;
+  const rule = "false with confine, because each member of a direct pool can issue tickets for the others";
+  if (direct === true) throw new InvalidOptionError("direct", direct, rule);
+  return callable("confine", confine);
 }
 
 function resolveDirect({ direct = POOL_DEFAULTS.direct, serving, callsPerMemberMax, ticketMs }: PoolOptions): boolean {
