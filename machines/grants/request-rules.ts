@@ -15,7 +15,7 @@ import type { Access } from "./access.js";
 import { forbidden, quoted, refuseUnlisted, type Scope } from "./grant.js";
 import { refuseAcquire, refuseLock, refuseLockList } from "./lock-access.js";
 import { refuseList, refuseOperations, refusePrefix, refuseRead, refuseTransaction } from "./store-access.js";
-import { refuseCancel, refuseCreation, refuseTaskRead } from "./task-access.js";
+import { refuseBlocker, refuseCancel, refuseCreation, refuseTaskRead } from "./task-access.js";
 import { refuseRegistration, refuseResume, refuseUpdate, refuseWorkerRead } from "./worker-access.js";
 
 /** A function decides. A string names what the request does, which cannot be granted. */
@@ -76,8 +76,8 @@ const TASKS: Rules<TaskRequest | BesideTasks, Board> = {
   "task.create": (access, board, { task }) => refuseCreation(access, board, task),
   "task.add": (access, board, { task }) => refuseCreation(access, board, task),
   "task.submit": (access, board, { task }) => refuseCreation(access, board, task),
-  "task.block": (access, board, { task }) => refuseCreation(access, board, task),
-  "worker.block": (access, board, { task }) => refuseCreation(access, board, task),
+  "task.block": refuseBlocker,
+  "worker.block": refuseBlocker,
   "task.find": (access, _, { key }) => refuseUnlisted(access, "owns", "find a task by the key", key),
   "task.follow": (access, board, { id }) => refuseTaskRead(access, board, id),
   "task.describe": (access, board, { id }) => refuseTaskRead(access, board, id),
