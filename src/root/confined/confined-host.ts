@@ -8,7 +8,7 @@
 import { forbidden, isInside, type Scope } from "../../../machines/grants/grant.js";
 import { refuseHoldings } from "../../../machines/grants/holdings.js";
 import { refuseUngrantable } from "../../../machines/grants/request-rules.js";
-import { leaseOf } from "../../../machines/leases/lease-tables.js";
+import { leaseOf, leaseOfBoot } from "../../../machines/leases/lease-tables.js";
 import type { Refusal, Tables } from "../../../machines/state/log-machine.js";
 import {
   type Gone,
@@ -74,7 +74,7 @@ export class ConfinedHost {
       case confinedContract.request.command:
         return this.serve(input as ConfinedRequest, context, grants);
       case hostContract.open.command:
-        return handlers.open(input as Opening, context);
+        return this.#endOfRepeated(input as Opening, context, grants) ?? handlers.open(input as Opening, context);
       case hostContract.renew.command:
         return this.#endOf(input as Renewal, context, grants) ?? handlers.renew(input as Renewal, context);
       case hostContract.propose.command:
@@ -104,6 +104,15 @@ export class ConfinedHost {
     if (refusal !== null) return { status: "gone", why: refusal.message };
     this.#covered.set(lease, text);
     return null;
+  }
+
+  /** A repeated opening keeps its lease alive as a renewal does, so it is checked as one (CH2). */
+  #endOfRepeated({ boot, attempt }: Opening, context: HandlerContext, grants: Grants): Gone | null {
+    const { log } = this.#port;
+    const lease = leaseOfBoot(log, boot) ?? "";
+    const opened = leaseOf(log, lease);
+    const isRepeated = opened?.path === context.caller && opened.attempt === attempt;
+    return isRepeated ? this.#endOf({ lease }, context, grants) : null;
   }
 
   #propose(proposed: Proposed, { caller }: HandlerContext, { scopes, text }: Grants): Promise<unknown> {
