@@ -11,7 +11,7 @@ import type { Refusal, Tables } from "../state/log-machine.js";
 import type { StoreRequest } from "../store/requests.js";
 import type { Board } from "../tasks/board.js";
 import type { TaskRequest } from "../tasks/requests.js";
-import type { Access } from "./access.js";
+import { type Access, refuseUndecodable } from "./access.js";
 import { forbidden, quoted, refuseUnlisted, type Scope } from "./grant.js";
 import { refuseAcquire, refuseLock, refuseLockList } from "./lock-access.js";
 import { refuseList, refuseOperations, refusePrefix, refuseRead, refuseTransaction } from "./store-access.js";
@@ -95,9 +95,9 @@ const TASKS: Rules<TaskRequest | BesideTasks, Board> = {
   "task.begin": ownLease,
   "task.started": ownLease,
   "task.share": ownLease,
-  "task.progress": ownLease,
+  "task.progress": (access, _, { progress }) => refuseUndecodable(access, "progress", progress),
   "task.overdue": ownLease,
-  "task.complete": ownLease,
+  "task.complete": (access, _, { result }) => refuseUndecodable(access, "result", result),
   "task.fail": ownLease,
   "task.release": ownLease,
 

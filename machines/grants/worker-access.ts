@@ -4,14 +4,18 @@ import type { Refusal } from "../state/log-machine.js";
 import { type Board, weigh } from "../tasks/board.js";
 import { tasksInterruptedBy } from "../tasks/interruptions.js";
 import type { RequestOf, WorkerWish } from "../tasks/requests.js";
-import { type Access, ownsWorker } from "./access.js";
+import { type Access, ownsWorker, refuseUndecodable } from "./access.js";
 import { forbidden, isGranted, isInside, notListed, quoted, type Scope } from "./grant.js";
 import type { Items } from "./quotas.js";
 import { couldTake } from "./task-access.js";
 
 /** Checks a worker as it registers, or as an update would leave it. */
 export function refuseRegistration(access: Access, board: Board, spec: WorkerWish): Refusal | null {
-  return refuseWorker(access, spec) ?? access.admit(workersIn(board), [[spec.worker, bytesOf(spec)]]);
+  return (
+    refuseWorker(access, spec) ??
+    refuseUndecodable(access, "metadata", spec.metadata) ??
+    access.admit(workersIn(board), [[spec.worker, bytesOf(spec)]])
+  );
 }
 
 export function refuseUpdate(access: Access, board: Board, request: RequestOf<"worker.update">): Refusal | null {
