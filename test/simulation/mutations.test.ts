@@ -1,6 +1,7 @@
 /** The known bugs of the simulators still fit the sources. */
 import { readFile } from "node:fs/promises";
 import { expect, it } from "vitest";
+import { CONFINED_MUTATIONS } from "./confined/mutations.js";
 import { FLEET_MUTATIONS } from "./fleet/mutations.js";
 import { applyEdit } from "./mutations/mutation.js";
 import { MUTATIONS } from "./mutations/run-mutations.js";
@@ -8,7 +9,14 @@ import { APP_MUTATIONS } from "../chaos/app/mutations.js";
 import { AGREEMENT_MUTATIONS } from "../coordination/simulation/mutations/run-mutation.js";
 import { PEAK_MUTATIONS } from "./peaks/mutations.js";
 
-const ALL = [...MUTATIONS, ...FLEET_MUTATIONS, ...PEAK_MUTATIONS, ...AGREEMENT_MUTATIONS, ...APP_MUTATIONS];
+const ALL = [
+  ...MUTATIONS,
+  ...FLEET_MUTATIONS,
+  ...PEAK_MUTATIONS,
+  ...CONFINED_MUTATIONS,
+  ...AGREEMENT_MUTATIONS,
+  ...APP_MUTATIONS,
+];
 
 it("mutations have names of their own and say what is wrong", () => {
   expect(new Set(ALL.map(({ name }) => name)).size).toBe(ALL.length);

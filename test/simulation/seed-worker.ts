@@ -1,5 +1,6 @@
-/** Runs a tree, a fleet and a peak for each seed that it is sent, and reports how they went. */
+/** Runs a tree, a fleet, a peak and a faulty child for each seed that it is sent, and reports how they went. */
 import { simulate } from "fractal-tree/testing";
+import { simulateConfined } from "./confined/confined-run.js";
 import { simulateFleet } from "./fleet/fleet-run.js";
 import { simulatePeak } from "./peaks/peak-run.js";
 
@@ -28,9 +29,9 @@ async function run(order: SeedOrder): Promise<SeedReport> {
   const { seed, broken, steps, nodes, calls, handovers, recoveryMs } = await simulate(order);
   const tree = { seed, broken, steps, nodes, calls, handovers, recoveryMs };
   if (broken.length > 0) return tree;
-  const fleet = await simulateFleet(seed);
-  const peak = await simulatePeak(seed);
-  return { ...tree, broken: [...fleet.broken, ...peak.broken], steps: steps + fleet.steps + peak.steps };
+  const parts = [await simulateFleet(seed), await simulatePeak(seed), await simulateConfined(seed)];
+  const allSteps = parts.reduce((sum, part) => sum + part.steps, steps);
+  return { ...tree, broken: parts.flatMap((part) => part.broken), steps: allSteps };
 }
 
 process.on("message", (order: SeedOrder) => void run(order).then((report) => process.send?.(report)));

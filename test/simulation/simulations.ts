@@ -12,6 +12,7 @@ import { BOARDS } from "../tasks/simulation/simulation.js";
 import { WORKFLOWS } from "../workflows/simulation/simulation.js";
 import { WORKSTREAMS } from "../workstreams/simulation/simulation.js";
 import { CLIENTS } from "./clients/simulation.js";
+import { CONFINED } from "./confined/simulation.js";
 import { explain } from "./explain.js";
 import { FLEET } from "./fleet/simulation.js";
 import type { MutationResult, MutationRun } from "./mutations/hunt.js";
@@ -34,12 +35,12 @@ export interface Simulation {
 }
 
 export const TREES: Simulation = {
-  what: "a tree, a fleet and a peak for each seed",
+  what: "a tree, a fleet, a peak and a faulty child for each seed",
   program: new URL("seed-worker.ts", import.meta.url),
   compiled: "test/simulation/seed-worker.js",
-  mutations: [...MUTATIONS, ...FLEET.mutations, ...PEAKS.mutations],
+  mutations: [...MUTATIONS, ...FLEET.mutations, ...PEAKS.mutations, ...CONFINED.mutations],
   runMutation: (mutation, options) => {
-    const part = [FLEET, PEAKS].find(({ mutations }) => mutations.includes(mutation));
+    const part = [FLEET, PEAKS, CONFINED].find(({ mutations }) => mutations.includes(mutation));
     return (part?.runMutation ?? runMutation)(mutation, options);
   },
   tell: async (seed, nodes) => {
@@ -49,6 +50,8 @@ export const TREES: Simulation = {
     if (!fleet.isGood) return fleet;
     const peak = await PEAKS.tell(seed, nodes);
     if (!peak.isGood) return peak;
+    const confined = await CONFINED.tell(seed, nodes);
+    if (!confined.isGood) return confined;
     return { text: `seed ${seed} broke nothing: ${result.nodes} nodes, ${result.steps} steps`, isGood: true };
   },
 };
@@ -57,6 +60,7 @@ export const TREES: Simulation = {
 export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   fleet: FLEET,
   peaks: PEAKS,
+  confined: CONFINED,
   pools: POOLS,
   routes: ROUTES,
   tasks: BOARDS,

@@ -35,7 +35,7 @@ export type FleetRule =
 const RECOVERY_MS = 150_000;
 const POLL_MS = 500;
 
-export class History {
+export class History<Rule extends string = FleetRule> {
   readonly journal: string[] = [];
   readonly broken: BrokenRule[] = [];
   longestWaitMs = 0;
@@ -54,12 +54,12 @@ export class History {
   }
 
   /** Records only the first violation, because later ones tend to follow from it. */
-  breaks(invariant: FleetRule, what: string): void {
+  breaks(invariant: Rule, what: string): void {
     if (!this.isBroken) this.broken.push({ invariant, what: `${invariant}: ${what}`, atMs: this.#clock.now() });
   }
 
   /** Lets time pass until `problems` has yielded nothing for `forMs`. The rule is broken if that takes too long. */
-  async eventually(rule: FleetRule, problems: () => Iterable<string>, forMs = 0): Promise<void> {
+  async eventually(rule: Rule, problems: () => Iterable<string>, forMs = 0): Promise<void> {
     const startMs = this.#clock.now();
     let goodSinceMs = startMs;
     while (!this.isBroken) {
