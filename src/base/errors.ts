@@ -383,16 +383,17 @@ const REJECTIONS = {
   subscriptionLimit:
     "allows this connection no more subscriptions, so messages are missed; raise max_subscriptions, or the limit of the account or user",
   connectionLimit: "allows no more connections; raise max_connections, or the limit of the account",
+  tls: "and this connection cannot complete the TLS handshake; check the server's certificate, and the option tls with its authority and client certificate",
   other: "reports an error; see its log",
 } as const;
 
-/** The NATS server has sent this connection an error. The transport keeps trying, and recovers once the cause is fixed. */
+/** The NATS server has sent this connection an error, or TLS with it fails. The transport keeps trying, and recovers once the cause is fixed. */
 export class TransportRejectedError extends FractalTreeError {
   override readonly name = "TransportRejectedError";
   readonly reason: keyof typeof REJECTIONS;
 
   constructor(reason: keyof typeof REJECTIONS, cause: unknown) {
-    super("TRANSPORT_REJECTED", `the NATS server ${REJECTIONS[reason]} (${textOf(cause)})`, { cause });
+    super("TRANSPORT_REJECTED", `the NATS server ${REJECTIONS[reason]} (${textOf(cause).trim()})`, { cause });
     this.reason = reason;
   }
 }

@@ -73,5 +73,8 @@ it("version 3 opens each socket through the transport factory and dial", async (
   expect(opened).toHaveBeenCalledOnce();
   expect(connection).toHaveProperty("protocol.transport.connected", true);
   expect(NodeTransport.prototype).toHaveProperty("tlsFirst", expect.any(Function));
+  expect(NodeTransport.prototype).toHaveProperty("peekInfo", expect.any(Function));
+  expect(NodeTransport.prototype).toHaveProperty("setupHandlers", expect.any(Function));
+  expect(new NodeTransport()).toMatchObject({ yields: [], closeError: undefined, signal: expect.any(Promise) });
   expect(nodeResolveHost).toBeTypeOf("function");
 });

@@ -8,6 +8,8 @@ export interface HostedAccount {
   readonly config: string;
   /** Returns the text of a credentials file for a new user. `expiresAt` is in seconds since 1970. */
   creds(expiresAt?: number): string;
+  /** The configuration with an account that has revoked all of its users. */
+  readonly revokedConfig: string;
 }
 
 const UNLIMITED = { subs: -1, data: -1, payload: -1 };
@@ -15,16 +17,24 @@ const UNLIMITED = { subs: -1, data: -1, payload: -1 };
 /** `limits` are added to the account's claims, for example `{ tiered_limits: { R3: { disk_storage: 1e9 } } }`. */
 export function hostedAccount(limits: object = {}): HostedAccount {
   const [operator, system, account] = [nkeys.createOperator(), nkeys.createAccount(), nkeys.createAccount()];
-  const accountJwt = (key: KeyPair, more: object): string =>
-    jwt(operator, key, { nats: { type: "account", version: 2, limits: { ...UNLIMITED, conn: -1, ...more } } });
-  const config = `operator: ${jwt(operator, operator, { nats: { type: "operator", version: 2 } })}
+  const accountJwt = (key: KeyPair, more: object, revocations?: object): string =>
+    jwt(operator, key, {
+      nats: { type: "account", version: 2, limits: { ...UNLIMITED, conn: -1, ...more }, revocations },
+    });
+  const configWith = (
+    revocations?: object,
+  ): string => `operator: ${jwt(operator, operator, { nats: { type: "operator", version: 2 } })}
 system_account: ${system.getPublicKey()}
 resolver: MEMORY
 resolver_preload {
   ${system.getPublicKey()}: ${accountJwt(system, {})}
-  ${account.getPublicKey()}: ${accountJwt(account, limits)}
+  ${account.getPublicKey()}: ${accountJwt(account, limits, revocations)}
 }`;
-  return { config, creds: (expiresAt) => credsOf(account, expiresAt) };
+  return {
+    config: configWith(),
+    revokedConfig: configWith({ "*": 2 }),
+    creds: (expiresAt) => credsOf(account, expiresAt),
+  };
 }
 
 function credsOf(account: KeyPair, exp: number | undefined): string {

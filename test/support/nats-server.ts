@@ -29,6 +29,8 @@ export interface NatsServer extends AsyncDisposable {
   /** Address of the monitoring endpoints, for example `${monitoringUrl}/connz?subs=1`. */
   readonly monitoringUrl: string;
   readonly pid: number;
+  /** The configuration that was given last. */
+  readonly config: string;
   /** The server's `store_dir`, if it was started with `jetstream`. */
   readonly storeDir: string;
   /** Sends a signal and, if it is one that ends the process, waits for the end. @default "SIGKILL" */
@@ -71,6 +73,9 @@ export async function startNatsServer(options: NatsServerOptions = {}): Promise<
     storeDir: join(folder, "jetstream"),
     get pid() {
       return child.pid ?? 0;
+    },
+    get config() {
+      return current.config ?? "";
     },
     kill,
     restart: async (changes = {}) => {

@@ -21,7 +21,7 @@ const HELP = `${USAGE}
 Says what to fix, and changes nothing. With --storage it checks the database, its tables, the replicas, actors, tasks,
 schedules and workflow runs. On NATS it checks the cluster, the streams, the clock, this user's permissions, the tree
 and direct routes, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. The NATS server logs each probe of a permission
-as a "Publish Violation", and delivers none.
+as a "Publish Violation", and delivers none. Behind a leaf server, the permissions at its hub are not checked.
 
   --root NAME          FRACTAL_TREE_ROOT. Default: the first id of --node, or the tree's name
   --as NAME            the credentials are those of this client. Default: FRACTAL_TREE_CLIENT, or cli

@@ -2,15 +2,15 @@
 import type { ServerInfo } from "@nats-io/transport-node";
 import { textOf } from "../../base/mishaps.js";
 import { present } from "../../operations/observe/params.js";
-import { credentials, type NatsOptions } from "../../tree/transport/connect-nats.js";
+import type { NatsOptions } from "../../tree/transport/connect-nats.js";
 import { clientPermissions, type NatsPermissions } from "../../tree/transport/nats-permissions.js";
 import { addressesOf } from "../../tree/transport/server-list.js";
 import { postgresState, type PostgresStateOptions } from "../../workflows/state/postgres-state.js";
 import { silentRootAdvice, withSession } from "../storage.js";
 import { checkWritable } from "./database.js";
 import type { Finding } from "./finding.js";
-import { type Line, openLine } from "./line.js";
-import { checkMonitor, type Varz } from "./monitor.js";
+import { type Line, openLine, openLineTo } from "./line.js";
+import { checkMonitor, isLeaf, type Varz } from "./monitor.js";
 import { checkPermissions, refusedOf } from "./permissions.js";
 import { checkRuns } from "./runs.js";
 import { checkCluster, checkNode, checkServer } from "./servers.js";
@@ -68,8 +68,7 @@ export async function* examineNats(plan: Examination): AsyncIterable<Finding> {
   let varz: Varz | undefined;
   for (const server of addressesOf(nats.servers)) {
     yield* await attempt("server", async () => {
-      // Credentials in the first address count for all.
-      await using line = await openLine({ ...nats, ...credentials(nats), servers: server });
+      await using line = await openLineTo(server, nats);
       infos.push(line.connection.info as ServerInfo);
       reached.push(server);
       return await checkServer(line.connection);
@@ -93,7 +92,7 @@ export async function* examineNats(plan: Examination): AsyncIterable<Finding> {
 async function probeCluster({ nats, timeoutMs }: Examination, addresses: readonly string[]): Promise<Finding> {
   const lines: Line[] = [];
   try {
-    for (const servers of addresses) lines.push(await openLine({ ...nats, ...credentials(nats), servers }));
+    for (const server of addresses) lines.push(await openLineTo(server, nats));
     const connections = lines.map(({ connection }) => connection);
     return await checkSplit(connections, { inboxPrefix: nats.inboxPrefix, timeoutMs });
   } finally {
@@ -112,7 +111,7 @@ async function* examineTree(plan: Examination, varz: Varz | undefined): AsyncIte
     yield* await stream.storage();
     if (monitor === undefined) yield await stream.clock();
   }
-  const permissions = await attempt("permissions", () => checkPermissions(nats, who, needed));
+  const permissions = await attempt("permissions", () => checkPermissions(nats, who, needed, isLeaf(varz)));
   yield* permissions;
   if (client === null || permissions.some(({ status }) => status === "fail")) return;
   const deniedSubjects = async (pool: string): Promise<readonly string[]> => {

@@ -7,6 +7,7 @@ import { checkClock } from "./servers.js";
 export interface Varz extends Readonly<Record<"connections" | "max_connections" | "slow_consumers", number>> {
   readonly now: string;
   readonly server_name: string;
+  readonly leaf?: { readonly remotes?: readonly unknown[] };
   readonly jetstream?: { readonly config?: JetStreamConfig };
 }
 
@@ -74,4 +75,9 @@ export function checkDurability({ replicas, server, isAsync }: Copies, varz: Var
   ];
   const found = `${copies} in ${config.store_dir}, synced to disk ${when}`;
   return judged("durability", found, [risks.length > 0, "warn", risks.join("; ")]);
+}
+
+/** Whether the server is known to connect to a hub. */
+export function isLeaf(varz: Varz | undefined): boolean {
+  return (varz?.leaf?.remotes ?? []).length > 0;
 }

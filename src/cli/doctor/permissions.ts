@@ -19,10 +19,22 @@ const PROBE = "fractal-tree doctor";
 /** Subjects that a process can lack: permissions that were written for an earlier release keep working on most servers. */
 const OPTIONAL = /\.CONSUMER\.DELETE\.|\$JS\.FC\.\*\.\*\.|\.STREAM\.MSG\.GET\./;
 
-export async function checkPermissions(nats: NatsOptions, who: string, needed: NatsPermissions): Promise<Finding> {
+const LEAF_CURE = "compare the permissions of the leaf server's user at the hub with those of natsPermissions()";
+
+/** A leaf server tells its clients neither that it is one, nor what its hub denies. Only its monitoring port shows the first. */
+export async function checkPermissions(
+  nats: NatsOptions,
+  who: string,
+  needed: NatsPermissions,
+  isLeaf: boolean,
+): Promise<Finding> {
   const refused = await refusedOf(nats, needed);
   const count = needed.publish.allow.length + needed.subscribe.allow.length;
-  const found = `${count - refused.length} of the ${count} subjects of ${who} are allowed`;
+  const scope = isLeaf
+    ? "this leaf server; its hub was not checked"
+    : "this server; if it is a leaf, its hub was not checked";
+  const found = `${count - refused.length} of the ${count} subjects of ${who} pass ${scope}`;
+  if (isLeaf && refused.length === 0) return { check: "permissions", status: "skip", found, cure: LEAF_CURE };
   const cure = `allow this user to ${refused.join(", ")}`;
   return judged(
     "permissions",

@@ -53,7 +53,12 @@ export class ServerErrors {
     // The server names an expiry or a revocation once. Each later attempt to connect gets the general error.
     const previous = this.#current ?? this.#recentlyCleared();
     const isKnown = reason === "credentials" && previous?.reason.startsWith("credentials") === true;
-    const error = (isKnown ? previous : null) ?? new TransportRejectedError(reason, cause);
+    this.add((isKnown ? previous : null) ?? new TransportRejectedError(reason, cause));
+  }
+
+  /** Takes an error whose reason is known. */
+  add(error: TransportRejectedError): void {
+    const { reason } = error;
     if (reason !== "other") this.#current = error;
     if (reason === "subscriptionLimit") this.#resubscribeLater();
     if (this.#reported.isNews(error, this.#port.clock.now())) this.listeners.notify(error);

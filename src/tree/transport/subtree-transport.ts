@@ -11,6 +11,7 @@
  */
 import type { Clock } from "../../base/time/clock.js";
 import { broadcastSubject, downSubject, sessionPrefixesBelow, upSubject } from "../protocol/subjects.js";
+import { denialsOf, setDenials } from "./denials.js";
 import { nearPatternsOf, patternsOf, SubscriptionTable } from "./subscriptions.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "./transport.js";
 
@@ -67,6 +68,7 @@ class SubtreeTransport implements Transport {
     this.tree = outer.tree;
     if (outer.onRejection !== undefined) this.onRejection = outer.onRejection.bind(outer);
     if (outer.onNoListener !== undefined) this.onNoListener = outer.onNoListener.bind(outer);
+    setDenials(this, denialsOf(outer));
     this.#outer = outer;
     this.#clock = clock;
     this.#rotatedAtMs = clock.now();
