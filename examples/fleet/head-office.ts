@@ -25,6 +25,8 @@ export class HeadOffice {
       epochStore: fileEpochStore(join(folder, "epoch.json")),
       children: Object.keys(this.#registry.sites).map((id) => ({ id })),
       acceptJoining: false,
+      // A site only reports its state, so it is granted nothing. Without this, one faulty site could end head office.
+      confine: () => ({}),
       // Offline sites neither delay the start nor fail the node.
       initTimeoutMs: 1,
       thresholds: { failed: { count: Number.MAX_SAFE_INTEGER } },

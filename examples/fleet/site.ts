@@ -26,8 +26,6 @@ export async function startSite({ id, transport, folder, install }: SiteOptions)
       { id: "left", start: createCharger },
       { id: "right", start: createCharger },
     ],
-    // Keeps other sites out. The rule does not apply to head office.
-    authorize: ({ caller }) => caller?.startsWith(`${path}.`) === true,
   });
 
   function use(settings: Settings | null): void {

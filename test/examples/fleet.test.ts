@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { memoryTransport } from "fractal-tree";
+import { createNode, memoryTransport } from "fractal-tree";
 import { beforeEach, describe, expect, inject, onTestFinished, test, vi } from "vitest";
 import { Settings } from "../../examples/fleet/contract.js";
 import { fileEpochStore, load, save } from "../../examples/fleet/files.js";
@@ -130,6 +130,16 @@ describe("head office", () => {
     await startOffice(transport);
     await expect.poll(() => site.command("left", "price"), { timeout: PATIENCE_MS }).toBe(40);
     expect(load(file, Settings)).toEqual(SETTINGS);
+  });
+
+  test("rejects a site's call to another site", async () => {
+    const transport = memoryTransport();
+    await startOffice(transport);
+    await using site = await startSite({ id: "a", transport, folder: mkdtempSync(join(folder, "a")), install() {} });
+    await using other = createNode({ path: "hq.b", transport });
+    await other.start();
+    await Promise.all([site.until("SYNCHRONIZED"), other.until("SYNCHRONIZED")]);
+    await expect(other.call("hq.a.left", "alarm", "false alarm")).rejects.toMatchObject({ code: "FORBIDDEN" });
   });
 
   test("halts a rollout at an offline canary, and takes the firmware back", async () => {

@@ -1,4 +1,4 @@
-/** Runs the programs of the guides to embedding and to model-based tests, as they are printed. */
+/** Runs the programs of the guides to embedding, confining and model-based tests, as they are printed. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { codeBlocksIn } from "../../docs/site/code-blocks.js";
+import { blocksOf } from "../support/manual.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { freePort } from "../support/ports.js";
 
@@ -27,6 +28,13 @@ test("a service's machine follows its node", async () => {
   const args = ["--import", "tsx", "checkout.mts"];
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/embedding.md") });
   expect(stdout).toBe("open\nclosed\n");
+});
+
+test("a confined plug-in gets the rejection that the guide prints", async () => {
+  const args = ["--import", "tsx", "plugins.mts"];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/confine.md") });
+  expect(stdout).toContain("FORBIDDEN");
+  expect(stdout).toBe(blocksOf("guides/confine.md").find(({ language }) => language === "text")?.code);
 });
 
 test(
