@@ -2,9 +2,9 @@
 import { describe, expect, test } from "vitest";
 import { clientOf } from "../../../src/coordination/client/client.js";
 import { hostContract } from "../../../src/coordination/host/host-contract.js";
-import type { Node } from "../../../src/index.js";
+import { type Node, operation } from "../../../src/index.js";
 import { Observer } from "../../../src/operations/observe/observer.js";
-import { barriers, elections, locks, schedules, stores, type TaskContext, tasks } from "../../../src/services.js";
+import { barriers, elections, locks, schedules, stores, task, type TaskContext, tasks } from "../../../src/services.js";
 import { confinedContract } from "../../../src/tree/node/routing/confinement.js";
 import { encodePayload } from "../../../src/tree/protocol/payload.js";
 import { workflows } from "../../../src/workflows.js";
@@ -104,10 +104,16 @@ describe("tasks", () => {
     expect(await verdictOf(world, worker.update({ capabilities: { site: "hq.york" } }))).toBe("FORBIDDEN");
   });
 
+  test("a handler with slots of its own needs no further grant", async () => {
+    const { world, leeds } = await confinedTree({ works: ["refund", "count"] });
+    const handlers = { refund: () => {}, ...task("count", operation<void, void>()).handler(() => {}, { slots: 2 }) };
+    expect(await verdictOf(world, tasks(leeds).work(handlers))).toBe("ok");
+  });
+
   test("a blocked task gets help if creates has that type", async () => {
     const { world, hq, leeds } = await confinedTree({ creates: ["help"] });
     await world.settle(tasks(hq).work({ help: () => "fixed" }));
-    await world.settle(tasks(leeds).work({ refund: (task) => task.blocked({ message: "no cash" }) }));
+    await world.settle(tasks(leeds).work({ refund: ({ blocked }) => blocked({ message: "no cash" }) }));
     const { result } = await world.settle(tasks(hq).create({ type: "refund" }));
     expect(await world.settle(result)).toBe("fixed");
   });
