@@ -64,8 +64,8 @@ describe("tasks", () => {
   test("a task cannot bring a term that only the root sets, or an id of another's lease", async () => {
     const { world, leeds, york } = await confinedTree();
     const { id } = await world.settle(tasks(york).create({ type: "sale" }));
-    for (const task of [{ id: "leeds/1", actor: { kind: "order", id: "1" } }, { id: `${id}0` }]) {
-      const outcome = propose(leeds, "tasks", { type: "task.create", task: { ...task, type: "sale" } });
+    for (const spec of [{ id: "leeds/1", actor: { kind: "order", id: "1" } }, { id: `${id}0` }]) {
+      const outcome = propose(leeds, "tasks", { type: "task.create", task: { ...spec, type: "sale" } });
       expect(await world.settle(outcome)).toMatchObject({ refusal: { code: "FORBIDDEN" } });
     }
   });
