@@ -370,6 +370,8 @@ function whyUnavailable(servers: string, cause: unknown): string {
     return `NATS at ${servers} rejects the user, password or token of this connection: ${said}`;
   if (/authentication (expired|revoked)|maximum .*exceeded/i.test(said))
     return `NATS at ${servers} rejects this connection: ${said}`;
+  if (/unable to parse credentials|^nkeys:/.test(said))
+    return `the credentials file or NKey seed for NATS at ${servers} is malformed: ${said}`;
   if (/certificate|SSL|'tls'/.test(said)) return `TLS with NATS at ${servers} fails: ${said}`;
   // With TLS 1.3 the client misses that its certificate was refused, and waits.
   const hint = said === "timeout" ? " Does it want a client certificate?" : "";
