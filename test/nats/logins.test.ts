@@ -103,16 +103,41 @@ describe("at a cluster", () => {
       (await Promise.all(cluster.servers.map(connectionsOf))).reduce((sum, count) => sum + count);
     await replace(RIGHT.pass, "changed");
     await eventually(() => expect(running.node.health.why).toContain("rejects the credentials"));
-    running.errors.length = 0;
     const [startMs, before] = [performance.now(), await dials()];
     await eventually(async () => expect(await dials()).toBeGreaterThanOrEqual(before + 15));
     // One of the three servers was dialled five times, with a pause of 250 ms or more.
     expect(performance.now() - startMs).toBeGreaterThan(900);
-    expect(running.errors).toEqual([]);
     expect(running.logged).toMatchObject([{ event: "transport.rejected", reason: "credentials" }]);
     await replace("changed", RIGHT.pass);
     await eventually(() => expect(running.node.health).toEqual({ live: true, ready: true, why: "" }));
   });
+});
+
+it.each([
+  ["credentials file", credsAuthenticator],
+  ["NKey seed", nkeyAuthenticator],
+])("a malformed %s is not taken for a server that is down", async (_, authenticatorOf) => {
+  await using server = await startNatsServer({ config: hostedAccount().config });
+  const connecting = connect(server.url, { authenticator: authenticatorOf(Buffer.from("MALFORMED")) });
+  await expect(connecting).rejects.toThrow("is malformed");
+});
+
+it("an application logs a rejection once, however often it redials", async () => {
+  await using server = await startNatsServer({ jetstream: true, config: withPassword(RIGHT.pass) });
+  const warned: string[] = [];
+  const logger: Logger = { debug() {}, info() {}, warn: (_, message) => void warned.push(message), error() {} };
+  await using app = await startApp({
+    name: "shop",
+    storage: "jetstream",
+    nats: { servers: server.url, ...RIGHT },
+    logger,
+  });
+  await server.restart({ config: withPassword("changed") });
+  await eventually(async () => expect(await connectionsOf(server)).toBeGreaterThan(3));
+  expect(app.health.why).toContain("rejects the credentials");
+  expect(warned.filter((message) => message === "Authorization Violation")).toHaveLength(1);
+  await server.restart({ config: withPassword(RIGHT.pass) });
+  await eventually(() => expect(app.health.ready).toBe(true));
 });
 
 it("a node names a user that was revoked", async () => {

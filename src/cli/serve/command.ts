@@ -23,6 +23,7 @@ import {
   type ConnectionFlags,
   natsOptionsOf,
 } from "../connection.js";
+import { withoutRepeats } from "../../tree/transport/refusals.js";
 import { interruptible } from "../interruption.js";
 import { FLAG, OUTPUT_OPTIONS, parseOptions, showHelp, TEXT, UsageError } from "../usage.js";
 import type { ConfigFile } from "./config-file.js";
@@ -151,7 +152,7 @@ async function run(
     logger.warn({ event: "serve.troubled", path, err: toError(error) }, textOf(error));
   await using state = database;
   await state?.initialize();
-  await using transport = closing(await connectNats({ ...nats, onError }));
+  await using transport = closing(await connectNats({ ...nats, onError: withoutRepeats(onError) }));
   await using log = closing(openLog(config.log, transport, onError));
   const root = new Root(config, { path, transport, log, logger, telemetry }, (node) => void dashboard.show(node));
   await using http = await openPort(config.http, {

@@ -4,6 +4,7 @@
  */
 import { PermissionDeniedError } from "../../base/errors.js";
 import { emitAsWarning } from "../../base/mishaps.js";
+import { realClock } from "../../base/time/real-clock.js";
 import type { NatsStatusLike } from "./nats-connection.js";
 
 /** A subject that stays refused is told again after this time. */
@@ -26,6 +27,14 @@ export function warnOfRefusal(error: Error): void {
 /** Permissions that were written for an earlier release lack this one. The server then deletes idle consumers itself. */
 export function isHarmless({ subject }: PermissionDeniedError): boolean {
   return subject.includes(".CONSUMER.DELETE.");
+}
+
+/** Passes each message on at most once a minute. For an `onError` that logs: every attempt to reconnect repeats a rejection. */
+export function withoutRepeats(onError: (error: Error) => void): (error: Error) => void {
+  const reported = new Refusals();
+  return (error) => {
+    if (reported.isNews(error, realClock.now())) onError(error);
+  };
 }
 
 /** Which refusals were told lately. */
