@@ -4,6 +4,7 @@ import type { Refusal } from "../state/log-machine.js";
 import { type Board, weigh } from "../tasks/board.js";
 import { tasksInterruptedBy } from "../tasks/interruptions.js";
 import type { RequestOf, WorkerWish } from "../tasks/requests.js";
+import { WORKSTREAM_TYPE_PREFIX } from "../workstreams/requests.js";
 import { type Access, ownsWorker, refuseUndecodable } from "./access.js";
 import { forbidden, isGranted, isInside, notListed, quoted, type Scope } from "./grant.js";
 import type { Items } from "./quotas.js";
@@ -26,6 +27,8 @@ export function refuseUpdate(access: Access, board: Board, request: RequestOf<"w
 }
 
 export function refuseWorker(scope: Scope, { worker, types, capabilities }: WorkerWish): Refusal | null {
+  if (types.some((type) => type.startsWith(WORKSTREAM_TYPE_PREFIX)))
+    return forbidden(scope, "use workstreams", "that cannot be granted");
   const unlisted = types.find((type) => !isGranted(scope.grant.works, type));
   if (unlisted !== undefined) return notListed(scope, "works", "work on tasks of the type", unlisted);
   if (!ownsWorker(scope, worker)) return notListed(scope, "owns", "give a worker the id", worker);

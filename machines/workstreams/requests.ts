@@ -346,3 +346,6 @@ export interface WorkstreamsOptions {
 
 /** The statuses of all streams of a group fit into one answer. */
 export const STATUS_BYTES_MAX = 1_024;
+
+/** Begins the types of the tasks that run workstreams. */
+export const WORKSTREAM_TYPE_PREFIX = "workstream:";

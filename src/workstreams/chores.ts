@@ -2,7 +2,7 @@
 import { sleep } from "../base/async/sleep.js";
 import { clip } from "../../machines/workstreams/desk.js";
 import type { FileConflict } from "../../machines/workstreams/file-changes.js";
-import { type Chore, hasWorkspaces } from "../../machines/workstreams/requests.js";
+import { type Chore, hasWorkspaces, WORKSTREAM_TYPE_PREFIX } from "../../machines/workstreams/requests.js";
 import { propertyOf, textOf } from "../base/mishaps.js";
 import { awaitAsWork } from "../base/time/manual-clock.js";
 import type { UsedLease } from "../coordination/client/used-lease.js";
@@ -25,7 +25,7 @@ const CONFLICTS_MAX = 100;
 const BOARD_FULL_MS = 1_000;
 
 export function taskTypeOf(type: string): string {
-  return `workstream:${type}`;
+  return WORKSTREAM_TYPE_PREFIX + type;
 }
 
 export class Chores {
