@@ -5,4 +5,6 @@ import type { Board } from "./board.js";
 export interface GuardedTaskFacts extends Facts {
   /** Present only for the request of a confined child. */
   readonly refuseTask?: (board: Board, request: unknown) => Refusal | null;
+  /** The number of the root's term. Present with `refuseTask`. */
+  readonly term?: number;
 }

@@ -21,6 +21,7 @@
  * With `--withdrawals`, it writes a task that its step has cancelled to test/compat/frozen-withdrawals/NAME.
  * With `--checkpoints`, it writes checkpoints, a wake and their backup to test/compat/frozen-checkpoints/NAME.
  * With `--marked-values`, it writes checkpoints with `Buffer`s and errors to test/compat/frozen-marked-values/NAME.
+ * With `--confined-tasks`, it writes a confined child's backlog to test/compat/frozen-confined-tasks/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -32,6 +33,7 @@ import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CHECKPOINT_FORMATS, CHECKPOINT_MARK_FORMATS } from "./stored-checkpoints.js";
 import { BUFFER_FORMATS, STEP_BUFFER_FORMATS } from "./stored-buffers.js";
+import { CONFINED_TASK_FORMATS } from "./stored-confined-tasks.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
 import { DUE_TIME_FORMATS } from "./stored-due-times.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
@@ -60,6 +62,7 @@ const FORMATS = {
   backlog: BACKLOG_FORMATS,
   checkpoints: CHECKPOINT_FORMATS,
   "marked-values": CHECKPOINT_MARK_FORMATS,
+  "confined-tasks": CONFINED_TASK_FORMATS,
   "create-option": CREATE_OPTION_FORMATS,
   creations: CREATION_FORMATS,
   "due-times": DUE_TIME_FORMATS,

@@ -13,6 +13,7 @@ import { ADDITION_FORMATS } from "./stored-additions.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { CHECKPOINT_FORMATS, CHECKPOINT_MARK_FORMATS } from "./stored-checkpoints.js";
 import { BUFFER_FORMATS, STEP_BUFFER_FORMATS } from "./stored-buffers.js";
+import { CONFINED_TASK_FORMATS } from "./stored-confined-tasks.js";
 import { CREATE_OPTION_FORMATS } from "./stored-create-option.js";
 import { DUE_TIME_FORMATS } from "./stored-due-times.js";
 import { ENQUEUE_FORMATS } from "./stored-enqueues.js";
@@ -33,6 +34,7 @@ const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
 const FROZEN_ACTORS = fileURLToPath(new URL("frozen-actors", import.meta.url));
 const FROZEN_ADDITIONS = fileURLToPath(new URL("frozen-additions", import.meta.url));
 const FROZEN_BACKLOG = fileURLToPath(new URL("frozen-backlog", import.meta.url));
+const FROZEN_CONFINED_TASKS = fileURLToPath(new URL("frozen-confined-tasks", import.meta.url));
 const FROZEN_CREATE_OPTION = fileURLToPath(new URL("frozen-create-option", import.meta.url));
 const FROZEN_CREATIONS = fileURLToPath(new URL("frozen-creations", import.meta.url));
 const FROZEN_QUEUED_RUNS = fileURLToPath(new URL("frozen-queued-runs", import.meta.url));
@@ -249,5 +251,11 @@ describe.for(Object.entries(QUEUED_RUN_FORMATS))("queued runs in %s", ([engine, 
 describe.for(Object.entries(WITHDRAWAL_FORMATS))("a withdrawn task and a failed group in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_WITHDRAWALS))("keep their causes in the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_WITHDRAWALS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(CONFINED_TASK_FORMATS))("a confined child's tasks in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_CONFINED_TASKS))("count against its quota in the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_CONFINED_TASKS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });

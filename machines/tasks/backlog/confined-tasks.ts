@@ -3,8 +3,11 @@
  * backlog's table cannot be searched by creator.
  *
  * `confined` has a row for each such task, on a root with a backlog. Release 0.7.0 ignores the table, and so leaves the
- * rows of the tasks that it ends. Such a row counts until its task's type has nothing in the backlog.
+ * rows of the tasks that it ends. They would use up their child's quota for good. So `confined term` names the last term
+ * that has kept the rows up to date, and a root that does not follow that term deletes them all.
  */
+import type { Succession } from "../../leases/silence-tables.js";
+import type { Change, Tables } from "../../state/log-machine.js";
 import { type Board, weigh } from "../board.js";
 import type { GuardedTaskFacts } from "../guarded-tasks.js";
 import type { Task, TaskRow } from "../rows.js";
@@ -17,16 +20,29 @@ interface ConfinedRow {
 }
 
 const CONFINED = "confined";
+const TERM = "confined term";
+/** The same tables, as the whole log names them. */
+const CONFINED_IN_LOG = `tasks.${CONFINED}`;
+const TERM_IN_LOG = `tasks.${TERM}`;
 
 /** The types that have rows in the backlog, as a decision found them first. */
 const storedTypes = new WeakMap<Board, ReadonlySet<string>>();
 
 /** Call it for each new task that may go to the backlog. */
 export function rememberConfined(board: Board, { id, by, type, input }: Task, terms: TaskRow[1]): void {
-  const { refuseTask }: GuardedTaskFacts = board.context.facts;
+  const { refuseTask, term }: GuardedTaskFacts = board.context.facts;
   if (refuseTask === undefined) return;
+  if (board.get(TERM, "") !== term) board.set(TERM, "", term);
   board.set(CONFINED, id, { by, type, bytes: weigh(input) + weigh(terms) } satisfies ConfinedRow);
   storedTypes.delete(board);
+}
+
+/** Returns the changes with which a new root takes the rows over, or deletes them. `log` has the tables of all services. */
+export function takeOverConfined(log: Tables, { number, follows }: Succession): readonly Change[] {
+  if (log.size(CONFINED_IN_LOG) === 0) return [];
+  const keptIn = log.get(TERM_IN_LOG, "");
+  if (keptIn === number || keptIn === follows) return [{ table: TERM_IN_LOG, key: "", value: number }];
+  return Array.from(log.entries(CONFINED_IN_LOG), ([key]) => ({ table: CONFINED_IN_LOG, key }));
 }
 
 export function forgetConfined(board: Board, id: string): void {

@@ -22,6 +22,7 @@ import type { Silence } from "../../../machines/log/lease-book.js";
 import type { AlarmChange, Change, Facts, LogMachine, Notice, Tables } from "../../../machines/state/log-machine.js";
 import type { RestartFacts } from "../../../machines/state/restart-facts.js";
 import { STORE_HOST, type StoreAnswer, type StoreWatch } from "../../../machines/store/requests.js";
+import { takeOverConfined } from "../../../machines/tasks/backlog/confined-tasks.js";
 import type { Decide, Decided } from "../../log/decisions.js";
 import { ownerOf, stepsByName } from "../../log/linked-steps.js";
 import type { ClockChange, MachineSteps, Step } from "../../log/machine-steps.js";
@@ -91,7 +92,7 @@ export class HostDecisions {
       const notices = leases.flatMap(([lease]) => untold(tables, lease, 0).map((content) => ({ lease, content })));
       const alarms = begun.flatMap(({ service, result }) => result.map((alarm) => ({ ...alarm, service })));
       const { silence, changes: takenOver } = takeOverSilence(tables, term);
-      const changes = [...begun.flatMap((each) => each.changes ?? []), ...takenOver];
+      const changes = [...begun.flatMap((each) => each.changes ?? []), ...takenOver, ...takeOverConfined(tables, term)];
       const watches = this.#watches(tables, facts);
       const consequences = { ...NOTHING, notices, alarms };
       return { changes, maySpanRecords: true, result: { leases, silence, watches, consequences } };

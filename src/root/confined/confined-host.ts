@@ -36,6 +36,8 @@ import { type Guard, RequestGuard } from "./request-guard.js";
 export interface ConfinedHostPort {
   readonly core: NodeCore;
   readonly decisions: HostDecisions;
+  /** The number of the root's term. */
+  readonly term: number;
   /** The tables as decided so far. */
   readonly log: Tables;
   /** As they serve a trusted node. */
@@ -62,7 +64,7 @@ export class ConfinedHost {
 
   constructor(port: ConfinedHostPort) {
     this.#port = port;
-    this.#guard = new RequestGuard(port.core, port.decisions);
+    this.#guard = new RequestGuard(port.core, port.decisions, port.term);
   }
 
   /** @throws TypeError for a request that no parent would make */
