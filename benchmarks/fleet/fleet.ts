@@ -1,5 +1,6 @@
-/** The traffic and the restarts that documents, outages and deploys cause in a fleet. */
-import type { Bench, Reading } from "../harness/bench.js";
+/** The traffic and the restarts that documents, outages and deploys cause in a fleet, and the cost of `confine`. */
+import type { Bench, BenchOptions, Measure, Reading } from "../harness/bench.js";
+import { measureConfine } from "./confine.js";
 import { SimulatedFleet, type Timing } from "./simulated-fleet.js";
 
 const MINUTE_MS = 60_000;
@@ -9,6 +10,8 @@ const SLOW_HEARTBEAT: Timing = {
   heartbeat: { minMs: 60_000, maxMs: 60_000 },
   failureDetector: { deadMs: 180_000 },
 };
+
+const PARTS = { sites: measureSites, confine: measureConfine };
 
 export const fleet: Bench = {
   name: "fleet",
@@ -26,21 +29,30 @@ export const fleet: Bench = {
     "deploy, restarts": { of: "value", is: "<=", limit: 0 },
     "ten times the sites, bytes": { of: "value", is: "<=", limit: 12 },
     "ten times the sites, CPU": { of: "value", is: "<=", limit: 12 },
+    "store write, CPU with confine to without": { of: "value", is: "<=", limit: 1.25 },
+    "store read, CPU with confine to without": { of: "value", is: "<=", limit: 1.25 },
+    "task, CPU with confine to without": { of: "value", is: "<=", limit: 1.15 },
+    "idle child, further memory with confine": { of: "value", is: "<=", limit: 1_000 },
   },
-  async stage({ length, operations }, measure) {
-    const sites = operations ?? 1_000;
-    const counts = async (): Promise<Reading[]> => [
-      await slowLink(230),
-      await slowLink(900),
-      ...(await override(sites)),
-      ...(await disruptions(length === "smoke" ? MINUTE_MS : DAY_MS)),
-      await idle("default heartbeat", {}),
-      await idle("slow heartbeat", SLOW_HEARTBEAT),
-    ];
-    await measure([{ variant: "", measure: counts }], { isSlow: true });
-    await measure([{ variant: "", measure: () => scaling(sites) }]);
+  parts: Object.keys(PARTS),
+  async stage(options, measure) {
+    for (const [name, part] of Object.entries(PARTS)) if ((options.part ?? name) === name) await part(options, measure);
   },
 };
+
+async function measureSites({ length, operations }: BenchOptions, measure: Measure): Promise<void> {
+  const sites = operations ?? 1_000;
+  const counts = async (): Promise<Reading[]> => [
+    await slowLink(230),
+    await slowLink(900),
+    ...(await override(sites)),
+    ...(await disruptions(length === "smoke" ? MINUTE_MS : DAY_MS)),
+    await idle("default heartbeat", {}),
+    await idle("slow heartbeat", SLOW_HEARTBEAT),
+  ];
+  await measure([{ variant: "", measure: counts }], { isSlow: true });
+  await measure([{ variant: "", measure: () => scaling(sites) }]);
+}
 
 async function slowLink(kilobytes: number): Promise<Reading> {
   const tree = await SimulatedFleet.start({ sites: 1 });

@@ -8,6 +8,8 @@ interface FleetOptions {
   readonly sites: number;
   readonly hasDevice?: boolean;
   readonly timing?: Timing;
+  /** Returns further options for each start of head office. */
+  readonly office?: () => Partial<NodeOptions>;
 }
 
 export class SimulatedFleet {
@@ -49,12 +51,13 @@ export class SimulatedFleet {
     throw new Error(`still false after five minutes: ${condition.toString()}`);
   }
 
-  #addOffice({ timing }: FleetOptions): void {
+  #addOffice({ timing, office: further }: FleetOptions): void {
     this.world.process("hq", (here) => {
       const office = createNode({
         path: "hq",
         ...here,
         ...timing,
+        ...further?.(),
         logger: "silent",
         children: this.ids.map((id) => ({ id })),
         acceptJoining: false,

@@ -573,7 +573,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "fleet",
         method:
-          "Head office and its autonomous sites are simulated in virtual time. Bytes are those of the frames and subjects on each site's link, in both directions, without the overhead of NATS, TCP and TLS. The hub's restart is a partition of 30 s that also disconnects head office. CPU time includes the sites and the simulator.",
+          "Head office and its autonomous sites are simulated in virtual time. Bytes are those of the frames and subjects on each site's link, in both directions, without the overhead of NATS, TCP and TLS. The hub's restart is a partition of 30 s that also disconnects head office. CPU time includes the sites and the simulator. The CPU time of `confine` is that of a root and one child over a real NATS server, with a log in memory and one operation at a time; a confined child and a trusted one take turns. Each idle child has written one key.",
         figures: [
           ["Bytes for a document of 230 kB at 256 kbit/s, to its size", "230 kB, bytes to size"],
           ["The same for 900 kB", "900 kB, bytes to size"],
@@ -586,6 +586,13 @@ export const TOPICS: readonly Topic[] = [
           ["CPU time for the same", "ten times the sites, CPU"],
           ["An idle site", "idle, default heartbeat"],
           ["An idle site with a heartbeat of 60 s", "idle, slow heartbeat"],
+          [
+            "CPU time of a confined child's write to the store, to a trusted child's",
+            "store write, CPU with confine to without",
+          ],
+          ["The same for a read", "store read, CPU with confine to without"],
+          ["The same for a task that the child creates and runs", "task, CPU with confine to without"],
+          ["The parent's further memory for an idle confined child", "idle child, further memory with confine"],
         ],
       },
     ],
