@@ -32,9 +32,14 @@ export const GRANT_LISTS = ["owns", "reads", "creates", "works", "calls", "reque
 
 export type GrantList = (typeof GRANT_LISTS)[number];
 
+export interface ResolvedGrant extends Required<Grant> {
+  /** The grant is empty because `confine` has thrown, or has returned an invalid one. */
+  readonly hasFailed?: true;
+}
+
 export interface Scope {
   readonly path: string;
-  readonly grant: Required<Grant>;
+  readonly grant: ResolvedGrant;
 }
 
 export const EMPTY_GRANT: Required<Grant> = {
@@ -71,8 +76,11 @@ export function refuseUnlisted(scope: Scope, list: GrantList, action: string, na
   return isGranted(scope.grant[list], name) ? null : notListed(scope, list, action, name);
 }
 
-export function notListed({ path }: Scope, list: GrantList, action: string, name: string): Refusal {
-  const message = `${path} may not ${action} ${quoted(name)}: add that to ${list} in ${optionOf(path)}`;
+export function notListed({ path, grant }: Scope, list: GrantList, action: string, name: string): Refusal {
+  const advice = grant.hasFailed
+    ? `${optionOf(path)} has failed, so nothing is granted; see user.failed in the log of ${parentOf(path)}`
+    : `add that to ${list} in ${optionOf(path)}`;
+  const message = `${path} may not ${action} ${quoted(name)}: ${advice}`;
   return { code: "FORBIDDEN", message, details: { path, grant: list } };
 }
 
@@ -95,5 +103,9 @@ export function quoted(name: unknown): string {
 }
 
 function optionOf(child: string): string {
-  return `the option confine of ${child.slice(0, child.lastIndexOf("."))}`;
+  return `the option confine of ${parentOf(child)}`;
+}
+
+function parentOf(child: string): string {
+  return child.slice(0, child.lastIndexOf("."));
 }

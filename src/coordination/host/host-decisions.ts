@@ -19,6 +19,7 @@ import {
 } from "../../../machines/leases/lease-tables.js";
 import { logSilence, resetSilence, type Succession, takeOverSilence } from "../../../machines/leases/silence-tables.js";
 import type { Silence } from "../../../machines/log/lease-book.js";
+import type { GuardedFacts } from "../../../machines/state/guarded-facts.js";
 import type { AlarmChange, Change, Facts, LogMachine, Notice, Tables } from "../../../machines/state/log-machine.js";
 import type { RestartFacts } from "../../../machines/state/restart-facts.js";
 import { STORE_HOST, type StoreAnswer, type StoreWatch } from "../../../machines/store/requests.js";
@@ -165,6 +166,10 @@ export class HostDecisions {
       // Nobody waits for the answer to an old one.
       if (repetition !== null) return only(repetition.type === "old" ? GONE : (repetition.outcome as Outcome));
       const { request, isKept = false } = prepare?.(tables) ?? { request: decodePayload(bytes, "request") };
+      // No machine checks a confined child's request to a service that the root lacks.
+      const refuse = this.#services.has(service) ? undefined : (facts as GuardedFacts).refuse;
+      const refusal = refuse?.(service, tables, { request, lease, caller }) ?? null;
+      if (refusal !== null) return only({ status: "refused", refusal } as const);
       const decided = this.#stepsOf(service).decide(tables, { request, lease, caller }, facts);
       const { changes = [], maySpanRecords = false, result: step } = decided;
       // What has changed nothing may be decided again.

@@ -6,12 +6,13 @@ import type { NodeCore } from "./core.js";
 
 export interface RejectedChildren {
   readonly count: number;
-  /** The logged rejections of the last few of them. */
+  /** The latest rejections of the last few of them. */
   readonly latest: readonly { readonly path: string; readonly message: string }[];
 }
 
 interface Logged {
-  readonly message: string;
+  /** Of the latest rejection, which may be later than the logged one. */
+  message: string;
   readonly atMs: number;
 }
 
@@ -29,7 +30,9 @@ export function reportRejection(core: NodeCore, child: string, { code, message }
   const nowMs = core.now();
   // While the map is full, a further child takes the place of the oldest, and so waits for that one's interval.
   const [oldest] = logged.size >= CHILDREN_MAX ? logged.values() : [];
-  const previous = logged.get(child) ?? oldest;
+  const own = logged.get(child);
+  if (own !== undefined) own.message = message;
+  const previous = own ?? oldest;
   if (previous !== undefined && nowMs - previous.atMs < LOG_INTERVAL_MS) return;
   rememberLatest(logged, child, { message, atMs: nowMs }, CHILDREN_MAX);
   core.log.warn({ event: "child.rejected", path: core.path, child, code }, message);
