@@ -14,6 +14,7 @@ import type { TaskRequest } from "../tasks/requests.js";
 import { type Access, refuseUndecodable } from "./access.js";
 import { forbidden, quoted, refuseUnlisted, type Scope } from "./grant.js";
 import { refuseAcquire, refuseLock, refuseLockList } from "./lock-access.js";
+import { CANCEL_SHAPE, FAILURE_SHAPE, refuseMisshapen } from "./shapes.js";
 import { refuseList, refuseOperations, refusePrefix, refuseRead, refuseTransaction } from "./store-access.js";
 import { refuseBlocker, refuseCancel, refuseCreation, refuseTaskRead } from "./task-access.js";
 import { refuseRegistration, refuseResume, refuseUpdate, refuseWorkerRead } from "./worker-access.js";
@@ -83,7 +84,8 @@ const TASKS: Rules<TaskRequest | BesideTasks, Board> = {
   "task.describe": (access, board, { id }) => refuseTaskRead(access, board, id),
   "task.read": (access, board, { id }) => refuseTaskRead(access, board, id),
   "task.claim": (access, board, { id }) => refuseTaskRead(access, board, id),
-  "task.cancel": (access, board, { id }) => refuseCancel(access, board, id),
+  "task.cancel": (access, board, request) =>
+    refuseMisshapen(access, CANCEL_SHAPE, request) ?? refuseCancel(access, board, request.id),
 
   "worker.register": refuseRegistration,
   "worker.update": refuseUpdate,
@@ -98,7 +100,7 @@ const TASKS: Rules<TaskRequest | BesideTasks, Board> = {
   "task.progress": (access, _, { progress }) => refuseUndecodable(access, "progress", progress),
   "task.overdue": ownLease,
   "task.complete": (access, _, { result }) => refuseUndecodable(access, "result", result),
-  "task.fail": ownLease,
+  "task.fail": (access, _, request) => refuseMisshapen(access, FAILURE_SHAPE, request),
   "task.release": ownLease,
 
   "task.redrive": OPERATE,

@@ -8,11 +8,13 @@ import { WORKSTREAM_TYPE_PREFIX } from "../workstreams/requests.js";
 import { type Access, ownsWorker, refuseUndecodable } from "./access.js";
 import { forbidden, isGranted, isInside, notListed, quoted, type Scope } from "./grant.js";
 import type { Items } from "./quotas.js";
+import { refuseMisshapen, WORKER_SHAPE } from "./shapes.js";
 import { couldTake } from "./task-access.js";
 
 /** Checks a worker as it registers, or as an update would leave it. */
 export function refuseRegistration(access: Access, board: Board, spec: WorkerWish): Refusal | null {
   return (
+    refuseMisshapen(access, WORKER_SHAPE, spec) ??
     refuseWorker(access, spec) ??
     refuseUndecodable(access, "metadata", spec.metadata) ??
     access.admit(workersIn(board), [[spec.worker, bytesOf(spec)]])

@@ -90,6 +90,11 @@ export class ConfinedHost {
     }
   }
 
+  /** A proposal has come without a grant. If its lease was confined before, it may be again, with more than it had. */
+  trusted(lease: string): void {
+    if (this.#covered.delete(lease)) this.#guard.recountQuotas();
+  }
+
   leaseEnded(lease: string): void {
     this.#covered.delete(lease);
   }

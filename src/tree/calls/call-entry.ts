@@ -31,8 +31,8 @@ export interface OutgoingCall {
   readonly sink: CallSink;
   /** Other members of a pool can run it: it never waits for the next process of this link's path. */
   readonly isPooled?: boolean;
-  /** Counts the call in the load of a pool's member beyond its outcome, until the returned function is called. */
-  keepSlot?(): () => void;
+  /** Counts the call in the load of a pool's member or a confined child beyond its outcome, until the result is called. */
+  readonly keepSlot?: (() => () => void) | undefined;
   /** Set once its caller has given up: who waits for the same call instead; null for nobody. */
   heir?: OutgoingCall | null | undefined;
 }

@@ -68,6 +68,8 @@ export interface CallSink {
   settle(outcome: Outcome, id: string): void;
   /** At the executor: the handler that still ran when the call was settled with this outcome has ended, or is abandoned. */
   handlerEnded?(outcome: Outcome, id: string): void;
+  /** At a relay, before `settle`: the handler may outlive the call, until the returned function is called. */
+  keepSlot?(): () => void;
 }
 
 /** Thousands of them are kept, and an output is all that tells them apart. */

@@ -71,13 +71,19 @@ export class CallsHere implements Way {
 
   #cancel(id: string): void {
     const outcome = this.#executor.cancel(idWithin(this.#port.core.path, id));
-    if (outcome !== undefined) this.#calls.answered(id, outcome);
+    if (outcome !== undefined) this.#answer(id, outcome);
   }
 
   #sinkOf(id: string): CallSink {
     return {
       progress: (value) => this.#calls.progress(id, value),
-      settle: (outcome) => this.#calls.answered(id, outcome),
+      settle: (outcome) => this.#answer(id, outcome),
+      handlerEnded: () => this.#calls.handlerEnded(id),
     };
+  }
+
+  #answer(id: string, outcome: Outcome): void {
+    const handlerRuns = outcome.status !== "completed" && this.#executor.isLate(idWithin(this.#port.core.path, id));
+    this.#calls.answered(id, outcome, handlerRuns);
   }
 }
