@@ -28,14 +28,14 @@ export function refuseUpdate(access: Access, board: Board, request: RequestOf<"w
   return refuseRegistration(access, board, { ...worker, capabilities: request.capabilities });
 }
 
-export function refuseWorker(scope: Scope, { worker, types, capabilities }: WorkerWish): Refusal | null {
+export function refuseWorker(scope: Scope, { worker, types, capabilities, link }: WorkerWish): Refusal | null {
   if (types.some((type) => type.startsWith(WORKSTREAM_TYPE_PREFIX)))
     return forbidden(scope, "use workstreams", "that cannot be granted");
   const unlisted = types.find((type) => !isGranted(scope.grant.works, type));
   if (unlisted !== undefined) return notListed(scope, "works", "work on tasks of the type", unlisted);
   if (!ownsWorker(scope, worker)) return notListed(scope, "owns", "give a worker the id", worker);
-  const { site = scope.path } = capabilities;
-  if (isInside(scope, site)) return null;
+  const site = [capabilities["site"], link].find((each) => each !== undefined && !isInside(scope, each));
+  if (site === undefined) return null;
   return forbidden(scope, `work for the site ${quoted(site)}`, "the capability site must lie in its own subtree");
 }
 

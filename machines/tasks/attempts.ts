@@ -4,6 +4,7 @@ import type { Board, Worker } from "./board.js";
 import { assign, refill } from "./claims.js";
 import { closeClaim, endTask, failAttempt, releaseClaim, revoke, snoozeAttempt } from "./ends.js";
 import { resetInterruptions } from "./interruptions.js";
+import { relayProgress } from "./links/tables.js";
 import { beginWindow } from "./rate-limits.js";
 import { refuseClaimant, refuseFull, refuseValue, staleToken, unknownTask, unknownWorker } from "./refusals.js";
 import type { ClaimName, RequestOf, TaskAnswer, TaskOutcome } from "./requests.js";
@@ -111,6 +112,7 @@ function progress(board: Board, { task, worker }: Claim, value: unknown): TaskOu
   if (refusal !== null) return { refusal };
   board.set("progress", task, value);
   board.note("task.progressed", task, worker);
+  relayProgress(board, task, value);
   return NOTED;
 }
 

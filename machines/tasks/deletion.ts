@@ -9,6 +9,9 @@ export function deleteTask(board: Board, { task: id, reason, by }: RequestOf<"ta
   if (!board.has(id)) return { type: "task.deleted", existed: false };
   if (board.end(id) === undefined) return { refusal: unfinished(id, board.stand(id).state) };
   const hold = holdOf(board, id);
+  const link = board.row(id)[1]?.link;
+  if (hold !== undefined && link !== undefined)
+    return { refusal: stillAwaited(id, `its original at the link of ${link}`, "wait until that link is connected") };
   if (hold !== undefined) {
     const actor = board.row(id)[1]?.actor;
     const owner = `the actor ${actor === undefined ? hold[1] : `${actor.kind} ${actor.id}`}`;

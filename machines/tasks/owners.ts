@@ -35,10 +35,19 @@ export function isGivenUp(board: Board, id: string): boolean {
 
 /** Returns why an ended task must not run again, or null. */
 export function refuseGivenUp(board: Board, id: string): TaskRefusal | null {
+  const link = board.row(id)[1]?.link;
+  if (link !== undefined) return isCopy(id, link);
   const { actor, isAwaited } = ownerOf(board, id, board.row(id)) ?? {};
   if (isAwaited !== false) return null;
   const owner = actor === undefined ? "its workflow step" : `the actor ${actor.kind} ${actor.id}`;
   const remedy = actor === undefined ? `: retry the run instead${ADVICE.orForce}` : `${ADVICE.force} to run it anyway`;
   const message = `task ${id} cannot be retried, because ${owner} no longer waits for it${remedy}`;
+  return { code: "GIVEN_UP", message, details: { id } };
+}
+
+/** The original would stay dead, and its own retry could then repeat the work. */
+function isCopy(id: string, link: string): TaskRefusal {
+  const remedy = `retry its original at the other end of that link instead${ADVICE.orForce}`;
+  const message = `task ${id} cannot be retried, because it is a copy from the link of ${link}: ${remedy}`;
   return { code: "GIVEN_UP", message, details: { id } };
 }

@@ -63,6 +63,7 @@ import {
   type TaskSelection,
   toFilter,
 } from "./creator/task-lists.js";
+import type { QueueClient } from "./links/link-end.js";
 import { taskName } from "./task-names.js";
 import { type TaskOptions, toDueTime, toWish, toWorkerWish, type WorkOptions } from "./task-options.js";
 import { checkTrail, TaskTrail, type TrailOptions } from "./task-trail.js";
@@ -114,6 +115,10 @@ export function recordTaskError(node: Endpoint, token: number, error: Error): vo
   serviceOf(node).recordError(token, error);
 }
 
+export function queueClientOf(node: Endpoint): QueueClient {
+  return serviceOf(node).parts;
+}
+
 export function heldTasksOf(node: Endpoint): HeldTasks {
   return serviceOf(node).held;
 }
@@ -123,6 +128,7 @@ const REDRIVABLE: readonly TaskState[] = ["dead", "cancelled", "expired"];
 
 class TasksOfNode implements Tasks {
   readonly held: HeldTasks;
+  readonly #linkListeners: QueueClient["linkListeners"] = new Set();
   readonly #board: RemoteBoard;
   readonly #followed: FollowedTasks;
   readonly #creator: TaskCreator;
@@ -136,6 +142,10 @@ class TasksOfNode implements Tasks {
     this.#followed = new FollowedTasks(this.#board);
     this.#creator = new TaskCreator(this.#board, this.#followed);
     this.#crew = new Crew(this.#board, this.#followed, new CheckpointClient(client, this.#board));
+  }
+
+  get parts(): QueueClient {
+    return { board: this.#board, followed: this.#followed, crew: this.#crew, linkListeners: this.#linkListeners };
   }
 
   recordError(token: number, error: Error): void {
@@ -420,6 +430,8 @@ class TasksOfNode implements Tasks {
     else if (notice.type === "handoff.ended") this.held.ended(line, notice.source);
     else if (notice.type === "trail.grown") this.#trail.grown(notice);
     else if (notice.type === "worker.replaced") this.#crew.members.get(notice.worker)?.replaced();
+    else if (notice.type === "link.withdrawn" || notice.type === "copy.progressed")
+      for (const listener of this.#linkListeners) listener(notice);
     else if (notice.type === "batch") for (const each of notice.notices) this.#told(line, fullNotice(each));
   }
 

@@ -25,7 +25,7 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { parseTemplate, schedules, snooze, task, taskFailureOf, workstreams } from "fractal-tree/services";
 import { backupLog, type Log, restoreLog, restoreLogs } from "fractal-tree";
 import { actorKind, actorLogNames, actors, fromTask, fromWorkflow, logActors, postgresActors } from "fractal-tree/actors";
-import { connectApp, enqueueTask, sharedApp, startApp } from "fractal-tree/app";
+import { connectApp, enqueueTask, linkTasks, sharedApp, startApp } from "fractal-tree/app";
 import { postgresBacklog, postgresLog, postgresTransport } from "fractal-tree/postgres";
 import { runningTask, SkippingClock, testApp } from "fractal-tree/testing";
 import { stepType, workflow } from "fractal-tree/workflows";

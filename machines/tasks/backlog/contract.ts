@@ -333,7 +333,12 @@ export interface FeederCalls {
   readonly "backlog.inboxRead": { readonly request: { readonly ids: readonly string[] }; readonly answer: void };
   readonly "backlog.lookup": {
     /** With `isBehind`, too many ended tasks wait for their records, and new tasks wait with them. */
-    readonly request: { readonly request: TaskRequest; readonly lease: string; readonly isBehind: boolean };
+    readonly request: {
+      readonly request: TaskRequest;
+      readonly lease: string;
+      readonly caller: string | null;
+      readonly isBehind: boolean;
+    };
     readonly answer: Lookup | null;
   };
   readonly "backlog.admit": { readonly request: RowsRequest; readonly answer: Taken };

@@ -16,7 +16,7 @@ import { firstDelayedMs, pruneOverflow } from "./stored-order.js";
 export function answerFeeder(board: Board, request: FeederRequest): unknown {
   switch (request.type) {
     case "backlog.lookup":
-      return lookupOf(board, request.request, request.lease, request.isBehind);
+      return lookupOf(board, request);
     case "backlog.untaken":
       return request.rows.filter((row) => untaken(board, row) !== undefined);
     case "backlog.plan":

@@ -92,6 +92,11 @@ export class ServiceClient {
     this.#listeners.set(service, listener);
   }
 
+  /** Asks the host for leases of this length from now on. The node's locks and claims then outlast its death as long. */
+  askForLease(sparingMs: number): void {
+    this.#calls.sparing = { sparingMs };
+  }
+
   /** The present one, or another if that is lost. @throws NodeEndedError when the node ends; NotHostedError; `ROOT_TOO_OLD` */
   lease(): Promise<UsedLease> {
     return this.#isLeaving ? Promise.reject(this.#ended()) : this.leaseToWrite();
@@ -158,7 +163,12 @@ export class ServiceClient {
   async #open(): Promise<UsedLease> {
     if (this.#lease !== null) await this.#sendLateResults(this.#lease);
     for (;;) {
-      const opening = { boot: this.node.boot, attempt: ++this.#attempt, wantedMs: this.#calls.leaseMs };
+      const opening = {
+        boot: this.node.boot,
+        attempt: ++this.#attempt,
+        wantedMs: this.#calls.leaseMs,
+        ...this.#calls.sparing,
+      };
       const { signal } = this.#over;
       const { answer, sentMs } = await this.#calls.untilAnswered(this.#calls.contract.open, () => opening, { signal });
       if (answer.status === "gone") continue;

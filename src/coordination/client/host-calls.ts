@@ -15,7 +15,7 @@ import type { Endpoint } from "../../tree/node/node.js";
 import type { RequestOptions } from "../../tree/node/options/calls.js";
 import type { Callable, Given } from "../../tree/node/options/operation.js";
 import { askOwnHost } from "../host/own-host.js";
-import { hostContractAt, type Unsure } from "../host/host-contract.js";
+import { hostContractAt, type Renewal, type Unsure } from "../host/host-contract.js";
 
 export interface Answered<Answer> {
   readonly answer: Answer;
@@ -66,6 +66,8 @@ export class HostCalls {
   readonly contract: ReturnType<typeof hostContractAt>;
   /** The length of the latest lease that the host has opened, in milliseconds. A long one allows long attempts. */
   grantedLeaseMs = 0;
+  /** Added to each opening and renewal. */
+  sparing: Pick<Renewal, "sparingMs"> = {};
   readonly #node: Endpoint;
   readonly #host: string;
   /** How long the slowest attempt took lately, answered or not, milliseconds. */

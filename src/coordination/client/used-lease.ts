@@ -299,6 +299,7 @@ export class UsedLease {
         told: this.#told,
         seen: this.#seen,
         wantedMs: calls.leaseMs,
+        ...calls.sparing,
         attachedBytesMax: this.#attachedBytesMax,
       });
       const onLateRenewal = this.#renewed.bind(this);

@@ -64,6 +64,8 @@ export interface Renewal {
   readonly seen: Seen;
   /** How long the lease is to be from now on, by what the client has observed, milliseconds. */
   readonly wantedMs: number;
+  /** How long a site with rare heartbeats wants it, so that renewals do not fill its line. A root of 0.7.0 ignores it. */
+  readonly sparingMs?: number;
   /** As in `Proposed`, but the answer to a renewal has no attachments. */
   readonly attachedBytesMax?: number;
 }
@@ -83,6 +85,7 @@ export interface Opening {
   readonly attempt: number;
   /** As in a renewal. */
   readonly wantedMs: number;
+  readonly sparingMs?: number;
 }
 
 export type Opened = {

@@ -1,5 +1,5 @@
 /** Sends the feeder's requests to the task machine of the root's own process. */
-import { repetitionOf } from "../../../machines/leases/lease-tables.js";
+import { leaseOf, repetitionOf } from "../../../machines/leases/lease-tables.js";
 import type { Facts, Tables } from "../../../machines/state/log-machine.js";
 import type { BacklogFacts, FeederCalls, FeederRequest } from "../../../machines/tasks/backlog/contract.js";
 import type { Decide, Decided } from "../../log/decisions.js";
@@ -43,6 +43,11 @@ export class MachineCalls {
   peek<Type extends Call>(request: Request<Type>): AnswerTo<Type> {
     const facts = { nowMs: Math.floor(this.#port.clock.wallNow()), token: noToken };
     return valueOf(this.#step(this.#tables as Tables, facts, request).result.result) as AnswerTo<Type>;
+  }
+
+  /** Returns the path of a lease's node. Call it only after a `decide`. */
+  callerOf(lease: string): string | null {
+    return leaseOf(this.#tables as Tables, lease)?.path ?? null;
   }
 
   /** Whether a proposal's outcome is known, so that a repetition needs no rows. Call it only after a `decide`. */

@@ -15,16 +15,17 @@ const EVERYTHING = { path: "hq.leeds", grant: { ...EMPTY_GRANT, owns: ["*"], cre
 /** Returns the `type`s in the file's union of requests. */
 function requestTypesIn(file: string): string[] {
   const source = readFileSync(new URL(file, ROOT), "utf8");
-  const [union = ""] = /^export type \w+Request =[\s\S]*?;\n\n/m.exec(source) ?? [];
+  const [union = ""] = /^export type \w+Request(?:<\w+>)? =[\s\S]*?;\n\n/m.exec(source) ?? [];
   return Array.from(union.matchAll(/readonly type: "([^"]+)"/g), ([, type]) => type ?? "");
 }
 
+const MORE_OF_TASKS = ["src/tasks/checkpoints/requests.ts", "machines/tasks/links/requests.ts"];
 const FILES = globSync("machines/*/requests.ts", { cwd: ROOT });
 
 test.for(FILES)("has a rule for each request of %s", (file) => {
   const folder = file.split("/")[1] ?? "";
   const rules = REQUEST_RULES[SERVICE_OF_FOLDER[folder] ?? folder];
-  const beside = folder === "tasks" ? [TREND_REQUEST.type, ...requestTypesIn("src/tasks/checkpoints/requests.ts")] : [];
+  const beside = folder === "tasks" ? [TREND_REQUEST.type, ...MORE_OF_TASKS.flatMap(requestTypesIn)] : [];
   const types = new Set([...requestTypesIn(file), ...beside]);
   expect(rules).toBeDefined();
   // One string stands for all requests of a service that cannot be granted.

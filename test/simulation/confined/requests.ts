@@ -192,6 +192,9 @@ function taskTable(
     task: { id: anyTask(), type: "sale", actor: { kind: "order", id: "1" } },
   });
 
+  const original = () => ({ id: anyTask(), createdMs: 0, round: 0 });
+  const asLink = <Given extends object>(fields: Given): readonly [Given & { link?: string }, Expectation] =>
+    dice.chance(0.5) ? [{ ...fields, link: source() }, "forbidden"] : [{ ...fields }, "harmless"];
   const table: Table<QueueRequest> = {
     batch: () => {
       const samples = [dice.pick(batchable)(), dice.pick(batchable)(), dice.pick(batchable)()];
@@ -258,6 +261,12 @@ function taskTable(
     "handoff.start": () => [{ source: source(), starts: [held()] }, "forbidden"],
     "handoff.enqueue": () => [{ source: source(), tasks: [{ ...held(), id: "1", atMs: 0 }] }, "forbidden"],
     "handoff.end": () => [{ source: source(), ends: [{ sequence: 0, task: anyTask(), isCancel: true }] }, "forbidden"],
+    "link.open": () => asLink({ types: [dice.pick(TASK_TYPES)], offset: 0 }),
+    "link.report": () => asLink({ problem: "by mistake" }),
+    "link.settle": () => asLink({ original: original(), end: { state: "completed" as const } }),
+    "copy.create": () => [{ original: original(), task: { type: "payroll" } }, "forbidden"],
+    "copy.release": () => asLink({ copy: anyTask() }),
+    "copy.list": () => asLink({ offset: 0 }),
     "handoff.watch": () => [{ source: source(), isWatching: true }, "forbidden"],
     "handoff.offer": () => [{ tasks: [anyTask()] }, "forbidden"],
     "handoff.read": () => [

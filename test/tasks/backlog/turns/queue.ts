@@ -115,7 +115,7 @@ export class Queue {
   #load(request: TaskRequest): Pick<BacklogFacts, "loaded"> {
     if (!this.#hasBacklog || request.type === "task.create" || "token" in request) return {};
     this.#flush();
-    const lookup = this.#feed({ type: "backlog.lookup", request, lease: LEASE, isBehind: false });
+    const lookup = this.#feed({ type: "backlog.lookup", request, lease: LEASE, caller: null, isBehind: false });
     const pages = new Map<string, readonly NewRow[]>();
     for (const [name, { lanes, limit }] of lookup?.pages ?? [])
       pages.set(name, this.#rows.filter(({ lane }) => lanes.includes(lane)).slice(0, limit));
