@@ -1,7 +1,7 @@
 /** A confined child's faults must not reach the other nodes that share its parent and the task queue. */
 import { describe, expect, test } from "vitest";
 import { clientOf } from "../../../src/coordination/client/client.js";
-import type { Node } from "../../../src/index.js";
+import { type Node, pool } from "../../../src/index.js";
 import { elections, locks, stores, tasks } from "../../../src/services.js";
 import { confinedTree, shopGrant, verdictOf } from "./kit.js";
 
@@ -11,24 +11,32 @@ async function propose(node: Node, request: unknown): Promise<unknown> {
   return await (await clientOf(node).lease()).propose({ service: "tasks", request });
 }
 
-test.for(["hq", "hq.billing"])("a call to %s keeps its place while its handler outlives it", async (path) => {
-  const releases: (() => void)[] = [];
-  const commands = { slow: () => new Promise<void>((resolve) => releases.push(resolve)) };
-  const { world, leeds } = await confinedTree({ calls: [path], callsMax: 2 }, { commands });
-  await world.up(world.node({ path: "hq.billing", logger: "silent", commands }));
-  for (let n = 0; n < 10; n++) await world.failure(leeds.call(path, "slow", null, { timeoutMs: 50 }));
-  const cancel = new AbortController();
-  expect(releases).toHaveLength(2);
+test.for(["hq", "hq.billing", "hq.printers"])(
+  "a call to %s keeps its place while its handler outlives it",
+  async (path) => {
+    const releases: (() => void)[] = [];
+    const commands = { slow: () => new Promise<void>((resolve) => releases.push(resolve)) };
+    const { world, leeds } = await confinedTree(
+      { calls: [path], callsMax: 2 },
+      { commands, children: [pool("printers")] },
+    );
+    await world.up(
+      ...["hq.billing", "hq.printers.a"].map((at) => world.node({ path: at, logger: "silent", commands })),
+    );
+    for (let n = 0; n < 10; n++) await world.failure(leeds.call(path, "slow", null, { timeoutMs: 50 }));
+    expect(releases).toHaveLength(2);
 
-  for (const release of releases.splice(0)) release();
-  for (let n = 0; n < 4; n++) leeds.call(path, "slow", null, n < 2 ? { signal: cancel.signal } : {}).catch(() => {});
-  await world.until(() => releases.length === 2);
-  cancel.abort();
-  await world.run(100);
-  expect(releases).toHaveLength(2);
-  for (const release of releases.splice(0)) release();
-  await world.until(() => releases.length === 2);
-});
+    const cancel = new AbortController();
+    for (const release of releases.splice(0)) release();
+    for (let n = 0; n < 4; n++) leeds.call(path, "slow", null, n < 2 ? { signal: cancel.signal } : {}).catch(() => {});
+    await world.until(() => releases.length === 2);
+    cancel.abort();
+    await world.run(100);
+    expect(releases).toHaveLength(2);
+    for (const release of releases.splice(0)) release();
+    await world.until(() => releases.length === 2);
+  },
+);
 
 describe("a value of the wrong type", () => {
   test.for<object>([

@@ -72,8 +72,10 @@ export class Attempt implements OutgoingCall, CallSink {
 
   keepSlot(): () => void {
     this.#member.load++;
+    const releaseCaller = this.#entry.call.keepSlot?.();
     return () => {
       this.#member.load--;
+      releaseCaller?.();
       this.#port.slotFreed();
     };
   }
