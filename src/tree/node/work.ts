@@ -161,6 +161,10 @@ export class Work implements Workload {
     return this.#requestExecutor?.freeSlots ?? this.#port.core.options.queueMax;
   }
 
+  get hasQueuedDocuments(): boolean {
+    return this.#documents?.hasQueued === true;
+  }
+
   flushDocuments(): void {
     this.#documents?.flush();
   }

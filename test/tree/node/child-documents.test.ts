@@ -170,3 +170,21 @@ it("sends a large document over a distant link in one trip, also after a pause",
   await fleet.run(60);
   expect(a.synced?.version).toBe(version);
 });
+
+it.each<[string, (price: number) => unknown]>([
+  ["its own document", (price) => () => price],
+  ["the shared document", (price) => price],
+])("gives a child that reconnects %s before a waiting call", async (_, documentFor) => {
+  const hq = fleet.node("hq", { children: [{ id: "a" }, { id: "b" }] });
+  const a: Node = fleet.node("hq.a", { autonomous: true, commands: { price: () => a.synced?.document } });
+  fleet.node("hq.b");
+  hq.synchronize(documentFor(40));
+  await fleet.run();
+  fleet.cut([hq], [a]);
+  await fleet.run(60_000);
+  hq.synchronize(documentFor(45));
+  await fleet.run();
+  const price = hq.command("a", "price", null, { idempotent: true, timeoutMs: 90_000 });
+  await fleet.heal();
+  expect(await price).toBe(45);
+});

@@ -193,6 +193,7 @@ export class Caller implements DispatchPort {
    */
   #canBroadcast({ idempotent }: PreparedCall, links: readonly ChildLink[]): boolean {
     const { roster, broadcaster } = this.#port.children;
+    if (links.some((link) => link.sendDueDocument !== null)) return false; // DQ2
     return (
       links.length >= 2 && !this.#port.isWithdrawn && broadcaster.hasRoom && roster.isReachable({ alone: !idempotent })
     );

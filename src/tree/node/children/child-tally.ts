@@ -26,7 +26,7 @@ export class ChildTally {
   #count(link: ChildLink, state: LinkState, by: 1 | -1): void {
     if (!link.wanted) return;
     const ready = state === "alive";
-    if (!link.listed && !ready) return this.#countJoined(link, state, by);
+    if ((!link.listed || link.isOptional) && !ready) return this.#countJoined(link, state, by);
     const failed = state === "dead" || state === "failed";
     this.#counts.expected += by;
     if (ready) this.#counts.ready += by;
@@ -35,8 +35,11 @@ export class ChildTally {
     if (link.critical && !ready) this.#counts.criticalUnavailable += by;
   }
 
-  /** A child that came by itself and is not ready: missed if it was ready before, unless an ordinary node left in order. */
+  /**
+   * A child that came by itself and is not ready: missed if it was ready before, unless an ordinary node left in order.
+   * An optional child counts like one, but is always missed.
+   */
   #countJoined(link: ChildLink, state: LinkState, by: 1 | -1): void {
-    if (link.proven && (state !== "left" || link.isAutonomous)) this.#counts.joinedMissing += by;
+    if (link.isOptional || (link.proven && (state !== "left" || link.isAutonomous))) this.#counts.joinedMissing += by;
   }
 }

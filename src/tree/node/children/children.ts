@@ -31,6 +31,8 @@ export interface ChildrenPort extends AdmissionPort, HandoversPort, StrangersPor
   takesOffers(): boolean;
   deliver(link: ChildLink, message: Message | UnknownMessage): void;
   linkChanged(link: ChildLink, from: LinkState): void;
+  /** The child is no longer among the children. */
+  linkRemoved(link: ChildLink): void;
   /** The census of the children changed otherwise. */
   linksChanged(): void;
   requestCredit(link: ChildLink): number;
@@ -48,6 +50,7 @@ export class Children
   #links = NOBODY;
   /** A child has used a session of ours: we are known as the parent. */
   isEstablished = false;
+  #areRemoteOptional = false;
   #voice: Voice | null = null;
   #reception: Reception | null = null;
   #tally: ChildTally | null = null;
@@ -240,9 +243,25 @@ export class Children
   }
 
   /** Declares a child at run time; one that joined by itself becomes a declared one by leaving first. */
-  declare(id: string, critical: boolean): void {
-    this.#add(id, { critical, listed: true });
+  declare(id: string, critical: boolean, { isRemote } = { isRemote: false }): void {
+    const link = this.#add(id, { critical, listed: true });
+    if (isRemote && this.#areRemoteOptional) this.#makeOptional(link);
     this.#port.linksChanged();
+  }
+
+  /** Keeps declared remote children from delaying or failing the node, unless they are critical. Call it before the start. */
+  makeRemoteOptional(): void {
+    this.#areRemoteOptional = true;
+    for (const { id, owned } of this.core.options.children) {
+      const link = this.get(id);
+      if (owned === null && link !== undefined) this.#makeOptional(link);
+    }
+  }
+
+  #makeOptional(link: ChildLink): void {
+    this.#tally?.remove(link);
+    link.isOptional = !link.critical;
+    this.#tally?.add(link);
   }
 
   /** Forgets a declared child. */
@@ -254,7 +273,7 @@ export class Children
     this.#remove(link);
     this.admission.forget(link);
     for (const former of this.#handovers?.all() ?? []) if (former.id === link.id) former.close("child.died", why);
-    this.#port.linksChanged();
+    this.#port.linkRemoved(link);
   }
 
   /** Whether a declared child is missed while it is not there. */
@@ -279,7 +298,7 @@ export class Children
     link.endCalls("the child left");
     this.#remove(link);
     this.admission.forget(link);
-    this.#port.linksChanged();
+    this.#port.linkRemoved(link);
   }
 
   /** Adds a child that nobody declared. */

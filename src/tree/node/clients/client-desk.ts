@@ -173,6 +173,7 @@ export class ClientDesk implements ChildrenPort {
   readonly owns = (): boolean => false;
   readonly syncVersion = (): number => 0;
   refusedAsDuplicate(): void {}
+  linkRemoved(): void {}
   linksChanged(): void {}
   formerEnded(): void {}
 }

@@ -74,6 +74,10 @@ export type TicketFault = "expired" | "invalid" | "missing";
 
 export interface NodeEvents {
   "state.changed": StateChange;
+  /**
+   * A child's link has changed its state. A child that was removed or forgotten gets a last event with the state
+   * `absent`, when `children()` no longer lists it.
+   */
   "child.changed": ChildChange;
   /** At a root: a client came, fell silent or went. */
   "client.changed": ClientChange;
