@@ -20,6 +20,7 @@ import { type KindClient, KindHandle } from "./actors-of.js";
 import type { ActorCheck, ActorCheckOptions, Actors, ActorsOf, ActorsOfOptions, KindInfo } from "./api.js";
 import { askDirectory, isTransient } from "./directory-client.js";
 import { type ActorHost, type ActorHostOptions, checkKinds, Hosts } from "./hosting/host.js";
+import { withOfflineAdvice } from "./offline-site.js";
 import { Router } from "./calls/router.js";
 import { subscribe } from "./streams/stream-reader.js";
 import { sendChunks } from "./streams/task-chunks.js";
@@ -112,7 +113,8 @@ class ActorsOfNode implements Actors {
   async kinds(options: WaitOptions = {}): Promise<readonly KindInfo[]> {
     const { clock, commandTimeoutMs } = this.#runtime.core.options;
     let why = "";
-    const wait = { clock, signal: this.#ended, what: "the root's list of actor kinds", why: () => why };
+    const explain = (): string => withOfflineAdvice(this.#runtime, why);
+    const wait = { clock, signal: this.#ended, what: "the root's list of actor kinds", why: explain };
     const bounded = { ...record("options", options), timeoutMs: options.timeoutMs ?? commandTimeoutMs };
     return await withDeadline(bounded, wait, async ({ signal }) => {
       for (;;) {

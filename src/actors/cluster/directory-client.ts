@@ -6,6 +6,7 @@ import type { NodeCore } from "../../tree/node/core/core.js";
 import { directoryOf } from "../directory/host-directory.js";
 import type { NodeRuntime } from "../../tree/node/runtime.js";
 import { rootOf } from "../../tree/protocol/path.js";
+import { warnIfOfflineSite } from "./offline-site.js";
 
 /** How long one request may take, in milliseconds. It is long, so that a slow root still gets its answers through. */
 const REQUEST_MS = 10_000;
@@ -48,6 +49,7 @@ export async function askDirectory<Answer>(
     const options = { timeoutMs: REQUEST_MS, urgent: true, ...(signal && { signal }) };
     return await inBackground(runtime.core, () => runtime.caller.request<Answer>(name, input, options));
   } catch (error) {
+    if (isTransient(error) && signal?.aborted !== true) warnIfOfflineSite(runtime);
     if (codeOf(error) !== "UNKNOWN_COMMAND") throw error;
     throw new WrongStateError(tooOldMessage(`the root ${rootOf(path)}`));
   }

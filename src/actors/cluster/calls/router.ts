@@ -21,6 +21,7 @@ import type { Clock } from "../../../base/time/clock.js";
 import type { Shard } from "../../shard/shard.js";
 import { askDirectory, inBackground, isTransient } from "../directory-client.js";
 import type { HostOperation, ItemResult, Reply } from "../messages.js";
+import { withOfflineAdvice } from "../offline-site.js";
 import { toEnvelope } from "./envelopes.js";
 
 /**
@@ -138,7 +139,8 @@ export class Router {
   /** Why calls to a shard, or to any shard, do not succeed; for people. */
   why(shard?: number): string {
     const route = shard === undefined ? this.#routes.find(({ why }) => why !== "") : this.#routes[shard];
-    return this.runtime.core.outage || this.#why || route?.why || "its host has not answered";
+    const why = this.runtime.core.outage || this.#why || route?.why || "its host has not answered";
+    return withOfflineAdvice(this.runtime, why);
   }
 
   /** Takes over what the directory lists. A listing of a new root may lack hosts, so routes that work are kept (AR1). */

@@ -16,6 +16,7 @@ import { memoryActors } from "../../state/memory.js";
 import type { ActorState, KindStore } from "../../state/state.js";
 import { checkState } from "../../state/check-state.js";
 import { prepareHistory } from "../history.js";
+import { withOfflineAdvice } from "../offline-site.js";
 import { type HostedKindStatus, KindHost } from "./kind-host.js";
 import { messagePort } from "./message-port.js";
 import { postTo } from "../posts/post.js";
@@ -116,10 +117,11 @@ export class Hosts {
     const messages = messagePort((kind) => this.#port.routerOf(kind));
     const { clock, random } = runtime.core.options;
     let why = "its storage does not answer";
+    const explain = (): string => withOfflineAdvice(runtime, why);
     try {
       await withDeadline(
         wait,
-        { clock, signal: ended, what: "the start of an actor host", why: () => why },
+        { clock, signal: ended, what: "the start of an actor host", why: explain },
         async ({ signal }) => {
           why = "the root, which runs the tasks of its actors, does not answer";
           await checkHandoffServices(node, kinds, { isStarted: runtime.isStarted, signal });
