@@ -1,7 +1,7 @@
 /** Replicas in simulated processes, with the default timeouts. The storage sees a killed process's connections close. */
 import { assert } from "vitest";
 import { Closers } from "../../src/app/closers.js";
-import { resolveAppOptions } from "../../src/app/options/options.js";
+import { type AppOptions, resolveAppOptions } from "../../src/app/options/options.js";
 import { Replica } from "../../src/app/replica/replica.js";
 import type { RootVotes } from "../../src/app/succession/root-votes.js";
 import { memoryActors } from "../../src/actors/state/memory.js";
@@ -65,6 +65,8 @@ export class Fleet {
   isStorageDown = false;
   /** For the replicas that start later. */
   backlog: TaskBacklog | undefined;
+  /** `parts.root` of the replicas that start later. */
+  root: NonNullable<AppOptions["parts"]>["root"];
   readonly #server: SimulatedServer;
   readonly actors = memoryActors({ shards: 8 });
 
@@ -100,7 +102,7 @@ export class Fleet {
         hung: () => new Promise(() => {}),
       },
       logger: { ...this.log.logger, info },
-      parts: { node: { random }, root: { random } },
+      parts: { node: { random }, root: { random, ...this.root } },
     });
     const log = this.#watched(simulatedLog(this.#server, host, { cutUntilMs: 0 }), host);
     const { spares } = this;
