@@ -173,6 +173,20 @@ export interface TasksHealth {
   readonly retentionCuts?: readonly RetentionCut[];
   /** The types of the tasks that have failed three times or more and are still retried. Absent if there are none. */
   readonly retrying?: readonly RetryingTasks[];
+  /** The links that are not known to work, first those for which the most tasks wait. Absent if there are none. */
+  readonly links?: readonly LinkHealth[];
+}
+
+export interface LinkHealth {
+  readonly site: string;
+  /** Whether this queue is the site's own. */
+  readonly isOwn: boolean;
+  /** `closed`: the site's process that had the link has ended. `unknown`: the link takes no type from this queue. */
+  readonly state: "down" | "rejected" | "closed" | "unknown";
+  /** How many due tasks wait for it, with those in flight. */
+  readonly waiting: number;
+  /** Why it is rejected. */
+  readonly problem?: string;
 }
 
 export interface RetryingTasks {

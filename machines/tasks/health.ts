@@ -6,6 +6,7 @@ import { stalledGates } from "./backlog/stored-order.js";
 import type { Board } from "./board.js";
 import type { OldRate, TasksHealth } from "./descriptions.js";
 import { countAt, type Gate, limitAt, linesAt } from "./limit-lines.js";
+import { findLinkHealth } from "./links/outages.js";
 import type { RateLimit } from "./requests.js";
 import { recentCuts } from "./retention-cuts.js";
 import { findRetrying } from "./retrying.js";
@@ -34,6 +35,7 @@ export function healthOf(board: Board): TasksHealth {
   const behindMemory = findBehindMemory(board, reachable);
   const retentionCuts = recentCuts(board);
   const retrying = findRetrying(board);
+  const links = findLinkHealth(board);
   return {
     unfinished: board.tasks.size - board.ends.size,
     tasksMax: board.limits.tasksMax,
@@ -42,6 +44,7 @@ export function healthOf(board: Board): TasksHealth {
     ...(behindMemory !== null && { behindMemory }),
     ...(retentionCuts.length > 0 && { retentionCuts }),
     ...(retrying.length > 0 && { retrying }),
+    ...(links.length > 0 && { links }),
     behindOldRate: oldRates.reduce((sum, { waiting }) => sum + waiting, 0),
     oldRates: oldRates.toSorted((one, other) => other.waiting - one.waiting).slice(0, OLD_RATES_MAX),
   };

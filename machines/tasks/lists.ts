@@ -5,6 +5,7 @@ import type { Board } from "./board.js";
 import type { PausedType, TaskDescription, TaskQueue } from "./descriptions.js";
 import { describeTask, describeWorker, explain, summaryOf } from "./explaining.js";
 import { matching } from "./filters.js";
+import { awaitedLink } from "./links/outages.js";
 import { findObstacle } from "./obstacles.js";
 import { PAGE_BYTES_MAX, type PageWish, type RequestOf, type TaskAnswer } from "./requests.js";
 
@@ -23,6 +24,7 @@ export interface QueueCount {
   waiting: number;
   limited: number;
   readonly isUnrunnable: boolean;
+  readonly awaitsLink: boolean;
   describeFirst(): TaskDescription;
 }
 
@@ -34,6 +36,7 @@ export function countQueues(board: Board): QueueCount[] {
     waiting,
     limited: 0,
     isUnrunnable: findObstacle(board, board.task(first)) !== null,
+    awaitsLink: awaitedLink(board, board.task(first)) !== undefined,
     describeFirst: () => describeTask(board, first),
   });
   const queues = Array.from(board.entries("queues"), ([id]) =>
@@ -60,7 +63,7 @@ export function firstOfEachGroup(queues: readonly QueueCount[]): Map<string, Que
 export function listQueues(board: Board, request: RequestOf<"queue.list">, queues = countQueues(board)): TaskAnswer {
   const listed = queues.filter(({ waiting, limited }) => waiting > 0 || (limited > 0 && request.includeLimited));
   if (request.oldestOfEachType) {
-    const oldest = oldestOfEachType(listed.map(describeQueue));
+    const oldest = oldestOfEachType(listed.filter(({ awaitsLink }) => !awaitsLink).map(describeQueue));
     return { type: "queue.listed", ...pageOf(oldest, request, (queue) => queue) };
   }
   const sorted = listed.toSorted(

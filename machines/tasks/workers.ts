@@ -6,6 +6,7 @@ import { joinKind, leaveKind, setLoad } from "./crew.js";
 import { interruptClaim } from "./ends.js";
 import type { Capabilities } from "./fitting.js";
 import { awaitResume, isReplaced, markAlive, markRestarted, recordInterruption } from "./interruptions.js";
+import { closeOwnLinks } from "./links/outages.js";
 import { avoidedFor } from "./queues.js";
 import type { WorkerWish } from "./requests.js";
 import { forgetWatcher } from "./holds.js";
@@ -84,6 +85,7 @@ export function ask(board: Board, worker: Worker, count: number): void {
 export function endLease(board: Board, lease: string): void {
   forgetReader(board, lease);
   forgetWatcher(board, lease);
+  closeOwnLinks(board, lease);
   const hasClaims = board.tableOf("claims", lease).size > 0;
   if (hasClaims && board.context.facts.isLeaseReturned === true) markAlive(board, lease); // TK19
   if (hasClaims && (board.context.facts as RestartFacts).isRestart === true) markRestarted(board, lease);

@@ -2,6 +2,7 @@
 import { Board } from "../board.js";
 import type { TaskDescription, TasksStats, TaskSummary } from "../descriptions.js";
 import { describeTask } from "../explaining.js";
+import { awaitedLink } from "../links/outages.js";
 import { countQueues, firstOfEachGroup, listQueues } from "../lists.js";
 import { ownerOf } from "../owners.js";
 import { findObstacle } from "../obstacles.js";
@@ -44,7 +45,8 @@ export function describeRow(board: Board, stored: StoredRow): TaskDescription {
   const place = describePlace(board, laneAt(board, stored.lane));
   if (state !== "delayed" && isMemoryFullFor(board, type) && described.obstacle === null && !board.isPaused(type))
     return { ...described, explanation: `${place}: ${describeFullMemory(board, type)}` };
-  const hasReason = state !== "waiting" || described.obstacle !== null || board.isPaused(type);
+  const awaitsLink = awaitedLink(draft, draft.task(id)) !== undefined;
+  const hasReason = state !== "waiting" || awaitsLink || described.obstacle !== null || board.isPaused(type);
   const explanation = hasReason ? `${described.explanation}; ${place}` : `${place}: it waits for its turn`;
   return { ...described, explanation };
 }
@@ -94,8 +96,11 @@ export function queuesWithBacklog(board: Board, request: RequestOf<"queue.list">
     const row = taskRowOf(board, head);
     const group = groupOf(row[0], row[1]);
     if (byGroup.has(group)) continue;
-    const isUnrunnable = findObstacle(board, toTask(head.id, row)) !== null;
-    const queue = { group, waiting: 0, limited: 0, isUnrunnable, describeFirst: () => describeRow(board, head) };
+    const task = toTask(head.id, row);
+    const isUnrunnable = findObstacle(board, task) !== null;
+    const awaitsLink = awaitedLink(board, task) !== undefined;
+    const describeFirst = (): TaskDescription => describeRow(board, head);
+    const queue = { group, waiting: 0, limited: 0, isUnrunnable, awaitsLink, describeFirst };
     queues.push(queue);
     byGroup.set(group, queue);
   }

@@ -32,21 +32,24 @@ export async function checkTree(
   // `authorize` may hide the incidents, and the rows still show which nodes are unwell.
   const incidents = await observer.read("incidents", {}).catch(() => []);
   const rows = declared.filter(({ singleton }) => singleton !== "standby");
+  const nowMs = Date.now();
+  const routes = await checkRoutes({ client, rows, timeoutMs, deniedSubjects });
+  const reports = await checkServices(observer.source);
+  const reported = reports.flatMap(({ problems }) => problems);
   return [
-    ...findingsOf(checkNodes(declared, incidents, Date.now())),
-    ...(await checkRoutes({ client, rows, timeoutMs, deniedSubjects })),
-    ...(await checkServices(observer.source)),
+    ...findingsOf(checkNodes(declared, incidents, nowMs, reported)),
+    ...routes,
+    ...reports.flatMap(findingsOf).map((each) => (each.check === "runs" ? foundIn("the store", each) : each)),
   ];
 }
 
-async function checkServices(source: Source): Promise<readonly Finding[]> {
+async function checkServices(source: Source): Promise<readonly Report[]> {
   const run = async (names: readonly CheckName[]): Promise<readonly Report[]> =>
     (await Promise.all(names.map((name) => runCheck(source, name)))).flat();
   const others = CHECK_NAMES.filter((name) => name !== "services" && !NEEDING_SERVICES.includes(name));
   const [services, independent] = await Promise.all([run(["services"]), run(others)]);
   const dependent = services.some(isUnanswered) ? [] : await run(NEEDING_SERVICES);
-  const findings = [...services, ...dependent, ...independent.filter((report) => !isNotOffered(report))];
-  return findings.flatMap(findingsOf).map((each) => (each.check === "runs" ? foundIn("the store", each) : each));
+  return [...services, ...dependent, ...independent.filter((report) => !isNotOffered(report))];
 }
 
 function isUnanswered({ problems }: Report): boolean {

@@ -80,6 +80,11 @@ export function toneOfNode({ state, link, draining, held, unseen, singleton }: T
   return state === "SYNCHRONIZED" && link === "alive" && !draining && !held && unseen === "" ? "good" : "warning";
 }
 
+/** Whether its parent has lost it, or has never seen it. */
+export function isOffline({ link, state }: TreeRow): boolean {
+  return state !== "FAILED" && (link === "dead" || link === "suspect" || link === "absent");
+}
+
 const REASONS = { children: "children are missing", uplink: "its parent is missing" };
 
 /** What a node's state alone does not say. */

@@ -2,7 +2,7 @@
 import { spokenDuration } from "../../../../machines/state/spoken-duration.js";
 import type { TreeRow } from "../../../tree/node/view/tree-view.js";
 import type { Incident } from "../../../tree/protocol/incident.js";
-import { idOf, singletonsRunningNowhere, toneOfNode, troubleOf } from "../words.js";
+import { idOf, isOffline, singletonsRunningNowhere, toneOfNode, troubleOf } from "../words.js";
 import { NAMED_MAX, type Problem, type Report } from "./problem.js";
 
 /** A child that has failed so often within this time is crashing, even if it runs at present. */
@@ -14,8 +14,13 @@ const REPLICA = /^[^.]+\.replicas\.([^.]+)$/;
 const OF_REPLICA = /^[^.]+\.replicas\.([^.]+)\.(.+)$/;
 
 /** Returns `nodeProblems` with what only a terminal shows: a summary, and commands in place of links. */
-export function checkNodes(rows: readonly TreeRow[], incidents: readonly Incident[], nowMs: number): Report {
-  const problems = nodeProblems(rows, incidents, nowMs).map(withCommands);
+export function checkNodes(
+  rows: readonly TreeRow[],
+  incidents: readonly Incident[],
+  nowMs: number,
+  reported: readonly Problem[] = [],
+): Report {
+  const problems = nodeProblems(rows, incidents, nowMs, reported).map(withCommands);
   const active = rows.filter(({ singleton }) => singleton !== "standby");
   const synchronized = active.filter(({ state }) => state === "SYNCHRONIZED");
   return { check: "tree", problems, summary: `${synchronized.length} of ${active.length} nodes are SYNCHRONIZED` };
@@ -29,7 +34,13 @@ function withCommands(problem: Problem): Problem {
   return { ...problem, commands: `see why with "fractal-tree explain node ${path}"` };
 }
 
-export function nodeProblems(rows: readonly TreeRow[], incidents: readonly Incident[], nowMs: number): Problem[] {
+/** `reported` has the problems of the other checks. */
+export function nodeProblems(
+  rows: readonly TreeRow[],
+  incidents: readonly Incident[],
+  nowMs: number,
+  reported: readonly Problem[] = [],
+): Problem[] {
   const recent = incidents.filter(({ kind, atMs }) => kind === "restart" && atMs >= nowMs - CRASHES.withinMs);
   const crashing = crashingSingletons(rows, recent);
   const others = rows.filter((row) => row.singleton === undefined || !crashing.has(idOf(row)));
@@ -37,7 +48,7 @@ export function nodeProblems(rows: readonly TreeRow[], incidents: readonly Incid
     ...replicaProblems(rows),
     ...crashing.values(),
     ...singletonProblems(others),
-    ...childProblems(others, recent),
+    ...childProblems(others, recent, new Set(reported.flatMap(({ sites = [] }) => sites))),
   ];
 }
 
@@ -68,7 +79,11 @@ function singletonProblems(rows: readonly TreeRow[]): readonly Problem[] {
 }
 
 /** All nodes but the replicas and their pool. Those that have failed come first. */
-function childProblems(rows: readonly TreeRow[], restarts: readonly Incident[]): readonly Problem[] {
+function childProblems(
+  rows: readonly TreeRow[],
+  restarts: readonly Incident[],
+  reportedSites: ReadonlySet<string>,
+): readonly Problem[] {
   const restarted = new Set(restarts.map(({ path }) => path));
   const degraded = new Set(rows.filter(({ reasons }) => reasons.includes("children")).map(({ path }) => path));
   // A child that has ended in order, as after one job, matters only if its parent lacks it.
@@ -76,6 +91,7 @@ function childProblems(rows: readonly TreeRow[], restarts: readonly Incident[]):
   const parentsOfUnwell = new Set(Array.from(unwell, parentOf));
   const found = rows.flatMap((row): readonly Problem[] => {
     if (POOL.test(row.path) || REPLICA.test(row.path)) return [];
+    if (reportedSites.has(row.path) && (isOffline(row) || row.link === "left")) return [];
     const own = restarted.has(row.path) ? restarts.filter(({ path }) => path === row.path) : [];
     if (own.length >= CRASHES.min) return [crashProblem(row, own)];
     const isExplainedByChild = lacksOnlyChildren(row) && parentsOfUnwell.has(row.path);

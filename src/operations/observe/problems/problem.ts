@@ -11,6 +11,8 @@ export interface Problem {
   readonly link: readonly [screen: string, id?: string, query?: Readonly<Record<string, string>>];
   /** What replaces the link in a terminal: the commands, and the ids to give them. */
   readonly commands?: string;
+  /** The paths of the sites whose absence it reports, which `nodeProblems` then leaves out. */
+  readonly sites?: readonly string[];
   /** `doctor` fails for it, instead of warning. */
   readonly isFatal?: boolean;
   /** The code of the error that left the part unchecked. */

@@ -2,11 +2,13 @@
 import { spokenDuration } from "../../../../machines/state/spoken-duration.js";
 import type { RetryingTasks, TasksHealth, TasksStats } from "../../../../machines/tasks/descriptions.js";
 import { isNearlyFull } from "../../../../machines/tasks/health.js";
+import { COMPLETED_LATE } from "../../../../machines/tasks/links/tables.js";
 import { LIMIT_MAX } from "../params.js";
 import type { Source } from "../source.js";
 import { keptSlowQueues, keptTasksHealth, keptUnhandledTasks, TASK_READINGS } from "../tasks.js";
 import { counted } from "../words.js";
 import { findHeldSlots } from "./handlers.js";
+import { findLinkProblems } from "./links.js";
 import { ifAny, named, NAMED_MAX, type Problem, type Report } from "./problem.js";
 
 export async function checkTasks(source: Source): Promise<readonly Report[]> {
@@ -19,9 +21,10 @@ export async function checkTasks(source: Source): Promise<readonly Report[]> {
     waiting + limited === 0 ? [] : slowProblems(source, stats),
     stats.unrunnable === 0 ? [] : unrunnableProblems(source, stats),
   ]);
+  const links = await findLinkProblems(source, health.links ?? []);
   const summary = `the host answers; ${describeStats(stats)}`;
   return [
-    { check: "services", problems: [...unrunnable, ...slowQueues], summary },
+    { check: "services", problems: [...links, ...unrunnable, ...slowQueues], summary },
     { check: "tasks", problems: [...deadTasks, ...pausedTypes, ...retryProblems(health), ...limitProblems(health)] },
   ];
 }
@@ -46,7 +49,10 @@ async function unrunnableProblems(source: Source, stats: TasksStats): Promise<re
 }
 
 async function deadProblems(source: Source): Promise<readonly Problem[]> {
-  const dead = await keptUnhandledTasks(source);
+  const all = await keptUnhandledTasks(source);
+  const dead = all.filter(({ type }) => type !== COMPLETED_LATE);
+  const late = all.filter(({ type }) => type === COMPLETED_LATE).map(({ id }) => id);
+  const countMax = all.length < LIMIT_MAX ? Infinity : 0;
   const ids = named(dead.map(({ id, type }) => `${id} (${type})`));
   const problem: Omit<Problem, "text"> = {
     state: "failed",
@@ -54,7 +60,19 @@ async function deadProblems(source: Source): Promise<readonly Problem[]> {
     link: ["tasks", "", { state: "dead", show: "unhandled" }],
     commands: `use "fractal-tree explain task ID" and "fractal-tree task retry ID": ${ids}`,
   };
-  return ifAny(dead.length, "dead task", problem, LIMIT_MAX);
+  return [...ifAny(dead.length, "dead task", problem, countMax), ...lateProblems(late, countMax)];
+}
+
+function lateProblems(ids: readonly string[], countMax: number): readonly Problem[] {
+  const problem: Omit<Problem, "text"> = {
+    state: "failed",
+    remedy:
+      "a task was given up, but its copy had completed: undo that work if it is unwanted. " +
+      "Then retry this record, which repeats no work and takes it off the list",
+    link: ["tasks", "", { state: "dead", type: COMPLETED_LATE }],
+    commands: `use "fractal-tree explain task ID" and "fractal-tree task retry ID": ${named(ids)}`,
+  };
+  return ifAny(ids.length, "late completion", problem, countMax);
 }
 
 async function pausedProblems(source: Source): Promise<readonly Problem[]> {
@@ -86,7 +104,7 @@ function describeRetrying({ type, count, id, attempts }: RetryingTasks): string 
   return `Task ${id} of type ${type} has failed ${attempts} times and keeps retrying${others}`;
 }
 
-/** Names each type's longest wait and its cause. Paused and unrunnable tasks have entries of their own. */
+/** Names each type's longest wait and its cause. Paused and unrunnable tasks, and those that wait for a link, have entries of their own. */
 async function slowProblems(source: Source, stats: TasksStats): Promise<readonly Problem[]> {
   const slowest = (await keptSlowQueues(source, stats)).filter(({ isPaused }) => !isPaused);
   const nowMs = source.endpoint.clock.wallNow();

@@ -23,7 +23,7 @@ export function Attention({ pool }: { pool: Entry }) {
   const { value, failure } = useOverviewReading("attention", {});
   const incidents = useOverviewReading("incidents", {});
   const rows = flatten(tree.value.top ?? pool).map(({ row }) => row);
-  const found = [...nodeProblems(rows, incidents.value ?? [], Date.now()), ...(value ?? [])];
+  const found = [...nodeProblems(rows, incidents.value ?? [], Date.now(), value), ...(value ?? [])];
   const problems = found.toSorted((one, other) => Number(isSevere(other)) - Number(isSevere(one)));
   const whyUnknown = whyStale.value || pool.row.unseen || (failure ?? incidents.failure)?.message;
   if (whyUnknown) problems.unshift(outOfDate(whyUnknown));
