@@ -13,7 +13,7 @@ import type { Board } from "../tasks/board.js";
 import type { TaskRequest } from "../tasks/requests.js";
 import { type Access, refuseUndecodable } from "./access.js";
 import { forbidden, quoted, refuseUnlisted, type Scope } from "./grant.js";
-import { refuseCopy, refuseNamedLink, refuseOpening, refuseSettling } from "./link-access.js";
+import { refuseCopy, refuseLinkRequest, refuseOpening, refuseSettling } from "./link-access.js";
 import { refuseAcquire, refuseLock, refuseLockList } from "./lock-access.js";
 import { CANCEL_SHAPE, FAILURE_SHAPE, refuseMisshapen } from "./shapes.js";
 import { refuseList, refuseOperations, refusePrefix, refuseRead, refuseTransaction } from "./store-access.js";
@@ -105,11 +105,11 @@ const TASKS: Rules<TaskRequest | BesideTasks, Board> = {
   "task.release": ownLease,
 
   "link.open": refuseOpening,
-  "link.report": refuseNamedLink,
+  "link.report": refuseLinkRequest,
   "link.settle": refuseSettling,
   "copy.create": refuseCopy,
-  "copy.release": refuseNamedLink,
-  "copy.list": refuseNamedLink,
+  "copy.release": refuseLinkRequest,
+  "copy.list": refuseLinkRequest,
 
   "task.redrive": OPERATE,
   "task.resolve": OPERATE,

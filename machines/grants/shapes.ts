@@ -3,6 +3,7 @@
  * check them, and stores them as they come. One that it cannot compute with fails every later decision that meets it.
  */
 import type { Refusal } from "../state/log-machine.js";
+import type { LinkRequest } from "../tasks/links/requests.js";
 import { forbidden, type Scope } from "./grant.js";
 
 type Check = (value: unknown) => boolean;
@@ -82,6 +83,23 @@ export const CANCEL_SHAPE: Shape = {
   by: optional(isText),
   replacedBy: optional(isText),
   failure: optional(isError),
+};
+
+const isWhole: Check = (value) => value === 0 || isCount(value);
+const isOriginal = fields({ id: isText, createdMs: isMs, round: isWhole });
+const isCopyEnd = anyOf(
+  fields({ state: (state) => state === "completed" }),
+  fields({ state: (state) => state === "failed", error: isError }),
+);
+
+/** For each request of a link. A copy's task has `TASK_SHAPE` once it has its id. */
+export const LINK_SHAPES: Readonly<Record<LinkRequest<never>["type"], Shape>> = {
+  "link.open": { types: listOf(isText), offset: isWhole },
+  "link.report": { problem: (value) => value === null || isText(value) },
+  "link.settle": { original: isOriginal, end: optional(isCopyEnd) },
+  "copy.create": { original: isOriginal, task: isMap },
+  "copy.release": { copy: isText },
+  "copy.list": { offset: isWhole },
 };
 
 export function refuseMisshapen(scope: Scope, shape: Shape, value: object): Refusal | null {
