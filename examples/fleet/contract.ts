@@ -1,4 +1,5 @@
 /** What head office and the sites agree on. */
+import { operation, stepType, task } from "fractal-tree/app";
 import { z } from "zod";
 
 export const TREE = "fleet";
@@ -16,3 +17,15 @@ export const SiteState = z.object({
   alarms: z.array(z.string()),
 });
 export type SiteState = z.infer<typeof SiteState>;
+
+export const Payment = z.object({ order: z.string().min(1), cents: z.number().int().positive() });
+export type Payment = z.infer<typeof Payment>;
+
+/** Created at a site, and booked at head office. The schema keeps a faulty site's input out of the books. */
+export const sale = task("sale", operation({ input: Payment, output: z.void() }));
+
+/** Created at head office, and paid out at a site. Its result is the text of the slip. */
+export const refund = task("refund", operation({ input: Payment, output: z.string() }));
+
+/** A step of head office's workflows that runs at a site. Its result is the number of paid orders. */
+export const countOrders = stepType("countOrders", operation({ input: z.void(), output: z.number().int() }));

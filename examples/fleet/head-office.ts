@@ -2,9 +2,12 @@
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { createNode, type Node, type Transport } from "fractal-tree";
+import { type RaftLog, raftLog } from "fractal-tree/raft";
+import { hosting } from "fractal-tree/services";
 import { z } from "zod";
+import { Books } from "./books.js";
 import { Settings, SiteState } from "./contract.js";
-import { fileEpochStore, loadRequired, save } from "./files.js";
+import { loadRequired, save } from "./files.js";
 
 const Overrides = Settings.partial().strict();
 const SiteId = z.string().regex(/^[\w-]+$/);
@@ -13,25 +16,41 @@ export type Registry = z.infer<typeof Registry>;
 
 export class HeadOffice {
   readonly node: Node;
+  readonly books: Books;
+  readonly #log: RaftLog;
   readonly #file: string;
   #registry: Registry;
 
   constructor(transport: Transport, folder: string) {
     this.#file = join(folder, "registry.json");
     this.#registry = loadRequired(this.#file, Registry);
+    this.#log = raftLog({ dir: join(folder, "log") });
     this.node = createNode({
       path: "hq",
       transport,
-      epochStore: fileEpochStore(join(folder, "epoch.json")),
+      // The log keeps the task queue, the bookings and the workflows' runs on disk.
+      ...hosting(this.#log),
       children: Object.keys(this.#registry.sites).map((id) => ({ id })),
       acceptJoining: false,
-      // A site only reports its state, so it is granted nothing. Without this, one faulty site could end head office.
-      confine: () => ({}),
+      // A site is granted only what its till's link needs. Without this, one faulty site could end head office.
+      confine: () => ({ creates: ["sale"], works: ["refund", "step:countOrders"] }),
       // Offline sites neither delay the start nor fail the node.
       initTimeoutMs: 1,
       thresholds: { failed: { count: Number.MAX_SAFE_INTEGER } },
     });
+    this.books = new Books(this.node);
     this.#publish();
+  }
+
+  async start(): Promise<void> {
+    await this.node.start();
+    await this.books.open();
+  }
+
+  /** Leaves the sites running. */
+  async stop(): Promise<void> {
+    await this.node.stop();
+    await this.#log.close();
   }
 
   /** The site's latest state, or undefined if this process has received no valid one. */

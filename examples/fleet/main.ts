@@ -3,7 +3,8 @@
  *
  *   npm run example:fleet
  *
- * Read site.ts and head-office.ts first. The folder `staging` only starts the processes and causes the faults.
+ * Read site.ts and head-office.ts first, and then till.ts and books.ts, which sell and book. The folder `staging` only
+ * starts the processes and causes the faults.
  */
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";

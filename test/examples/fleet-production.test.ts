@@ -81,8 +81,8 @@ async function startOffice(pass: string): Promise<HeadOffice> {
   const transport = await connectNats({ servers, tree: TREE, user: "hq", pass, tls: { caFile: network.caFile } });
   onTestFinished(() => transport.close());
   const office = new HeadOffice(transport, folder);
-  onTestFinished(() => office.node.stop());
-  await office.node.start();
+  onTestFinished(() => office.stop());
+  await office.start();
   return office;
 }
 

@@ -47,21 +47,27 @@ function start(natsServer: string) {
 }
 
 describe("the command", () => {
-  test("takes three sites through an outage, a price change, two rollouts and a deploy", async () => {
+  test("takes three sites through an outage with sales, a price change, a refund, two rollouts and a deploy", async () => {
     const { code, output } = await start(await findNatsServer()).ended();
     expect(code, output).toBe(0);
     expect(output.match(/(?<=^ {2})\S.*/gm)).toEqual([
       "It has booted offline, and sells at 40",
       "Offline: village",
+      "It has taken a third order. Booked: nothing",
       "Prices: airport 40, harbour 45, village 40",
       "Prices: airport 40, harbour 45, village 45",
       "Alarms: village.left: cable damaged",
+      "Booked: a 400, b 800, c 1200",
+      "Refunded: 800 cents for b",
+      "Paid orders at the village: 2",
       "Halted at harbour: Error: firmware 2.0 failed its self-test",
       "Firmware: airport 1.0, harbour 1.0, village 1.0",
       "Firmware: airport 2.1, harbour 2.1, village 2.1",
       "Chargers restarted: 0 of 6",
       "Prices: airport 40, harbour 45, village 45",
       "Alarms: village.left: cable damaged",
+      "Booked: a 400, b 800, c 1200",
+      "Paid orders at the village: 2",
     ]);
   });
 
@@ -112,8 +118,8 @@ describe("head office", () => {
   async function startOffice(transport = memoryTransport()): Promise<HeadOffice> {
     save(join(folder, "registry.json"), { defaults: SETTINGS, sites: { a: {}, b: {} } });
     const office = new HeadOffice(transport, folder);
-    onTestFinished(() => office.node.stop());
-    await office.node.start();
+    onTestFinished(() => office.stop());
+    await office.start();
     return office;
   }
 

@@ -3,6 +3,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { extname } from "node:path";
+import type { Payment } from "../contract.js";
 import { kill, startServer, track } from "./processes.js";
 
 const PROGRAM = new URL(`site-process${extname(import.meta.url)}`, import.meta.url);
@@ -10,6 +11,8 @@ const PROGRAM = new URL(`site-process${extname(import.meta.url)}`, import.meta.u
 export interface SiteComputer {
   /** Runs a command at the left charger, without the hub. */
   atCharger(name: string, input?: unknown): Promise<unknown>;
+  /** Takes an order and its payment at the till. */
+  sell(payment: Payment): Promise<unknown>;
   /** Kills both processes, and boots again from the folder. */
   powerCycle(): Promise<SiteComputer>;
 }
@@ -20,11 +23,13 @@ export async function boot(id: string, folder: string, natsConfig: object): Prom
   const site = fork(PROGRAM, [id, server.address, folder]);
   track(site);
   await answerOf(site);
+  function ask(name: string, input?: unknown): Promise<unknown> {
+    site.send({ name, input });
+    return answerOf(site);
+  }
   return {
-    atCharger(name, input) {
-      site.send({ name, input });
-      return answerOf(site);
-    },
+    atCharger: ask,
+    sell: (payment) => ask("sell", payment),
     async powerCycle() {
       await kill([site, server.child]);
       return boot(id, folder, natsConfig);
