@@ -11,7 +11,7 @@ const GROUPS: readonly { readonly folder: string; readonly title: string; readon
     folder: "guides",
     title: "Guides",
     first:
-      "supervision embedding choosing-a-tool actors live-actors tasks workflows tasks-in-actors schedules transactions testing actor-hosts setup",
+      "supervision embedding choosing-a-tool actors live-actors tasks workflows tasks-in-actors schedules transactions testing actor-hosts setup fleet sites",
   },
   { folder: "operations", title: "Operations", first: "production backup troubleshooting dashboard" },
   { folder: "concepts", title: "Concepts", first: "overview guarantees" },

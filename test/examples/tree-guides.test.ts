@@ -1,4 +1,4 @@
-/** Runs the programs of the guides to embedding, confining and model-based tests, as they are printed. */
+/** Runs the programs of the guides to embedding, confining, sites and model-based tests, as they are printed. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { blocksOf } from "../support/manual.js";
-import { startNatsServer } from "../support/nats-server.js";
+import { signalChild, startNatsServer } from "../support/nats-server.js";
 import { freePort } from "../support/ports.js";
 
 const ROOT = join(import.meta.dirname, "../..");
@@ -35,6 +35,22 @@ test("a confined plug-in gets the rejection that the guide prints", async () => 
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: filesOf("guides/confine.md") });
   expect(stdout).toContain("FORBIDDEN");
   expect(stdout).toBe(blocksOf("guides/confine.md").find(({ language }) => language === "text")?.code);
+});
+
+test("head office books a site's sale, and the site pays a refund", async () => {
+  await using server = await startNatsServer();
+  const cwd = filesOf("guides/sites.md");
+  const env = { ...process.env, NATS_URL: server.url };
+  const children = ["site.ts", "office.ts"].map((file) =>
+    spawn(process.execPath, ["--import", "tsx", file], { cwd, env, stdio: ["ignore", "pipe", "inherit"] }),
+  );
+  let output = "";
+  for (const child of children) {
+    onTestFinished(() => signalChild(child, "SIGKILL", true));
+    child.stdout.on("data", (text: Buffer) => (output += text.toString()));
+  }
+  const lines = (): string[] => output.trim().split("\n").toSorted();
+  await expect.poll(lines, PATIENTLY).toEqual(["hq.s17 sold for 250 cents", "paid 100 cents"]);
 });
 
 test(
