@@ -181,7 +181,7 @@ export interface LinkHealth {
   readonly site: string;
   /** Whether this queue is the site's own. */
   readonly isOwn: boolean;
-  /** `closed`: the site's process that had the link has ended. `unknown`: the link takes no type from this queue. */
+  /** `closed`: the site's process that had the link has ended. `unknown`: the link takes no type from head office. */
   readonly state: "down" | "rejected" | "closed" | "unknown";
   /** How many due tasks wait for it, with those in flight. */
   readonly waiting: number;

@@ -68,8 +68,8 @@ function healthOfLink(board: Board, link: Link): Omit<LinkHealth, "waiting"> | u
   const { site, isOwn, row } = link;
   if (row.problem !== undefined) return { site, isOwn, state: "rejected", problem: row.problem };
   if (row.isClosed === true) return { site, isOwn, state: "closed" };
-  if (row.types.length === 0) return { site, isOwn, state: "unknown" };
-  const isDown = row.types.some((type) => workerOf(board, link, type) === undefined);
+  if (row.types.length === 0 && !isOwn) return { site, isOwn, state: "unknown" };
+  const isDown = row.isDown === true || row.types.some((type) => workerOf(board, link, type) === undefined);
   return isDown ? { site, isOwn, state: "down" } : undefined;
 }
 

@@ -23,8 +23,10 @@ export class LinkProblems {
   readonly #port: LinkProblemsPort;
   readonly #warnings: RateLimit;
   readonly #byType = new Map<string, string>();
+  #isDown = false;
   /** What the originals' queue has last been sent. */
   #reported: string | null = null;
+  #isReportedDown = false;
 
   constructor(port: LinkProblemsPort) {
     this.#port = port;
@@ -43,6 +45,11 @@ export class LinkProblems {
     if (this.#byType.delete(type)) this.#report();
   }
 
+  setDown(isDown: boolean): void {
+    this.#isDown = isDown;
+    this.#report();
+  }
+
   warn(type: string, error: unknown): void {
     if (isOutage(error) || !this.#warnings.allows(type)) return;
     const { core, link } = this.#port;
@@ -53,6 +60,7 @@ export class LinkProblems {
   /** Call it after `link.open`, which clears the problem in the queue. */
   reopened(): void {
     this.#reported = null;
+    this.#isReportedDown = false;
     this.#report();
   }
 
@@ -68,9 +76,11 @@ export class LinkProblems {
   /** If the report fails, so does the link's next request, which is logged. */
   #report(): void {
     const [problem = null] = this.#byType.values();
-    if (problem === this.#reported) return;
+    if (problem === this.#reported && this.#isDown === this.#isReportedDown) return;
     this.#reported = problem;
-    this.#port.from.send({ type: "link.report", problem }, this.#port.signal).catch(() => {});
+    this.#isReportedDown = this.#isDown;
+    const down = this.#isDown && ({ isDown: true } as const);
+    this.#port.from.send({ type: "link.report", problem, ...down }, this.#port.signal).catch(() => {});
   }
 }
 

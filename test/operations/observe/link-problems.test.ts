@@ -2,8 +2,13 @@
 import { expect, test } from "vitest";
 import type { TaskAnswer, TaskRequest } from "../../../machines/tasks/requests.js";
 import { SITE_ONLY } from "../../../machines/tasks/fitting.js";
+import { linkTasks, startApp } from "../../../src/app.js";
+import { tasksHealth } from "../../../src/coordination/client/job-health.js";
+import { createNode, memoryLog } from "../../../src/index.js";
 import { linkProblems } from "../../../src/operations/observe/problems/links.js";
 import { nodeProblems } from "../../../src/operations/observe/problems/nodes.js";
+import { hosting } from "../../../src/services.js";
+import { SimulatedWorld } from "../../../src/testing/index.js";
 import type { TreeRow } from "../../../src/tree/node/view/tree-view.js";
 import { TaskBoard } from "../../machines/tasks/kit.js";
 
@@ -137,4 +142,27 @@ test("a site shows why its link is rejected, until that is over", () => {
   board.ask("app", { type: "link.report", problem: null, ...OWN });
   expect(textsOf(board)).toEqual([]);
   expect(slowQueuesOf(board)).toHaveLength(1);
+});
+
+test.each([{ up: ["sale"] }, { down: ["refund"] }])("a site with %j lists each outage", async (types) => {
+  const world = new SimulatedWorld({ seed: 1 });
+  world.process("hq", (here) => createNode({ path: "hq", ...here, ...hosting(memoryLog(here)) }));
+  const node = world.process("s17", (here) => createNode({ path: "hq.s17", ...here, autonomous: true }));
+  const starting = startApp({ name: "shop", storage: "memory", clock: world.clock, logger: "silent" });
+  await world.run(5_000);
+  const app = await starting;
+  linkTasks(app, node, types);
+  const later = async (): Promise<readonly string[]> => {
+    await world.run(60_000);
+    const reading = tasksHealth(app.node);
+    await world.run(1_000);
+    return linkProblems((await reading).links ?? [], []).map(({ text }) => text);
+  };
+  for (let outages = 0; outages < 2; outages += 1) {
+    expect(await later()).toEqual([]);
+    world.network.partition(["hq"], ["s17"]);
+    expect(await later()).toEqual(["The link of hq.s17 is down, and no task waits for it"]);
+    world.network.heal();
+  }
+  expect(await later()).toEqual([]);
 });
