@@ -167,3 +167,20 @@ it("frees the quota of a cancelled copy while its retried original waits for a s
   await run(office.queue.work({ sale: () => "booked" }));
   expect(await run(Promise.all([second.result, site.queue.result(first.id)]))).toEqual(["booked", "booked"]);
 });
+
+it("drops a task that a site sends again after each of two restores, if only its record is left", async () => {
+  const { office, site, run, pass } = await startShop({ hasBacklog: true });
+  await run(site.queue.create({ type: "sale", id: "sale-1" }));
+  const backup = site.disk.backUp();
+  let bookings = 0;
+  await run(office.queue.work({ sale: () => (bookings += 1), other: () => {} }));
+  for (let restores = 0; restores < 2; restores++) {
+    await pass(5_000);
+    // These evict the copy from memory.
+    for (let count = 0; count < 5; count++) await run((await run(office.queue.create({ type: "other" }))).result);
+    await pass(5_000);
+    site.reset(backup);
+    await run(site.start());
+    expect(await run(site.queue.result("sale-1"))).toBe(1);
+  }
+});
