@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { expect, it } from "vitest";
 import { CONFINED_MUTATIONS } from "./confined/mutations.js";
 import { FLEET_MUTATIONS } from "./fleet/mutations.js";
+import { LINK_MUTATIONS } from "./links/mutations.js";
 import { applyEdit } from "./mutations/mutation.js";
 import { MUTATIONS } from "./mutations/run-mutations.js";
 import { APP_MUTATIONS } from "../chaos/app/mutations.js";
@@ -14,6 +15,7 @@ const ALL = [
   ...FLEET_MUTATIONS,
   ...PEAK_MUTATIONS,
   ...CONFINED_MUTATIONS,
+  ...LINK_MUTATIONS,
   ...AGREEMENT_MUTATIONS,
   ...APP_MUTATIONS,
 ];

@@ -15,6 +15,7 @@ import { CLIENTS } from "./clients/simulation.js";
 import { CONFINED } from "./confined/simulation.js";
 import { explain } from "./explain.js";
 import { FLEET } from "./fleet/simulation.js";
+import { LINKS } from "./links/simulation.js";
 import type { MutationResult, MutationRun } from "./mutations/hunt.js";
 import type { Mutation } from "./mutations/mutation.js";
 import { MUTATIONS, runMutation } from "./mutations/run-mutations.js";
@@ -61,6 +62,7 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   fleet: FLEET,
   peaks: PEAKS,
   confined: CONFINED,
+  links: LINKS,
   pools: POOLS,
   routes: ROUTES,
   tasks: BOARDS,

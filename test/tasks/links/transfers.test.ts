@@ -14,7 +14,7 @@ it("keeps the order of the tasks that one actor enqueues, across an outage", asy
   const sale = task("sale", operation<number, void>(), IN_LINE);
   const { office, site, network, run, sleep, pass, cut } = await startShop({ linked: { up: [sale] } });
   const numbers = [0, 1, 2, 3, 4, 5];
-  const sell = enqueueActions(({ enqueue, event }) => enqueue(enqueueTask(sale, Number(event["number"]))));
+  const sell = enqueueActions(({ enqueue, event }) => enqueue(enqueueTask(sale, Number(Reflect.get(event, "number")))));
   const till = actorKind("till", createMachine({ on: { sell: { actions: sell } } }));
   const booked: number[] = [];
   const book = sale.handler(({ input }) => sleep(600 - 100 * input).then(() => void booked.push(input)));
@@ -74,7 +74,8 @@ it("keeps a copy without a handler waiting until there is one", async () => {
   const { result } = await run(site.queue.create({ type: "sale", waitMs: 5_000 }));
   await pass(600_000);
   expect(await run(office.queue.list())).toMatchObject([{ type: "sale", state: "waiting" }]);
-  await run(office.queue.work({ sale: ({ attempt, site: sender }) => ({ attempt, sender }) }));
+  const sale = task("sale", operation<void, object>());
+  await run(office.queue.work(sale.handler(({ attempt, site: sender }) => ({ attempt, sender }))));
   expect(await run(result)).toEqual({ attempt: 1, sender: SITE });
 });
 

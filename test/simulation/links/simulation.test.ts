@@ -1,0 +1,12 @@
+import { expect, test } from "vitest";
+import { simulateLinks } from "./links-run.js";
+
+test.each([1, 2, 3, 4])("linked sites survive the faults of seed %i", async (seed) => {
+  const { broken, calls } = await simulateLinks(seed);
+  expect(broken).toEqual([]);
+  expect(calls).toBeGreaterThan(30);
+});
+
+test("linked sites replay from their seed", async () => {
+  expect(await simulateLinks(5)).toEqual(await simulateLinks(5));
+});

@@ -1,0 +1,177 @@
+/** Creates, cancels and retries the tasks of a run, and records what their handlers see. */
+import { codeOf } from "../../../src/base/mishaps.js";
+import type { TaskContext, TaskOptions } from "../../../src/services.js";
+import type { History } from "../fleet/history.js";
+import type { Chain, Place, Process } from "./chain.js";
+import type { LinkRule } from "./rules.js";
+
+export const UP = "sale";
+export const DOWN = "refund";
+/** The sites link this type too, but are not granted it. */
+export const UNGRANTED = "payroll";
+const ATTEMPTS = 2;
+/** Sites never freeze, so no attempt there takes longer. */
+const RUN_MAX_MS = 3_000;
+
+/** A `direct` task is created and run at head office. A `stray` one has the type of `down`, but needs no single site. */
+export type Route = "up" | "down" | "direct" | "stray" | "ungranted";
+/** What ends a task early, if it comes in time. */
+export type Withdrawal = "cancel" | "cancelIfWaiting" | "waitMs" | null;
+
+/** A task with its plan. */
+export interface Job {
+  readonly id: string;
+  readonly route: Route;
+  readonly site: Place;
+  /** Where it is created. */
+  readonly origin: Place;
+  /** The site's `resets` when it was created. */
+  readonly resets: number;
+  readonly isOrdered: boolean;
+  /** How many of its handler's first runs throw. */
+  readonly failures: number;
+  readonly runMs: number;
+  readonly withdrawal: Withdrawal;
+  /** Whether it is retried by hand after any end but its completion. */
+  readonly isRetried: boolean;
+  readonly runs: Run[];
+  isAccepted: boolean;
+}
+
+/** One call of a handler. */
+export interface Run {
+  /** Counts the runs of all jobs. */
+  readonly number: number;
+  readonly place: Place;
+  /** The `resets` of the job's site at that time. */
+  readonly resets: number;
+  /** Tells one copy from another. */
+  readonly copy: string;
+  readonly site: string | null;
+  outcome?: "returned" | "threw";
+}
+
+const ROUTES = ["up", "up", "up", "up", "up", "down", "down", "down", "down", "down", "direct", "stray"] as const;
+const WITHDRAWALS = [null, null, null, "cancel", "cancel", "cancelIfWaiting", "waitMs"] as const;
+/** What users must expect of their calls here. */
+const EXPECTED = new Set([
+  "TOO_MANY_TASKS",
+  "UNKNOWN_TASK",
+  "NOT_ENDED",
+  "NODE_ENDED",
+  "TASK_FAILED",
+  "WRONG_STATE",
+  "LEASE_LOST",
+]);
+
+export class Workload {
+  readonly jobs = new Map<string, Job>();
+  /** No task is cancelled or retried any more. */
+  isOver = false;
+  readonly #chain: Chain;
+  readonly #history: History<LinkRule>;
+  #runs = 0;
+
+  constructor(chain: Chain, history: History<LinkRule>) {
+    this.#chain = chain;
+    this.#history = history;
+  }
+
+  /** Registers the worker of a new process. */
+  work({ host, queue }: Process, place: Place, types: readonly string[]): void {
+    const handle = async (task: TaskContext): Promise<string> => {
+      const job = this.jobs.get(String(task.input)) as Job;
+      if (!host.isAlive) throw new Error("its process is dead");
+      const copy = `${task.id} of ${task.createdAtMs}`;
+      const run: Run = { number: ++this.#runs, place, resets: job.site.resets, copy, site: task.site };
+      const isFailing = job.runs.push(run) <= job.failures;
+      this.#history.note(`${place.path} runs ${copy}`);
+      await new Promise<void>((resolve) => void host.clock.setTimeout(resolve, job.runMs));
+      run.outcome = isFailing ? "threw" : "returned";
+      this.#history.note(`${place.path} ${run.outcome} for ${job.id}`);
+      if (isFailing) throw new Error(`${job.id} has failed`);
+      return `result of ${job.id}`;
+    };
+    const handlers = Object.fromEntries(types.map((type) => [type, handle]));
+    void this.#call(`the worker of ${place.path}`, queue.work(handlers, { slots: 4 }));
+  }
+
+  /** Creates a task, and plays its plan in the background. */
+  add(office: Place, site: Place): void {
+    const job = this.#draw(office, site);
+    this.jobs.set(job.id, job);
+    const { id, route, withdrawal, failures, isOrdered, isRetried } = job;
+    this.#history.note(JSON.stringify({ id, route, site: site.path, withdrawal, failures, isOrdered, isRetried }));
+    void this.#play(job);
+  }
+
+  #draw(office: Place, site: Place): Job {
+    const { dice } = this.#chain;
+    const route = dice.chance(0.03) ? "ungranted" : dice.pick(ROUTES);
+    const isLinked = route === "up" || route === "down";
+    return {
+      id: `t${this.jobs.size}`,
+      route,
+      site,
+      origin: route === "up" || route === "ungranted" ? site : office,
+      resets: site.resets,
+      isOrdered: isLinked && dice.chance(0.4),
+      failures: dice.pick([0, 0, 0, 1, ATTEMPTS, ATTEMPTS + 1]),
+      runMs: dice.durationMs(RUN_MAX_MS),
+      withdrawal: isLinked ? dice.pick(WITHDRAWALS) : null,
+      isRetried: isLinked && dice.chance(0.4),
+      runs: [],
+      isAccepted: false,
+    };
+  }
+
+  async #play(job: Job): Promise<void> {
+    const { id, origin, withdrawal } = job;
+    const { host, queue } = origin.process;
+    const created = await this.#call(`creating ${id}`, queue.create(this.#optionsOf(job)));
+    if (created === undefined || !host.isAlive) return;
+    job.isAccepted = true;
+    if (withdrawal === "cancel" || withdrawal === "cancelIfWaiting") {
+      await this.#chain.sleep(this.#chain.dice.durationMs(10_000));
+      if (this.isOver) return;
+      const options = withdrawal === "cancel" ? {} : ({ ifState: "waiting" } as const);
+      await this.#call(`${withdrawal} ${id}`, origin.queue.cancel(id, options));
+    }
+    const result = await this.#call(`awaiting ${id}`, origin.queue.result(id));
+    if (result !== undefined && result !== `result of ${id}`)
+      this.#history.breaks("not-lost", `${id} has the result ${JSON.stringify(result)}`);
+    if (result !== undefined || !job.isRetried) return;
+    await this.#chain.sleep(this.#chain.dice.durationMs(5_000));
+    if (!this.isOver) await this.#call(`retrying ${id}`, origin.queue.redrive(id));
+  }
+
+  #optionsOf({ id, route, site, isOrdered, withdrawal }: Job): TaskOptions {
+    const { dice } = this.#chain;
+    const types = { up: UP, direct: UP, down: DOWN, stray: DOWN, ungranted: UNGRANTED };
+    return {
+      id,
+      type: types[route],
+      input: id,
+      retry: { maxAttempts: ATTEMPTS, initialDelayMs: 500 },
+      ...(route === "down" && { needs: { site: site.path }, timeoutMs: RUN_MAX_MS + 500 }),
+      ...(route === "stray" && { needs: dice.pick([{}, { site: [site.path, "hq.other"] }]), waitMs: 3_000 }),
+      ...(isOrdered && { limit: { key: `${route} ${site.path}`, max: 1 } }),
+      ...(withdrawal === "waitMs" && { waitMs: 1 + dice.durationMs(6_000) }),
+    };
+  }
+
+  /** Returns undefined if the call fails. */
+  async #call<Value>(what: string, call: Promise<Value>): Promise<Value | undefined> {
+    try {
+      const value = await call;
+      this.#history.note(`${what}: ${typeof value === "string" ? value : "done"}`);
+      return value;
+    } catch (error) {
+      const reason = (error as { readonly reason?: string }).reason ?? "";
+      this.#history.note(`${what}: ${String(error)}`);
+      if (!EXPECTED.has(codeOf(error)) && !EXPECTED.has(reason))
+        this.#history.breaks("no-uncaught", `${what}: ${codeOf(error)} ${String(error)}`);
+      return undefined;
+    }
+  }
+}
