@@ -22,6 +22,7 @@
  * With `--checkpoints`, it writes checkpoints, a wake and their backup to test/compat/frozen-checkpoints/NAME.
  * With `--marked-values`, it writes checkpoints with `Buffer`s and errors to test/compat/frozen-marked-values/NAME.
  * With `--confined-tasks`, it writes a confined child's backlog to test/compat/frozen-confined-tasks/NAME.
+ * With `--links`, it writes linked tasks at a site and at head office to test/compat/frozen-links/NAME.
  * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
@@ -43,6 +44,7 @@ import { HISTORY_FORMATS } from "./stored-history.js";
 import { IGNORED_EVENT_FORMATS } from "./stored-ignored-events.js";
 import { QUEUED_RUN_FORMATS } from "./stored-queued-runs.js";
 import { INHERITED_KEY_FORMATS } from "./stored-inherited-keys.js";
+import { LINK_FORMATS } from "./stored-links.js";
 import { RECORD_FORMATS } from "./stored-records.js";
 import { RECOVERY_FORMATS } from "./stored-recoveries.js";
 import { RETRY_FORMATS } from "./stored-retries.js";
@@ -72,6 +74,7 @@ const FORMATS = {
   "ignored-events": IGNORED_EVENT_FORMATS,
   "queued-runs": QUEUED_RUN_FORMATS,
   "inherited-keys": INHERITED_KEY_FORMATS,
+  links: LINK_FORMATS,
   records: RECORD_FORMATS,
   recoveries: RECOVERY_FORMATS,
   retries: RETRY_FORMATS,
