@@ -66,7 +66,7 @@ export class HostCalls {
   readonly contract: ReturnType<typeof hostContractAt>;
   /** The length of the latest lease that the host has opened, in milliseconds. A long one allows long attempts. */
   grantedLeaseMs = 0;
-  /** Added to each opening and renewal. */
+  /** Added to each opening, and to the renewals of a shorter lease. */
   sparing: Pick<Renewal, "sparingMs"> = {};
   readonly #node: Endpoint;
   readonly #host: string;

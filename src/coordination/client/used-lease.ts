@@ -299,7 +299,7 @@ export class UsedLease {
         told: this.#told,
         seen: this.#seen,
         wantedMs: calls.leaseMs,
-        ...calls.sparing,
+        ...(this.leaseMs < (calls.sparing.sparingMs ?? 0) && calls.sparing),
         attachedBytesMax: this.#attachedBytesMax,
       });
       const onLateRenewal = this.#renewed.bind(this);
