@@ -1,17 +1,14 @@
-/** The traffic and the restarts that documents, outages and deploys cause in a fleet, and the cost of `confine`. */
+/** The traffic and the restarts that documents, outages and deploys cause in a fleet, and the cost of `confine` and of links. */
 import type { Bench, BenchOptions, Measure, Reading } from "../harness/bench.js";
 import { measureConfine } from "./confine.js";
-import { SimulatedFleet, type Timing } from "./simulated-fleet.js";
+import { measureLinks } from "./links.js";
+import { SimulatedFleet, SLOW_HEARTBEAT, type Timing } from "./simulated-fleet.js";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 const SLOW_LINK_BYTES_PER_SECOND = 32_000;
-const SLOW_HEARTBEAT: Timing = {
-  heartbeat: { minMs: 60_000, maxMs: 60_000 },
-  failureDetector: { deadMs: 180_000 },
-};
 
-const PARTS = { sites: measureSites, confine: measureConfine };
+const PARTS = { sites: measureSites, confine: measureConfine, links: measureLinks };
 
 export const fleet: Bench = {
   name: "fleet",
@@ -33,6 +30,11 @@ export const fleet: Bench = {
     "store read, CPU with confine to without": { of: "value", is: "<=", limit: 1.25 },
     "task, CPU with confine to without": { of: "value", is: "<=", limit: 1.15 },
     "idle child, further memory with confine": { of: "value", is: "<=", limit: 1_000 },
+    "linked sale alone, bytes": { of: "value", is: "<=", limit: 700 },
+    "linked sale among ten, bytes": { of: "value", is: "<=", limit: 700 },
+    "linked task, root's CPU to a plain one": { of: "value", is: "<=", limit: 2.5 },
+    "ten times the returning sites, CPU": { of: "value", is: "<=", limit: 12 },
+    "idle linked site, slow heartbeat": { of: "value", is: "<=", limit: 0.6 },
   },
   parts: Object.keys(PARTS),
   async stage(options, measure) {

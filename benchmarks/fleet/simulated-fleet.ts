@@ -4,6 +4,11 @@ import { SimulatedWorld } from "fractal-tree/testing";
 
 export type Timing = Pick<NodeOptions, "heartbeat" | "failureDetector">;
 
+export const SLOW_HEARTBEAT: Timing = {
+  heartbeat: { minMs: 60_000, maxMs: 60_000 },
+  failureDetector: { deadMs: 180_000 },
+};
+
 interface FleetOptions {
   readonly sites: number;
   readonly hasDevice?: boolean;

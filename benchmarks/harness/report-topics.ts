@@ -573,7 +573,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "fleet",
         method:
-          "Head office and its autonomous sites are simulated in virtual time. Bytes are those of the frames and subjects on each site's link, in both directions, without the overhead of NATS, TCP and TLS. The hub's restart is a partition of 30 s that also disconnects head office. CPU time includes the sites and the simulator. The CPU time of `confine` is that of a root and one child over a real NATS server, with a log in memory and one operation at a time; a confined child and a trusted one take turns. Each idle child has written one key.",
+          "Head office and its autonomous sites are simulated in virtual time. Bytes are those of the frames and subjects on each site's link, in both directions, without the overhead of NATS, TCP and TLS. The hub's restart is a partition of 30 s that also disconnects head office. CPU time includes the sites and the simulator. The CPU time of `confine` is that of a root and one child over a real NATS server, with a log in memory and one operation at a time; a confined child and a trusted one take turns. Each idle child has written one key. Linked sites are confined, and link one type in each direction. A small sale has two fields. The CPU time of a linked task is that of a root in a process of its own, over a real NATS server, with a log in memory and one task at a time. A site creates a plain task in the root's queue and awaits it, and another node runs both kinds. Returning sites have been offline for longer than their leases.",
         figures: [
           ["Bytes for a document of 230 kB at 256 kbit/s, to its size", "230 kB, bytes to size"],
           ["The same for 900 kB", "900 kB, bytes to size"],
@@ -593,6 +593,11 @@ export const TOPICS: readonly Topic[] = [
           ["The same for a read", "store read, CPU with confine to without"],
           ["The same for a task that the child creates and runs", "task, CPU with confine to without"],
           ["The parent's further memory for an idle confined child", "idle child, further memory with confine"],
+          ["Bytes on the line for a small linked sale", "linked sale alone, bytes"],
+          ["The same when ten sales leave together", "linked sale among ten, bytes"],
+          ["The root's CPU time for a linked task, to a plain one", "linked task, root's CPU to a plain one"],
+          ["CPU time when 1,000 linked sites return with 10 sales each, to 100", "ten times the returning sites, CPU"],
+          ["An idle linked site with a heartbeat of 60 s", "idle linked site, slow heartbeat"],
         ],
       },
     ],
