@@ -7,6 +7,6 @@ import { answerParent, programInput, reportToParent } from "../harness/child-pro
 const { servers } = programInput() as { readonly servers: string };
 const transport = await connectNats({ servers, tree: "hq" });
 const confine = (id: string) => (id === "books" ? "trusted" : { creates: ["sale"], works: ["refund"] });
-await createNode({ path: "hq", transport, confine, ...hosting(memoryLog()) }).start();
+await createNode({ path: "hq", transport, confine, logger: "silent", ...hosting(memoryLog()) }).start();
 answerParent(() => process.cpuUsage());
 reportToParent({});
