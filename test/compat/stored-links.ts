@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { TaskLink } from "../../src/app.js";
-import type { Tasks } from "../../src/services.js";
+import type { TaskContext, Tasks } from "../../src/services.js";
 import type { Release } from "./entry-points.js";
 import { until, WAIT } from "./expectations.js";
 import { startShop } from "./stored-app.js";
@@ -60,7 +60,7 @@ const check: Job = async (directions, link) => {
   for (const { type, from, to, site } of directions) {
     await until(async () => (await to.list({ type, state: "cancelled" })).length === 1);
     const runs: unknown[] = [];
-    await to.work({ [type]: (task) => void runs.push([task.input, task.site]) });
+    await to.work({ [type]: (task: TaskContext) => void runs.push([task.input, task.site]) });
     await from.result("wanted", WAIT);
     assert.deepEqual(runs, [["wanted", site]]);
   }
