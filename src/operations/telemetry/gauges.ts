@@ -3,6 +3,7 @@ import type { CountQuestion, KindTally } from "../../actors/live/messages.js";
 import { abandonedHandlersOf } from "../../tree/node/core/abandoned-handlers.js";
 import { coreOf } from "../../tree/node/core/endpoint-core.js";
 import { liveAnswers } from "../../actors/directory/live-protocol.js";
+import { concurrencyOf } from "../../tree/node/handlers/late-successes.js";
 import type { Node } from "../../tree/node/node.js";
 import { PoolRuntime } from "../../tree/node/pool-runtime.js";
 import { schedulesHealth, tasksHealth } from "../../coordination/client/job-health.js";
@@ -36,12 +37,14 @@ export async function readGauges(node: Node): Promise<readonly Reading[]> {
 
 function* ofNode(node: Node): Iterable<Reading> {
   const { status } = node;
-  const runtime = coreOf(node)?.owner;
+  const core = coreOf(node);
+  const runtime = core?.owner;
   const inPool = runtime instanceof PoolRuntime ? runtime.pool.waiting.size : 0;
   yield ["nodes", 1, status.state];
   yield ["nodes.disconnected", Number(!status.connected)];
   yield ["handlers.running", status.running];
   yield ["handlers.queued", status.queued + inPool];
+  if (core !== undefined) yield ["handlers.limit", concurrencyOf(core)];
   // A candidate for the root has no epoch until it leads.
   if (status.path.includes(".") || status.epoch === "") return;
   yield ["root.nodes", status.nodes];

@@ -1,6 +1,6 @@
 /**
  * A set of `concurrency` slots, and the calls that wait for one. An executor has one queue for the user's handlers and
- * one for the library's, so that neither holds up the other.
+ * one for the library's, so that neither holds up the other. Nested calls have further ones.
  *
  * HQ1. Calls start in the order of their arrival. Only urgent calls, and those that need no lease, may overtake.
  * HQ2. A call is skipped only while enough others wait to fill the free slots.
@@ -10,10 +10,11 @@
 import { afterYield, mustYield } from "../../../base/time/yielding.js";
 import { CANCELLED, EXPIRED } from "../../calls/call-entry.js";
 import { type Call, type Outcome, refused, URGENT_CALLS_MAX } from "../../calls/call.js";
-import { LoadShedder, type TimedCall } from "../../calls/load-shedder.js";
+import { isAtDeadline, LoadShedder, type TimedCall } from "../../calls/load-shedder.js";
 import { Registry } from "../../calls/registry.js";
 import type { NodeCore } from "../core/core.js";
 import { noteOverload } from "../core/overload.js";
+import { LateSuccesses, RAISE_CONCURRENCY } from "./late-successes.js";
 
 export interface QueuedCall extends TimedCall {
   readonly id: string;
@@ -33,11 +34,9 @@ export interface HandlerQueuePort<Entry> {
 export const AWAITS_PARENT = refused("NOT_READY", "the node starts no handler until it has heard from its parent");
 const SKIPPED = refused("DEADLINE_EXCEEDED", "the node is overloaded, and the call has too little time left");
 
-const REMEDY = "raise its concurrency, spread the calls over more processes, or call less often";
-
 export class HandlerQueue<Entry extends QueuedCall> {
-  /** The slots that are taken. The executor counts them. */
-  busy = 0;
+  /** The slots that are taken. */
+  #busy = 0;
   readonly #port: HandlerQueuePort<Entry>;
   readonly #core: NodeCore;
   readonly #isUsers: boolean;
@@ -45,6 +44,10 @@ export class HandlerQueue<Entry extends QueuedCall> {
   readonly #waiting = new Registry<Entry>();
   /** Made for the first of the user's calls that waits. */
   #shedder: LoadShedder | null = null;
+  /** Made for the first of the user's handlers that succeeds too late. */
+  #late: LateSuccesses | null = null;
+  /** The operations that have succeeded in time beside other handlers. A limit helps no others. */
+  #wereInTime: Set<string> | null = null;
   /** Whether an urgent call may be waiting. */
   #hasUrgent = false;
   #isPumping = false;
@@ -66,13 +69,23 @@ export class HandlerQueue<Entry extends QueuedCall> {
   }
 
   get freeSlots(): number {
-    return Math.max(0, this.#core.options.concurrency - this.busy);
+    return Math.max(0, this.#slots - this.#busy);
+  }
+
+  get #slots(): number {
+    return this.#late === null ? this.#core.options.concurrency : this.#late.slots;
   }
 
   /** How many more calls can wait. Those that only yield take no place (HQ3). */
   get freePlaces(): number {
     const yielding = this.#isYielding ? Math.min(this.size, this.freeSlots) : 0;
     return Math.max(0, this.#sizeMax - this.size + yielding);
+  }
+
+  /** Call it when a handler takes a slot (1) or frees it (-1). */
+  count(entry: Entry, change: 1 | -1): void {
+    this.#busy += change;
+    this.#late?.count(startOf(entry), change);
   }
 
   values(): Iterable<Entry> {
@@ -88,6 +101,7 @@ export class HandlerQueue<Entry extends QueuedCall> {
 
   /** Decides whether a new call starts without waiting. */
   admits(call: Call, nowMs: number): boolean {
+    this.#late?.expire(nowMs);
     if (call.urgent) return this.#hasSlot(call) && this.#hasLease(call, nowMs);
     if (this.size > 0 || !this.#hasSlot(call) || !this.#hasLease(call, nowMs) || this.#yields(nowMs)) return false;
     this.#shedder?.caughtUp();
@@ -100,9 +114,9 @@ export class HandlerQueue<Entry extends QueuedCall> {
     if (this.#isUsers) this.#shedder ??= new LoadShedder(); // HQ4
   }
 
-  /** Call it after `add` for a new call, which may overtake the others or have filled the queue. */
+  /** Call it after `add` for a new call, which may overtake the others, have filled the queue, or find a limit ended. */
   arrived(call: Call): void {
-    if (this.#isFull || this.#needsNoLease(call)) this.pump();
+    if (this.#isFull || this.#needsNoLease(call) || (this.#late !== null && this.freeSlots > 0)) this.pump();
   }
 
   delete(entry: Entry): void {
@@ -119,6 +133,19 @@ export class HandlerQueue<Entry extends QueuedCall> {
     if (outcome !== EXPIRED && outcome !== CANCELLED) return;
     const lackedOnlyLease = this.freeSlots > 0 && !this.#hasLease(entry.call, nowMs);
     if (!lackedOnlyLease && this.#shedder.aborted(entry, ranMs, nowMs)) this.#noteOverload(entry.name);
+  }
+
+  /** Learns from a handler that has returned a result. Call it before the handler's slot is freed. */
+  succeeded(entry: Entry, hasCallEnded: boolean): void {
+    if (!this.#isUsers) return;
+    const { name, timeoutMs } = entry;
+    if (!hasCallEnded && this.#busy > 1) (this.#wereInTime ??= new Set()).add(name);
+    if (!hasCallEnded && this.#late === null) return;
+    const nowMs = this.#core.now();
+    const isLate = hasCallEnded && isAtDeadline(entry, nowMs) && this.#wereInTime?.has(name) === true;
+    const isAnyWaiting = this.size > 0 && this.freeSlots === 0;
+    this.#late ??= new LateSuccesses(this.#core);
+    this.#late.add(name, { startedAtMs: startOf(entry), timeoutMs, isLate, busy: this.#busy, isAnyWaiting }, nowMs);
   }
 
   /** Cancels a call. The waiting ones may be cancelled next, so none starts before those messages were read. */
@@ -151,7 +178,7 @@ export class HandlerQueue<Entry extends QueuedCall> {
       const { call } = entry;
       const nowMs = this.#core.now();
       if (entry.deadlineAtMs <= nowMs) this.#port.finish(entry, EXPIRED);
-      else if (this.#canSpareCall && this.#shedder?.skips(entry, nowMs) === true) this.#skip(entry);
+      else if (this.#canSpareCall && this.#isHopeless(entry, nowMs)) this.#skip(entry);
       else if (!this.#hasSlot(call) || (!call.urgent && this.#yields(nowMs))) {
         if (!this.#hasUrgent) return; // HQ1
         isUrgentLeft ||= call.urgent;
@@ -163,6 +190,10 @@ export class HandlerQueue<Entry extends QueuedCall> {
       }
     }
     this.#hasUrgent = isUrgentLeft;
+  }
+
+  #isHopeless(entry: Entry, nowMs: number): boolean {
+    return this.#late?.skips(entry, nowMs) === true || this.#shedder?.skips(entry, nowMs) === true;
   }
 
   #start(entry: Entry, nowMs: number): void {
@@ -192,7 +223,7 @@ export class HandlerQueue<Entry extends QueuedCall> {
   }
 
   #hasSlot({ urgent }: Call): boolean {
-    return this.busy < this.#core.options.concurrency + (urgent ? URGENT_CALLS_MAX : 0);
+    return this.#busy < (urgent ? this.#core.options.concurrency + URGENT_CALLS_MAX : this.#slots);
   }
 
   #hasLease(call: Call, nowMs: number): boolean {
@@ -226,6 +257,11 @@ export class HandlerQueue<Entry extends QueuedCall> {
   }
 
   #noteOverload(name: string): void {
-    noteOverload(this.#core, { target: this.#core.path, name, remedy: REMEDY });
+    noteOverload(this.#core, { target: this.#core.path, name, remedy: this.#late?.remedy ?? RAISE_CONCURRENCY });
   }
+}
+
+/** A call that has not waited started when it arrived. */
+function startOf({ startedAtMs, deadlineAtMs, timeoutMs }: QueuedCall): number {
+  return startedAtMs ?? deadlineAtMs - timeoutMs;
 }

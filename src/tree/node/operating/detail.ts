@@ -17,6 +17,7 @@ import { fitting, fittingLast } from "./fitting.js";
 import type { CallUnderWay, ChildDetail, NodeDetail } from "./node-operations.js";
 import type { OperatedNode } from "./operated-node.js";
 import { overloadOf } from "../core/overload.js";
+import { concurrencyOf } from "../handlers/late-successes.js";
 
 const CHILDREN_MAX = 200;
 const CALLS_MAX = 50;
@@ -68,7 +69,8 @@ export function detailOf(node: OperatedNode, input?: unknown): NodeDetail {
 
 function conditionOf(node: OperatedNode): Omit<NodeDetail, Lists | "totals"> {
   const { core, coordinator, work } = node;
-  const { clock, version, concurrency, supervision } = core.options;
+  const { clock, version, supervision } = core.options;
+  const concurrency = concurrencyOf(core);
   const { state, reasons, failure } = coordinator;
   return {
     path: core.path,

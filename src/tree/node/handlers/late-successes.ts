@@ -1,0 +1,77 @@
+/**
+ * What a queue does about handlers that succeed after their calls have timed out. Without `concurrency`, it runs fewer at
+ * once. A number that the user has set is exact, so only the warning names a lower one.
+ */
+import type { TimedCall } from "../../calls/load-shedder.js";
+import type { NodeCore } from "../core/core.js";
+import { noteOverload } from "../core/overload.js";
+import { SlotLimit, type Success } from "./slot-limit.js";
+
+const SPREAD = "spread the calls over more processes, or call less often";
+export const RAISE_CONCURRENCY: string = `raise its concurrency, ${SPREAD}`;
+
+/** The suggested number aims at handlers that take this share of their timeout. */
+const TIMEOUT_SHARE = 0.25;
+const LEFT_SHARE_MIN = 0.8;
+/** How long a handler that was too slow decides the advice, in timeouts. */
+const ADVICE_TIMEOUTS = 3;
+
+const byCore = new WeakMap<NodeCore, LateSuccesses[]>();
+
+/** Returns how many handlers the node runs at once: its `concurrency`, or the lowest limit that it has found. */
+export function concurrencyOf(core: NodeCore): number {
+  for (const each of byCore.get(core) ?? []) each.expire(core.now());
+  return Math.min(core.options.concurrency, ...(byCore.get(core) ?? []).map(({ slots }) => slots));
+}
+
+export class LateSuccesses {
+  readonly #core: NodeCore;
+  readonly #limit = new SlotLimit();
+  #advice = RAISE_CONCURRENCY;
+  #adviceUntilMs = -Infinity;
+
+  constructor(core: NodeCore) {
+    this.#core = core;
+    byCore.set(core, [...(byCore.get(core) ?? []), this]);
+  }
+
+  get slots(): number {
+    const { concurrency, isConcurrencySet } = this.#core.options;
+    return isConcurrencySet ? concurrency : Math.min(concurrency, this.#limit.slots);
+  }
+
+  count(startedAtMs: number, change: 1 | -1): void {
+    this.#limit.count(startedAtMs, change);
+  }
+
+  /** What the warning of an overload advises. */
+  get remedy(): string {
+    if (this.slots < this.#core.options.concurrency)
+      return `it now runs ${this.#limit.value} handlers at once; ${SPREAD}`;
+    return this.#core.now() < this.#adviceUntilMs ? this.#advice : RAISE_CONCURRENCY;
+  }
+
+  /** A limit changes the handlers' durations faster than a shedder learns them, so under one only young calls start. */
+  skips({ deadlineAtMs, timeoutMs }: TimedCall, nowMs: number): boolean {
+    return this.slots < this.#core.options.concurrency && deadlineAtMs - nowMs < LEFT_SHARE_MIN * timeoutMs;
+  }
+
+  expire(nowMs: number): void {
+    this.#limit.expire(nowMs);
+  }
+
+  add(name: string, success: Success, nowMs: number): void {
+    const { busy } = success;
+    const core = this.#core;
+    this.#limit.succeeded(success, nowMs);
+    const ranMs = nowMs - success.startedAtMs;
+    if (ranMs <= success.timeoutMs) return;
+    const fewer = Math.ceil((busy * TIMEOUT_SHARE * success.timeoutMs) / ranMs);
+    const helpsToLower = core.options.isConcurrencySet && success.isLate && fewer < busy;
+    const first = helpsToLower ? `lower its concurrency to about ${fewer}` : "give them a longer timeoutMs";
+    this.#advice = `its handlers succeed after their calls have timed out; ${first}, ${SPREAD}`;
+    this.#adviceUntilMs = nowMs + ADVICE_TIMEOUTS * ranMs;
+    // Under a high concurrency no call waits, so nothing else would warn.
+    if (helpsToLower && this.#limit.value < busy) noteOverload(core, { target: core.path, name, remedy: this.#advice });
+  }
+}
