@@ -132,6 +132,7 @@ export type {
   ResourceGrant,
   RunningWorkstream,
   SendOptions,
+  WorkstreamContext,
   WorkstreamHandler,
 } from "./workstreams/running-workstream.js";
 export type { SharedState, StateChange } from "./workstreams/shared-state.js";

@@ -27,7 +27,7 @@ import { Grants } from "./grants.js";
 import { Heart } from "./heart.js";
 import { isOver, type Line, propose, surfaceUnlessOver } from "./line.js";
 import { Mailbox } from "./mailbox.js";
-import type { RunningWorkstream, WorkstreamHandler } from "./running-workstream.js";
+import type { ContextHandler, RunningWorkstream, WorkstreamContext } from "./running-workstream.js";
 import { StateInStore } from "./shared-state.js";
 import { Bell, repeat } from "./waiting.js";
 import { SerialQueue } from "../base/async/serial-queue.js";
@@ -38,6 +38,8 @@ interface AttemptOptions extends StreamName {
   readonly lease: UsedLease;
   readonly token: number;
   readonly briefing: Briefing;
+  /** The `blocked` of the task that carries the attempt. */
+  readonly blocked: WorkstreamContext["blocked"];
 }
 
 const STOPPED: AttemptEnd = { kind: "stopped" };
@@ -97,7 +99,7 @@ export class Attempt {
   }
 
   /** Resolves when the machine knows how it has ended. @throws LeaseLostError */
-  async run(handler: WorkstreamHandler): Promise<AttemptEnd["kind"]> {
+  async run(handler: ContextHandler): Promise<AttemptEnd["kind"]> {
     const working = this.#work(handler).catch((thrown: unknown) => this.#fail(thrown));
     const end = await unlessAborted(working, this.#port.signal).catch(() => this.#stop(working));
     this.#hasEnded = true;
@@ -149,11 +151,11 @@ export class Attempt {
     return answer.finally(() => this.#underWay.delete(answer));
   };
 
-  async #work(handler: WorkstreamHandler): Promise<AttemptEnd> {
+  async #work(handler: ContextHandler): Promise<AttemptEnd> {
     const { line, group, briefing } = this.#options;
     const [dependencies] = await Promise.all([line.read(group, "result", briefing.dependencies), this.#state.sync()]);
     if (briefing.settings.target !== null) await checkTarget(briefing.settings.target, line.node.path);
-    await this.#workspace?.open();
+    if (this.#workspace !== null) await this.#heart.countAsProgress(this.#workspace.open());
     this.#throwIfAborted();
     repeat(() => this.#state.sync().catch(surfaceUnlessOver), {
       ...this.#port,
@@ -176,12 +178,12 @@ export class Attempt {
     this.#signal().throwIfAborted();
   }
 
-  #handle(dependencies: RunningWorkstream["dependencies"]): RunningWorkstream {
+  #handle(dependencies: RunningWorkstream["dependencies"]): WorkstreamContext {
     const { id, token, briefing } = this.#options;
     const { name: group, input, partial, attempt, settings } = briefing;
     const files = new FileAccess(this.#port, this.#grants, this.#workspace);
     const signal = (): AbortSignal => this.#signal();
-    const stream: RunningWorkstream = {
+    const stream: WorkstreamContext = {
       id,
       group,
       input,
@@ -199,6 +201,7 @@ export class Attempt {
       report: this.#heart.report,
       heartbeat: this.#heart.heartbeat,
       onQuery: this.#heart.onQuery,
+      blocked: (options, wait) => this.#heart.countAsProgress(this.#askForHelp(options, wait)),
       save: async (value, wait) =>
         void (await this.#port.within(wait, () => this.#save(value, { isCheckpoint: false }))),
       checkpoint: (value, wait) => this.#port.within(wait, () => this.#checkpoint(value)),
@@ -214,6 +217,12 @@ export class Attempt {
     // A stream without a workspace can be spread, too.
     return Object.defineProperty(stream, "workspace", { enumerable: settings.target !== null });
   }
+
+  readonly #askForHelp: WorkstreamContext["blocked"] = (options, wait) => {
+    const signal = this.#signal();
+    if (signal.aborted) return Promise.reject(signal.reason as Error);
+    return unlessAborted(this.#options.blocked(options, wait), signal);
+  };
 
   async #checkpoint(partial: unknown): Promise<boolean> {
     this.#throwIfAborted();
@@ -244,12 +253,12 @@ export class Attempt {
 
   async #resume(passed: Promise<void>): Promise<void> {
     await asLongWait(unlessAborted(passed, this.#port.signal));
-    await this.#workspace?.refresh();
+    if (this.#workspace !== null) await this.#heart.countAsProgress(this.#workspace.refresh());
     await this.#state.sync();
   }
 
   async #pack(options: { readonly isLast: boolean }): Promise<string | null> {
-    return (await this.#workspace?.pack(options)) ?? null;
+    return this.#workspace === null ? null : this.#heart.countAsProgress(this.#workspace.pack(options));
   }
 }
 

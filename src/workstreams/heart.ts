@@ -19,6 +19,8 @@ export class Heart {
   readonly #port: AttemptPort;
   readonly #beats = new SerialQueue();
   #hasProgressed = false;
+  /** How many promises are pending that count as progress. */
+  #pendingCount = 0;
   /** The guardian waits to hear of progress. */
   #isAsked = false;
   #listener: (query: GuardianQuery) => unknown = () => {};
@@ -45,12 +47,24 @@ export class Heart {
     this.#listener = callable("listener", listener);
   };
 
+  /** Counts the whole time until `work` settles as progress, and returns it. */
+  countAsProgress<Value>(work: Promise<Value>): Promise<Value> {
+    const end = (): void => {
+      this.#pendingCount--;
+      this.report();
+    };
+    this.#pendingCount++;
+    this.report();
+    work.then(end, end);
+    return work;
+  }
+
   answer(query: GuardianQuery): void {
     if (this.isMuted) return;
     this.#isAsked = false;
     callListener(this.#listener, query, (thrown) => surface(thrown, `onQuery of workstream ${this.#port.id} failed`));
     // Only what it achieves from now on speaks against a deadlock.
-    if (query.cause === "deadlock") this.#hasProgressed = false;
+    if (query.cause === "deadlock") this.#hasProgressed = this.#pendingCount > 0;
     this.#isAsked = true;
     void this.#beatByItself();
   }
@@ -66,7 +80,7 @@ export class Heart {
 
   #beat(told: { readonly status?: unknown } = { status: this.status }): Promise<unknown> {
     const beat = { ...told, hasProgressed: this.#hasProgressed };
-    this.#hasProgressed = false;
+    this.#hasProgressed = this.#pendingCount > 0;
     return this.#beats.run(() => this.#port.say("attempt.beat", beat));
   }
 }

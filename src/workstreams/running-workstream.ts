@@ -1,10 +1,14 @@
 /** What the handler of a workstream gets. */
 import type { Amounts, GuardianQuery, WorkstreamMessage } from "../../machines/workstreams/requests.js";
+import type { BlockerOptions } from "../tasks/worker/task-blockers.js";
 import type { SharedState } from "./shared-state.js";
 import type { WorkstreamWaitOptions } from "./waiting.js";
 
 /** Runs one attempt: what it returns is the result. What it throws is retried, unless the error has `isFinal: true`. */
 export type WorkstreamHandler = { run(stream: RunningWorkstream): unknown }["run"];
+
+/** A handler as `work` calls it. `WorkstreamHandler` keeps its narrower argument, because users call it in tests. */
+export type ContextHandler = { run(stream: WorkstreamContext): unknown }["run"];
 
 /** `await using` gives it back; so does the end of the attempt. */
 export interface FileLock extends AsyncDisposable {
@@ -111,4 +115,15 @@ export interface RunningWorkstream<Input = unknown, Saved = unknown> {
    * @throws InvalidOptionError for a path outside the workspace, WrongStateError in a `read_only` group
    */
   readonly writeFile: (path: string, data: string | Uint8Array, wait?: WorkstreamWaitOptions) => Promise<void>;
+}
+
+/** All that a workstream's handler gets. Later releases may add members. */
+export interface WorkstreamContext<Input = unknown, Saved = unknown> extends RunningWorkstream<Input, Saved> {
+  /**
+   * Asks for help as a task's `blocked` does: a worker with a task handler `help` and the needed capabilities gets the
+   * blocker. Resolves with that handler's result, and need not be awaited. The wait counts as progress.
+   *
+   * @throws TaskFailedError if no helper succeeds; WaitTimeoutError; InvalidOptionError at once
+   */
+  readonly blocked: (options: BlockerOptions, wait?: WorkstreamWaitOptions) => Promise<unknown>;
 }

@@ -28,7 +28,7 @@ import {
   toStreamWishes,
 } from "./group-options.js";
 import { Line, propose, surfaceUnlessOver } from "./line.js";
-import type { WorkstreamHandler } from "./running-workstream.js";
+import type { ContextHandler } from "./running-workstream.js";
 import type { WorkstreamWaitOptions } from "./waiting.js";
 import { whenAborted } from "../base/async/abort.js";
 
@@ -56,7 +56,7 @@ export interface Workstreams {
    * @throws InvalidOptionError, NotHostedError, RequestRefusedError (`TOO_MANY_WORKERS`)
    */
   work(
-    handlers: Readonly<Record<string, WorkstreamHandler>>,
+    handlers: Readonly<Record<string, ContextHandler>>,
     options?: WorkstreamWorkOptions,
     wait?: WorkstreamWaitOptions,
   ): Promise<WorkstreamWorker>;
@@ -111,7 +111,7 @@ class WorkstreamsOfNode implements Workstreams {
   }
 
   work(
-    handlers: Readonly<Record<string, WorkstreamHandler>>,
+    handlers: Readonly<Record<string, ContextHandler>>,
     options: WorkstreamWorkOptions = {},
     wait?: WorkstreamWaitOptions,
   ): Promise<WorkstreamWorker> {
@@ -124,7 +124,7 @@ class WorkstreamsOfNode implements Workstreams {
   }
 
   async #startWorker(
-    handlers: Readonly<Record<string, WorkstreamHandler>>,
+    handlers: Readonly<Record<string, ContextHandler>>,
     options: WorkstreamWorkOptions,
   ): Promise<WorkstreamWorker> {
     known("options", record("options", options), ["capabilities", "metadata", "slots", "resources"]);
@@ -174,7 +174,7 @@ class WorkstreamsOfNode implements Workstreams {
     });
   }
 
-  #toTaskHandlers(handlers: Readonly<Record<string, WorkstreamHandler>>, supply: Supply) {
+  #toTaskHandlers(handlers: Readonly<Record<string, ContextHandler>>, supply: Supply) {
     const entries = Object.entries(record("handlers", handlers)).map(([type, handler]) => {
       callable(`handlers.${type}`, handler);
       return [taskTypeOf(type), (task: RunningTask) => this.#run(task, handler, supply)] as const;
@@ -185,8 +185,8 @@ class WorkstreamsOfNode implements Workstreams {
 
   /** The task completes however the attempt ends, unless it was interrupted: then the board has it back. */
   async #run(
-    { id: task, token, input, signal }: RunningTask,
-    handler: WorkstreamHandler,
+    { id: task, token, input, signal, blocked }: RunningTask,
+    handler: ContextHandler,
     supply: Supply,
   ): Promise<void> {
     const [line, { group, stream: id }] = [this.#line, input as StreamOfTask];
@@ -197,7 +197,7 @@ class WorkstreamsOfNode implements Workstreams {
     using _ = line.listen((notice) => ("token" in notice && notice.token === token ? notify(notice) : undefined));
     const briefing = await propose(lease, "stream.begin", { task, token, supply });
     if (briefing === null) return;
-    const attempt = new Attempt({ line, lease, group, id, token, briefing });
+    const attempt = new Attempt({ line, lease, group, id, token, briefing, blocked });
     notify = (news) => attempt.notified(news);
     for (const news of early) notify(news);
     whenAborted(signal, () => attempt.abort(signal.reason));
