@@ -4,6 +4,7 @@ import type { Bench, Goal, Reading } from "../harness/bench.js";
 import { together } from "../harness/child-process.js";
 import { installPeers } from "../peers/moleculer.js";
 import { goodputCase, LOADS } from "./curve.js";
+import { CALLERS, CAPACITIES, type ServerInput, withDefaults } from "./default-services.js";
 import { type Phases, runTrial, type Service } from "./open-loop.js";
 import { moleculer, queueGroup } from "./peer-services.js";
 import { HANDLER_MS, hotActor, type Place, poolOfMembers, runsWithChild, threeLevels } from "./services.js";
@@ -26,6 +27,8 @@ const PEERS: Readonly<Record<string, Start>> = {
 };
 
 const FULL: Phases = { rampMs: 4_000, countedMs: 8_000, recoveryMaxMs: 20_000 };
+/** A node needs some timeouts to find its limit. */
+const WITH_DEFAULTS: Phases = { rampMs: 15_000, countedMs: 8_000, recoveryMaxMs: 0 };
 const SMOKE: Phases = { rampMs: 0, countedMs: 300, recoveryMaxMs: 100 };
 
 const atLeast = (limit: number): Goal => ({ of: "value", is: ">=", limit });
@@ -40,7 +43,11 @@ export const overload: Bench = {
   warmUps: 0,
   long: { runs: 3 },
   baseline: null,
+  parts: ["defaults", "sized"],
   goals: {
+    [`fractal-tree, shared connections, ${goodputCase(2)}`]: atLeast(90),
+    [`fractal-tree, shared connections, ${goodputCase(5)}`]: atLeast(90),
+    [`fractal-tree, await and compute, ${goodputCase(2)}`]: atLeast(70),
     [`three levels, ${goodputCase(2)}`]: atLeast(90),
     [`three levels, ${goodputCase(5)}`]: atLeast(90),
     [`varying durations, ${goodputCase(2)}`]: atLeast(70),
@@ -50,9 +57,11 @@ export const overload: Bench = {
     [`workflows, ${goodputCase(3)}`]: atLeast(90),
     "workflows, load 3, failed": atMost(0),
   },
-  async stage({ length, peers }, measure) {
+  async stage({ length, peers, part }, measure) {
     if (peers) await installPeers();
     await using server = await startNatsServer();
+    if (part !== "sized") await measure(defaultVariants(server.url, peers, length === "smoke" ? SMOKE : WITH_DEFAULTS));
+    if (part === "defaults") return;
     const phases = length === "smoke" ? SMOKE : FULL;
     const variants = Object.entries({ ...OURS, ...(peers && PEERS) });
     await measure(
@@ -60,6 +69,24 @@ export const overload: Bench = {
     );
   },
 };
+
+function defaultVariants(servers: string, hasPeers: boolean, phases: Phases) {
+  const libraries = (hasPeers ? Object.keys(CALLERS) : ["fractal-tree"]) as ServerInput["library"][];
+  const atTwoLoads = async (input: Omit<ServerInput, "name">): Promise<Reading[]> => {
+    const at = async (load: number): Promise<Reading> => {
+      await using service = await withDefaults({ ...input, name: `s${++services}` });
+      const { goodput } = await runTrial(service, load, phases);
+      return { case: goodputCase(load), unit: "%", value: 100 * goodput };
+    };
+    return await Promise.all([at(2), at(5)]);
+  };
+  return (Object.keys(CAPACITIES) as ServerInput["handlers"][]).flatMap((handlers) =>
+    libraries.map((library) => ({
+      variant: `${library}, ${handlers}`,
+      measure: () => atTwoLoads({ servers, library, handlers }),
+    })),
+  );
+}
 
 /** The handlers only wait, so the copies of the service for all loads can run at once. */
 async function atAllLoads(start: Start, servers: string, phases: Phases): Promise<Reading[]> {
