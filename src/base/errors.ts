@@ -23,6 +23,7 @@ export type ErrorCode =
   | "PAYLOAD_TOO_LARGE"
   | "WRONG_STATE"
   | "WAIT_TIMED_OUT"
+  | "PROGRAM_FAILED"
   | "NODE_ENDED"
   | "NODE_FENCED"
   | "DUPLICATE_PATH"
@@ -303,6 +304,24 @@ export class WaitTimeoutError extends FractalTreeError {
   constructor(what: string, timeoutMs: number, why = "") {
     super("WAIT_TIMED_OUT", `${what} did not happen within ${timeoutMs} ms${why === "" ? "" : `: ${why}`}`);
     this.timeoutMs = timeoutMs;
+  }
+}
+
+/** A program of `runProgram` has ended with another exit code than 0, or by a signal. */
+export class ProgramFailedError extends FractalTreeError {
+  override readonly name = "ProgramFailedError";
+  /** Null if a signal has ended it. */
+  readonly exitCode: number | null;
+  readonly signal: string | null;
+  /** The last lines of its standard error, without secrets. */
+  readonly stderr: string;
+
+  constructor(program: string, end: Pick<ProgramFailedError, "exitCode" | "signal" | "stderr">) {
+    const how = end.signal ?? `exit code ${end.exitCode}`;
+    super("PROGRAM_FAILED", `${program} failed with ${how}${end.stderr === "" ? "" : `: ${end.stderr.slice(-800)}`}`);
+    this.exitCode = end.exitCode;
+    this.signal = end.signal;
+    this.stderr = end.stderr;
   }
 }
 
@@ -960,6 +979,7 @@ brandClasses({
   DependencyDownError,
   MachineError,
   WaitTimeoutError,
+  ProgramFailedError,
   NodeEndedError,
   NodeFencedError,
   DuplicatePathError,

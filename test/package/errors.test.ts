@@ -40,6 +40,7 @@ const EXAMPLES: Readonly<Record<string, () => FractalTreeError>> = {
   DependencyDownError: () => new errors.DependencyDownError("no database"),
   MachineError: () => new errors.MachineError("MACHINE_CRASHED", "plant.pump", "it ran dry"),
   WaitTimeoutError: () => new errors.WaitTimeoutError("SYNCHRONIZED", 5_000),
+  ProgramFailedError: () => new errors.ProgramFailedError("make", { exitCode: 2, signal: null, stderr: "no rule" }),
   NodeEndedError: () => new errors.NodeEndedError("shop", "stopped"),
   NodeFencedError: () => new errors.NodeFencedError("shop", "7.1"),
   DuplicatePathError: () => new errors.DuplicatePathError("shop"),

@@ -1,0 +1,118 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { PassThrough, Readable } from "node:stream";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { runProgram, type RunProgramOptions } from "../../../src/index.js";
+
+async function linesOf(program: string, args: string[], options: RunProgramOptions = {}): Promise<string[]> {
+  const lines: string[] = [];
+  await runProgram(program, args, { ...options, onLine: (line) => lines.push(line) });
+  return lines;
+}
+
+const shell = (script: string, options?: RunProgramOptions) => linesOf("sh", ["-c", script], options);
+
+async function isRunning(pid: unknown): Promise<boolean> {
+  return /\) [^Z]/.test(await readFile(`/proc/${String(pid)}/stat`, "utf8").catch(() => ""));
+}
+
+describe.skipIf(process.platform !== "linux")("runProgram", () => {
+  test("passes arguments as text, and gives each line", async () => {
+    const lines = await linesOf("printf", ["%s\r\n\n%s", "$HOME; ü", "no end"]);
+    expect(lines).toEqual(["$HOME; ü", "", "no end"]);
+  });
+
+  test("runs git and npm in a folder", async () => {
+    const cwd = await mkdtemp(join(tmpdir(), "run-program-"));
+    onTestFinished(() => rm(cwd, { recursive: true }));
+    await writeFile(join(cwd, "package.json"), JSON.stringify({ scripts: { greet: "echo $GREETING" } }));
+    await runProgram("git", ["init", "--quiet"], { cwd });
+    expect(await linesOf("git", ["status", "--short"], { cwd })).toEqual(["?? package.json"]);
+    const env = { GREETING: "hello", npm_config_update_notifier: "false" };
+    expect(await linesOf("npm", ["run", "--silent", "greet"], { cwd, env })).toEqual(["hello"]);
+  });
+
+  test("feeds a string, bytes or a stream, and otherwise nothing", async () => {
+    for (const input of ["a\nb", Buffer.from("a\nb"), Readable.from(["a\n", "b"]), new Response("a\nb").body])
+      expect(await linesOf("cat", [], { input: input as never })).toEqual(["a", "b"]);
+    expect(await linesOf("cat", [])).toEqual([]);
+  });
+
+  test("does not mind a program that never reads its input, and closes the stream", async () => {
+    const input = new PassThrough();
+    input.write(Buffer.alloc(10_000_000));
+    expect([await shell("echo done", { input }), input.destroyed]).toEqual([["done"], true]);
+  });
+
+  test("cuts a line that has no end", async () => {
+    const lines = await shell("head -c 200000000 /dev/zero; echo; echo next");
+    expect(lines.map(({ length }) => length)).toEqual([2 ** 20, 4]);
+  });
+
+  test("gives all lines of a failed program to a reader that stalls", async () => {
+    let count = 0;
+    const onLine = () => count++ % 20_000 === 0 && Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+    await expect(runProgram("sh", ["-c", "seq 60000; exit 1"], { onLine })).rejects.toThrow("exit code 1");
+    expect(count).toBe(60_000);
+  });
+
+  test("rejects with the exit code and the end of the standard error, without secrets", async () => {
+    const script = 'echo "no $API_TOKEN at postgres://me:hunter2@db" >&2; exit 3';
+    await expect(shell(script, { env: { API_TOKEN: "abcdef123" } })).rejects.toMatchObject({
+      code: "PROGRAM_FAILED",
+      message: "sh failed with exit code 3: no *** at postgres://***@db",
+      exitCode: 3,
+      signal: null,
+      stderr: "no *** at postgres://***@db",
+    });
+    await expect(shell("kill -TERM $$")).rejects.toMatchObject({ exitCode: null, signal: "SIGTERM" });
+  });
+
+  test("tells a missing program from a missing folder", async () => {
+    await expect(runProgram("no-such-program")).rejects.toThrow("not found in PATH");
+    await expect(runProgram("sh", [], { cwd: "/no/such/folder" })).rejects.toThrow("is not a directory");
+  });
+
+  test("kills a child that the program leaves behind", async () => {
+    const [pid] = await shell("sleep 60 & echo $!");
+    expect(await isRunning(pid)).toBe(false);
+  });
+
+  test.for(["", "trap '' TERM;"])("an abort ends the group, and gives the reason: %j", async (trap) => {
+    const stop = new AbortController();
+    const onLine = (pid: string) => stop.abort(new Error(pid));
+    const script = `${trap} sleep 60 & echo $!; wait`;
+    const error = await runProgram("sh", ["-c", script], { signal: stop.signal, onLine }).catch((each) => each);
+    expect(error).toBe(stop.signal.reason);
+    expect(await isRunning(error.message)).toBe(false);
+  });
+
+  test("an error of onLine or of the input stops the program", async () => {
+    const error = new Error("no");
+    const sleeping = ["-c", "echo; sleep 60"];
+    await expect(runProgram("sh", sleeping, { onLine: () => Promise.reject(error) })).rejects.toBe(error);
+    const input: Readable = new Readable({ read: () => void input.destroy(error) });
+    await expect(runProgram("sh", sleeping, { input })).rejects.toBe(error);
+  });
+
+  test.for<object>([{ cwd: 1 }, { input: {} }, { onLine: "x" }, { signal: {} }, { shell: true }])(
+    "rejects the option %j",
+    async (options) => {
+      await expect(runProgram("true", [], options)).rejects.toMatchObject({ code: "INVALID_OPTION" });
+    },
+  );
+
+  test("the group is killed when the calling process dies", async () => {
+    const source = new URL("../../../src/tree/supervision/run-program.ts", import.meta.url).href;
+    const program = `import { runProgram } from "${source}";
+      await runProgram("sh", ["-c", "sleep 60 & echo $!; wait"], { onLine: console.log });`;
+    const caller = spawn(process.execPath, ["--import", "tsx", "--input-type=module", "--eval", program]);
+    const pid = Number(await once(caller.stdout, "data"));
+    expect(await isRunning(pid)).toBe(true);
+    caller.kill("SIGKILL");
+    await vi.waitFor(async () => expect(await isRunning(pid)).toBe(false), { timeout: 10_000 });
+  });
+});
