@@ -32,6 +32,8 @@ const ENDING_MAX_MS = 30_000;
 
 export class ChildLife implements SupervisedChild {
   readonly plan: ChildPlan;
+  /** Grows in the order of declaration. */
+  place = 0;
   goal: ChildGoal = "wanted";
   state: SupervisedState = "stopped";
 

@@ -62,6 +62,11 @@ export class Supervisor {
     return this.#order.hasActive;
   }
 
+  /** The number of children of which an incarnation may live. */
+  get activeCount(): number {
+    return this.#order.activeCount;
+  }
+
   /** Whether any child is starting or stopping. */
   get isChanging(): boolean {
     return this.#order.isChanging;
@@ -73,6 +78,11 @@ export class Supervisor {
 
   all(): Iterable<SupervisedChild> {
     return this.#order.all();
+  }
+
+  /** The children that may wait for a deadline, in the order of declaration. */
+  timed(): readonly SupervisedChild[] {
+    return this.#order.timed();
   }
 
   /** Restarts of a child left within the period. */
@@ -274,18 +284,18 @@ export class Supervisor {
    * unless `hasProcess` says that the child can be signalled first.
    */
   tick(nowMs: number, hasProcess: (id: string) => boolean = () => false): readonly SupervisorAction[] {
-    for (const child of this.#order.all())
+    for (const child of this.#order.timed())
       if (child.deadlineAtMs <= nowMs) this.#overdue(child, hasProcess(child.plan.id), nowMs);
     this.#wakeAtMs = Infinity;
-    for (const child of this.#order.all()) this.#wakeAt(child.deadlineAtMs);
-    for (const child of this.#order.all()) if (child.goal === "standby") this.#endCooldownIfDue(child, nowMs);
+    for (const child of this.#order.timed()) this.#wakeAt(child.deadlineAtMs);
+    for (const child of this.#order.timed()) if (child.goal === "standby") this.#endCooldownIfDue(child, nowMs);
     for (const child of this.#order.waiting()) if (child.notBeforeMs > nowMs) this.#wakeAt(child.notBeforeMs);
     return this.#settle(nowMs);
   }
 
   /** No child could become ready until `untilMs`: those that start have their whole time from then on. */
   excuse(untilMs: number): void {
-    for (const child of this.#order.all()) {
+    for (const child of this.#order.timed()) {
       if (child.state !== "starting") continue;
       child.deadlineAtMs = Math.max(child.deadlineAtMs, untilMs + child.plan.startTimeoutMs);
     }
@@ -427,8 +437,7 @@ export class Supervisor {
   #isShutdownDue(): boolean {
     const { autoShutdown } = this.#options;
     if (autoShutdown !== "all_significant") return autoShutdown === "any_significant";
-    for (const child of this.#order.all()) if (child.plan.significant && child.wanted) return false;
-    return true;
+    return !this.#order.hasSignificant;
   }
 
   #gone(child: ChildLife, exit: SupervisedExit, decision: "terminated" | "finished", nowMs: number): void {

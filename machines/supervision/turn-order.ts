@@ -11,6 +11,11 @@ export class TurnOrder {
   readonly #toStart = new Set<ChildLife>();
   /** Alive, but to end. */
   readonly #toStop = new Set<ChildLife>();
+  /** Those with a deadline, and singletons that stand by. */
+  readonly #timed = new Set<ChildLife>();
+  /** Significant and wanted. */
+  readonly #significant = new Set<ChildLife>();
+  #added = 0;
   #starting = 0;
   #stopping = 0;
   #active = 0;
@@ -27,6 +32,15 @@ export class TurnOrder {
 
   get hasActive(): boolean {
     return this.#active > 0;
+  }
+
+  get activeCount(): number {
+    return this.#active;
+  }
+
+  /** Whether any significant child is wanted. */
+  get hasSignificant(): boolean {
+    return this.#significant.size > 0;
   }
 
   get isChanging(): boolean {
@@ -46,7 +60,13 @@ export class TurnOrder {
     return this.#toStart;
   }
 
+  /** Those that may wait for a deadline, or for the end of a singleton's cooldown, in the order of declaration. */
+  timed(): readonly ChildLife[] {
+    return inOrder(this.#timed);
+  }
+
   add(child: ChildLife): void {
+    child.place = this.#added++;
     this.#children.set(child.plan.id, child);
     this.sort(child);
   }
@@ -55,6 +75,8 @@ export class TurnOrder {
     this.#children.delete(child.plan.id);
     this.#toStart.delete(child);
     this.#toStop.delete(child);
+    this.#timed.delete(child);
+    this.#significant.delete(child);
   }
 
   /** Takes the lifecycle's transition, if there is one. */
@@ -71,13 +93,17 @@ export class TurnOrder {
     if (isActive(child)) this.#active += change;
   }
 
-  /** Looks again whether the child is to start or to stop. */
+  /** Looks again whether the child is to start, to stop, or to be looked at when time passes. */
   sort(child: ChildLife): void {
     const isStop = isActive(child) && child.state !== "stopping" && (!child.wanted || child.cycling);
     if (isStop) this.#toStop.add(child);
     else this.#toStop.delete(child);
     if (child.wanted && !isActive(child) && !this.isHalted) this.#toStart.add(child);
     else this.#toStart.delete(child);
+    if (child.deadlineAtMs < Infinity || child.goal === "standby") this.#timed.add(child);
+    else this.#timed.delete(child);
+    if (child.plan.significant && child.wanted) this.#significant.add(child);
+    else this.#significant.delete(child);
   }
 
   /**
@@ -87,11 +113,12 @@ export class TurnOrder {
   turnsToStop(changed?: ChildLife): readonly ChildLife[] {
     if (this.#toStop.size === 0) return [];
     if (changed !== undefined && !this.#isSequential) return this.#toStop.has(changed) ? [changed] : [];
+    if (!this.#isSequential) return inOrder(this.#toStop).toReversed();
     const turns: ChildLife[] = [];
     for (const child of Array.from(this.#children.values()).toReversed()) {
       const isTurn = this.#toStop.has(child);
       if (isTurn) turns.push(child);
-      if (this.#isSequential && !child.plan.isDynamic && (isTurn || child.state === "stopping")) break;
+      if (!child.plan.isDynamic && (isTurn || child.state === "stopping")) break;
     }
     return turns;
   }
@@ -108,4 +135,8 @@ export class TurnOrder {
     }
     return [];
   }
+}
+
+function inOrder(children: Iterable<ChildLife>): readonly ChildLife[] {
+  return Array.from(children).toSorted((one, other) => one.place - other.place);
 }

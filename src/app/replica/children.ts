@@ -43,7 +43,7 @@ export function addChildren(node: Node, nodeOptions: AllNodeOptions, children: C
   const resolved = resolveNodeOptions(withoutMachines({ ...nodeOptions, children }, createNode));
   for (const { id, critical, owned } of resolved.children) {
     if (runtime.children.get(id) !== undefined) throw new ChildExistsError(`${node.path}.${id}`);
-    runtime.children.declare(id, critical);
+    runtime.children.declare(id, critical, { isRemote: owned === null });
     if (owned !== null) runtime.owned.declare(id, owned);
   }
 }

@@ -17,7 +17,8 @@ import type { NodeCore } from "../core/core.js";
 import { Absentees, type AbsenteesHost } from "./absentees.js";
 import { Admission, type AdmissionHost, type AdmissionPort, type Refusal } from "./admission.js";
 import { Broadcaster } from "./broadcaster.js";
-import { ChildLink, type ChildLinkPort } from "./child-link.js";
+import { ChildLink, type ChildLinkPort, type LinkOptions } from "./child-link.js";
+import { NO_SUMS, replaceShare, shareOf, type Sums } from "./child-sums.js";
 import { ChildTally } from "./child-tally.js";
 import { type HandoverHost, Handovers, type HandoversPort } from "./handovers.js";
 import type { Offer } from "./offer.js";
@@ -40,6 +41,8 @@ export interface ChildrenPort extends AdmissionPort, HandoversPort, StrangersPor
 
 /** Never written to. */
 const NOBODY = new Map<string, ChildLink>();
+/** Up to this many children, a change of one may cost a look at all. */
+const FEW_MAX = 100;
 
 export class Children
   implements AbsenteesHost, AdmissionHost, ChildLinkPort, HandoverHost, ReceptionHost, StrangersHost
@@ -54,6 +57,9 @@ export class Children
   #voice: Voice | null = null;
   #reception: Reception | null = null;
   #tally: ChildTally | null = null;
+  #sums: Sums | null = null;
+  /** The latest result of `lastSentMs`. */
+  #knownSentMs: number | null = null;
   #broadcaster: Broadcaster | null = null;
   #roster: Roster | null = null;
   #admission: Admission | null = null;
@@ -65,7 +71,7 @@ export class Children
   constructor(core: NodeCore, port: ChildrenPort, listed = core.options.children) {
     this.core = core;
     this.#port = port;
-    for (const { id, critical } of listed) this.#add(id, { critical, listed: true });
+    for (const { id, critical, owned } of listed) this.#add(id, { critical, listed: true, isRemote: owned === null });
   }
 
   /** Below which they stand. */
@@ -94,6 +100,10 @@ export class Children
 
   get counts(): ChildCounts {
     return this.#tally?.counts ?? NO_CHILDREN;
+  }
+
+  get sums(): Readonly<Sums> {
+    return this.#sums ?? NO_SUMS;
   }
 
   /** What is published once for all. */
@@ -137,15 +147,16 @@ export class Children
 
   get hasOpen(): boolean {
     if (this.#handovers !== null && this.#handovers.size > 0) return true;
-    for (const link of this.#links.values()) if (link.isOpen) return true;
-    return false;
+    return this.sums.open > 0;
   }
 
   /** Whether those of them that have a session run in our thread. */
   get areLocal(): boolean {
-    if (!this.core.staysInThread) return false;
-    for (const link of this.#links.values()) if (link.isOpen && !link.isLocal) return false;
-    return true;
+    return this.core.staysInThread && this.sums.distant === 0;
+  }
+
+  get areMany(): boolean {
+    return this.size > FEW_MAX;
   }
 
   get size(): number {
@@ -161,7 +172,7 @@ export class Children
   }
 
   get openCount(): number {
-    return this.roster.openCount;
+    return this.sums.open;
   }
 
   /** All with a session, also older processes of a path that finish what they began. */
@@ -192,7 +203,15 @@ export class Children
   get lastSentMs(): number | null {
     let oldest = Infinity;
     for (const link of this.#links.values()) if (link.isOpen) oldest = Math.min(oldest, link.lastSentMs);
-    return oldest === Infinity ? null : Math.max(oldest, this.#broadcaster?.lastSentMs ?? 0, 0);
+    this.#knownSentMs = oldest === Infinity ? null : Math.max(oldest, this.#broadcaster?.lastSentMs ?? 0, 0);
+    return this.#knownSentMs;
+  }
+
+  /** `lastSentMs`, or among many children an earlier value of it. A pulse that plans by this may wake early, but not late. */
+  get sentSinceMs(): number | null {
+    if (this.sums.open === 0) return null;
+    if (this.#knownSentMs === null || !this.areMany) return this.lastSentMs;
+    return Math.max(this.#knownSentMs, this.#broadcaster?.lastSentMs ?? 0);
   }
 
   /** One heartbeat for all. */
@@ -243,8 +262,8 @@ export class Children
   }
 
   /** Declares a child at run time; one that joined by itself becomes a declared one by leaving first. */
-  declare(id: string, critical: boolean, { isRemote } = { isRemote: false }): void {
-    const link = this.#add(id, { critical, listed: true });
+  declare(id: string, critical: boolean, { isRemote }: { readonly isRemote: boolean }): void {
+    const link = this.#add(id, { critical, listed: true, isRemote });
     if (isRemote && this.#areRemoteOptional) this.#makeOptional(link);
     this.#port.linksChanged();
   }
@@ -303,13 +322,14 @@ export class Children
 
   /** Adds a child that nobody declared. */
   join(id: string): ChildLink {
-    const link = this.#add(id, { critical: false, listed: false });
+    const link = this.#add(id, { critical: false, listed: false, isRemote: false });
     (this.#absentees ??= new Absentees(this)).note(link);
     return link;
   }
 
   #remove(link: ChildLink): void {
     this.#tally?.remove(link);
+    this.#setShare(link, NO_SUMS);
     this.#links.delete(link.id);
     this.#absentees?.forget(link);
     this.roster.removed(link);
@@ -333,15 +353,25 @@ export class Children
     this.#broadcaster?.close();
   }
 
-  #add(id: string, options: { readonly critical: boolean; readonly listed: boolean }): ChildLink {
+  #add(id: string, options: LinkOptions): ChildLink {
     const link = new ChildLink(this, id, options);
     if (this.#links === NOBODY) this.#links = new Map();
     this.#links.set(id, link);
     (this.#tally ??= new ChildTally()).add(link);
+    this.recount(link);
     return link;
   }
 
+  #setShare(link: ChildLink, share: Readonly<Sums>): void {
+    this.#sums ??= { ...NO_SUMS };
+    replaceShare(this.#sums, link, share);
+  }
+
   // Of the links
+
+  recount(link: ChildLink): void {
+    if (this.#isCurrent(link)) this.#setShare(link, shareOf(link));
+  }
 
   deliver(link: ChildLink, message: Message | UnknownMessage): void {
     this.#port.deliver(link, message);
@@ -384,7 +414,9 @@ export class Children
 
   #replace(link: ChildLink): ChildLink {
     const next = link.successor();
+    this.#setShare(link, NO_SUMS);
     this.#links.set(link.id, next);
+    this.recount(next);
     this.#reception?.forget(link);
     return next;
   }

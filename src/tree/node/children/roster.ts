@@ -15,11 +15,6 @@ export class Roster {
     return [...this.#links()].filter(({ isAttached }) => isAttached);
   }
 
-  /** How many have a session. */
-  get openCount(): number {
-    return [...this.#links()].filter(({ isOpen }) => isOpen).length;
-  }
-
   removed(link: ChildLink): void {
     this.#hasLostSight ||= link.isOverheard || link.isOpen;
   }

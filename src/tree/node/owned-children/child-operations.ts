@@ -131,11 +131,9 @@ export class ChildOperations {
   }
 
   count(): ChildCount {
-    const infos = this.which();
-    const isSupervisor = ({ id }: ChildInfo): boolean => (this.#port.children.get(id)?.report?.nodes ?? 1) > 1;
-    const supervisors = infos.filter(isSupervisor).length;
-    const active = infos.filter(({ state }) => ACTIVE.has(state)).length;
-    return { specs: infos.length, active, supervisors, workers: infos.length - supervisors };
+    const { declared, remoteOpen, supervisors } = this.#port.children.sums;
+    const active = this.#port.owned.activeCount + remoteOpen;
+    return { specs: declared, active, supervisors, workers: declared - supervisors };
   }
 
   async #started(id: string, { isNew = false } = {}): Promise<ChildInfo> {
@@ -241,5 +239,3 @@ export class ChildOperations {
     };
   }
 }
-
-const ACTIVE: ReadonlySet<SupervisedState> = new Set<SupervisedState>(["starting", "running", "stopping"]);
