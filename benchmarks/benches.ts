@@ -23,6 +23,7 @@ export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
   ["recovery", async () => (await import("./recovery/recovery.js")).recovery],
   ["routes", async () => (await import("./routes/routes.js")).routes],
   ["soak", async () => (await import("./soak/soak.js")).soak],
+  ["supervision", async () => (await import("./supervision/supervision.js")).supervision],
   ["tasks", async () => (await import("./tasks/tasks.js")).tasks],
   ["workflows", async () => (await import("./workflows/workflows.js")).workflows],
   ["workstreams", async () => (await import("./workstreams/workstreams.js")).workstreams],

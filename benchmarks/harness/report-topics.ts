@@ -53,6 +53,15 @@ function ofDistance(label: string, row: string, ...variants: readonly string[]):
   return [label, `PostgreSQL, ${row}`, Object.fromEntries(variants.map((variant) => [variant, `${variant}, ${row}`]))];
 }
 
+/** A reading of `supervision` at both of its sizes, compared with the peers. */
+function ofSupervision(label: string, reading: string): readonly Figure[] {
+  return ["10,000", "100,000"].map((size) => {
+    const caseOf = (system: string): string => `${system}, ${size} children, ${reading}`;
+    const peers = { "Erlang/OTP": caseOf("Erlang/OTP"), XState: caseOf("XState") };
+    return [`${label}, among ${size}`, caseOf("fractal-tree"), peers];
+  });
+}
+
 export const TOPICS: readonly Topic[] = [
   {
     title: "Applications",
@@ -510,6 +519,19 @@ export const TOPICS: readonly Topic[] = [
           ["Heap per leaf, 100,000 leaves", "100,000 leaves, heap per leaf"],
           ["Time until 100,000 leaves are ready", "100,000 leaves, creation to SYNCHRONIZED"],
           ["CPU of an idle tree of 10,000 leaves", "10,000 leaves, CPU of the idle tree"],
+        ],
+      },
+      {
+        name: "supervision",
+        method:
+          "One `one_for_one` supervisor has dynamic children in its own process. Erlang/OTP runs `gen_server`s under `simple_one_for_one`, on one scheduler that does not spin. XState's `spawn` supervises nothing, and its parents have 100 children each. Times are the CPU time of the whole process. Restarts, additions and calls run one at a time, and their figure is the median of five batches. It takes three minutes.",
+        figures: [
+          ...ofSupervision("CPU to start a child", "start"),
+          ...ofSupervision("Heap per supervised child", "heap"),
+          ...ofSupervision("CPU to restart a child", "restart"),
+          ...ofSupervision("CPU to add and remove a child", "add and remove"),
+          ...ofSupervision("CPU to stop a child with its supervisor", "stop"),
+          ...ofSupervision("CPU to call a child", "call"),
         ],
       },
     ],

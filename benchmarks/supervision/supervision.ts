@@ -1,0 +1,55 @@
+/**
+ * What a supervised child costs, beside Erlang/OTP and XState's `spawn`. Each system and size has a process of its own, and
+ * none of them opens a socket.
+ */
+import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../harness/bench.js";
+import { forkProgram } from "../harness/child-process.js";
+import { hasErlang, measureOtp } from "./otp.js";
+
+const FEW = 10_000;
+const MANY = 100_000;
+const OURS = "fractal-tree";
+
+const FLAT: Goal = { of: "ratio", is: "<=", limit: 1.5, against: variantOf(OURS, FEW) };
+
+export const supervision: Bench = {
+  name: "supervision",
+  question: "What does a child cost among 10,000 and 100,000 under one supervisor, beside Erlang/OTP and XState?",
+  runs: 1,
+  warmUps: 0,
+  long: { runs: 3 },
+  smokeOperations: 100,
+  baseline: null,
+  goals: {
+    [`${variantOf(OURS, MANY)}, restart`]: FLAT,
+    [`${variantOf(OURS, MANY)}, add and remove`]: FLAT,
+  },
+  notes: [
+    "Times are the CPU time of the whole process, for one child or one call. The heap is what remains after a collection.",
+    "XState's `spawn` restarts nothing, and its call is a synchronous `send` and `getSnapshot`.",
+    "Erlang/OTP is left out unless `erl` and `erlc` are installed (`erlang-base` on Debian).",
+  ],
+  stage,
+};
+
+function variantOf(system: string, children: number): string {
+  return `${system}, ${children.toLocaleString("en")} children`;
+}
+
+async function stage({ operations, peers }: BenchOptions, measure: Measure): Promise<void> {
+  const sizes = operations === null ? [FEW, MANY] : [operations];
+  const subjectsOf = (system: string, measureAt: (children: number) => Promise<readonly Reading[]>): Subject[] =>
+    sizes.map((children) => ({ variant: variantOf(system, children), measure: () => measureAt(children) }));
+  await measure([
+    ...subjectsOf(OURS, (children) => measureIn("tree-process.ts", children)),
+    ...subjectsOf("XState", (children) => measureIn("xstate-process.ts", children)),
+    ...(peers && hasErlang() ? subjectsOf("Erlang/OTP", measureOtp) : []),
+  ]);
+}
+
+async function measureIn(module: string, children: number): Promise<readonly Reading[]> {
+  // V8's memory reducer would collect the garbage of the start during the later measurements.
+  const flags = ["--max-old-space-size=8192", "--no-memory-reducer"];
+  await using program = forkProgram(new URL(module, import.meta.url), { children }, flags);
+  return (await program.message()) as readonly Reading[];
+}
