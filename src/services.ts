@@ -148,6 +148,7 @@ export type {
   GroupStatus,
   GroupSummary,
   GuardianQuery,
+  KeptFiles,
   WorkstreamMessage,
   WorkstreamsOptions,
   WorkstreamStatus,

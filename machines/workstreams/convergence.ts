@@ -8,6 +8,7 @@ import { closeMailboxes } from "./mail.js";
 import { refuse } from "./refusals.js";
 import { type Chore, type FieldsOf, hasWorkspaces, type Refused } from "./requests.js";
 import { waitingAttempts } from "./resources.js";
+import { scheduleRemoval } from "./retention.js";
 import { hasResult, isLost } from "./workstream.js";
 
 export function advance(desk: Desk, group: string): void {
@@ -189,5 +190,5 @@ export function endGroup(desk: Desk, group: string): void {
   desk.set("ended", group, true);
   desk.wake(`checkpoint ${group}`, null);
   desk.wake(`advance ${group}`, null);
-  desk.wake(`forget ${group}`, desk.limits.endedMs);
+  scheduleRemoval(desk, group);
 }

@@ -59,6 +59,13 @@ export function planMerge({ target, deliveries, lastWins, ...earlier }: Merge): 
   return { changes: changesBetween(target, merged), authors, conflicts: [...conflicts, ...clashes(merged, authors)] };
 }
 
+/** The files that two of the streams have changed without seeing each other's change, one conflict for each file. */
+export function conflictsAmong(deliveries: Merge["deliveries"]): readonly FileConflict[] {
+  const { conflicts } = planMerge({ target: new Map(), authors: new Map(), deliveries, lastWins: false });
+  const betweenStreams = conflicts.filter(({ streams: [first] }) => first !== null);
+  return [...new Map(betweenStreams.map((conflict) => [conflict.path, conflict])).values()];
+}
+
 /** Paths that one wants as a file and another as a directory. */
 function* clashes(merged: Versions, authors: ReadonlyMap<string, string>): Iterable<FileConflict> {
   for (const inner of merged.keys()) {

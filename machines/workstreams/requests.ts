@@ -17,6 +17,9 @@ export const STATE_TYPES = ["centralized", "immutable"] as const;
 export const GROUP_PROTOCOLS = ["registration", "heartbeat", "negotiation"] as const;
 export const FALLBACKS = ["sequential", "fail"] as const;
 
+/** The folder in a target in which groups keep their workspaces and unmerged files. */
+export const OWN_FOLDER = ".workstreams";
+
 /** Whole numbers by the name of the resource. */
 export type Amounts = Readonly<Record<string, number>>;
 
@@ -260,6 +263,22 @@ export interface OpenedGroup {
   readonly id: string;
   readonly isNew: boolean;
   readonly settings: GroupSettings;
+  readonly evicted?: Eviction;
+}
+
+/** A failed group that was removed with its unmerged files, because a new group needed its name or its place. */
+export interface Eviction {
+  readonly name: string;
+  readonly folder: string;
+  readonly cause: "name" | "groupsMax";
+}
+
+/** The unmerged files of a failed group. */
+export interface KeptFiles {
+  /** Where the files are, at the group's workers. */
+  readonly folder: string;
+  /** When `failedMs` ends, in milliseconds since 1970. A new group that needs the name or the place deletes them earlier. */
+  readonly untilMs: number;
 }
 
 export interface GroupSummary {
@@ -280,6 +299,8 @@ export interface GroupStatus extends GroupSummary {
   readonly streams: readonly WorkstreamStatus[];
   /** The first 100. */
   readonly conflicts: readonly FileConflict[];
+  /** Present if the group has failed with unmerged files. */
+  readonly keptFiles?: KeptFiles;
 }
 
 export interface WorkstreamStatus {
@@ -342,6 +363,11 @@ export interface WorkstreamsOptions {
   readonly eventsMax?: number;
   /** How long an ended group is kept with its results and shared state, milliseconds. @default 3_600_000 */
   readonly endedMs?: number;
+  /**
+   * How long a failed group with unmerged files is kept, in milliseconds. It is removed earlier, with a warning, if
+   * `open` reuses its name after `endedMs`, or at `groupsMax`. @default 604_800_000, or `endedMs` if that is set
+   */
+  readonly failedMs?: number;
 }
 
 /** The statuses of all streams of a group fit into one answer. */

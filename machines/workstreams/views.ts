@@ -6,6 +6,7 @@ import { type Attempt, type Beat, clip, type Desk, type Stream } from "./desk.js
 import type { Demand } from "./holdings.js";
 import type { AnswerTo, Contender, Contention, GroupEvent, GroupStatus, WorkstreamStatus } from "./requests.js";
 import { demandsOf, describeShares } from "./resources.js";
+import { keptFilesOf } from "./retention.js";
 import { hasResult, isLost } from "./workstream.js";
 
 const EVENTS_PAGE = 200;
@@ -13,12 +14,14 @@ const EVENTS_PAGE = 200;
 export function describeGroup(desk: Desk, group: string): GroupStatus {
   const { name, state, sinceMs, isSequential, conflicts } = desk.group(group);
   const waits = demandsOf(desk).filter(({ granted }) => granted === null);
+  const keptFiles = keptFilesOf(desk, group);
   return {
     name,
     state,
     sinceMs,
     isSequential,
     conflicts,
+    ...(keptFiles !== undefined && { keptFiles }),
     convergence: desk.settings(group).convergence,
     convergences: desk.count(group, "convergences"),
     explanation: clip(explainGroup(desk, group)),

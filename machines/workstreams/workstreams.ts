@@ -29,6 +29,7 @@ import type {
   WorkstreamsOptions,
 } from "./requests.js";
 import { demand, grantWaiting, release } from "./resources.js";
+import { postponeRemoval } from "./retention.js";
 import { contentionsOf, describeGroup, eventsOf } from "./views.js";
 
 type Outcome = WorkstreamAnswer | Refused;
@@ -41,6 +42,7 @@ export const WORKSTREAMS_LIMITS: Required<WorkstreamsOptions> = {
   grantsMax: 2_000,
   eventsMax: 1_000,
   endedMs: 3_600_000,
+  failedMs: 604_800_000,
 };
 
 const NOBODY = { lease: "", caller: null };
@@ -50,7 +52,8 @@ export function createWorkstreams(
   options: WorkstreamsOptions = {},
   logProcess?: string,
 ): LogMachine<WorkstreamRequest, WorkstreamAnswer, WorkstreamNotice> {
-  const limits = { ...WORKSTREAMS_LIMITS, ...options };
+  const failedMs = options.failedMs ?? options.endedMs ?? WORKSTREAMS_LIMITS.failedMs;
+  const limits = { ...WORKSTREAMS_LIMITS, ...options, failedMs };
   return {
     name: "workstreams",
     version: 1,
@@ -202,6 +205,10 @@ function leave(desk: Desk, lease: string): Desk {
   return desk;
 }
 
+function expire(desk: Desk, group: string): void {
+  if (!postponeRemoval(desk, group)) removeGroup(desk, group);
+}
+
 function ring(desk: Desk, key: string): Desk {
   const [what, id = ""] = key.split(" ");
   if (what === "checkpoint") callCheckpoint(desk, id);
@@ -210,7 +217,7 @@ function ring(desk: Desk, key: string): Desk {
   else if (what === "chores") handOut(desk);
   else if (what === "grants") desk.haveDemandsChanged = true;
   else if (what === "unread") closeMailboxes(desk, []);
-  else if (what === "forget") removeGroup(desk, id);
+  else if (what === "forget") expire(desk, id);
   else if (what === "silence") timeOut(desk, desk.attempt(Number(id)) as Attempt, what);
   else if (what === "stuck") endPatience(desk, desk.attempt(Number(id)) as Attempt);
   else endGrace(desk, desk.attempt(Number(id)) as Attempt);

@@ -34,6 +34,10 @@ const APPLICATIONS: Commands = {
     summary: "lists, pauses, resumes, triggers and removes schedules",
     load: async () => (await import("./terminal/schedule.js")).schedule,
   },
+  group: {
+    summary: "lists and explains groups of workstreams",
+    load: async () => (await import("./terminal/group.js")).group,
+  },
   doctor: {
     summary: "checks the database, servers, replicas and waiting work, and says what to fix",
     load: async () => (await import("./doctor/command.js")).doctor,
@@ -127,9 +131,11 @@ export const SECTIONS: Readonly<Record<string, Commands>> = { Applications: APPL
 
 /** The command that operates on each thing, by words that users try for it. Some of these words name demos. */
 const OPERATED_BY: ReadonlyMap<string, string> = new Map([
-  ...["actor", "task", "run", "schedule", "machine"].map((name) => [`${name}s`, name] as const),
+  ...["actor", "task", "run", "schedule", "group", "machine"].map((name) => [`${name}s`, name] as const),
   ["workflow", "run"],
   ["workflows", "run"],
+  ["workstream", "group"],
+  ["workstreams", "group"],
 ]);
 
 /** Returns what to append to a usage error of the command `word`; empty if no other command is likely to be meant. */

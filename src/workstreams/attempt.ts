@@ -26,6 +26,7 @@ import { Workspace } from "./files/workspace.js";
 import { Grants } from "./grants.js";
 import { Heart } from "./heart.js";
 import { isOver, type Line, propose, surfaceUnlessOver } from "./line.js";
+import { warnOfConflicts, withConflicts } from "./lost-changes.js";
 import { Mailbox } from "./mailbox.js";
 import type { ContextHandler, RunningWorkstream, WorkstreamContext } from "./running-workstream.js";
 import { StateInStore } from "./shared-state.js";
@@ -118,7 +119,9 @@ export class Attempt {
   /** After an abort, a handler mostly throws because of it. */
   #fail(thrown: unknown): AttemptEnd {
     if (!isSnooze(thrown) && !this.#port.signal.aborted) reportFailure(this.#options, thrown);
-    return toFailure(thrown);
+    const failure = toFailure(thrown);
+    if (isSnooze(thrown)) return failure;
+    return { ...failure, message: clip(withConflicts(failure.message, this.#workspace?.conflicts ?? [])) };
   }
 
   async #tell(end: AttemptEnd): Promise<void> {
@@ -156,6 +159,7 @@ export class Attempt {
     const [dependencies] = await Promise.all([line.read(group, "result", briefing.dependencies), this.#state.sync()]);
     if (briefing.settings.target !== null) await checkTarget(briefing.settings.target, line.node.path);
     if (this.#workspace !== null) await this.#heart.countAsProgress(this.#workspace.open());
+    warnOfConflicts(this.#options, this.#workspace?.conflicts ?? []);
     this.#throwIfAborted();
     repeat(() => this.#state.sync().catch(surfaceUnlessOver), {
       ...this.#port,

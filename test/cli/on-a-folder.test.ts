@@ -10,6 +10,7 @@ const LINES = [
   "task list",
   "run list",
   "schedule list",
+  "group list",
   "doctor",
   "top",
   "tree",

@@ -1,12 +1,13 @@
-/** `fractal-tree task`, `run` and `schedule` against a tree on a real server. */
+/** `fractal-tree task`, `run`, `schedule` and `group` against a tree on a real server. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, actors, fromTask, fromWorkflow } from "../../src/actors.js";
 import { createNode, HandlerError, memoryLog, type Node, operation, type Transport } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import { hosting, schedules, task, tasks } from "../../src/services.js";
+import { hosting, schedules, task, tasks, workstreams } from "../../src/services.js";
 import { stepType, workflow, workflows, type Workflows } from "../../src/workflows.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { failureOf, folderWith } from "../workstreams/kit.js";
 import { runCli, shopCli } from "./run-cli.js";
 
 let server: NatsServer;
@@ -175,6 +176,17 @@ test("schedule lists, pauses, runs and resumes", async () => {
   expect(await tasks(shop).result(id)).toBe("done");
   expect(await cli("schedule resume yearly")).toContain("its next tick is at");
   expect(await cli("schedule pause monthly", 1)).toContain("there is no schedule monthly");
+});
+
+test("group lists a failed group, and explains where its files are", async () => {
+  const [service, target] = [workstreams(shop), await folderWith()];
+  await using _ = await service.work({ draw: ({ id, writeFile }) => writeFile("logo.svg", id) });
+  await (await service.open("sketch", { target, streams: [{ id: "draw" }] })).converge();
+  const streams = ["ann", "bob"].map((id) => ({ id, type: "draw" }));
+  await failureOf(await service.open("rebrand", { target, streams }));
+  expect(await cli("group list --state failed")).toMatch(/^GROUP .*\nrebrand +failed .*logo\.svg was changed by .*\n$/);
+  expect(await cli("group explain rebrand")).toMatch(/\nunmerged files are kept in \S+\.workstreams.*\n.*retryMerge/);
+  expect(await cli("group explain none", 1)).toContain("none");
 });
 
 test.each([

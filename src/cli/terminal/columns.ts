@@ -1,6 +1,6 @@
 /** The columns of the lists that both `top` and the `list` subcommands show. */
 import type { Read } from "../../operations/observe/model.js";
-import { ownerText, timingText } from "../../operations/observe/words.js";
+import { countsText, ownerText, timingText } from "../../operations/observe/words.js";
 import { timeOf } from "./list-page.js";
 import type { Columns } from "./subcommands.js";
 
@@ -37,4 +37,11 @@ export const SCHEDULE_COLUMNS: Columns<Read<"schedules">["items"][number]> = {
   NEXT: ({ isPaused, nextMs }) => (isPaused ? "paused" : nextMs === null ? "never" : timeOf({ atMs: nextMs })),
   LAST: ({ recent: [last] }) => last && `${timeOf(last)} ${last.outcome}`,
   PROBLEM: ({ problem }) => problem,
+};
+
+export const GROUP_COLUMNS: Columns<Read<"groups">["items"][number]> = {
+  GROUP: ({ name }) => name,
+  STATE: ({ state }) => state,
+  STREAMS: ({ counts }) => countsText(counts),
+  WHY: ({ explanation }) => explanation,
 };

@@ -1,8 +1,8 @@
 /** The pages of `top` for coordination, tasks, schedules and workstreams. */
 import type { ReadingParams } from "../../operations/observe/model.js";
 import { LIMIT_MAX as limit } from "../../operations/observe/params.js";
-import { countsText, payloadText } from "../../operations/observe/words.js";
-import { PAUSED_COLUMNS, SCHEDULE_COLUMNS, TASK_COLUMNS } from "./columns.js";
+import { payloadText } from "../../operations/observe/words.js";
+import { GROUP_COLUMNS, PAUSED_COLUMNS, SCHEDULE_COLUMNS, TASK_COLUMNS } from "./columns.js";
 import { actionsOf, listPage, menu, read, timeOf, toneOf, whole } from "./list-page.js";
 import type { Page } from "./page.js";
 import { factsPage, waysOf } from "./pages.js";
@@ -183,12 +183,7 @@ function schedules(visit: Visit): Page {
 function groups(visit: Visit): Page {
   return listPage("groups", {
     read: (offset) => read(visit, "groups", { offset }),
-    columns: {
-      GROUP: ({ name }) => name,
-      STATE: ({ state }) => state,
-      STREAMS: ({ counts }) => countsText(counts),
-      WHY: ({ explanation }) => explanation,
-    },
+    columns: GROUP_COLUMNS,
     item: ({ name: id, state, actions }) => ({
       id,
       tone: toneOf(state),

@@ -12,7 +12,7 @@ import { retryWarning } from "./retry-warning.js";
 import { reading, type Source } from "./source.js";
 import { describeTask, shownCheckpoints } from "./tasks.js";
 import { holdOf, type Owned } from "./words.js";
-import { describeGroup } from "./workstreams.js";
+import { describeGroup, keptFilesLines } from "./workstreams.js";
 
 export interface Explanation {
   /** For people. */
@@ -63,7 +63,11 @@ const EXPLAIN = {
     const facts = await describeGroup(source, name);
     return {
       facts,
-      lines: [facts.explanation, ...facts.streams.map(({ id, explanation }) => `${id}: ${explanation}`)],
+      lines: [
+        facts.explanation,
+        ...facts.streams.map(({ id, explanation }) => `${id}: ${explanation}`),
+        ...keptFilesLines(facts),
+      ],
     };
   },
 

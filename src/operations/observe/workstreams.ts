@@ -1,5 +1,5 @@
 /** Groups of workstreams. */
-import type { GroupEvent, GroupSummary } from "../../../machines/workstreams/requests.js";
+import type { GroupEvent, GroupStatus, GroupSummary } from "../../../machines/workstreams/requests.js";
 import { type WorkstreamState, workstreamTable } from "../../../machines/workstreams/workstream.js";
 import { WrongStateError } from "../../base/errors.js";
 import { workstreams } from "../../workstreams/workstreams.js";
@@ -98,6 +98,19 @@ export async function describeGroup({ endpoint, memo }: Source, name: string) {
     ),
     actions: group.state === "running" ? ["group.cancel" as const] : [],
   };
+}
+
+/** Says where the unmerged files of a failed group are, and how to merge them after a conflict. */
+export function keptFilesLines({
+  keptFiles,
+  conflicts,
+}: Pick<GroupStatus, "keptFiles" | "conflicts">): readonly string[] {
+  if (keptFiles === undefined) return [];
+  const until = new Date(keptFiles.untilMs).toISOString().replace(/\.\d+/, "");
+  const place = `unmerged files are kept in ${keptFiles.folder} until ${until}, unless a new group needs this one's name or place`;
+  const remedy =
+    "to merge them, copy the versions that you need, call retryMerge({ lastWins: true }), and then edit the conflicting files";
+  return conflicts.length === 0 ? [place] : [place, remedy];
 }
 
 async function eventsOf({ endpoint }: Source, name: string): Promise<readonly GroupEvent[]> {

@@ -1,6 +1,7 @@
 /** How a handler locks, reads and writes files, by its group's `workspace` and `fileAccess`. */
 import { mkdir, readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { OWN_FOLDER } from "../../../machines/workstreams/requests.js";
 import { SerialQueue } from "../../base/async/serial-queue.js";
 import { InvalidOptionError, WrongStateError } from "../../base/errors.js";
 import { known, oneOf, record } from "../../base/option-checks.js";
@@ -11,7 +12,6 @@ import type { Until } from "../line.js";
 import type { FileLock, RunningWorkstream } from "../running-workstream.js";
 import type { WorkstreamWaitOptions } from "../waiting.js";
 import { followLinks, pathWithin, writeAtomically } from "./file-system.js";
-import { OWN_FOLDER } from "./ignore-rules.js";
 
 const PATH_LENGTH_MAX = 1_024;
 

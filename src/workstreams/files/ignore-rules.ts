@@ -3,12 +3,9 @@ import { readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import ignore, { type Ignore } from "ignore";
 import { foldersAbove } from "../../../machines/workstreams/file-changes.js";
-import type { GroupSettings } from "../../../machines/workstreams/requests.js";
+import { type GroupSettings, OWN_FOLDER } from "../../../machines/workstreams/requests.js";
 import { decodeText } from "../../base/text-input.js";
 import { native, statsOf } from "./file-system.js";
-
-/** The folder in the target that holds the workspaces. */
-export const OWN_FOLDER = ".workstreams";
 
 const MATCHING = { ignorecase: false, allowRelativePaths: true };
 

@@ -1,10 +1,10 @@
 /** Rewrites symbolic links between the target and a workspace, so that each leads to the corresponding place. */
 import { existsSync } from "node:fs";
 import { dirname, isAbsolute, join, relative, resolve } from "node:path";
+import { OWN_FOLDER } from "../../../machines/workstreams/requests.js";
 import { finalError } from "./file-access.js";
 import { followLinks, native, pathWithin, printable } from "./file-system.js";
 import type { LinkTranslation } from "./file-tree.js";
-import { OWN_FOLDER } from "./ignore-rules.js";
 
 export class Links {
   readonly #target: string;

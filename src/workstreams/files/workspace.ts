@@ -3,8 +3,10 @@ import { unlink } from "node:fs/promises";
 import { join } from "node:path";
 import {
   changesBetween,
+  conflictsAmong,
   fileAbove,
   type FileChange,
+  type FileConflict,
   foldersAbove,
   setVersion,
 } from "../../../machines/workstreams/file-changes.js";
@@ -38,6 +40,8 @@ const DEFAULT_FOLDER_MODE = "755";
 
 export class Workspace {
   readonly folder: string;
+  /** The files that two dependencies have changed. The workspace has the second stream's version of each. */
+  conflicts: readonly FileConflict[] = [];
   readonly #target: Target;
   readonly #briefing: Briefing;
   readonly #name: string;
@@ -65,7 +69,9 @@ export class Workspace {
       await this.#target.makeHome(this.#briefing.logProcess);
       const listing = await listBelow(this.#target.folder, this.#target.rules);
       const saved = this.#saved === null ? [] : [await this.#target.parcel(this.#saved)];
-      const parcels = [...(await this.#target.unmerged(this.#briefing.deliveries)), ...saved];
+      const delivered = await this.#target.unmerged(this.#briefing.deliveries);
+      this.conflicts = conflictsAmong(delivered).map(({ path, streams }) => ({ path: printable(path), streams }));
+      const parcels = [...delivered, ...saved];
       for (const parcel of parcels) apply(listing, parcel);
       await markOwner(this.folder);
       await makeFolder(this.folder);

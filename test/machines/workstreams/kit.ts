@@ -7,6 +7,7 @@ import type {
   WorkstreamAnswer,
   WorkstreamNotice,
   WorkstreamRequest,
+  WorkstreamsOptions,
 } from "../../../machines/workstreams/requests.js";
 import { createWorkstreams } from "../../../machines/workstreams/workstreams.js";
 import { type GroupOptions, resolveGroupOptions, toStreamWishes } from "../../../src/workstreams/group-options.js";
@@ -18,8 +19,8 @@ export class GroupHost extends LogHost<WorkstreamRequest, WorkstreamAnswer, Work
   /** Of each stream's latest attempt, which runs under a lease with the stream's name. */
   readonly #tokens = new Map<string, number>();
 
-  constructor(options: GroupOptions) {
-    super(createWorkstreams({ eventsMax: 20 }));
+  constructor(options: GroupOptions, limits: WorkstreamsOptions = {}) {
+    super(createWorkstreams({ eventsMax: 20, ...limits }));
     const streams = toStreamWishes(options.streams ?? []);
     this.say("clerk", "worker.attend", { types: streams.map(({ type }) => type) });
     this.group = this.say("boss", "group.open", { name: "g", settings: resolveGroupOptions(options), streams }).id;

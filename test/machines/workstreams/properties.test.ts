@@ -94,7 +94,7 @@ it("keeps its promises, ends, and forgets everything", () => {
       host.doChores(({ kind }) => kind !== "run");
     }
     expect(host.status.state).not.toBe("running");
-    host.pass(3_600_000);
+    host.pass(host.status.keptFiles === undefined ? 3_600_000 : 604_800_000);
     host.doChores(() => true);
     expect([host.tables.names, host.alarms]).toEqual([["workers"], []]);
   });

@@ -7,6 +7,7 @@ import { AGREEMENT_READINGS } from "../agreement.js";
 import { inTime } from "../in-time.js";
 import { reading, type Source } from "../source.js";
 import { checkActors } from "./actors.js";
+import { checkGroups } from "./groups.js";
 import { checkHandlers } from "./handlers.js";
 import type { Problem, Report } from "./problem.js";
 import { checkRuns } from "./runs.js";
@@ -32,6 +33,7 @@ const CHECKS = {
   services: { part: "tasks", screen: "tasks", isEssential: true, run: checkTasks },
   runs: { part: "workflow runs", screen: "workflows", isEssential: true, run: checkRuns },
   schedules: { part: "schedules", screen: "schedules", isEssential: true, run: checkSchedules },
+  groups: { part: "workstreams", screen: "workstreams", isEssential: false, run: checkGroups },
   settings: { part: "settings", screen: "tree", isEssential: true, run: checkSettings },
   handlers: { part: "handlers", screen: "tree", isEssential: false, run: checkHandlers },
 } satisfies Record<string, Check>;
