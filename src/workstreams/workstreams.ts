@@ -29,7 +29,7 @@ import {
 } from "./group-options.js";
 import { Line, propose, surfaceUnlessOver } from "./line.js";
 import { warnOfEviction } from "./lost-changes.js";
-import type { ContextHandler } from "./running-workstream.js";
+import type { ContextHandler, WorkstreamHandler } from "./running-workstream.js";
 import type { WorkstreamWaitOptions } from "./waiting.js";
 import { whenAborted } from "../base/async/abort.js";
 
@@ -58,6 +58,14 @@ export interface Workstreams {
    */
   work(
     handlers: Readonly<Record<string, ContextHandler>>,
+    options?: WorkstreamWorkOptions,
+    wait?: WorkstreamWaitOptions,
+  ): Promise<WorkstreamWorker>;
+  /** Makes this node run streams, with handlers whose argument is declared as a `RunningWorkstream<Input, Saved>`. */
+  work(
+    // A union would leave the argument of an inline handler without a type.
+    // oxlint-disable-next-line typescript/unified-signatures
+    handlers: Readonly<Record<string, WorkstreamHandler>>,
     options?: WorkstreamWorkOptions,
     wait?: WorkstreamWaitOptions,
   ): Promise<WorkstreamWorker>;

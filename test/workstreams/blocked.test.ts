@@ -1,6 +1,6 @@
 /** A stream asks for help, and the guardian takes neither that wait nor the copying of a workspace for a hang. */
 import { expect, it } from "vitest";
-import { locks, tasks, workstreams } from "../../src/services.js";
+import { locks, tasks, type WorkstreamContext, workstreams } from "../../src/services.js";
 import { all, folderWith, hang, rootInMemory, untilEvent } from "./kit.js";
 import { inVirtualTime } from "./virtual-tree.js";
 
@@ -12,7 +12,7 @@ it.each([{}, { protocols: ["negotiation"] as const }])("waits for a slow helper,
     await tasks(b).work({ help: () => "cannot install" });
     const help = ({ input }: { readonly input: unknown }) => pause(60_000).then(() => input);
     await tasks(b).work({ help }, { capabilities: ["installs"] });
-    const group = await run({ a: ({ blocked }) => blocked(NO_COMPILER) }, { ...STRICT, ...options });
+    const group = await run({ a: ({ blocked }: WorkstreamContext) => blocked(NO_COMPILER) }, { ...STRICT, ...options });
     expect(await group.converge()).toMatchObject({ a: { message: "no compiler" } });
     expect(await story("guardian")).toEqual([]);
   }),
@@ -23,7 +23,7 @@ it("ends a stream that hangs after it has given up waiting for help", () =>
     const codes: unknown[] = [];
     const group = await run(
       {
-        async a(stream) {
+        async a(stream: WorkstreamContext) {
           if (stream.attempt > 1) return;
           await stream.blocked(NO_COMPILER, { timeoutMs: 20_000 }).catch(({ name }: Error) => codes.push(name));
           await hang(stream);
@@ -40,7 +40,7 @@ it("ends the wait for help, and withdraws the blocker, when the group is cancell
   inVirtualTime(async ({ run, shop, pause }) => {
     const names: string[] = [];
     const group = await run({
-      async a({ blocked }) {
+      async a({ blocked }: WorkstreamContext) {
         void blocked({ message: "not awaited" });
         await blocked(NO_COMPILER).catch(({ name }: Error) => names.push(name));
       },
@@ -54,10 +54,13 @@ it("ends the wait for help, and withdraws the blocker, when the group is cancell
   }));
 
 it("rejects an invalid blocker at once", () =>
-  inVirtualTime(async ({ run }) => {
-    const group = await run({
-      a: ({ blocked }) => void expect(() => blocked({ message: "x", severity: "dire" as never })).toThrow(/severity/),
+  inVirtualTime(async ({ a }) => {
+    await workstreams(a).work({
+      a({ blocked }) {
+        expect(() => blocked({ message: "x", severity: "dire" as never })).toThrow(/severity/);
+      },
     });
+    const group = await workstreams(a).open("g", { streams: [{ id: "a" }] });
     await group.converge();
   }));
 

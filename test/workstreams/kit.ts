@@ -15,10 +15,9 @@ import {
   type WorkstreamWorkOptions,
 } from "../../src/services.js";
 import { unlessAborted } from "../../src/base/async/abort.js";
-import type { ContextHandler } from "../../src/workstreams/running-workstream.js";
 import { withSlashes } from "../support/platform.js";
 
-export type Handlers = Readonly<Record<string, ContextHandler>>;
+export type Handlers = Readonly<Record<string, WorkstreamHandler>>;
 
 /** Has workers run the handlers, and opens a group; unless told otherwise with one stream for each handler. */
 export type Run = (
