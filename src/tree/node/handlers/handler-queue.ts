@@ -10,7 +10,7 @@
 import { afterYield, mustYield } from "../../../base/time/yielding.js";
 import { CANCELLED, EXPIRED } from "../../calls/call-entry.js";
 import { type Call, type Outcome, refused, URGENT_CALLS_MAX } from "../../calls/call.js";
-import { isAtDeadline, LoadShedder, type TimedCall } from "../../calls/load-shedder.js";
+import { LoadShedder, type TimedCall } from "../../calls/load-shedder.js";
 import { Registry } from "../../calls/registry.js";
 import type { NodeCore } from "../core/core.js";
 import { noteOverload } from "../core/overload.js";
@@ -137,12 +137,14 @@ export class HandlerQueue<Entry extends QueuedCall> {
 
   /** Learns from a handler that has returned a result. Call it before the handler's slot is freed. */
   succeeded(entry: Entry, hasCallEnded: boolean): void {
-    if (!this.#isUsers) return;
+    if (!this.#isUsers || (this.#busy <= 1 && !hasCallEnded && this.#late === null)) return;
     const { name, timeoutMs } = entry;
-    if (!hasCallEnded && this.#busy > 1) (this.#wereInTime ??= new Set()).add(name);
-    if (!hasCallEnded && this.#late === null) return;
     const nowMs = this.#core.now();
-    const isLate = hasCallEnded && isAtDeadline(entry, nowMs) && this.#wereInTime?.has(name) === true;
+    // While handlers compute, no timer ends their calls.
+    const isOverdue = nowMs >= entry.deadlineAtMs;
+    if (!isOverdue) (this.#wereInTime ??= new Set()).add(name);
+    if (!isOverdue && this.#late === null) return;
+    const isLate = isOverdue && this.#wereInTime?.has(name) === true;
     const isAnyWaiting = this.size > 0 && this.freeSlots === 0;
     this.#late ??= new LateSuccesses(this.#core);
     this.#late.add(name, { startedAtMs: startOf(entry), timeoutMs, isLate, busy: this.#busy, isAnyWaiting }, nowMs);

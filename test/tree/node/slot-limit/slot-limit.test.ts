@@ -1,6 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { type Node, pool } from "../../../../src/index.js";
+import { sleep } from "../../../../src/base/async/sleep.js";
+import { createNode, memoryTransport, type Node, pool } from "../../../../src/index.js";
 import { readGauges } from "../../../../src/operations/telemetry/gauges.js";
+import { SimulatedClock } from "../../../../src/testing/index.js";
 import { recorder } from "../../../app/shop.js";
 import { World } from "../kit.js";
 import { connectionPool, serve, serveAll, type Tools } from "./service.js";
@@ -50,6 +52,22 @@ describe("a concurrency that the user has set", () => {
     const { warnings } = await serveAll({ ...SHARED, length: 5 }, { concurrency: 5 });
     expect(overloadsIn(warnings)).toEqual([expect.stringContaining("raise its concurrency")]);
   });
+});
+
+test("a handler counts as late although a blocked event loop has kept the timeout from firing", async () => {
+  const clock = new SimulatedClock();
+  const now = clock.now.bind(clock);
+  let blockedMs = 0;
+  const methods = ["setTimeout", "clearTimeout", "defer", "wallNow"] as const;
+  const bound = methods.map((name) => [name, clock[name].bind(clock)]);
+  const blockable = { ...Object.fromEntries(bound), now: () => now() + blockedMs };
+  const commands = { render: (n: number) => sleep(clock, 1 + n).then(() => (blockedMs += 20)) };
+  const node = createNode({ path: "pdf", transport: memoryTransport(), clock: blockable, commands, logger: "silent" });
+  void node.start();
+  await clock.advance(1_000);
+  for (let n = 0; n < 256; n++) node.call("pdf", "render", n, { timeoutMs: 1_000 }).catch(() => {});
+  await clock.advance(260);
+  expect(await limitOf(node)).toBeLessThan(256);
 });
 
 test("the members of a pool find their limits, and none is ejected", async () => {
